@@ -21,6 +21,13 @@ export const agreedLimits = {
   streamedPieceBytes: 256 * KiB,
   streamedPieceKeys: 2048,
   /**
+   * Minimum size of a value that is streamed: it is copied when its client can receive it, and not
+   * when its command runs.
+   */
+  streamedValueBytesMin: 16 * KiB,
+  /** Maximum size of a reply that borrows unused memory of the data (reply-limit.ts). */
+  borrowingBytesMax: 1024 * MiB,
+  /**
    * Total size of the scripts that EVALSHA finds. Limits of one script: steps, total size of the
    * strings that it creates, and of the data that must be kept to undo its changes.
    */

@@ -6,10 +6,9 @@
  */
 
 import { agreedLimits } from '../agreed-limits.js';
-import { limits } from '../limits.js';
 import { textOfDouble } from './double-text.js';
 import type { ReplyMemory } from './reply-memory.js';
-import type { ReplySink, StreamedReply } from './reply-sink.js';
+import { type ReplySink, type StreamedReply, verbatimFormat } from './reply-sink.js';
 
 const smallest = 512;
 const largestReserve = 16 * 1024;
@@ -102,7 +101,7 @@ export class ReplyBuffer implements ReplySink {
 
   defers(bytes: number): boolean {
     if (!this.takesLate) return false;
-    const isLong = bytes >= limits.streamedValueBytesMin;
+    const isLong = bytes >= agreedLimits.streamedValueBytesMin;
     return isLong || this.length + bytes > agreedLimits.streamedPieceBytes;
   }
 
@@ -308,7 +307,7 @@ export class ReplyBuffer implements ReplySink {
   verbatim(format: string, text: string): void {
     if (this.protocol === 2) return this.text(text);
     this.header(61, text.length + 4);
-    this.latin1(`${format}:${text}\r\n`);
+    this.latin1(`${verbatimFormat(format)}:${text}\r\n`);
   }
 
   byProtocol(write: (reply: ReplySink, protocol: 2 | 3) => void): void {

@@ -85,6 +85,10 @@ export interface StreamedReply {
   readonly length: number;
   /** Memory that only this reply uses. */
   readonly heldBytes: number;
+  /** True if it collects a result first, and replies with an error if that exceeds a limit. */
+  readonly mayFail?: boolean;
+  /** Sets what is notified if the value of this reply is copied because it changes. */
+  watchCopy?(watcher: CopyWatcher | null): void;
   /**
    * Writes the next piece, unless that needs more work first. Returns true when the reply is
    * complete.
@@ -94,9 +98,18 @@ export interface StreamedReply {
   close(): void;
 }
 
+export interface CopyWatcher {
+  copied(bytes: number): void;
+}
+
 /** Returns the size for the next piece of a streamed reply, which is less if memory is short. */
 export function pieceBytesOf(reply: ReplySink, usual: number): number {
   return Math.min(usual, reply.allowedBytes?.() ?? usual);
+}
+
+/** Returns the three characters that the protocol has for a format. Scripts may name any. */
+export function verbatimFormat(format: string): string {
+  return format.padEnd(3).slice(0, 3);
 }
 
 /** Ignores all replies. It is used for commands from clients of other nodes. */

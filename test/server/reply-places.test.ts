@@ -5,7 +5,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { agreedLimits } from '../../src/agreed-limits.js';
-import { limits } from '../../src/limits.js';
 import { howMany } from '../harness/full.js';
 import { quickOr } from '../harness/quick.js';
 import { encode, type ScenarioNode, startNode } from '../harness/scenario/index.js';
@@ -17,7 +16,7 @@ type Step = readonly Command[];
 
 let node: ScenarioNode;
 
-const long = 'v'.repeat(agreedLimits.streamedPieceBytes + limits.streamedValueBytesMin);
+const long = 'v'.repeat(agreedLimits.streamedPieceBytes + agreedLimits.streamedValueBytesMin);
 const name = fc.constantFrom('a', 'b', 'c', 'long');
 const names = fc.array(name, { minLength: 1, maxLength: 3 });
 const with1 = (...words: string[]) => name.map((key) => [...words, key]);

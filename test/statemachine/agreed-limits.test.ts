@@ -112,6 +112,7 @@ const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
     shardSweepKeysMax: 2048,
   },
   8: { shardEpochsSkipped: 256 },
+  10: { streamedValueBytesMin: 16 * KiB, borrowingBytesMax: 1024 * MiB },
 };
 const actual = { ...agreedLimits, FAR_DUE_MAX_MS };
 

@@ -7,6 +7,7 @@
  */
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
+import { agreedLimits } from '../../agreed-limits.js';
 import { limits } from '../../limits.js';
 import { netLimits } from '../limits.js';
 import type { Receive } from '../read-into.js';
@@ -102,7 +103,7 @@ export class RemoteSocket extends EventEmitter {
   write(data: Buffer | string, onSent?: () => void): void {
     const { own } = this;
     const bytes = typeof data === 'string' ? Buffer.from(data) : data;
-    const isLong = bytes.length >= limits.streamedValueBytesMin && !this.encrypted;
+    const isLong = bytes.length >= agreedLimits.streamedValueBytesMin && !this.encrypted;
     if (own.writableLength > 0 || (isLong && this.unreported === 0)) {
       own.write(bytes, onSent);
       return;

@@ -27,6 +27,8 @@ const reportedGarbageBytes = 4 * 1024 * 1024;
 export class Budget {
   stepsMax = unlimited;
   bytesMax = unlimited;
+  /** True from `realCostLevel` on. */
+  countsRealCost = false;
   /** What the running script has counted. Both are 0 outside of scripts. */
   private steps = 0;
   bytes = 0;
@@ -73,6 +75,11 @@ export class Budget {
 
   get isLimited(): boolean {
     return this.stepsMax !== unlimited || this.bytesMax !== unlimited;
+  }
+
+  /** False within a script or a transaction. */
+  get isCommandAlone(): boolean {
+    return !this.isInScript && !this.isInTransaction;
   }
 
   get stepsLeft(): number {
@@ -250,6 +257,9 @@ export class Budget {
   }
 }
 
+/** Unlike other capacities, this interrupts a command only where it can still clean up. */
+export class AllowanceError extends CapacityError {}
+
 /** The budget of a result whose size shows only while it is collected, perhaps in later steps. */
 export class Allowance {
   bytesLeft: number;
@@ -268,16 +278,21 @@ export class Allowance {
 
   /** Counts one member. @throws CapacityError */
   take(bytes: number): void {
-    this.bytesLeft -= bytes + this.memberBytes;
-    if (this.bytesLeft < 0) throw new CapacityError(this.budget.refuseMemory());
-    this.budget.noteGarbage(bytes + this.memberBytes);
+    this.hold(bytes + this.memberBytes);
     this.work(this.memberSteps);
+  }
+
+  /** Counts other memory. @throws CapacityError */
+  hold(bytes: number): void {
+    this.bytesLeft -= bytes;
+    if (this.bytesLeft < 0) throw new AllowanceError(this.budget.refuseMemory());
+    this.budget.noteGarbage(bytes);
   }
 
   /** @throws CapacityError */
   work(steps: number): void {
     this.steps += steps;
-    if (this.steps > this.stepsMax) throw new CapacityError(this.budget.refuseWork());
+    if (this.steps > this.stepsMax) throw new AllowanceError(this.budget.refuseWork());
     this.budget.visitedForReply(steps);
   }
 }

@@ -8,8 +8,10 @@ import { CapacityError, capacityText } from './capacity-error.js';
 
 const firstCount = 64;
 const firstBytes = 1024;
-/** An array that has just doubled leaves garbage of twice its contents. */
+/** Below `realCostLevel`, each byte counts this many times. */
 const growthCopies = 3;
+/** An array grows in place up to this size (widened()). Beyond it, it is in memory twice. */
+const inPlaceBytesMax = 32 * 1024 * 1024;
 /** Approximate length of what a reply adds to each string. */
 const headerBytes = 8;
 
@@ -27,12 +29,16 @@ export class PackedStrings {
 
   /** @throws CapacityError */
   add(source: Uint8Array, from: number, to: number): void {
-    this.allowance?.take(growthCopies * (to - from + this.ends.BYTES_PER_ELEMENT));
     const start = this.start(this.count);
     const end = start + to - from;
+    if (this.allowance !== null) this.charge(this.allowance, start, end);
     if (end > this.bytes.length) {
       const most = agreedLimits.collectedBytesMax;
-      if (end > most) throw new CapacityError(capacityText(`a result has at most ${most} bytes`));
+      if (end > most) {
+        const refusal = capacityText(`a result has at most ${most} bytes`);
+        this.allowance?.budget.noteLimit(refusal);
+        throw new CapacityError(refusal);
+      }
       const length = Math.min(Math.max(end, 2 * this.bytes.length), most);
       this.bytes = new Uint8Array(widened(this.bytes.subarray(0, start), length), 0, length);
     }
@@ -41,6 +47,15 @@ export class PackedStrings {
     }
     copyBytes(this.bytes, start, source, from, to);
     this.ends[this.count++] = end;
+  }
+
+  private charge(allowance: Allowance, start: number, end: number): void {
+    const { BYTES_PER_ELEMENT: endBytes } = this.ends;
+    const bytes = end - start + endBytes;
+    if (!allowance.budget.countsRealCost) return allowance.take(growthCopies * bytes);
+    const before = start + this.count * endBytes;
+    const counted = (size: number) => (size > inPlaceBytesMax ? 2 * size : size);
+    allowance.take(counted(before + bytes) - counted(before));
   }
 
   start(index: number): number {

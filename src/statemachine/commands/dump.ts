@@ -99,14 +99,14 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   // The length of a string value has been checked already (`resultBytes`).
   if (type !== null && isTree(type.code)) reader.budget = keyspace.budget;
   const value = type?.restore(reader, keyspace) ?? null;
-  if (reader.isTooLong) return reply.error(tooLong);
+  if (reader.isTooLong) return reply.error(keyspace.budget.noteLimit(tooLong));
   if (type === null && context.level >= revisedDumpLevel) return reply.error(unsupported);
   if (type === null || value === null) return reply.error(reader.refusal ?? 'ERR Bad data format');
   // The length of a payload says little about the memory that its members take.
   const { maxmemory } = keyspace;
   if (isTree(type.code) && maxmemory > 0 && chargeIn(value, 0) > maxmemory) {
     keyspace.dropTree(value);
-    return reply.error(largerThanMemory);
+    return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
   }
   keyspace.budget.visited(
     payload.length / 4 + (isTree(type.code) ? chargeIn(value, 0) / 2 : value.length / 16),

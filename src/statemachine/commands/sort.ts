@@ -50,7 +50,7 @@ function openMembers(
   const copied = options.isSorted ? count : limited(options, count).count;
   const bytes = (tree.charge / count) * copied;
   if (bytes > agreedLimits.sortedBytesMax) {
-    reply.error(tooLarge);
+    reply.error(context.keyspace.budget.noteLimit(tooLarge));
     return undefined;
   }
   // The bits of the count are its logarithm, which is the same in every version of V8.
@@ -90,8 +90,10 @@ function sort(context: ReadContext, args: Args, reply: ReplySink, options: SortO
   const wanted = options.patternAt === 0 ? 0 : lookUps(options, members.collection.count);
   if (wanted > lookUpsMax && !context.isApplied) {
     return reply.error(
-      `ERR the patterns of BY and GET name ${wanted} keys, and SORT_RO reads at most ` +
-        `${lookUpsMax}: use SORT, or fewer elements with LIMIT`,
+      context.keyspace.budget.noteLimit(
+        `ERR the patterns of BY and GET name ${wanted} keys, and SORT_RO reads at most ` +
+          `${lookUpsMax}: use SORT, or fewer elements with LIMIT`,
+      ),
     );
   }
   const isLong = members.collection.tree.charge > agreedLimits.streamedPieceBytes;
@@ -122,7 +124,7 @@ function sortAndStore(context: ApplyContext, args: Args, reply: ReplySink): void
       });
       if (result.tree.charge <= agreedLimits.sortedBytesMax) continue;
       context.keyspace.dropTree(handleOf(result));
-      return reply.error(tooLarge);
+      return reply.error(context.keyspace.budget.noteLimit(tooLarge));
     }
     context.keyspace.budget.visited(result.tree.charge / comparedBytesPerStep);
     chooseEncoding(result);

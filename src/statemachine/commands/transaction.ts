@@ -6,8 +6,6 @@
  * commandCode), count u32 and length-prefixed arguments, or a finished reply.
  */
 
-import { assert } from '../../errors.js';
-import { firstLevel } from '../../levels.js';
 import { limits } from '../../limits.js';
 import { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -16,19 +14,9 @@ import { textOfBytes } from '../bytes/latin1.js';
 import { commandCode, databaseOf, opcodeOf, varintBytesMax } from '../entries/batch-format.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
 import { databaseOfKey, keyLengthOf, keyWord } from '../keyspace/records/record-table.js';
-import { stepsOfChange } from '../scripts/call-costs.js';
-import { applyWrite } from '../specs/apply-write.js';
-import {
-  type ApplyContext,
-  type KeyspaceSpec,
-  mayTakeLong,
-  neededLevel,
-  type ReadContext,
-  type ReadSpec,
-  type WriteSpec,
-} from '../specs/command-spec.js';
-import { commonSlot, NO_SLOT, readServed, refusalOfSlot, slotOfKeys } from '../specs/slot-guard.js';
-import { noCheck, writeSpec } from '../specs/spec-helpers.js';
+import { nonZeroVersionLevel } from '../keyspace/state/entries.js';
+import { wordAt } from '../keyspace/trees/nodes.js';
+import type { KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
 
 const kindCommand = 1;
 const kindReply = 2;
@@ -50,10 +38,12 @@ export function watchVersion(context: ReadContext, args: Args, index: number): n
 /**
  * As in Redis, an expired key does not exist, even if the log's time has not reached its due time.
  */
-function versionAt({ keyspace, clockMs }: ReadContext, slot: number): number {
+function versionAt({ keyspace, clockMs, level }: ReadContext, slot: number): number {
   if (slot === ABSENT) return 0;
   const dueMs = keyspace.dueMs(slot);
-  return dueMs !== 0 && dueMs <= clockMs ? 0 : keyspace.version(slot);
+  if (dueMs !== 0 && dueMs <= clockMs) return 0;
+  // A key from a lower level may still have the version 0.
+  return keyspace.version(slot) || (level < nonZeroVersionLevel ? 0 : 2 ** 31);
 }
 
 /** One argument of EXEC: a command, or a finished reply. */
@@ -249,115 +239,7 @@ export class TransactionBuilder {
   }
 }
 
-/** Creates EXEC for the log. `commandOf` finds the queued commands by opcode. */
-export function makeExecSpec(commandOf: (opcode: number) => KeyspaceSpec): WriteSpec {
-  const described = {
-    group: 'transactions',
-    flags: [],
-    summary: 'Executes a transaction.',
-    levelOf: (args: Args) => {
-      let needed = firstLevel;
-      forEachQueued(args, (opcode, queued) => {
-        needed = Math.max(needed, neededLevel(commandOf(opcode), queued));
-      });
-      return needed;
-    },
-  } as const;
-  const apply: WriteSpec['apply'] = (context, args, reply) => {
-    if (!watchesHold(context, args)) return reply.nilArray();
-    const elsewhere = refusalOfShard(context, args, commandOf);
-    if (elsewhere !== null) return reply.error(elsewhere);
-    const refusal = refusalOfParts(context, args, commandOf);
-    if (refusal !== null)
-      return reply.error(`EXECABORT Transaction discarded because of: ${refusal}`);
-    const queued = new Args();
-    reply.array(args.count - 2);
-    context.keyspace.budget.beginTransaction(false);
-    for (let index = 2; index < args.count; index++) {
-      applyQueued(context, args, index, queued, reply, commandOf);
-    }
-    context.keyspace.budget.endTransaction();
-  };
-  const isQuick: WriteSpec['isQuick'] = (args, scripts) => {
-    let areQuick = true;
-    forEachQueued(args, (opcode, queued) => {
-      areQuick &&= !mayTakeLong(commandOf(opcode), queued, scripts);
-    });
-    return areQuick;
-  };
-  return { ...writeSpec(execOpcode, 'exec', -2, described, noCheck, apply), isQuick };
-}
-
-/**
- * Creates EXEC for reads only. When forwarded to another node, it has the same opcode as the logged
- * EXEC.
- */
-export function makeExecReadSpec(
-  { opcode, isQuick: _isQuick, ...described }: WriteSpec,
-  commandOf: (opcode: number) => KeyspaceSpec,
-): ReadSpec {
-  const { check: _check, apply: _apply, ...base } = described;
-  return {
-    ...base,
-    kind: 'read',
-    flags: ['readonly'],
-    opcode,
-    read(context, args, reply) {
-      if (!watchesHold(context, args)) return reply.nilArray();
-      const elsewhere = refusalOfShard(context, args, commandOf);
-      if (elsewhere !== null) return reply.error(elsewhere);
-      const queued = new Args();
-      reply.array(args.count - 2);
-      context.keyspace.budget.beginTransaction(false);
-      try {
-        for (let index = 2; index < args.count; index++) {
-          if (giveLiteral(args, index, reply)) continue;
-          if (!context.keyspace.budget.admitsQueued(reply)) continue;
-          const code = readQueued(args, index, queued);
-          const spec = commandOf(opcodeOf(code));
-          assert(spec.kind === 'read', `${spec.name} is no read`);
-          context.database = databaseOf(code);
-          readServed(context, spec, queued, reply);
-        }
-      } finally {
-        // A node survives an exception in a read, and must then count as the others do.
-        context.keyspace.budget.endTransaction();
-      }
-    },
-  };
-}
-
-/** A transaction with a write that a part of the state refuses is refused as a whole. */
-function refusalOfParts(
-  { parts, level }: ApplyContext,
-  args: Args,
-  commandOf: (opcode: number) => KeyspaceSpec,
-): string | null {
-  if (!parts.mayRefuse) return null;
-  let refusal: string | null = null;
-  forEachQueued(args, (opcode, queued) => {
-    const spec = commandOf(opcode);
-    if (spec.kind === 'write') refusal ??= parts.refusal(spec, queued, level);
-  });
-  return refusal;
-}
-
-/** All keys of a transaction must have one slot, which this shard serves. */
-function refusalOfShard(
-  { keyspace }: ReadContext,
-  args: Args,
-  commandOf: (opcode: number) => KeyspaceSpec,
-): string | null {
-  const { shard } = keyspace.slots;
-  if (shard === null) return null;
-  let slot = NO_SLOT;
-  forEachQueued(args, (opcode, queued) => {
-    slot = commonSlot(slot, slotOfKeys(commandOf(opcode), queued));
-  });
-  return refusalOfSlot(shard, slot);
-}
-
-function watchesHold(context: ReadContext, args: Args): boolean {
+export function watchesHold(context: ReadContext, args: Args): boolean {
   const { bytes } = args;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = args.start(1); at < args.end(1); ) {
@@ -373,49 +255,35 @@ function watchesHold(context: ReadContext, args: Args): boolean {
   return true;
 }
 
-function applyQueued(
-  context: ApplyContext,
-  args: Args,
-  index: number,
-  queued: Args,
-  reply: ReplySink,
-  commandOf: (opcode: number) => KeyspaceSpec,
-): void {
-  const { keyspace } = context;
-  if (giveLiteral(args, index, reply) || !keyspace.budget.admitsQueued(reply)) return;
-  const code = readQueued(args, index, queued);
-  const spec = commandOf(opcodeOf(code));
-  context.database = databaseOf(code);
-  if (spec.kind === 'read') return readServed(context, spec, queued, reply);
-  const { usedBytes } = keyspace;
-  applyWrite(context, spec, queued, reply);
-  keyspace.budget.visited(stepsOfChange(spec, keyspace.usedBytes - usedBytes));
+/** Finds a queued command by its opcode. */
+export type CommandOf = (opcode: number) => KeyspaceSpec;
+
+/** Returns true if argument `index` is a finished reply instead of a command. */
+export function isLiteral(args: Args, index: number): boolean {
+  return args.bytes[args.start(index)] === kindReply;
 }
 
 /** Writes the reply in argument `index` and returns true, if the argument is a finished reply. */
-function giveLiteral(args: Args, index: number, reply: ReplySink): boolean {
-  const { bytes } = args;
-  const start = args.start(index);
-  if (bytes[start] !== kindReply) return false;
-  reply.raw(bytes.subarray(start + 1, args.end(index)));
+export function giveLiteral(args: Args, index: number, reply: ReplySink): boolean {
+  if (!isLiteral(args, index)) return false;
+  reply.raw(args.bytes.subarray(args.start(index) + 1, args.end(index)));
   return true;
 }
 
 /** Points `queued` at the arguments of the command in argument `index`; returns its code. */
-function readQueued(args: Args, index: number, queued: Args): number {
+export function readQueued(args: Args, index: number, queued: Args): number {
   const { bytes } = args;
   const start = args.start(index);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const count = view.getUint32(start + 3, true);
+  const count = wordAt(bytes, start + 3);
   queued.reset(bytes);
   queued.push(0, 0);
   let at = start + commandHeaderBytes;
   for (let each = 0; each < count; each++) {
-    const end = at + 4 + view.getUint32(at, true);
+    const end = at + 4 + wordAt(bytes, at);
     queued.push(at + 4, end);
     at = end;
   }
-  return view.getUint16(start + 1, true);
+  return bytes[start + 1]! | (bytes[start + 2]! << 8);
 }
 
 /** Calls `run` for each queued command of an EXEC, in order, with its opcode and arguments. */
@@ -425,7 +293,7 @@ export function forEachQueued(
 ): void {
   const queued = new Args();
   for (let index = 2; index < args.count; index++) {
-    if (args.bytes[args.start(index)] === kindReply) continue;
+    if (isLiteral(args, index)) continue;
     const code = readQueued(args, index, queued);
     run(opcodeOf(code), queued, databaseOf(code));
   }

@@ -2,9 +2,9 @@
 
 import { assert, TgError } from '../../errors.js';
 import { keyspaceSpecs, keyspaceSubcommands } from '../commands/client-commands.js';
+import { makeExecReadSpec, makeExecSpec } from '../commands/exec/exec-specs.js';
 import { raiseLevelSpec } from '../commands/raise-level.js';
 import { scriptsAsUser } from '../commands/scripting.js';
-import { makeExecReadSpec, makeExecSpec } from '../commands/transaction.js';
 import { opcodeOf } from '../entries/batch-format.js';
 import type { KeyspaceSpec, SpecBase } from '../specs/command-spec.js';
 import { allParts } from './parts.js';

@@ -61,7 +61,7 @@ function resultCharge(context: ReadContext, spec: WriteSpec, args: Args): number
  * Returns false if the value would not fit even if everything was evicted that may be. Such a write
  * would empty the cache in vain.
  */
-function fitsBesideKept(context: ApplyContext, spec: WriteSpec, args: Args): boolean {
+export function fitsBesideKept(context: ApplyContext, spec: WriteSpec, args: Args): boolean {
   const { keyspace, database } = context;
   const { maxmemory, keptBytes } = keyspace;
   if (keptBytes === 0 || maxmemory === 0 || keyspace.policy === 'noeviction') return true;

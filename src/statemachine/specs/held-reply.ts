@@ -1,138 +1,318 @@
-/** Keeps the reply of a write until it is certain that its changes remain. */
+/**
+ * Keeps a reply until it is certain that it will be sent, and measures it. The size is the same at
+ * all nodes, whichever client gets the reply, so a limit on it can decide about a write.
+ */
 import { agreedLimits } from '../../agreed-limits.js';
-import type { ReplySink, StreamedReply } from '../../resp/reply-sink.js';
-import { PackedStrings } from '../bytes/packed-strings.js';
+import {
+  pieceBytesOf,
+  type ReplySink,
+  type StreamedReply,
+  verbatimFormat,
+} from '../../resp/reply-sink.js';
+import { copyBytes } from '../bytes/byte-ranges.js';
+import { textOfBytes } from '../bytes/latin1.js';
 
-type Part = (reply: ReplySink) => void;
+/** What an element counts in addition to its bytes, and a part with objects of its own. */
+const elementBytes = 16;
+const objectBytes = 200;
+const firstSegmentBytes = 64;
+const segmentBytes = 64 * 1024;
+const segmentElements = 4096;
+/** A larger reply is sent in pieces, so that it is never in memory twice. */
+const copiedBytesMax = 1024 * 1024;
 
-export class HeldReply implements ReplySink {
-  /** A number stands for that many consecutive bulk strings. */
-  private readonly parts: (Part | number)[] = [];
-  private strings: PackedStrings | null = null;
-  private readonly streamed: StreamedReply[] = [];
+/** The methods of a sink that get one number or nothing, and those that get bytes. */
+type Counted = 'integer' | 'double' | 'array' | 'map' | 'set' | 'pairs' | 'nestedMap';
+type Bare = 'ok' | 'nil' | 'nilArray' | 'pair' | 'nested';
+type WithBytes = 'bulk' | 'raw' | 'simple' | 'error' | 'bigNumber' | 'verbatim';
+type Call = Counted | Bare | WithBytes | 'boolean' | StreamedReply | ((reply: ReplySink) => void);
+
+/** Consecutive calls, each with its number or the length of its bytes. */
+class Segment {
+  readonly calls: Call[] = [];
+  readonly numbers: number[] = [];
+  readonly bytes: Uint8Array;
+  used = 0;
+  /** The next call to send, and the position of its bytes. */
+  next = 0;
+  sent = 0;
+
+  constructor(length: number) {
+    this.bytes = new Uint8Array(length);
+  }
+}
+
+export interface HeldReplyOptions {
+  /** Minimum length of a part that is streamed. */
+  readonly streamedBytesMin?: number;
+  /** True if no client of this node gets the reply, which is then only measured. */
+  readonly isUnread?: boolean;
+  /**
+   * The reply of a write collects at once those results that a limit may refuse. That of a read
+   * refers to shorter values too once it is large, as they need no copy until they change.
+   */
+  readonly of?: 'read' | 'write';
+}
+
+export class HeldReply implements ReplySink, StreamedReply {
+  readonly length = 0;
+  /** The memory that the reply counts. Above `bytesMax` it is incomplete, and must be closed. */
+  bytes = 0;
+  bytesMax = Number.POSITIVE_INFINITY;
+  lastError: string | null = null;
+  /** The length of all strings, which the reply has at least in every protocol. */
+  private stringBytes = 0;
+  private readonly segments: Segment[] = [];
+  private readonly streamed = new Set<StreamedReply>();
   /** The argument of the last call of defers(). */
   private deferredBytes = 0;
 
+  constructor(private readonly options: HeldReplyOptions = {}) {}
+
+  get isTooLarge(): boolean {
+    return this.bytes > this.bytesMax;
+  }
+
+  // Sending
+
+  /** Call either this or close(), and that before any change is undone. */
   sendTo(reply: ReplySink): void {
-    const { strings } = this;
-    let at = 0;
-    for (const part of this.parts) {
-      if (typeof part !== 'number') part(reply);
+    if (this.options.isUnread) return this.close();
+    for (const late of this.streamed) late.watchCopy?.(null);
+    if (this.bytes > copiedBytesMax && reply.defers(this.stringBytes)) return reply.late(this);
+    this.streamed.clear();
+    for (let segment = this.unsent(); segment !== null; segment = this.unsent()) {
+      const call = segment.calls[segment.next]!;
+      if (typeof call !== 'object') sendCall(segment, call, reply);
+      else if (reply.defers(segment.numbers[segment.next++]!)) reply.late(call);
       else {
-        for (const end = at + part; at < end; at++) {
-          reply.bulk(strings!.bytes, strings!.start(at), strings!.end(at));
-        }
+        while (!call.next(reply));
+        call.close();
       }
     }
   }
 
-  /** Call instead of sendTo(), before the changes are undone. */
-  discard(): void {
-    for (const late of this.streamed) late.close();
+  next(reply: ReplySink): boolean {
+    let left = pieceBytesOf(reply, agreedLimits.streamedPieceBytes);
+    for (let segment = this.unsent(); segment !== null; segment = this.unsent()) {
+      if (left <= 0) return false;
+      const call = segment.calls[segment.next]!;
+      if (typeof call !== 'object') left -= sendCall(segment, call, reply);
+      else {
+        if (!call.next(reply)) return false;
+        call.close();
+        this.streamed.delete(call);
+        segment.next++;
+        left -= call.length || left;
+      }
+    }
+    return true;
+  }
+
+  /** Returns the segment with the next call, or null. Those before it are released. */
+  private unsent(): Segment | null {
+    const { segments } = this;
+    if (segments.length > 0 && segments[0]!.next === segments[0]!.calls.length) segments.shift();
+    return segments[0] ?? null;
+  }
+
+  get heldBytes(): number {
+    let held = 0;
+    for (const { bytes, calls } of this.segments)
+      held += bytes.length + calls.length * elementBytes;
+    for (const late of this.streamed) held += late.heldBytes;
+    return held;
+  }
+
+  close(): void {
+    for (const late of this.streamed) {
+      late.watchCopy?.(null);
+      late.close();
+    }
+    this.streamed.clear();
+    this.segments.length = 0;
+  }
+
+  // Recording
+
+  /** Counts a call. Returns the segment that has space for its bytes, or null if it is dropped. */
+  private add(call: Call, number = 0, length = 0): Segment | null {
+    this.bytes += length + (typeof call === 'string' ? elementBytes : objectBytes);
+    this.stringBytes += length;
+    if (this.options.isUnread || this.isTooLarge) return null;
+    let last = this.segments.at(-1);
+    if (!last || last.calls.length === segmentElements || last.used + length > last.bytes.length) {
+      const usual = Math.min(segmentBytes, firstSegmentBytes + 4 * (last?.used ?? 0));
+      last = new Segment(4 * length > segmentBytes ? length : Math.max(length, usual));
+      this.segments.push(last);
+    }
+    last.calls.push(call);
+    last.numbers.push(number);
+    last.used += length;
+    return last;
+  }
+
+  private addBytes(call: WithBytes, bytes: Uint8Array, start: number, end: number): void {
+    const length = end - start;
+    const segment = this.add(call, length, length);
+    if (segment !== null) copyBytes(segment.bytes, segment.used - length, bytes, start, end);
+  }
+
+  /** A text is copied too, because it may be a slice that keeps a far longer one in memory. */
+  private addText(call: WithBytes, text: string): void {
+    const { length } = text;
+    const segment = this.add(call, length, length);
+    if (segment === null) return;
+    const start = segment.used - length;
+    for (let at = 0; at < length; at++) segment.bytes[start + at] = text.charCodeAt(at);
+  }
+
+  get isFull(): boolean {
+    return this.options.of === 'read' && this.bytes > copiedBytesMax;
   }
 
   defers(bytes: number): boolean {
     this.deferredBytes = bytes;
-    return bytes > agreedLimits.streamedPieceBytes;
+    return bytes >= (this.options.streamedBytesMin ?? agreedLimits.streamedValueBytesMin);
   }
 
   late(late: StreamedReply): void {
-    const bytes = this.deferredBytes;
-    this.streamed.push(late);
-    this.parts.push((reply) => {
-      if (reply.defers(bytes)) return reply.late(late);
-      while (!late.next(reply));
-      late.close();
-    });
+    const isOfWrite = this.options.of === 'write';
+    if (isOfWrite && late.mayFail) {
+      while (!this.isTooLarge && !late.next(this));
+      return late.close();
+    }
+    this.bytes += late.heldBytes;
+    const isKept = this.add(late, this.deferredBytes) !== null;
+    const isWatched = isOfWrite && late.watchCopy !== undefined && !this.isTooLarge;
+    if (isWatched) late.watchCopy!(this);
+    if (isKept || isWatched) this.streamed.add(late);
+    else late.close();
+  }
+
+  /** Counts a value that had to be copied, because it has changed before it was sent. */
+  copied(bytes: number): void {
+    this.bytes += bytes;
   }
 
   bulk(bytes: Uint8Array, start: number, end: number): void {
-    const { parts } = this;
-    this.strings ??= new PackedStrings();
-    this.strings.add(bytes, start, end);
-    const last = parts.at(-1);
-    if (typeof last === 'number') parts[parts.length - 1] = last + 1;
-    else parts.push(1);
+    this.addBytes('bulk', bytes, start, end);
   }
 
   raw(bytes: Uint8Array): void {
-    const copy = new Uint8Array(bytes);
-    this.parts.push((reply) => reply.raw(copy));
+    this.addBytes('raw', bytes, 0, bytes.length);
   }
 
   byProtocol(write: (reply: ReplySink, protocol: 2 | 3) => void): void {
-    this.parts.push((reply) => reply.byProtocol(write));
-  }
-
-  ok(): void {
-    this.parts.push((reply) => reply.ok());
+    const both = new HeldReply({ isUnread: true });
+    write(both, 2);
+    write(both, 3);
+    this.bytes += both.bytes;
+    this.add((reply) => reply.byProtocol(write));
   }
 
   simple(text: string): void {
-    this.parts.push((reply) => reply.simple(text));
+    this.addText('simple', text);
   }
 
   error(text: string): void {
-    this.parts.push((reply) => reply.error(text));
-  }
-
-  integer(value: number | bigint): void {
-    this.parts.push((reply) => reply.integer(value));
+    this.lastError = text;
+    this.addText('error', text);
   }
 
   text(value: string): void {
-    this.parts.push((reply) => reply.text(value));
-  }
-
-  nil(): void {
-    this.parts.push((reply) => reply.nil());
-  }
-
-  nilArray(): void {
-    this.parts.push((reply) => reply.nilArray());
-  }
-
-  array(length: number): void {
-    this.parts.push((reply) => reply.array(length));
-  }
-
-  map(length: number): void {
-    this.parts.push((reply) => reply.map(length));
-  }
-
-  set(length: number): void {
-    this.parts.push((reply) => reply.set(length));
-  }
-
-  pairs(length: number): void {
-    this.parts.push((reply) => reply.pairs(length));
-  }
-
-  pair(): void {
-    this.parts.push((reply) => reply.pair());
-  }
-
-  nestedMap(length: number): void {
-    this.parts.push((reply) => reply.nestedMap(length));
-  }
-
-  nested(): void {
-    this.parts.push((reply) => reply.nested());
-  }
-
-  double(value: number, text?: string): void {
-    this.parts.push((reply) => reply.double(value, text));
+    this.addText('bulk', value);
   }
 
   bigNumber(digits: string): void {
-    this.parts.push((reply) => reply.bigNumber(digits));
-  }
-
-  boolean(value: boolean): void {
-    this.parts.push((reply) => reply.boolean(value));
+    this.addText('bigNumber', digits);
   }
 
   verbatim(format: string, text: string): void {
-    this.parts.push((reply) => reply.verbatim(format, text));
+    this.addText('verbatim', verbatimFormat(format) + text);
   }
+
+  integer(value: number | bigint): void {
+    if (typeof value === 'number') this.add('integer', value);
+    else this.add((reply) => reply.integer(value));
+  }
+
+  double(value: number, text?: string): void {
+    if (text === undefined) this.add('double', value);
+    else this.add((reply) => reply.double(value, text));
+  }
+
+  boolean(value: boolean): void {
+    this.add('boolean', Number(value));
+  }
+
+  ok(): void {
+    this.add('ok');
+  }
+
+  nil(): void {
+    this.add('nil');
+  }
+
+  nilArray(): void {
+    this.add('nilArray');
+  }
+
+  pair(): void {
+    this.add('pair');
+  }
+
+  nested(): void {
+    this.add('nested');
+  }
+
+  array(length: number): void {
+    this.add('array', length);
+  }
+
+  map(length: number): void {
+    this.add('map', length);
+  }
+
+  set(length: number): void {
+    this.add('set', length);
+  }
+
+  pairs(length: number): void {
+    this.add('pairs', length);
+  }
+
+  nestedMap(length: number): void {
+    this.add('nestedMap', length);
+  }
+}
+
+/** Sends the next call of a segment, and returns its approximate length. */
+function sendCall(segment: Segment, call: Exclude<Call, StreamedReply>, reply: ReplySink): number {
+  const number = segment.numbers[segment.next++]!;
+  const { bytes, sent: start } = segment;
+  const end = start + number;
+  switch (call) {
+    case 'bulk':
+      reply.bulk(bytes, start, end);
+      break;
+    case 'raw':
+      reply.raw(bytes.subarray(start, end));
+      break;
+    case 'simple':
+    case 'error':
+    case 'bigNumber':
+      reply[call](textOfBytes(bytes, start, end));
+      break;
+    case 'verbatim':
+      reply.verbatim(textOfBytes(bytes, start, start + 3), textOfBytes(bytes, start + 3, end));
+      break;
+    default:
+      if (typeof call === 'function') call(reply);
+      else if (call === 'boolean') reply.boolean(number === 1);
+      else reply[call](number);
+      return elementBytes;
+  }
+  segment.sent = end;
+  return elementBytes + number;
 }

@@ -23,6 +23,7 @@ import { type ApplyContext, mayTakeLong, type WriteSpec } from './command-spec.j
 import { HeldReply } from './held-reply.js';
 import { heldBytes } from './key-access.js';
 import { keyPositions } from './key-arguments.js';
+import { applyOnTrial } from './reply-limit.js';
 import { stringBytesMax } from './spec-helpers.js';
 
 /**
@@ -61,7 +62,7 @@ function needsMemory(spec: WriteSpec, args: Args): boolean {
   return spec.flags.includes('denyoom') && (spec.needsMemory?.(args) ?? true);
 }
 
-const mayAdd = (spec: WriteSpec, args: Args) =>
+export const mayAdd = (spec: WriteSpec, args: Args) =>
   needsMemory(spec, args) || alsoAdding.has(spec.name);
 
 export function applyWithinCapacity(
@@ -71,7 +72,7 @@ export function applyWithinCapacity(
   reply: ReplySink,
 ): void {
   const refusal = memoryRefusal(context, spec, args);
-  if (refusal !== null) return reply.error(refusal);
+  if (refusal !== null) return reply.error(context.keyspace.budget.noteLimit(refusal));
   // A write of strings allocates at most one block for each argument.
   const isPlain = spec.group === 'string' && context.keyspace.capacity.hasRoomForBlocks(args.count);
   if (isPlain) spec.apply(context, args, reply);
@@ -98,6 +99,26 @@ function memoryRefusal(context: ApplyContext, spec: WriteSpec, args: Args): stri
   return valueTooLargeText(capacity.valueBytesMax);
 }
 
+/**
+ * Returns true if no capacity refuses writes with this many arguments and bytes together, which
+ * store nothing but these. As for one command, only the state before them decides.
+ */
+export function admitsTogether(
+  { keyspace }: ApplyContext,
+  count: number,
+  bytes: number,
+  adds: boolean,
+): boolean {
+  const { capacity, usedBytes } = keyspace;
+  // Nodes that COPY has shared are copied when they change.
+  const unshared = Math.min(count * MEMBER_CHANGE_BYTES, 2 * usedBytes);
+  const needed = growthMax * (bytes + count * chargeOf(0)) + unshared;
+  if (needed > (capacity.pagesToGrow - roundingPages) * SLAB_PAGE_BYTES) return false;
+  if (!adds) return true;
+  if (capacity.isOverdrawn && !keyspace.canEvict()) return false;
+  return capacity.hasRoomForBlocks(0) && usedBytes < capacity.limits.fullTreeBytesMin;
+}
+
 /** Returns the pages for a write that may build a larger value than the memory holds, or null. */
 function pagesInMemory(context: ApplyContext, spec: WriteSpec, args: Args): number | null {
   const { keyspace } = context;
@@ -111,7 +132,8 @@ function pagesInMemory(context: ApplyContext, spec: WriteSpec, args: Args): numb
 function checkAndApply(context: ApplyContext, spec: WriteSpec, args: Args, reply: ReplySink): void {
   const { capacity } = context.keyspace;
   const refusal = capacity.lastRefusal ?? treeRefusal(context, spec, args);
-  if (refusal !== null && mayAdd(spec, args)) return reply.error(refusal);
+  if (refusal !== null && mayAdd(spec, args))
+    return reply.error(context.keyspace.budget.noteLimit(refusal));
   const { pagesToGrow } = capacity;
   const inMemory = pagesInMemory(context, spec, args);
   const free = (pagesToGrow - roundingPages) * SLAB_PAGE_BYTES;
@@ -120,9 +142,10 @@ function checkAndApply(context: ApplyContext, spec: WriteSpec, args: Args, reply
   }
   const addressable = needsMemory(spec, args) ? pagesToGrow : capacity.pagesToRemove;
   const pages = Math.min(addressable, inMemory ?? addressable);
-  // A script is undone as a whole.
-  if (context.keyspace.isUndoable) applyWithPages(pages, context, spec, args, reply);
-  else applyOnTrial(pages, context, spec, args, reply);
+  // A script or a transaction is undone as a whole.
+  if (context.keyspace.isUndoable) return applyWithPages(pages, context, spec, args, reply);
+  const held = new HeldReply({ streamedBytesMin: agreedLimits.streamedPieceBytes + 1 });
+  applyOnTrial(context, held, reply, () => applyWithPages(pages, context, spec, args, held));
 }
 
 /** Returns the error if a key of the command has a tree that must not grow, or null. */
@@ -143,7 +166,11 @@ function treeRefusal(context: ApplyContext, spec: WriteSpec, args: Args): string
   return null;
 }
 
-function slotsOf({ keyspace, database }: ApplyContext, spec: WriteSpec, args: Args): number[] {
+export function slotsOf(
+  { keyspace, database }: ApplyContext,
+  spec: WriteSpec,
+  args: Args,
+): number[] {
   return keyPositions(spec, args)
     .map((key) => keyspace.find(args.bytes, args.start(key), args.end(key), database))
     .filter((slot) => slot !== ABSENT);
@@ -206,26 +233,4 @@ function applyWithPages(
     blocks.pagesAllowed = Number.POSITIVE_INFINITY;
     blocks.longBytesAllowed = Number.POSITIVE_INFINITY;
   }
-}
-
-function applyOnTrial(
-  pages: number,
-  context: ApplyContext,
-  spec: WriteSpec,
-  args: Args,
-  reply: ReplySink,
-): void {
-  const { keyspace } = context;
-  const held = new HeldReply();
-  keyspace.beginUndoable();
-  try {
-    applyWithPages(pages, context, spec, args, held);
-  } catch (error) {
-    if (!(error instanceof CapacityError)) throw error;
-    held.discard();
-    keyspace.undoChanges();
-    return reply.error(error.message);
-  }
-  keyspace.keepChanges();
-  held.sendTo(reply);
 }

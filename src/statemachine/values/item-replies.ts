@@ -3,7 +3,6 @@
  * in pieces and show the items as they were at the time of the command.
  */
 import { agreedLimits } from '../../agreed-limits.js';
-import { limits } from '../../limits.js';
 import { pieceBytesOf, type ReplySink, type StreamedReply } from '../../resp/reply-sink.js';
 import type { StreamedView } from '../keyspace/keyspace-view.js';
 import type { HeldTree } from '../keyspace/trees/held-tree.js';
@@ -116,7 +115,7 @@ export function replyItem(
 ): void {
   tree.read();
   const { bytes, start, end } = tree.nodes;
-  if (end - start >= limits.streamedValueBytesMin && reply.defers(end - start)) {
+  if (end - start >= agreedLimits.streamedValueBytesMin && reply.defers(end - start)) {
     return reply.late(new ItemsReply(keyspace.holdTree(tree, 1), strings, all));
   }
   begin(strings, reply);

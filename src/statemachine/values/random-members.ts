@@ -34,7 +34,11 @@ export interface RandomWanted {
 }
 
 /** Parses `count [word]`, from argument 2 on. Returns an error text if they are invalid. */
-export function randomWanted(args: Args, word: string): RandomWanted | string {
+export function randomWanted(
+  { keyspace }: ReadContext,
+  args: Args,
+  word: string,
+): RandomWanted | string {
   const parsed = parseInt64(args.bytes, args.start(2), args.end(2));
   if (parsed === null) return notAnInteger;
   const count = BigInt(parsed);
@@ -43,7 +47,7 @@ export function randomWanted(args: Args, word: string): RandomWanted | string {
   if (args.count > 4 || (hasValues && !args.is(3, word))) return syntaxError;
   const isTooLong = count < -longMax / 2n || count > longMax / 2n;
   if (hasValues && isTooLong) return 'ERR value is out of range';
-  if (count < -randomRepeatsMax) return tooManyRepeats;
+  if (count < -randomRepeatsMax) return keyspace.budget.noteLimit(tooManyRepeats);
   return { count: Number(count), hasValues };
 }
 

@@ -4,8 +4,12 @@
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
-import { limits } from '../../limits.js';
-import { pieceBytesOf, type ReplySink, type StreamedReply } from '../../resp/reply-sink.js';
+import {
+  type CopyWatcher,
+  pieceBytesOf,
+  type ReplySink,
+  type StreamedReply,
+} from '../../resp/reply-sink.js';
 import type { Budget } from '../bytes/budget.js';
 import { copyBytes } from '../bytes/byte-ranges.js';
 import { latin1Bytes } from '../bytes/latin1.js';
@@ -41,7 +45,7 @@ export function replyRange(
   reply: ReplySink,
 ): void {
   const length = to - from;
-  const isLong = length >= limits.streamedValueBytesMin;
+  const isLong = length >= agreedLimits.streamedValueBytesMin;
   if (isLong ? reply.defers(length) : length > 2 * overheadBytes && reply.isFull === true) {
     return reply.late(new ValueReply(keyspace.holdValue(slot), from, to));
   }
@@ -62,6 +66,10 @@ export abstract class ReplyOfValue implements StreamedReply {
 
   get heldBytes(): number {
     return overheadBytes + this.value.heldBytes;
+  }
+
+  watchCopy(watcher: CopyWatcher | null): void {
+    this.value.watcher = watcher;
   }
 
   abstract next(reply: ReplySink): boolean;
@@ -194,6 +202,7 @@ class KeyCount extends OfKeys {
 
 /** Collects all keys before it replies, because an array begins with its length. */
 class KeysReply extends OfKeys {
+  readonly mayFail = true;
   private allFound = false;
   /** The keys found so far as bulk strings. The last part, which is not full yet, is in `part`. */
   private readonly parts: Uint8Array[] = [];

@@ -81,7 +81,8 @@ export function changeTree<Opened extends Collection>(
   const { keyspace } = context;
   const slot = ofType(code, context, context.peek(args, key), reply);
   if (slot === null) return;
-  if (grows && !fitsMemory(context, slot, args.byteLength)) return reply.error(largerThanMemory);
+  if (grows && !fitsMemory(context, slot, args.byteLength))
+    return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
   if (slot === ABSENT) collection.create();
   else keyspace.openTree(slot, collection);
   collection.listener = keyspace.listener?.members ?? null;
@@ -123,7 +124,7 @@ export function storeTree(
   const value = handleOf(collection);
   const isTooLarge = keyspace.maxmemory > 0 && tree.charge > keyspace.maxmemory;
   if (isTooLarge || count === 0) keyspace.dropTree(value);
-  if (isTooLarge) return reply.error(largerThanMemory);
+  if (isTooLarge) return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
   reply.integer(count);
   if (count > 0) {
     context.put(args, key, value, 0, code);
@@ -135,10 +136,11 @@ export function storeTree(
 
 /** Returns false if the value would be larger than maxmemory by itself with `more` bytes. */
 export function fitsMemory(context: ApplyContext, slot: number, more: number): boolean {
-  const { keyspace, returnsElements } = context;
+  const { keyspace, returnsElements, isAdmitted } = context;
   const { maxmemory } = keyspace;
   return (
     returnsElements ||
+    isAdmitted ||
     maxmemory === 0 ||
     more + (slot === ABSENT ? 0 : keyspace.charge(slot)) <= maxmemory
   );

@@ -130,7 +130,7 @@ describe('a script that is ended', () => {
     expect(machine.run('GETRANGE', 'long', '900000', '-1')).toBe('$4\r\nkept\r\n');
   });
 
-  it('leaves the other commands of its transaction', () => {
+  it('undoes the other commands of its transaction too', () => {
     const machine = withKeys();
     const builder = new TransactionBuilder();
     const commands = [
@@ -139,8 +139,8 @@ describe('a script that is ended', () => {
       ['APPEND', 'k', '!'],
     ];
     for (const words of commands) builder.queue(specOf(words[0]!), argsOf(...words));
-    expect(machine.exec(builder.build())).toMatch(/^\*3\r\n:3\r\n-ERR .* nothing .*\r\n:5\r\n$/);
-    expect(valuesIn(machine)).toBe('$5\r\nkept!\r\n:3\r\n');
+    expect(machine.exec(builder.build())).toMatch(/^-EXECABORT .* takes too many steps\r\n$/);
+    expect(valuesIn(machine)).toBe(kept);
   });
 
   itLong('keeps its changes below level 5', () => {

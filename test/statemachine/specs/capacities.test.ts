@@ -84,7 +84,7 @@ describe('a write that needs more pages than are left', () => {
     expect(machine.run('DEL', 'a', 'b', 'copy', 'list')).toBe(':4\r\n');
   });
 
-  it('fails alone in a transaction, and its refusal is repeated by TGCACHE ONCE', () => {
+  it('undoes its transaction, and its refusal is repeated by TGCACHE ONCE', () => {
     const machine = filled();
     leaveNoPage(machine);
     const union = ['SUNIONSTORE', 'to', 'a', 'b'];
@@ -92,7 +92,7 @@ describe('a write that needs more pages than are left', () => {
     for (const words of [union, ['DEL', 'copy']]) {
       builder.queue(specOf(words[0]!), argsOf(...words), 0);
     }
-    expect(machine.exec(builder.build())).toMatch(new RegExp(`^\\*2\r\n${noPage}.*\r\n:1\r\n$`));
+    expect(machine.exec(builder.build())).toMatch(/^-EXECABORT .* no page of memory is free/);
     const session = machine.openSession();
     expect(machine.once(session, 1, ...union)).toContain(noPage);
     machine.run('DEL', 'a', 'b');

@@ -22,7 +22,8 @@ function exists(context: ReadContext, args: Args, reply: ReplySink, isMultiple: 
     results.push(filter?.has(args.bytes, args.start(at), args.end(at)) ?? false);
   }
   reply.worked?.(filter?.steps ?? 0);
-  if (results.length < args.count - 2) return reply.error(tooManyProbes);
+  if (results.length < args.count - 2)
+    return reply.error(context.keyspace.budget.noteLimit(tooManyProbes));
   if (isMultiple) reply.array(results.length);
   for (const result of results) reply.boolean(result);
 }

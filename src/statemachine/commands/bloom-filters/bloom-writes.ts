@@ -132,7 +132,8 @@ function addItems(
 ): readonly (boolean | string)[] {
   const results: (boolean | string)[] = [];
   for (let at = from; at < args.count; at++) {
-    if (filter.isExhausted(args.count - from)) return [...results, tooManyProbes];
+    if (filter.isExhausted(args.count - from))
+      return [...results, context.keyspace.budget.noteLimit(tooManyProbes)];
     const isNew = !filter.has(args.bytes, args.start(at), args.end(at));
     const error = isNew ? makeSpace(context, filter) : null;
     if (error !== null) return [...results, error];

@@ -35,6 +35,7 @@ import { distanceBetween } from './distances.js';
 import { distanceText, positionAt, unitAt } from './geo-arguments.js';
 import { geohashText, type Position, positionOf, scoreOf } from './geo-hash.js';
 import { FoundMembers, GeoSearch, replyPosition } from './geo-search.js';
+import { tooManyVertices } from './polygon.js';
 import {
   levelOfSearch,
   type SearchForm,
@@ -128,6 +129,7 @@ function openSearch(context: ReadContext, args: Args, reply: ReplySink, form: Se
   if (set !== null) keyspace.openTree(slot, set);
   const options = searchOptions(args, form, set, levelOfRead(context));
   if (typeof options !== 'string') return { set, options };
+  if (options === tooManyVertices) keyspace.budget.noteLimit(options);
   reply.error(options);
   return null;
 }

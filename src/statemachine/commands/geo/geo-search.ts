@@ -104,7 +104,8 @@ export class GeoSearch {
   private add(bytes: Uint8Array, { start, end, score }: MemberItem, distance: number): void {
     const most = agreedLimits.foundPositionsMax;
     if (this.members.count === most) {
-      throw new CapacityError(capacityText(`a search finds at most ${most} positions`));
+      const refusal = capacityText(`a search finds at most ${most} positions`);
+      throw new CapacityError(this.allowance.budget.noteLimit(refusal));
     }
     this.members.add(bytes, start, end);
     this.distances.push(distance);
@@ -125,6 +126,7 @@ export class GeoSearch {
 /** The reply of a search that stores nothing. */
 export class FoundMembers implements StreamedReply {
   readonly length = 0;
+  readonly mayFail = true;
   private readonly steps: Generator<void, void>;
   private isDone = false;
   private sent = 0;

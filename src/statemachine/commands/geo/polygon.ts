@@ -8,6 +8,9 @@ import { positionAt } from './geo-arguments.js';
 import type { Position } from './geo-hash.js';
 import { cos, sin } from './trigonometry.js';
 
+const { polygonVerticesMax } = agreedLimits;
+export const tooManyVertices = `ERR a polygon has at most ${polygonVerticesMax} vertices`;
+
 /** Parses a number of vertices and their positions, or returns an error text. */
 export function verticesAt(args: Args, index: number): readonly Position[] | string {
   const count = integerAt(args, index);
@@ -15,8 +18,7 @@ export function verticesAt(args: Args, index: number): readonly Position[] | str
   if (count < 3 || index + 2 * count >= args.count) {
     return 'ERR GEOSEARCH BYPOLYGON must have at least 3 vertices';
   }
-  const most = agreedLimits.polygonVerticesMax;
-  if (count > most) return `ERR a polygon has at most ${most} vertices`;
+  if (count > polygonVerticesMax) return tooManyVertices;
   const vertices: Position[] = [];
   for (let nth = 0; nth < count; nth++) {
     const vertex = positionAt(args, index + 1 + 2 * nth);

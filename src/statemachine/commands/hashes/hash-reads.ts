@@ -3,6 +3,7 @@ import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { HashItems } from '../../keyspace/trees/hash-items.js';
 import type { ReadContext, ReadSpec } from '../../specs/command-spec.js';
+import { limitedRead } from '../../specs/reply-limit.js';
 import { oneKey, readSpec, withKeyUses } from '../../specs/spec-helpers.js';
 import { replyItem, replyItems } from '../../values/item-replies.js';
 import { LivePlaces, randomWanted, replyRandom } from '../../values/random-members.js';
@@ -72,7 +73,7 @@ function hstrlen(context: ReadContext, args: Args, reply: ReplySink): void {
 }
 
 function hrandfield(context: ReadContext, args: Args, reply: ReplySink): void {
-  const wanted = args.count === 2 ? null : randomWanted(args, 'WITHVALUES');
+  const wanted = args.count === 2 ? null : randomWanted(context, args, 'WITHVALUES');
   if (typeof wanted === 'string') return reply.error(wanted);
   const hash = openHash(context, args, reply);
   if (hash === undefined) return;
@@ -124,7 +125,7 @@ export const hashReads: readonly ReadSpec[] = [
       summary: 'Returns the values of fields of a hash.',
       syntax: 'key field [field ...]',
     },
-    hmget,
+    limitedRead('streamedValueBytesMin', hmget),
   ),
   readSpec(
     212,

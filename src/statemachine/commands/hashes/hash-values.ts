@@ -1,5 +1,6 @@
-/** Helpers with which the commands for hashes find, read and change them. */
-import { limits } from '../../../limits.js';
+/** The code of the type, as stored in the keyspace. */
+
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { HashItems, TIMED } from '../../keyspace/trees/hash-items.js';
@@ -10,7 +11,6 @@ import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
 import { type ItemStrings, replyItem } from '../../values/item-replies.js';
 import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js';
 
-/** The code of the type, as stored in the keyspace. */
 export const hashCode = 8;
 /** Members below this level do not know hashes (levels.ts). */
 export const hashLevel = 4;
@@ -45,7 +45,7 @@ export function replyValue(
   if (!finds(hash, args, field)) return reply.nil();
   hash.readValue();
   const { bytes, start, end } = hash.tree.nodes;
-  if (end - start < limits.streamedValueBytesMin) reply.bulk(bytes, start, end);
+  if (end - start < agreedLimits.streamedValueBytesMin) reply.bulk(bytes, start, end);
   else replyItem(keyspace, hash.tree, new HashStrings(hash, 'values'), reply);
 }
 

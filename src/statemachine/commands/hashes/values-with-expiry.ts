@@ -7,6 +7,7 @@ import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { HashItems } from '../../keyspace/trees/hash-items.js';
 import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
 import { levelOfParser, newerLevel, redis8Level } from '../../specs/newer-options.js';
+import { limitedWrite } from '../../specs/reply-limit.js';
 import { noCheck, oneKey, syntaxError, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { dueOf, type ExpireUnit, unitAt } from '../../values/expire-time.js';
 import {
@@ -249,7 +250,7 @@ export const valuesWithExpiry: readonly WriteSpec[] = [
         'PXAT unix-time-milliseconds | PERSIST] FIELDS numfields field [field ...]',
     },
     noCheck,
-    hgetex,
+    limitedWrite('streamedValueBytesMin', hgetex),
   ),
   writeSpec(
     361,
@@ -262,6 +263,6 @@ export const valuesWithExpiry: readonly WriteSpec[] = [
       syntax: 'key FIELDS numfields field [field ...]',
     },
     noCheck,
-    hgetdel,
+    limitedWrite('streamedValueBytesMin', hgetdel),
   ),
 ];

@@ -89,7 +89,9 @@ function mergeAll(
   registers: Uint8Array,
   reply: ReplySink,
 ): boolean | null {
-  if (!context.keyspace.budget.admits(args.count * mergeSteps, 0, reply)) return null;
+  const { budget } = context.keyspace;
+  const merged = budget.countsRealCost ? 1 + countPresent(context, args) : args.count;
+  if (!budget.admits(merged * mergeSteps, 0, reply)) return null;
   let isDense = false;
   for (let key = 1; key < args.count; key++) {
     const value = valueIn(context, context.find(args, key), reply);
@@ -101,6 +103,12 @@ function mergeAll(
     return null;
   }
   return isDense;
+}
+
+function countPresent(context: ReadContext, args: Args): number {
+  let count = 0;
+  for (let key = 1; key < args.count; key++) if (context.peek(args, key) !== ABSENT) count++;
+  return count;
 }
 
 /**

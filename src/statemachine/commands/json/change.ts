@@ -14,7 +14,7 @@ import { ChangedPaths } from './json-links.js';
 import { tooLarge } from './packer.js';
 import { Document, type Place } from './pages.js';
 import type { Step } from './reader.js';
-import { Refusal } from './work.js';
+import { LimitRefusal, Refusal } from './work.js';
 
 export type WriteCall = Call<ApplyContext>;
 
@@ -107,7 +107,7 @@ export class Change {
   private checkSize(): void {
     if (this.stored === null && this.opened !== null) return;
     const refusal = this.refusalFor(this.document.tree.charge);
-    if (refusal !== null) throw new Refusal(refusal);
+    if (refusal !== null) throw new LimitRefusal(refusal);
   }
 
   /** Runs `edit`, and stores the document if it returns true. */

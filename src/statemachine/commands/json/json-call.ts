@@ -15,7 +15,7 @@ import { parseJson } from './parse-json.js';
 import { Path, type Segment, WrongPath } from './path-syntax.js';
 import { Reader } from './reader.js';
 import { Selection } from './selection.js';
-import { Refusal, Work } from './work.js';
+import { LimitRefusal, Refusal, Work } from './work.js';
 
 export const jsonCode = 13;
 /** Members below this level know no documents (levels.ts). */
@@ -75,6 +75,7 @@ export function answering<Context extends ReadContext>(
       answer = command(call);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
+      if (error instanceof LimitRefusal) context.keyspace.budget.noteLimit(error.message);
       answer = (sink) => sink.error(error.message);
     }
     context.keyspace.budget.addToTransaction(call.work.steps);
@@ -103,7 +104,7 @@ export class Call<Context extends ReadContext = ReadContext> {
     const { args } = this;
     if (index >= args.count) return legacyRoot;
     if (args.length(index) > agreedLimits.jsonPathBytesMax) {
-      throw new Refusal(`ERR a path has at most ${agreedLimits.jsonPathBytesMax} bytes`);
+      throw new LimitRefusal(`ERR a path has at most ${agreedLimits.jsonPathBytesMax} bytes`);
     }
     this.work.add(args.length(index));
     return new Path(args.text(index));

@@ -25,7 +25,7 @@ import { isContainer, isNumber } from './selection.js';
 import { expanded, type Format, formatNamed, numberAnswer, wrongFormat } from './structures.js';
 import { innermostFirst } from './targets.js';
 import { textOf } from './text-reply.js';
-import { Refusal } from './work.js';
+import { LimitRefusal, Refusal } from './work.js';
 
 interface Edit<Result> {
   readonly event: string;
@@ -216,7 +216,7 @@ function inserting(
   let depth = 0;
   for (let at = first; at < call.args.count; at++) {
     const value = call.value(at);
-    if (values.length + value.length > agreedLimits.jsonBytesMax) throw new Refusal(tooLarge);
+    if (values.length + value.length > agreedLimits.jsonBytesMax) throw new LimitRefusal(tooLarge);
     values.add(value);
     depth = Math.max(depth, depthOf(value, 0));
   }

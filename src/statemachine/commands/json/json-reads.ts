@@ -3,6 +3,7 @@ import { latin1Bytes } from '../../bytes/latin1.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { chargeOf } from '../../keyspace/trees/item-tree.js';
 import type { KeyspaceSpec } from '../../specs/command-spec.js';
+import { limitedRead } from '../../specs/reply-limit.js';
 import { oneKey, readSpec, withKeyUses } from '../../specs/spec-helpers.js';
 import {
   type Answer,
@@ -223,7 +224,8 @@ function spec(
 ) {
   const complexity = 'O(N) for the values that the path visits';
   const all = { ...described, complexity, syntax: 'key [path]', ...more };
-  return readSpec(opcode, `json.${name}`, arity, all, answering('jsonReadStepsMax', read));
+  const limited = limitedRead('streamedPieceBytes', answering('jsonReadStepsMax', read));
+  return readSpec(opcode, `json.${name}`, arity, all, limited);
 }
 
 const counted = { answerOf: countOf, mayBeMissing: false };

@@ -11,7 +11,7 @@ import { Document, type Place, placeOf } from './pages.js';
 import type { Path } from './path-syntax.js';
 import type { Step } from './reader.js';
 import { outermost } from './targets.js';
-import { Refusal } from './work.js';
+import { LimitRefusal, Refusal } from './work.js';
 
 const notAtRoot = 'ERR new objects must be created at the root';
 /** The work of merging a longer patch counts towards the limit. */
@@ -168,7 +168,7 @@ export function multipleSet(call: WriteCall): Answer {
     }
     const { maxmemory } = call.context.keyspace;
     const charge = [...changed].reduce((sum, change) => sum + change.grownCharge, 0);
-    if (maxmemory > 0 && charge > maxmemory) throw new Refusal(largerThanMemory);
+    if (maxmemory > 0 && charge > maxmemory) throw new LimitRefusal(largerThanMemory);
   } catch (error) {
     if (error instanceof Refusal) for (const change of drafts.values()) change.discard();
     throw error;

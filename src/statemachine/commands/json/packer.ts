@@ -13,7 +13,7 @@ import {
   Tag,
   writeHead,
 } from './packed.js';
-import { Refusal } from './work.js';
+import { LimitRefusal, Refusal } from './work.js';
 
 const [levels, megabytes] = [agreedLimits.jsonDepthMax, agreedLimits.jsonBytesMax / 2 ** 20];
 export const tooDeep = `ERR recursion limit exceeded: a document has at most ${levels} levels`;
@@ -51,7 +51,8 @@ export class Packer {
   /** Call after each entry of an array or object. */
   checkSize(more = 0): void {
     const heads = HEAD_BYTES_MAX * this.depth;
-    if (this.out.length + more - heads > agreedLimits.jsonBytesMax) throw new Refusal(tooLarge);
+    if (this.out.length + more - heads > agreedLimits.jsonBytesMax)
+      throw new LimitRefusal(tooLarge);
   }
 
   close(at: number, tag: number, entries: number): void {

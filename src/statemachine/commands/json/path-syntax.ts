@@ -8,7 +8,7 @@ import { ByteBuffer } from './byte-buffer.js';
 import { addDouble, addInteger, addStringHead, Tag } from './packed.js';
 import { type Place, placeOf } from './pages.js';
 import { isUtf8 } from './utf8.js';
-import { Refusal } from './work.js';
+import { LimitRefusal, Refusal } from './work.js';
 
 export type Segment =
   | { readonly is: 'names'; readonly names: readonly Uint8Array[] }
@@ -180,7 +180,7 @@ class PathParser {
 
   private filter(): Filter {
     if (++this.depth > agreedLimits.jsonFilterDepthMax) {
-      throw new Refusal(`ERR a filter has at most ${agreedLimits.jsonFilterDepthMax} levels`);
+      throw new LimitRefusal(`ERR a filter has at most ${agreedLimits.jsonFilterDepthMax} levels`);
     }
     const alternatives: Filter[] = [];
     do {

@@ -12,7 +12,7 @@ import {
   wordRanges,
 } from './regex-syntax.js';
 import { pointAt, pointBytes } from './utf8.js';
-import { Refusal, type Work } from './work.js';
+import { LimitRefusal, type Refusal, type Work } from './work.js';
 
 /** Continues at `next` after a character or boundary; without one, also at `other`. */
 interface Instruction {
@@ -141,5 +141,7 @@ export class Regex {
 
 function tooLong(): Refusal {
   const most = agreedLimits.jsonRegexSizeMax;
-  return new Refusal(`ERR a regular expression has at most ${most} parts, with its repetitions`);
+  return new LimitRefusal(
+    `ERR a regular expression has at most ${most} parts, with its repetitions`,
+  );
 }

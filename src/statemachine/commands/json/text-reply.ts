@@ -159,6 +159,10 @@ class TextReply implements StreamedReply {
     private readonly allowance: Allowance | null,
   ) {}
 
+  get mayFail(): boolean {
+    return this.allowance !== null;
+  }
+
   get heldBytes(): number {
     const partsBytes = this.parts.reduce((sum, part) => sum + part.length, 0);
     return PAGE_BYTES + this.held.heldBytes + this.pagesBytes + partsBytes;

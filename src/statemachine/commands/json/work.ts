@@ -4,6 +4,9 @@ import type { Budget } from '../../bytes/budget.js';
 /** Ends a command. The message is its error reply. */
 export class Refusal extends Error {}
 
+/** Ends a command at a limit that Redis does not have. */
+export class LimitRefusal extends Refusal {}
+
 /** A step is about the time that it takes to visit one value, or to search this many bytes. */
 const BYTES_PER_STEP = 32;
 const TEXT_BYTES_PER_STEP = 8;
@@ -33,7 +36,7 @@ export class Work {
   add(steps: number): void {
     this.steps += steps;
     if (this.steps <= this.stepsMax) return;
-    throw new Refusal(
+    throw new LimitRefusal(
       'ERR the command takes too many steps in this document: ' +
         'use a path that visits fewer values, or several commands',
     );

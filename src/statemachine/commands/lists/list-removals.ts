@@ -193,7 +193,7 @@ export function move(
   const { bytes, start, end } = lists.tree.nodes;
   const element = bytes.slice(start, end);
   if (source !== target && !fitsMemory(context, target, element.length)) {
-    return reply.error(largerThanMemory);
+    return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
   }
   replyItem(keyspace, lists.tree, elements, reply);
   const take = (list: ListItems) => {

@@ -89,6 +89,7 @@ const indexBytes = 8;
 
 class ElementSearch implements StreamedReply {
   readonly length = 0;
+  readonly mayFail = true;
   private readonly found: number[] = [];
   /** Number of matches to skip before the first one that is returned. */
   private skipped: number;

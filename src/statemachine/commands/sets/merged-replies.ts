@@ -1,14 +1,9 @@
-/** Replies of SINTER, SUNION, SDIFF and SINTERCARD for large sets, which are created in steps. */
+/** Replies of SINTER, SUNION, SDIFF, SINTERCARD and ZINTERCARD that are created in steps. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
-import { Allowance } from '../../bytes/budget.js';
 import { collectStep } from '../../bytes/capacity-error.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
-import type { StreamedView } from '../../keyspace/keyspace-view.js';
-import type { SetItems } from '../../keyspace/trees/set-items.js';
-import type { Operation } from './set-algebra.js';
-import { stepsPerResult } from './set-algebra.js';
-import { heldMembers, memberStart, SetMerge } from './set-merge.js';
+import type { SetMerge } from './set-merge.js';
 
 /** Approximate memory of a waiting reply in addition to the data that it holds. */
 const overheadBytes = 1000;
@@ -16,19 +11,16 @@ const overheadBytes = 1000;
 /** Collects all members before it replies, because the reply begins with their number. */
 export class MergedMembers implements StreamedReply {
   readonly length = 0;
-  private readonly merge: SetMerge;
+  readonly mayFail = true;
   private readonly steps: Generator<void, void>;
   private readonly members: PackedStrings;
   private isMerged = false;
   private sent = 0;
 
-  constructor(keyspace: StreamedView, operation: Operation, sets: readonly (SetItems | null)[]) {
-    this.members = new PackedStrings(
-      new Allowance(keyspace.budget, stepsPerResult(operation, sets)),
-    );
-    this.merge = new SetMerge(operation, sets, heldMembers(keyspace));
-    this.steps = this.merge.visit((item, start, end) => {
-      this.members.add(item, memberStart(item, start), end);
+  constructor(private readonly merge: SetMerge) {
+    this.members = new PackedStrings(merge.allowance);
+    this.steps = merge.visit(({ bytes, start, end }) => {
+      this.members.add(bytes, start, end);
       return true;
     });
   }
@@ -58,13 +50,15 @@ export class MergedMembers implements StreamedReply {
 /** Counts members up to a limit; 0 means none. */
 export class MergedCount implements StreamedReply {
   readonly length = 0;
-  private readonly merge: SetMerge;
+  readonly mayFail = true;
   private readonly steps: Generator<void, void>;
   private count = 0;
 
-  constructor(keyspace: StreamedView, sets: readonly (SetItems | null)[], limit: number) {
-    this.merge = new SetMerge('inter', sets, heldMembers(keyspace));
-    this.steps = this.merge.visit(() => ++this.count !== limit);
+  constructor(
+    private readonly merge: SetMerge,
+    limit: number,
+  ) {
+    this.steps = merge.visit(() => ++this.count !== limit);
   }
 
   get heldBytes(): number {
@@ -72,9 +66,9 @@ export class MergedCount implements StreamedReply {
   }
 
   next(reply: ReplySink): boolean {
-    if (!this.steps.next().done) return false;
-    reply.integer(this.count);
-    return true;
+    const outcome = collectStep(this.steps, reply);
+    if (outcome === 'done') reply.integer(this.count);
+    return outcome !== 'more';
   }
 
   close(): void {

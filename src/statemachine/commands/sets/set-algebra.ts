@@ -4,9 +4,15 @@
  */
 
 import { comparedBytesPerStep } from '../../bytes/budget.js';
-import type { SetItems } from '../../keyspace/trees/set-items.js';
+import type { StreamedView } from '../../keyspace/keyspace-view.js';
+import {
+  forEachMember,
+  hasMember,
+  type Operand,
+  type Operands,
+  type Operation,
+} from './operands.js';
 
-export type Operation = 'inter' | 'union' | 'diff';
 /** What the operations return, in words. */
 export const resultOf = {
   inter: 'the intersection',
@@ -21,7 +27,7 @@ export type VisitMember = (bytes: Uint8Array, start: number, end: number) => boo
 const searchesMax = 10_000;
 
 /** Returns true if the sets are so large that they should be merged. */
-export function areLarge(operation: Operation, sets: readonly (SetItems | null)[]): boolean {
+export function areLarge(operation: Operation, sets: Operands): boolean {
   const counts = sets.map((set) => set?.count ?? 0);
   const searches =
     operation === 'union'
@@ -29,50 +35,6 @@ export function areLarge(operation: Operation, sets: readonly (SetItems | null)[
       : counts.length *
         (operation === 'inter' ? counts.reduce((one, other) => Math.min(one, other)) : counts[0]!);
   return searches > searchesMax;
-}
-
-/** Memory of an open set with its position. */
-export const openSetBytes = 4000;
-/** Memory of a member of a small set, which a merge sorts first. */
-const sortedMemberBytes = 200;
-/** Steps for opening a set, and for a member of the result. */
-const openSteps = 100;
-const resultSteps = 12;
-
-interface Operand {
-  readonly count: number;
-  readonly isSorted: boolean;
-  readonly tree: { readonly charge: number };
-}
-
-/** Returns the steps for one member of the result. A union looks at all sets to find it. */
-export function stepsPerResult(operation: Operation, sets: readonly unknown[]): number {
-  return resultSteps + (operation === 'union' ? sets.filter((set) => set !== null).length / 2 : 0);
-}
-
-/** Returns the work and the memory of an operation, apart from its result (bytes/budget.ts). */
-export function demandOf(
-  operation: Operation,
-  sets: readonly (Operand | null)[],
-  isStored: boolean,
-): readonly [steps: number, bytes: number] {
-  const main = isStored ? mainPart(operation, sets) : null;
-  const held = sets.filter((set) => set !== null);
-  const sum = (of: (set: Operand) => number) =>
-    held.reduce((total, set) => (set === main ? total : total + of(set)), 0);
-  const stepsOf = (set: Operand | null) =>
-    set === null ? 0 : set.count + set.tree.charge / comparedBytesPerStep / 4;
-  let read = sum(stepsOf);
-  if (operation === 'inter')
-    read = sets.reduce((least, set) => Math.min(least, stepsOf(set)), read);
-  else if (operation === 'diff' && main === null) read = stepsOf(sets[0]!);
-  const sorted = sum((set) => (set.isSorted ? 0 : set.count));
-  // A union reads each member once. Otherwise it is searched in every set.
-  const perMember = operation === 'union' && main === null ? 2 : 2 * held.length;
-  return [
-    held.length * openSteps + sorted * resultSteps + read * perMember,
-    held.length * openSetBytes + sorted * sortedMemberBytes,
-  ];
 }
 
 /** Smaller results are not worth a copy. */
@@ -85,10 +47,7 @@ const copiedShare = 10;
  * result is then a copy of it, which shares its tree, with few changes. Returns null if there is
  * none.
  */
-export function mainPart<Part extends { readonly count: number }>(
-  operation: Operation,
-  parts: readonly (Part | null)[],
-): Part | null {
+export function mainPart(operation: Operation, parts: Operands): Operand | null {
   const held = parts.filter((part) => part !== null);
   if (operation === 'inter' || held.length === 0) return null;
   const largest = held.reduce((one, other) => (other.count > one.count ? other : one));
@@ -98,38 +57,49 @@ export function mainPart<Part extends { readonly count: number }>(
   return others * copiedShare <= main.count ? main : null;
 }
 
-/** Visits the members of the result. A set is null if its key does not exist. */
+/** Visits the members of the result. */
 export function visitResult(
+  keyspace: StreamedView,
   operation: Operation,
-  sets: readonly (SetItems | null)[],
+  sets: Operands,
   visit: VisitMember,
 ): void {
   const held = sets.filter((set) => set !== null);
-  const [first] = sets;
-  if (operation === 'inter') {
-    const [smallest, ...others] = held.sort((one, other) => one.count - other.count);
-    if (held.length === sets.length) visitMembers(smallest!, others, true, visit);
-  } else if (operation === 'diff') {
-    if (first) visitMembers(first, held.slice(1), false, visit);
-  } else {
-    for (const [at, set] of held.entries()) visitMembers(set, held.slice(0, at), false, visit);
+  if (operation === 'union') {
+    for (const [at, set] of held.entries())
+      visitMembers(keyspace, set, held.slice(0, at), false, visit);
+    return;
   }
+  const inOthers = operation === 'inter';
+  if (inOthers ? held.length < sets.length : sets[0] === null) return;
+  if (inOthers) held.sort((one, other) => one.count - other.count);
+  visitMembers(keyspace, held[0]!, held.slice(1), inOthers, visit);
 }
+
+const searchSteps = 6;
 
 /** Visits the members that are in all other sets, or in none of them. */
 function visitMembers(
-  set: SetItems,
-  others: readonly SetItems[],
+  keyspace: StreamedView,
+  set: Operand,
+  others: readonly Operand[],
   inOthers: boolean,
   visit: VisitMember,
 ): void {
-  const { tree } = set;
-  const { nodes } = tree;
-  tree.seekAt(0);
-  for (let more = tree.exists(); more; more = tree.next()) {
-    set.readField();
-    const { bytes, start, end } = nodes;
-    if (!others.every((other) => other.find(bytes, start, end) === inOthers)) continue;
-    if (!visit(bytes, start, end)) return;
-  }
+  forEachMember(keyspace, set, (bytes, start, end) => {
+    for (const other of others)
+      if (hasMember(keyspace, other, bytes, start, end) !== inOthers) return true;
+    return visit(bytes, start, end);
+  });
+}
+
+/** Returns the work of visitResult() at most, which is little unless members are large. */
+export function stepsOfSearches(operation: Operation, sets: Operands): number {
+  const held = sets.filter((set) => set !== null);
+  const once = ({ count, charge }: Operand) => count * searchSteps + charge / comparedBytesPerStep;
+  if (operation === 'union') return held.reduce((sum, set, at) => sum + once(set) * (at + 1), 0);
+  const smaller = (one: Operand | null, other: Operand | null) =>
+    one && other && (other.count < one.count ? other : one);
+  const first = operation === 'inter' ? sets.reduce(smaller) : sets[0];
+  return first ? once(first) * held.length : 0;
 }

@@ -1,215 +1,261 @@
 /**
- * Intersections, unions and differences of large sets. Their members are sorted by the same hash,
- * so all sets are read side by side, from the first member to the last. This is faster than many
- * searches, and can be done in steps: each yield is a point at which others can be served.
+ * Unions, intersections and differences of sets and sorted sets. The small ones are combined in a
+ * table at once. That and the large ones are then read side by side, in the order of the hashes of
+ * their members. So the work grows with the input times the logarithm of the number of large sets.
+ * It can be done in steps: each yield is a point at which others can be served.
  */
+import { Allowance, AllowanceError, comparedBytesPerStep } from '../../bytes/budget.js';
+import { CapacityError } from '../../bytes/capacity-error.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
-import type { Collection } from '../../keyspace/trees/collection.js';
-import type { ItemTree } from '../../keyspace/trees/item-tree.js';
-import { lengthBytes } from '../../keyspace/trees/lengths.js';
-import { HASH_BYTES } from '../../keyspace/trees/member-items.js';
-import { compare } from '../../keyspace/trees/nodes.js';
-import type { SetItems } from '../../keyspace/trees/set-items.js';
-import type { Operation, VisitMember } from './set-algebra.js';
+import {
+  type Cursor,
+  CursorHeap,
+  compareMembers,
+  END,
+  MemberKey,
+  TreeCursor,
+  weighted,
+} from './member-cursors.js';
+import { MemberTable, tableMemberBytes } from './member-table.js';
+import { stepsPerResult } from './merge-costs.js';
+import { forEachMember, type Operand, type Operands, type Operation } from './operands.js';
 
-/** Number of members that are read in one step. */
-const stepMembers = 4096;
+/** Combines two scores of a member. Infinity and its opposite add up to 0, as in Redis. */
+export type Aggregate = (one: number, other: number) => number;
 
-/** The members of a set in the order of their items, as HeldTree reads them. */
-export interface SortedMembers {
-  /** The item that read() found. */
-  readonly bytes: Uint8Array;
-  readonly start: number;
-  readonly end: number;
-  readonly heldBytes: number;
-  exists(): boolean;
-  read(): void;
-  next(): void;
-  /** Continues with the first member that is not before this item. */
-  skipTo(item: Uint8Array, from: number, to: number): void;
-  close(): void;
+/** Returns false if no further members are needed. */
+export type VisitMerged = (member: MemberKey, score: number) => boolean;
+
+export interface SetMergeOptions {
+  /** True if others may write between the steps. */
+  readonly isHeld: boolean;
+  readonly aggregate?: Aggregate;
+  /** True if each member counts as if it had the score 1. */
+  readonly isCounted?: boolean;
+  /** What sorting adds to the cost of a member of the result. */
+  readonly sorting?: { readonly steps: number; readonly bytes: number };
 }
 
-/** Opens a large set or sorted set, whose first items are sorted by the hashes of the members. */
-export type OpenMembers = (set: Pick<Collection, 'tree'>) => SortedMembers;
+/** The work between two yields. */
+const yieldSteps = 16_384;
+/** The work for reading a member, for adding it to the table, and for opening a large set. */
+const readSteps = 2;
+const tableSteps = 6;
+const cursorSteps = 40;
+const cursorBytes = 1200;
+/** A sorted tree up to this charge goes into the table too, as a cursor would take more memory. */
+const tableChargeMax = 1024;
 
-/** Opens sets that may change while they are read. */
-export function heldMembers(keyspace: StreamedView): OpenMembers {
-  return ({ tree }) => {
-    tree.seekAt(0);
-    return keyspace.holdTree(tree, Number.POSITIVE_INFINITY);
-  };
-}
-
-/** Opens a set that does not change until it has been read. */
-export const presentMembers: OpenMembers = ({ tree }) => new PresentMembers(tree);
-
-/** Number of members that are compared before a search. */
-const nearMembers = 8;
-
-class PresentMembers implements SortedMembers {
-  bytes: Uint8Array = new Uint8Array(0);
-  start = 0;
-  end = 0;
-  readonly heldBytes = 0;
-  private isPresent: boolean;
-
-  constructor(private readonly tree: ItemTree) {
-    tree.seekAt(0);
-    this.isPresent = tree.exists();
-  }
-
-  exists(): boolean {
-    return this.isPresent;
-  }
-
-  read(): void {
-    const { nodes } = this.tree;
-    this.tree.read();
-    this.bytes = nodes.bytes;
-    this.start = nodes.start;
-    this.end = nodes.end;
-  }
-
-  next(): void {
-    this.isPresent = this.tree.next();
-  }
-
-  skipTo(item: Uint8Array, from: number, to: number): void {
-    for (let left = nearMembers; this.isPresent && left > 0; left--) {
-      this.read();
-      if (compare(this.bytes, this.start, this.end, item, from, to) >= 0) return;
-      this.next();
-    }
-    if (!this.isPresent) return;
-    this.tree.seek(item, from, to);
-    this.isPresent = this.tree.exists();
-  }
-
-  close(): void {}
-}
-
-/** The members of a small set, whose items are not sorted. */
-export class FewMembers implements SortedMembers {
-  bytes: Uint8Array = new Uint8Array(0);
-  readonly start = 0;
-  end = 0;
-  readonly heldBytes = 0;
-  private place = 0;
-
-  constructor(private readonly items: readonly Uint8Array[]) {}
-
-  exists(): boolean {
-    return this.place < this.items.length;
-  }
-
-  read(): void {
-    this.bytes = this.items[this.place]!;
-    this.end = this.bytes.length;
-  }
-
-  next(): void {
-    this.place++;
-  }
-
-  skipTo(item: Uint8Array, from: number, to: number): void {
-    for (; this.exists(); this.next()) {
-      this.read();
-      if (compare(this.bytes, 0, this.end, item, from, to) >= 0) return;
-    }
-  }
-
-  close(): void {}
-}
-
-/** Returns the position of the member in its item. */
-export function memberStart(item: Uint8Array, start: number): number {
-  return start + HASH_BYTES + lengthBytes(item[start + HASH_BYTES]!);
-}
+const isSmall = ({ isSorted, charge }: Operand) => !isSorted || charge <= tableChargeMax;
 
 export class SetMerge {
-  private readonly sets: readonly (SortedMembers | null)[];
+  /** The budget of the merge together with its result. */
+  readonly allowance: Allowance;
+  /** The same, but null at the levels that estimate the merge beforehand. */
+  private readonly own: Allowance | null;
+  private readonly aggregate: Aggregate;
+  private readonly cursors: Cursor[] = [];
+  private readonly key = new MemberKey();
+  /** The work that the allowance has not got yet. */
+  private steps = 0;
+  /** The limit that the small sets have reached already, or null. */
+  private failure: CapacityError | null = null;
 
   constructor(
+    private readonly keyspace: StreamedView,
     private readonly operation: Operation,
-    sets: readonly (SetItems | null)[],
-    open: OpenMembers,
+    operands: Operands,
+    private readonly options: SetMergeOptions,
   ) {
-    // The smallest set decides how many members an intersection reads.
-    const ordered =
-      operation === 'inter'
-        ? [...sets].sort((one, other) => (one?.count ?? 0) - (other?.count ?? 0))
-        : sets;
-    this.sets = ordered.map((set) => {
-      if (set === null) return null;
-      return set.isSorted ? open(set) : new FewMembers(set.sortedFields());
-    });
+    const { budget } = keyspace;
+    const { steps, bytes } = options.sorting ?? { steps: 0, bytes: 0 };
+    this.allowance = new Allowance(
+      budget,
+      stepsPerResult(budget, operation, operands) + steps,
+      bytes,
+    );
+    this.own = budget.countsRealCost ? this.allowance : null;
+    this.aggregate = options.aggregate ?? Math.max;
+    try {
+      this.open(operands);
+    } catch (error) {
+      if (!(error instanceof CapacityError)) throw error;
+      this.failure = error;
+    }
+  }
+
+  private open(operands: Operands): void {
+    const { operation } = this;
+    const sets = operands.filter((set) => set !== null);
+    if (operation === 'diff') {
+      if (operands[0]) this.openDifference(sets[0]!, sets.slice(1));
+    } else if (operation === 'union' || sets.length === operands.length) {
+      // Redis adds the scores in this order, too, which can change the last digit.
+      sets.sort((one, other) => one.count - other.count);
+      let smallCount = sets.length;
+      while (smallCount > 0 && !isSmall(sets[smallCount - 1]!)) smallCount--;
+      this.addTable(operation, sets.slice(0, smallCount));
+      this.addTrees(sets.slice(smallCount));
+    }
+  }
+
+  private openDifference(first: Operand, others: readonly Operand[]): void {
+    const small = others.filter(isSmall);
+    if (isSmall(first)) this.addTable('diff', [first, ...small]);
+    else {
+      this.addTrees([first]);
+      this.addTable('union', small);
+    }
+    this.addTrees(others.filter((set) => !isSmall(set)));
+  }
+
+  private addTrees(sets: readonly Operand[]): void {
+    const { isCounted = false, isHeld } = this.options;
+    this.own?.hold(sets.length * cursorBytes);
+    this.own?.work(sets.length * cursorSteps);
+    for (const set of sets) {
+      const cursor = new TreeCursor(this.keyspace, set, isCounted, isHeld);
+      cursor.rank = this.cursors.push(cursor);
+    }
+  }
+
+  private addTable(operation: Operation, sets: readonly Operand[]): void {
+    if (sets.length === 0) return;
+    const { aggregate, own } = this;
+    const { isCounted = false } = this.options;
+    // This is done at once, so too much of it is refused before it begins.
+    own?.work(
+      sets.reduce(
+        (sum, { count, charge }) => sum + count * readSteps + charge / comparedBytesPerStep,
+        0,
+      ),
+    );
+    const table = new MemberTable();
+    const { scores, hits } = table;
+    let nth = 0;
+    const combine = (bytes: Uint8Array, start: number, end: number, given: number) => {
+      const score = weighted(given, sets[nth]!.weight, isCounted);
+      const index = table.find(bytes, start, end);
+      if (index < 0) {
+        if (operation !== 'union' && nth > 0) return;
+        own?.hold(tableMemberBytes + end - start);
+        this.steps += tableSteps;
+        table.add(bytes, start, end, score || 0);
+      } else if (operation === 'union') scores[index] = aggregate(scores[index]!, score || 0);
+      else {
+        scores[index] = aggregate(scores[index]!, score);
+        hits[index]!++;
+      }
+    };
+    for (; nth < sets.length; nth++) {
+      forEachMember(this.keyspace, sets[nth]!, combine);
+      this.steps += table.probes / 4;
+      table.probes = 0;
+      this.countSteps();
+    }
+    table.sort(operation === 'inter' ? sets.length - 1 : 0);
+    table.rank = this.cursors.push(table);
+  }
+
+  private countSteps(): void {
+    this.own?.work(this.steps);
+    this.steps = 0;
   }
 
   get heldBytes(): number {
-    return this.sets.reduce((sum, set) => sum + (set?.heldBytes ?? 0), 0);
+    return this.cursors.reduce((sum, cursor) => sum + cursor.heldBytes, 0);
   }
 
-  /** Visits the items of the result in their order. */
-  *visit(visit: VisitMember): Generator<void, void> {
-    const held = this.sets.filter((set) => set !== null);
-    const [first] = this.sets;
-    if (this.operation === 'union') yield* this.visitUnion(held, visit);
-    else if (this.operation === 'diff' || held.length === this.sets.length) {
-      if (first) yield* this.visitFirst(first, held.slice(1), visit);
-    }
-  }
-
-  /** Visits the members of one set that are in all others, or for a difference in none of them. */
-  private *visitFirst(
-    set: SortedMembers,
-    others: readonly SortedMembers[],
-    visit: VisitMember,
-  ): Generator<void, void> {
-    const inOthers = this.operation === 'inter';
-    for (let left = stepMembers; set.exists(); set.next()) {
-      set.read();
-      const { bytes, start, end } = set;
-      const isWanted = others.every((other) => isIn(other, bytes, start, end) === inOthers);
-      if (isWanted && !visit(bytes, start, end)) return;
-      if (--left > 0) continue;
-      left = stepMembers;
+  /** Visits the members of the result in the order of a large set. @throws CapacityError */
+  *visit(visit: VisitMerged): Generator<void, void> {
+    if (this.failure !== null) throw this.failure;
+    const { cursors, operation } = this;
+    for (const cursor of cursors) cursor.read();
+    const heap = new CursorHeap(
+      operation === 'inter' ? [] : cursors.slice(operation === 'diff' ? 1 : 0),
+    );
+    for (;;) {
+      const isDone = this.visitSome(heap, visit);
+      this.countSteps();
+      if (isDone) return;
       yield;
+      for (const cursor of cursors) cursor.read();
     }
   }
 
-  private *visitUnion(sets: readonly SortedMembers[], visit: VisitMember): Generator<void, void> {
-    for (let left = stepMembers; ; left--) {
-      let first: SortedMembers | null = null;
-      for (const set of sets) {
-        if (!set.exists()) continue;
-        set.read();
-        const order = first === null ? -1 : compareItems(set, first);
-        // An equal member of an earlier set has been found.
-        if (order === 0) set.next();
-        else if (order < 0) first = set;
-      }
-      if (first === null) return;
-      if (!visit(first.bytes, first.start, first.end)) return;
+  /** Does all steps at once. Returns the error of the budget, or null. */
+  visitAll(visit: VisitMerged): string | null {
+    try {
+      for (const steps = this.visit(visit); !steps.next().done; );
+      return null;
+    } catch (error) {
+      if (error instanceof AllowanceError || error === this.failure)
+        return (error as Error).message;
+      throw error;
+    }
+  }
+
+  /** Returns true at the end. */
+  private visitSome(heap: CursorHeap, visit: VisitMerged): boolean {
+    const { cursors, operation, key } = this;
+    while (this.steps < yieldSteps + cursors.length * readSteps) {
+      const first = operation === 'union' ? heap.first : cursors[0];
+      if (first === undefined || first.hash === END) return true;
+      key.copy(first);
+      let score = first.score || 0;
       first.next();
-      if (left > 0) continue;
-      left = stepMembers;
-      yield;
+      this.countRead();
+      if (operation === 'union') score = this.scoreInAny(heap, score);
+      else if (operation === 'inter') score = this.scoreInAll(score);
+      else if (this.isInAny(heap)) continue;
+      if (!Number.isNaN(score) && !visit(key, score)) return true;
     }
+    return false;
+  }
+
+  private countRead(): void {
+    this.steps += readSteps + (this.key.end >>> 5);
+  }
+
+  /** Adds the scores of the key in the further sets that have it, and moves past it. */
+  private scoreInAny(heap: CursorHeap, firstScore: number): number {
+    for (let score = firstScore; ; ) {
+      this.steps += heap.update();
+      const { first } = heap;
+      if (first === undefined || compareMembers(first, this.key) !== 0) return score;
+      score = this.aggregate(score, first.score || 0);
+      first.next();
+      this.countRead();
+    }
+  }
+
+  /** Returns NaN if one of the further sets does not have the key. */
+  private scoreInAll(firstScore: number): number {
+    const { cursors, key } = this;
+    let score = firstScore;
+    for (let nth = 1; nth < cursors.length; nth++) {
+      const cursor = cursors[nth]!;
+      this.countRead();
+      if (cursor.hash !== END && compareMembers(cursor, key) < 0) cursor.skipTo(key);
+      if (compareMembers(cursor, key) !== 0) return Number.NaN;
+      score = this.aggregate(score, cursor.score);
+    }
+    return score;
+  }
+
+  private isInAny(heap: CursorHeap): boolean {
+    for (let { first } = heap; first !== undefined; first = heap.first) {
+      const order = compareMembers(first, this.key);
+      if (order >= 0) return order === 0;
+      first.skipTo(this.key);
+      this.steps += heap.update();
+      this.countRead();
+    }
+    return false;
   }
 
   close(): void {
-    for (const set of this.sets) set?.close();
+    for (const cursor of this.cursors) cursor.close();
+    this.cursors.length = 0;
   }
-}
-
-function isIn(set: SortedMembers, item: Uint8Array, from: number, to: number): boolean {
-  set.skipTo(item, from, to);
-  if (!set.exists()) return false;
-  set.read();
-  return compare(set.bytes, set.start, set.end, item, from, to) === 0;
-}
-
-function compareItems(one: SortedMembers, other: SortedMembers): number {
-  return compare(one.bytes, one.start, one.end, other.bytes, other.start, other.end);
 }

@@ -4,6 +4,7 @@ import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { SetEncoding, type SetItems } from '../../keyspace/trees/set-items.js';
 import type { ReadContext, ReadSpec } from '../../specs/command-spec.js';
+import { replyLimited } from '../../specs/reply-limit.js';
 import { allKeys, oneKey, readSpec, syntaxError, withKeyUses } from '../../specs/spec-helpers.js';
 import { replyItem, replyItems } from '../../values/item-replies.js';
 import { randomWanted, replyRandom } from '../../values/random-members.js';
@@ -11,8 +12,10 @@ import { sendStreamed } from '../../values/streamed-replies.js';
 import { replyScan } from '../../values/tree-scan.js';
 import { HashStrings } from '../hashes/hash-values.js';
 import { MergedCount, MergedMembers } from './merged-replies.js';
-import { areLarge, type Operation, resultOf, visitResult } from './set-algebra.js';
-import { openSet, openSets, setLevel } from './set-values.js';
+import type { Operation } from './operands.js';
+import { areLarge, resultOf, visitResult } from './set-algebra.js';
+import { SetMerge } from './set-merge.js';
+import { findSets, openSet, setLevel } from './set-values.js';
 
 const described = { group: 'set', level: setLevel } as const;
 const slow = { ...described, flags: [], complexity: 'O(N)' } as const;
@@ -51,7 +54,7 @@ function smismember(context: ReadContext, args: Args, reply: ReplySink): void {
 
 function srandmember(context: ReadContext, args: Args, reply: ReplySink): void {
   if (args.count > 3) return reply.error(syntaxError);
-  const wanted = args.count === 2 ? null : randomWanted(args, '');
+  const wanted = args.count === 2 ? null : randomWanted(context, args, '');
   if (typeof wanted === 'string') return reply.error(wanted);
   const set = openSet(context, args, reply);
   if (set === undefined) return;
@@ -79,20 +82,25 @@ function sscan(context: ReadContext, args: Args, reply: ReplySink): void {
  */
 function combine(operation: Operation): ReadSpec['read'] {
   return (context, args, reply) => {
-    const sets = openSets(context, args, 1, args.count, reply, operation);
+    const sets = findSets(context, args, 1, args.count, reply, operation);
     if (sets === null) return;
+    const { keyspace } = context;
     if (areLarge(operation, sets)) {
-      return sendStreamed(new MergedMembers(context.keyspace, operation, sets), true, reply);
+      const merge = new SetMerge(keyspace, operation, sets, { isHeld: true });
+      return sendStreamed(new MergedMembers(merge), true, reply);
     }
-    let count = 0;
-    visitResult(operation, sets, () => {
+    let [count, length] = [0, 0];
+    visitResult(keyspace, operation, sets, (_bytes, start, end) => {
       count++;
+      length += end - start;
       return true;
     });
-    reply.set(count);
-    visitResult(operation, sets, (bytes, start, end) => {
-      reply.bulk(bytes, start, end);
-      return true;
+    replyLimited(keyspace, length, reply, (sink) => {
+      sink.set(count);
+      visitResult(keyspace, operation, sets, (bytes, start, end) => {
+        sink.bulk(bytes, start, end);
+        return true;
+      });
     });
   };
 }
@@ -119,13 +127,14 @@ function sintercard(context: ReadContext, args: Args, reply: ReplySink): void {
   }
   const limit = cardLimit(args, Number(numberOfKeys));
   if (typeof limit === 'string') return reply.error(limit);
-  const sets = openSets(context, args, 2, 2 + Number(numberOfKeys), reply, 'inter');
+  const sets = findSets(context, args, 2, 2 + Number(numberOfKeys), reply, 'inter');
   if (sets === null) return;
   if (areLarge('inter', sets)) {
-    return sendStreamed(new MergedCount(context.keyspace, sets, limit), true, reply);
+    const merge = new SetMerge(context.keyspace, 'inter', sets, { isHeld: true });
+    return sendStreamed(new MergedCount(merge, limit), true, reply);
   }
   let count = 0;
-  visitResult('inter', sets, () => ++count !== limit);
+  visitResult(context.keyspace, 'inter', sets, () => ++count !== limit);
   reply.integer(count);
 }
 

@@ -2,12 +2,13 @@
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { type Int64, parseInt64 } from '../../bytes/numbers.js';
-import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { SetEncoding, SetItems } from '../../keyspace/trees/set-items.js';
 import type { ReadContext } from '../../specs/command-spec.js';
 import { ofType } from '../../specs/key-access.js';
 import { openTree, type TreeKind } from '../../values/tree-access.js';
-import { demandOf, type Operation, openSetBytes } from './set-algebra.js';
+import { admitsKeys, admitsOperands } from './merge-costs.js';
+import { type Operand, type Operands, type Operation, operandAt } from './operands.js';
+import { areLarge, stepsOfSearches } from './set-algebra.js';
 
 /** The code of the type, as stored in the keyspace. */
 export const setCode = 9;
@@ -35,10 +36,10 @@ export function openSet(
 }
 
 /**
- * Opens the sets of several arguments at the same time, with null for missing keys. Returns null if
+ * Finds the sets of several arguments, with null for missing keys. Returns null if
  * one of them holds another type, after an error reply.
  */
-export function openSets(
+export function findSets(
   context: ReadContext,
   args: Args,
   first: number,
@@ -46,18 +47,19 @@ export function openSets(
   reply: ReplySink,
   operation: Operation,
   isStored = false,
-): readonly (SetItems | null)[] | null {
+): Operands | null {
   const { keyspace } = context;
-  if (!keyspace.budget.admits(0, (end - first) * openSetBytes, reply)) return null;
-  const sets: (SetItems | null)[] = [];
+  if (!admitsKeys(keyspace.budget, end - first, reply)) return null;
+  const sets: (Operand | null)[] = [];
   for (let index = first; index < end; index++) {
     const slot = ofType(setCode, context, context.find(args, index), reply);
     if (slot === null) return null;
-    const set = slot === ABSENT ? null : new SetItems(keyspace.collection(SetItems).tree.nodes);
-    if (set !== null) keyspace.openTree(slot, set);
-    sets.push(set);
+    sets.push(operandAt(keyspace, slot));
   }
-  return keyspace.budget.admits(...demandOf(operation, sets, isStored), reply) ? sets : null;
+  const { budget } = keyspace;
+  if (!admitsOperands(budget, operation, sets, isStored, reply)) return null;
+  if (!budget.countsRealCost || areLarge(operation, sets)) return sets;
+  return budget.admits(stepsOfSearches(operation, sets), 0, reply) ? sets : null;
 }
 
 /** Adds a member and chooses the encoding as Redis does. Returns true if the member is new. */

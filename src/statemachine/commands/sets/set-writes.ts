@@ -2,7 +2,7 @@
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import { ABSENT } from '../../keyspace/keyspace-view.js';
+import { ABSENT, type StreamedView } from '../../keyspace/keyspace-view.js';
 import { SetEncoding, SetItems } from '../../keyspace/trees/set-items.js';
 import { type ApplyContext, fewArguments, type WriteSpec } from '../../specs/command-spec.js';
 import { ofType, removeKey } from '../../specs/key-access.js';
@@ -19,16 +19,17 @@ import { replyItems } from '../../values/item-replies.js';
 import { admitsPicks } from '../../values/random-members.js';
 import { changeTree, handleOf, storeTree } from '../../values/tree-access.js';
 import { HashStrings } from '../hashes/hash-values.js';
+import { stepsPerResult } from './merge-costs.js';
 import {
-  areLarge,
-  mainPart,
+  forEachMember,
+  type Operand,
+  type Operands,
   type Operation,
-  resultOf,
-  stepsPerResult,
-  visitResult,
-} from './set-algebra.js';
-import { memberStart, presentMembers, SetMerge } from './set-merge.js';
-import { addMember, growing, openSets, setCode, setLevel, shrinking } from './set-values.js';
+  openOperand,
+} from './operands.js';
+import { areLarge, mainPart, resultOf, visitResult } from './set-algebra.js';
+import { SetMerge } from './set-merge.js';
+import { addMember, findSets, growing, setCode, setLevel, shrinking } from './set-values.js';
 
 const described = { group: 'set', level: setLevel } as const;
 
@@ -117,21 +118,20 @@ function spop(context: ApplyContext, args: Args, reply: ReplySink): void {
 function store(operation: Operation): WriteSpec['apply'] {
   return (context, args, reply) => {
     const { keyspace } = context;
-    const sources = openSets(context, args, 2, args.count, reply, operation, true);
+    const sources = findSets(context, args, 2, args.count, reply, operation, true);
     if (sources === null) return;
     const result = keyspace.collection(SetItems);
     const main = mainPart(operation, sources);
     if (main === null) result.create();
-    if (main !== null) changeCopy(operation, main, sources, result);
+    if (main !== null) changeCopy(keyspace, operation, main, sources, result);
     else if (areLarge(operation, sources)) {
-      const steps = stepsPerResult(operation, sources);
-      createMerged(operation, sources, result, keyspace.budget.stepsLeft / steps);
-      if (!keyspace.budget.admits(result.count * steps, 0, reply)) {
-        keyspace.budget.addToTransaction(result.count * steps);
-        return keyspace.dropTree(handleOf(result));
+      const refusal = createMerged(keyspace, operation, sources, result);
+      if (refusal !== null) {
+        keyspace.dropTree(handleOf(result));
+        return reply.error(refusal);
       }
     } else {
-      visitResult(operation, sources, (...member) => {
+      visitResult(keyspace, operation, sources, (...member) => {
         addMember(result, ...member);
         return true;
       });
@@ -142,34 +142,42 @@ function store(operation: Operation): WriteSpec['apply'] {
 
 /** Creates the result as a copy of one set, to which the others are added or removed. */
 function changeCopy(
+  keyspace: StreamedView,
   operation: Operation,
-  main: SetItems,
-  sources: readonly (SetItems | null)[],
+  main: Operand,
+  sources: Operands,
   result: SetItems,
 ): void {
-  result.openCopy(main);
-  const others = sources.filter((set) => set !== main);
-  visitResult('union', others, (...member) => {
-    if (operation === 'union') addMember(result, ...member);
-    else result.delete(...member);
-    return true;
-  });
+  result.openCopy(openOperand(keyspace, main));
+  for (const set of sources) {
+    if (set === null || set === main) continue;
+    forEachMember(keyspace, set, (bytes, start, end) => {
+      if (operation === 'union') addMember(result, bytes, start, end);
+      else result.delete(bytes, start, end);
+    });
+  }
 }
 
-/** Creates the result of large sets, whose members arrive in the order of a large set. */
+/** Creates the result of large sets, in their order. Returns the error of the budget, or null. */
 function createMerged(
+  keyspace: StreamedView,
   operation: Operation,
-  sources: readonly (SetItems | null)[],
+  sources: Operands,
   result: SetItems,
-  countMax: number,
-): void {
-  const steps = new SetMerge(operation, sources, presentMembers).visit((item, start, end) => {
-    const isLarge = result.isSorted && result.encoding === SetEncoding.hashtable;
-    if (isLarge) result.addLast(item, start, end);
-    else addMember(result, item, memberStart(item, start), end);
-    return result.count <= countMax;
-  });
-  while (!steps.next().done);
+): string | null {
+  const { budget } = keyspace;
+  const steps = stepsPerResult(budget, operation, sources);
+  const countMax = budget.stepsLeft / steps;
+  const merge = new SetMerge(keyspace, operation, sources, { isHeld: false });
+  const refusal =
+    merge.visitAll(({ bytes, start, end }) => {
+      const isLarge = result.isSorted && result.encoding === SetEncoding.hashtable;
+      if (isLarge) result.addLast(bytes, 1, end);
+      else addMember(result, bytes, start, end);
+      return result.count <= countMax;
+    }) ?? budget.refusal(result.count * steps, 0);
+  if (refusal !== null) budget.addToTransaction(result.count * steps);
+  return refusal;
 }
 
 export const setWrites: readonly WriteSpec[] = [

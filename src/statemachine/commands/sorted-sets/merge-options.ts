@@ -3,11 +3,9 @@
 import type { Args } from '../../../resp/args.js';
 import { newerLevel } from '../../specs/newer-options.js';
 import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
-import type { Operation } from '../sets/set-algebra.js';
+import type { Operation } from '../sets/operands.js';
+import type { Aggregate } from '../sets/set-merge.js';
 import { parseScore } from './scores.js';
-
-/** Combines two scores of a member. Infinity and its opposite add up to 0, as in Redis. */
-export type Aggregate = (one: number, other: number) => number;
 
 /** Infinity times 0 is not a number, and then changes neither the minimum nor the maximum. */
 const numberOr = (value: number, otherwise: number) => (Number.isNaN(value) ? otherwise : value);

@@ -4,11 +4,10 @@
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
-import { Allowance, type Budget } from '../../bytes/budget.js';
 import { collectStep } from '../../bytes/capacity-error.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
 import type { SortedSetItems, UseMember } from '../../keyspace/trees/sorted-set-items.js';
-import type { ScoreMerge } from './score-merge.js';
+import type { SetMerge } from '../sets/set-merge.js';
 import { sortByScore } from './score-order.js';
 import { addMember, Encoding } from './sorted-set-values.js';
 
@@ -20,6 +19,7 @@ const memberBytes = 16;
 /** Memory of the score of a member and of its place, while the members are sorted. */
 const sortingBytes = 40;
 const sortingSteps = 20;
+export const sorting = { steps: sortingSteps, bytes: sortingBytes } as const;
 
 export class ScoredMembers {
   readonly members: PackedStrings;
@@ -27,10 +27,8 @@ export class ScoredMembers {
   /** The numbers of the members in their order, after sort(). */
   private order: Uint32Array = new Uint32Array(0);
 
-  constructor(budget: Budget, { resultSteps }: ScoreMerge) {
-    this.members = new PackedStrings(
-      new Allowance(budget, resultSteps + sortingSteps, sortingBytes),
-    );
+  constructor({ allowance }: SetMerge) {
+    this.members = new PackedStrings(allowance);
   }
 
   get count(): number {
@@ -89,8 +87,8 @@ export class ScoredMembers {
 }
 
 /** Reads and sorts the result of a merge. Each yield is the end of a step. */
-export function* mergeAndSort(merge: ScoreMerge, result: ScoredMembers): Generator<void, void> {
-  yield* merge.visit((bytes, start, end, score) => {
+export function* mergeAndSort(merge: SetMerge, result: ScoredMembers): Generator<void, void> {
+  yield* merge.visit(({ bytes, start, end }, score) => {
     result.add(bytes, start, end, score);
     return true;
   });
@@ -104,17 +102,17 @@ const overheadBytes = 1000;
 /** The reply of ZUNION, ZINTER and ZDIFF. */
 export class MergedScores implements StreamedReply {
   readonly length = 0;
+  readonly mayFail = true;
   private readonly result: ScoredMembers;
   private readonly steps: Generator<void, void>;
   private isSorted = false;
   private sent = 0;
 
   constructor(
-    private readonly merge: ScoreMerge,
+    private readonly merge: SetMerge,
     private readonly hasScores: boolean,
-    budget: Budget,
   ) {
-    this.result = new ScoredMembers(budget, merge);
+    this.result = new ScoredMembers(merge);
     this.steps = mergeAndSort(merge, this.result);
   }
 
@@ -144,34 +142,6 @@ export class MergedScores implements StreamedReply {
         if (hasScores) reply.double(score);
       });
     }
-    return true;
-  }
-
-  close(): void {
-    this.merge.close();
-  }
-}
-
-/** The reply of ZINTERCARD: counts members up to a limit; 0 means none. */
-export class MergedCount implements StreamedReply {
-  readonly length = 0;
-  private readonly steps: Generator<void, void>;
-  private count = 0;
-
-  constructor(
-    private readonly merge: ScoreMerge,
-    limit: number,
-  ) {
-    this.steps = merge.visit(() => ++this.count !== limit);
-  }
-
-  get heldBytes(): number {
-    return overheadBytes + this.merge.heldBytes;
-  }
-
-  next(reply: ReplySink): boolean {
-    if (!this.steps.next().done) return false;
-    reply.integer(this.count);
     return true;
   }
 

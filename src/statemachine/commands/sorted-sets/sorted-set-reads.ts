@@ -100,7 +100,7 @@ function range(fixed: FixedRange): ReadSpec['read'] {
 }
 
 function zrandmember(context: ReadContext, args: Args, reply: ReplySink): void {
-  const wanted = args.count === 2 ? null : randomWanted(args, 'WITHSCORES');
+  const wanted = args.count === 2 ? null : randomWanted(context, args, 'WITHSCORES');
   if (typeof wanted === 'string') return reply.error(wanted);
   const set = openSortedSet(context, args, reply);
   if (set === undefined) return;

@@ -2,7 +2,7 @@
 
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { type Budget, comparedBytesPerStep } from '../../bytes/budget.js';
+import { comparedBytesPerStep } from '../../bytes/budget.js';
 import { collectAll } from '../../bytes/capacity-error.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
@@ -18,20 +18,22 @@ import { ofType, wrongType } from '../../specs/key-access.js';
 import { levelOfParser, levelOfRead } from '../../specs/newer-options.js';
 import { readSpec, twoKeys, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { sendStreamed } from '../../values/streamed-replies.js';
-import { storeTree } from '../../values/tree-access.js';
-import { demandOf, mainPart, type Operation, openSetBytes, resultOf } from '../sets/set-algebra.js';
-import { heldMembers, presentMembers } from '../sets/set-merge.js';
+import { handleOf, storeTree } from '../../values/tree-access.js';
+import { admitsKeys, admitsOperands } from '../sets/merge-costs.js';
+import { MergedCount } from '../sets/merged-replies.js';
+import {
+  type Operand,
+  type Operands,
+  type Operation,
+  openOperand,
+  operandAt,
+} from '../sets/operands.js';
+import { mainPart, resultOf } from '../sets/set-algebra.js';
+import { type Aggregate, SetMerge } from '../sets/set-merge.js';
 import { setCode } from '../sets/set-values.js';
 import { type WantedRange, wantedRange } from './member-ranges.js';
-import {
-  type Aggregate,
-  keysWanted,
-  type MergeOptions,
-  type MergeUse,
-  mergeOptions,
-} from './merge-options.js';
-import { openOperand, openSource, ScoreMerge, type Source } from './score-merge.js';
-import { MergedCount, MergedScores, mergeAndSort, ScoredMembers } from './scored-members.js';
+import { keysWanted, type MergeOptions, type MergeUse, mergeOptions } from './merge-options.js';
+import { MergedScores, mergeAndSort, ScoredMembers, sorting } from './scored-members.js';
 import {
   addMember,
   Encoding,
@@ -45,8 +47,9 @@ const fewMembers = 1000;
 const copiedMemberSteps = 12;
 
 interface OpenedSources {
-  /** Null for each key that does not exist. */
-  readonly sources: readonly (Source | null)[];
+  readonly sources: Operands;
+  /** The set of which a stored result is a changed copy, or null. */
+  readonly copied: Operand | null;
   readonly options: MergeOptions;
 }
 
@@ -77,18 +80,16 @@ function openSources(
   const level = levelOfRead(context);
   const options = mergeOptions(args, first + keyCount, keyCount, operation, use, level);
   if (typeof options === 'string') return fail(reply, options);
-  if (!keyspace.budget.admits(0, keyCount * openSetBytes, reply)) return null;
-  const sets = slots.map((slot) => (slot === ABSENT ? null : openOperand(keyspace, slot)));
-  const main = use === 'store' ? mainPart(operation, sets) : null;
-  const isCopied =
-    main !== null && isCopyable(main, options.weights[sets.indexOf(main)]!, options.isCounted);
-  if (!keyspace.budget.admits(...demandOf(operation, sets, isCopied), reply)) return null;
-  // Only a reply may be created in steps, between which others write.
-  const open = use === 'store' ? presentMembers : heldMembers(keyspace);
-  const sources = sets.map(
-    (set, nth) => set && openSource(set, options.weights[nth]!, options.isCounted, open),
-  );
-  return { sources, options };
+  if (!admitsKeys(keyspace.budget, keyCount, reply)) return null;
+  const sources = slots.map((slot, nth) => {
+    const hasScores = slot !== ABSENT && keyspace.typeOf(slot) === sortedSetCode;
+    return operandAt(keyspace, slot, hasScores, options.weights[nth]!);
+  });
+  const main = use === 'store' ? mainPart(operation, sources) : null;
+  // The members of a copy keep their scores.
+  const copied = main?.hasScores && main.weight === 1 && !options.isCounted ? main : null;
+  if (!admitsOperands(keyspace.budget, operation, sources, copied !== null, reply)) return null;
+  return { sources, copied, options };
 }
 
 function levelOfMerge(countAt: number, operation: Operation, use: MergeUse) {
@@ -111,11 +112,17 @@ function combine(name: string, operation: Operation, use: 'reply' | 'count'): Re
     if (opened === null) return;
     const { sources, options } = opened;
     const isLong = sources.reduce((sum, source) => sum + (source?.count ?? 0), 0) > fewMembers;
-    const merge = new ScoreMerge(operation, sources, options.aggregate);
+    const { aggregate, isCounted } = options;
+    const merge = new SetMerge(context.keyspace, operation, sources, {
+      isHeld: true,
+      aggregate,
+      isCounted,
+      sorting,
+    });
     const result =
       use === 'count'
         ? new MergedCount(merge, options.limit)
-        : new MergedScores(merge, options.hasScores, context.keyspace.budget);
+        : new MergedScores(merge, options.hasScores);
     sendStreamed(result, isLong, reply);
   };
 }
@@ -126,47 +133,53 @@ function store(name: string, operation: Operation): WriteSpec['apply'] {
     const opened = openSources(context, args, reply, 2, name, operation, 'store');
     if (opened === null) return;
     const sortedSets = context.keyspace.collection(SortedSetItems);
-    if (!createResult(operation, opened, sortedSets, context.keyspace.budget, reply)) return;
+    if (!createResult(context, operation, opened, sortedSets, reply)) return;
     storeTree(context, args, reply, 1, sortedSets, growing, name);
   };
 }
 
-/** Returns true if the members of this set keep their scores in the result. */
-function isCopyable(set: Source['set'], weight: number, isCounted: boolean): set is SortedSetItems {
-  return set instanceof SortedSetItems && weight === 1 && !isCounted;
-}
-
 /** Returns false after an error reply. */
 function createResult(
+  { keyspace }: ApplyContext,
   operation: Operation,
-  { sources, options: { aggregate } }: OpenedSources,
+  { sources, copied, options: { aggregate, isCounted } }: OpenedSources,
   result: SortedSetItems,
-  budget: Budget,
   reply: ReplySink,
 ): boolean {
-  const main = mainPart(operation, sources);
-  if (main !== null && isCopyable(main.set, main.weight, main.isCounted)) {
-    const others = sources.filter((source) => source !== main);
-    result.openCopy(main.set);
-    changeCopy(operation, new ScoreMerge('union', others, aggregate), aggregate, result);
-    return true;
+  const options = { isHeld: false, aggregate, isCounted, sorting };
+  if (copied !== null) {
+    const others = new SetMerge(
+      keyspace,
+      'union',
+      sources.filter((source) => source !== copied),
+      options,
+    );
+    result.openCopy(openOperand(keyspace, copied));
+    const refusal = changeCopy(operation, others, aggregate, result);
+    if (refusal === null) return true;
+    keyspace.dropTree(handleOf(result));
+    reply.error(refusal);
+    return false;
   }
-  const merge = new ScoreMerge(operation, sources, aggregate);
-  const members = new ScoredMembers(budget, merge);
+  const merge = new SetMerge(keyspace, operation, sources, options);
+  const members = new ScoredMembers(merge);
   const steps = mergeAndSort(merge, members);
   if (!collectAll(steps, reply)) return false;
   members.storeIn(result);
   return true;
 }
 
-/** Adds the other sets to a copy of the largest one, or removes them from a copy of the first. */
+/**
+ * Adds the other sets to a copy of the largest one, or removes them from a copy of the first.
+ * Returns the error of the budget, or null.
+ */
 function changeCopy(
   operation: Operation,
-  others: ScoreMerge,
+  others: SetMerge,
   aggregate: Aggregate,
   result: SortedSetItems,
-): void {
-  const steps = others.visit((bytes, start, end, score) => {
+): string | null {
+  return others.visitAll(({ bytes, start, end }, score) => {
     if (operation === 'diff') {
       result.delete(bytes, start, end);
       return true;
@@ -177,7 +190,6 @@ function changeCopy(
     result.put(before, after, bytes, start, end);
     return true;
   });
-  while (!steps.next().done);
 }
 
 /** The options are checked after the keys, as in Redis, which apply() does. */

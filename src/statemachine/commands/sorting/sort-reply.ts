@@ -109,7 +109,7 @@ export class Sorting {
         values.push(found && new ByteRange(found.bytes, found.start, found.end));
         bytes += elementBytes + (found === null ? 0 : found.end - found.start);
       });
-      if (bytes > agreedLimits.sortedBytesMax) return tooLarge;
+      if (bytes > agreedLimits.sortedBytesMax) return budget.noteLimit(tooLarge);
       if (2 * bytes + nth * foundBytes > this.sorted.allowance.bytesLeft)
         return budget.refuseMemory();
     }
@@ -128,6 +128,7 @@ const overheadBytes = 1000;
 
 export class SortReply implements StreamedReply {
   readonly length = 0;
+  readonly mayFail = true;
   private readonly steps: Generator<void, string | null>;
   private isSorted = false;
   private sent = 0;

@@ -79,7 +79,8 @@ export class SortedElements {
       strings.locate(0, held.bytes, held.start, held.end);
       elements.add(held.bytes, strings.start, strings.end);
       if (!this.weigh(elements.count - 1)) return notNumbers;
-      if (this.byteLength > agreedLimits.sortedBytesMax) return tooLarge;
+      if (this.byteLength > agreedLimits.sortedBytesMax)
+        return this.allowance.budget.noteLimit(tooLarge);
       left -= stepBytes + strings.end - strings.start;
       if (left > 0) continue;
       left = agreedLimits.streamedPieceBytes;

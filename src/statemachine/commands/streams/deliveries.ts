@@ -15,6 +15,7 @@ import {
 } from '../../specs/command-spec.js';
 import { ofType } from '../../specs/key-access.js';
 import { levelIf } from '../../specs/newer-options.js';
+import { limitedWrite } from '../../specs/reply-limit.js';
 import { withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { type RepliedEntry, replyEntries, replyPicked } from './entry-replies.js';
 import {
@@ -302,7 +303,7 @@ const xreadgroupSpec: WriteSpec = {
       },
     },
     checkRead,
-    xreadgroup,
+    limitedWrite('streamedPieceBytes', xreadgroup),
   ),
   waiting: { type: streamCode, timeoutAt: -1, undoneBy: () => null, reads },
 };

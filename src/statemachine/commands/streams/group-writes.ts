@@ -76,7 +76,8 @@ function create(context: ApplyContext, args: Args, reply: ReplySink): void {
     }
     const most = agreedLimits.streamNumberMax;
     if (context.level >= capacityLevel && stream.groups.next > most) {
-      reply.error(capacityText(`at most ${most} groups are ever created in one stream`));
+      const refusal = capacityText(`at most ${most} groups are ever created in one stream`);
+      reply.error(context.keyspace.budget.noteLimit(refusal));
       return null;
     }
     stream.groups.add(args.view(3), id ?? stream.lastId, boundedRead(context, stream, read));

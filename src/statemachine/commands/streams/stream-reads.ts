@@ -1,5 +1,6 @@
 /** The commands that read the entries of streams. */
 
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT, type StreamedView } from '../../keyspace/keyspace-view.js';
@@ -8,6 +9,7 @@ import { StreamItems } from '../../keyspace/trees/stream-items.js';
 import type { KeySpec, ReadContext, ReadSpec } from '../../specs/command-spec.js';
 import { wrongType } from '../../specs/key-access.js';
 import { levelOfRead } from '../../specs/newer-options.js';
+import { replyLimited } from '../../specs/reply-limit.js';
 import {
   integerAt,
   notAnInteger,
@@ -137,13 +139,15 @@ export function replyNews(
     return isOpen(key) && stream.lastId > id && stream.newestId > id ? [{ key, id }] : [];
   });
   if (served.length === 0) return false;
-  reply.nestedMap(served.length);
-  for (const { key, id } of served) {
-    isOpen(key);
-    reply.nested();
-    reply.bulk(args.bytes, args.start(key), args.end(key));
-    replyEntries(keyspace, stream, { ...after(id), most }, reply);
-  }
+  replyLimited(keyspace, served.length * agreedLimits.streamedPieceBytes, reply, (sink) => {
+    sink.nestedMap(served.length);
+    for (const { key, id } of served) {
+      isOpen(key);
+      sink.nested();
+      sink.bulk(args.bytes, args.start(key), args.end(key));
+      replyEntries(keyspace, stream, { ...after(id), most }, sink);
+    }
+  });
   return true;
 }
 

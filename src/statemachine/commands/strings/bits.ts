@@ -222,8 +222,7 @@ function bitOp(context: ApplyContext, args: Args, reply: ReplySink): void {
     slots.push(slot);
     if (slot !== ABSENT) length = Math.max(length, keyspace.valueLength(slot));
   }
-  const steps = ((1 + slots.length) * length) / comparedBytesPerStep;
-  if (!keyspace.budget.admits(steps, Math.min(1 + slots.length, 4) * length, reply)) return;
+  if (!keyspace.budget.admits(...costOf(context, operation, slots, length), reply)) return;
   if (length > 0) {
     const result = combined(context, operation, slots, length);
     const put = context.put(args, 2, result, 0);
@@ -236,6 +235,26 @@ function bitOp(context: ApplyContext, args: Args, reply: ReplySink): void {
   reply.integer(length);
 }
 
+function costOf(
+  { keyspace }: ApplyContext,
+  operation: BitOperation,
+  slots: readonly number[],
+  length: number,
+): readonly [steps: number, bytes: number] {
+  if (!keyspace.budget.countsRealCost) {
+    return [
+      ((1 + slots.length) * length) / comparedBytesPerStep,
+      Math.min(1 + slots.length, 4) * length,
+    ];
+  }
+  const read = slots.reduce(
+    (sum, slot) => sum + (slot === ABSENT ? 0 : keyspace.valueLength(slot)),
+    0,
+  );
+  const bytes = ['AND', 'OR', 'XOR', 'NOT'].includes(operation) ? length : 2 * length;
+  return [(read + bytes) / comparedBytesPerStep, bytes];
+}
+
 /** Shorter values and missing keys count as padded with zeros. */
 function combined(
   context: ApplyContext,
@@ -243,7 +262,8 @@ function combined(
   slots: readonly number[],
   length: number,
 ): Uint8Array {
-  const result = paddedValue(context, slots[0]!, length);
+  const result = new Uint8Array(length);
+  result.set(viewOfValue(context, slots[0]!));
   if (operation === 'ONE') return inExactlyOne(context, result, slots.slice(1));
   if (operation === 'DIFF' || operation === 'DIFF1' || operation === 'ANDOR') {
     const others = combined(context, 'OR', slots.slice(1), length);
@@ -252,22 +272,24 @@ function combined(
     return result;
   }
   if (operation === 'NOT') for (let at = 0; at < length; at++) result[at] = ~result[at]!;
+  let shortest = length;
   for (const slot of slots.slice(1)) {
-    const other = paddedValue(context, slot, length);
-    if (operation === 'AND') for (let at = 0; at < length; at++) result[at]! &= other[at]!;
-    else if (operation === 'OR') for (let at = 0; at < length; at++) result[at]! |= other[at]!;
-    else for (let at = 0; at < length; at++) result[at]! ^= other[at]!;
+    const other = viewOfValue(context, slot);
+    const end = other.length;
+    shortest = Math.min(shortest, end);
+    if (operation === 'AND') for (let at = 0; at < end; at++) result[at]! &= other[at]!;
+    else if (operation === 'OR') for (let at = 0; at < end; at++) result[at]! |= other[at]!;
+    else for (let at = 0; at < end; at++) result[at]! ^= other[at]!;
   }
-  return result;
+  return operation === 'AND' ? result.fill(0, shortest) : result;
 }
 
 /** Changes `first` to the bits that are set in only one of it and the other values. */
 function inExactlyOne(context: ApplyContext, first: Uint8Array, slots: readonly number[]) {
-  const { length } = first;
   const seen = first.slice();
   for (const slot of slots) {
-    const other = paddedValue(context, slot, length);
-    for (let at = 0; at < length; at++) {
+    const other = viewOfValue(context, slot);
+    for (let at = 0; at < other.length; at++) {
       first[at] = (first[at]! & ~other[at]!) | (other[at]! & ~seen[at]!);
       seen[at]! |= other[at]!;
     }
@@ -275,14 +297,10 @@ function inExactlyOne(context: ApplyContext, first: Uint8Array, slots: readonly 
   return first;
 }
 
-function paddedValue(context: ApplyContext, slot: number, length: number): Uint8Array {
-  context.keyspace.budget.noteGarbage(length);
-  const { keyspace } = context;
-  const value = new Uint8Array(length);
-  if (slot === ABSENT) return value;
+function viewOfValue({ keyspace }: ApplyContext, slot: number): Uint8Array {
+  if (slot === ABSENT) return new Uint8Array(0);
   const start = keyspace.valueStart(slot);
-  value.set(keyspace.valueBuffer(slot).subarray(start, start + keyspace.valueLength(slot)));
-  return value;
+  return keyspace.valueBuffer(slot).subarray(start, start + keyspace.valueLength(slot));
 }
 
 export const bitCommands: readonly KeyspaceSpec[] = [

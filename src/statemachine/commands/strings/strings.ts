@@ -5,6 +5,7 @@ import { parseInt64 } from '../../bytes/numbers.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
 import { removeKey } from '../../specs/key-access.js';
+import { limitedRead } from '../../specs/reply-limit.js';
 import {
   allKeys,
   noCheck,
@@ -157,7 +158,7 @@ export const stringCommands: readonly KeyspaceSpec[] = [
       summary: 'Returns several values.',
       syntax: 'key [key ...]',
     },
-    mget,
+    limitedRead('streamedValueBytesMin', mget),
   ),
   readSpec(
     12,

@@ -37,7 +37,7 @@ function staysIn(capacity: number, needed: number): boolean {
 }
 
 /** From this level on (levels.ts), no key gets the version 0, which stands for an absent one. */
-const nonZeroVersionLevel = 10;
+export const nonZeroVersionLevel = 10;
 
 export class Entries {
   constructor(

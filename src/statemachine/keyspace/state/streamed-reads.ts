@@ -5,6 +5,8 @@
  * walk keeps a flushed state in memory. Single values are copied out of it, because otherwise one
  * slow client would hold the memory of all keys.
  */
+
+import type { CopyWatcher } from '../../../resp/reply-sink.js';
 import { machineLimits } from '../../limits.js';
 import { type Header, Int, Num } from '../memory/header.js';
 import type { BlockStore } from '../memory/slab.js';
@@ -132,6 +134,8 @@ export class HeldValue {
   readonly length: number;
   /** Number of replies that read it. */
   uses = 0;
+  /** The reply of the running transaction, if that has the value. */
+  watcher: CopyWatcher | null = null;
   private copy: Uint8Array | null = null;
   /** Null once the value has been copied. */
   private source: { readonly state: ReadState; readonly forget: () => void } | null;
@@ -171,6 +175,7 @@ export class HeldValue {
       records.isLarge(this.slot) && blocks.own.mayLend(records.get(this.slot, Field.address));
     const value = this.view(0, this.length);
     this.copy = isLent ? value : new Uint8Array(value);
+    this.watcher?.copied(this.length);
     this.source = null;
     forget();
     return isLent;

@@ -1,0 +1,121 @@
+/**
+ * Finds the last commands of a transaction that cannot run away, and so need no limit and no undo.
+ * Most transactions have no others. These lists decide results, so they change only with a level.
+ */
+
+import type { Args } from '../../../resp/args.js';
+import { databaseOf, opcodeOf } from '../../entries/batch-format.js';
+import { CHARGE_OVERHEAD_BYTES } from '../../keyspace/state/keyspace-state.js';
+
+import { fitsBesideKept } from '../../specs/apply-write.js';
+import { type ApplyContext, fullName } from '../../specs/command-spec.js';
+import { admitsTogether, mayAdd, slotsOf } from '../../specs/within-capacity.js';
+import { type CommandOf, isLiteral, readQueued } from '../transaction.js';
+
+/**
+ * A tail may have this weight. The unit is a value that is returned, of which a reply holds at most
+ * 16 KiB, because a larger one is streamed.
+ */
+const weightMax = 1024;
+const rangeWeight = 16;
+const passWeight = 128;
+const unbounded = Number.POSITIVE_INFINITY;
+
+type Weigh = (args: Args) => number;
+
+function hasWord(args: Args, from: number, ...words: readonly string[]): boolean {
+  for (let at = from; at < args.count; at++) {
+    for (const word of words) if (args.is(at, word)) return true;
+  }
+  return false;
+}
+
+/** No command in these lists may ask the budget for admission. */
+const lists: readonly (readonly [names: string, weigh: Weigh])[] = [
+  // Their arguments bound their work and their replies.
+  [
+    `setnx setex psetex mset msetnx msetex incr decr incrby decrby incrbyfloat increx delifeq strlen
+     getbit pfadd lpush rpush lpushx rpushx lset llen sadd srem smove scard sismember smismember
+     hset hmset hsetnx hsetex hdel hincrby hincrbyfloat hlen hexists hstrlen httl hpttl hexpire
+     hpexpire hexpireat hpexpireat hpersist zadd zincrby zrem zcard zscore zmscore zrank zrevrank
+     zcount zlexcount geoadd xdel xack xlen del unlink exists touch type dbsize ttl pttl expiretime
+     pexpiretime expire pexpire expireat pexpireat persist`,
+    () => 0,
+  ],
+  // They can remove each member only once, however often they are repeated.
+  ['ltrim zremrangebyrank zremrangebyscore zremrangebylex', () => 0],
+  ['xadd xtrim', (args) => (hasWord(args, 2, 'ACKED', 'DELREF') ? unbounded : 0)],
+  [
+    'set',
+    (args) => (hasWord(args, 3, 'IFDEQ', 'IFDNE') ? passWeight : Number(hasWord(args, 3, 'GET'))),
+  ],
+  ['get getset getdel getex getrange hget lindex', () => 1],
+  ['mget hmget', (args) => args.count - 1],
+  ['lpop rpop zpopmin zpopmax', (args) => (args.count > 2 ? rangeWeight : 1)],
+  [
+    `lrange smembers hgetall hkeys hvals zrange zrevrange zrangebyscore zrevrangebyscore zrangebylex
+     zrevrangebylex xrange xrevrange`,
+    () => rangeWeight,
+  ],
+  // Each may visit or copy all data once.
+  ['rename renamenx move lrem linsert lmove rpoplpush swapdb flushdb flushall', () => passWeight],
+];
+
+export const boundedCommands: ReadonlyMap<string, Weigh> = new Map(
+  lists.flatMap(([names, weigh]) => names.split(/\s+/).map((name) => [name, weigh] as const)),
+);
+
+export class BoundedTail {
+  /** The argument of EXEC with which the tail begins. */
+  readonly start: number;
+  /** Number and total length of the arguments of its writes. */
+  private count = 0;
+  private bytes = 0;
+  private adds = false;
+
+  /** The arguments of each command are read into `queued`. */
+  constructor(
+    private readonly args: Args,
+    private readonly commandOf: CommandOf,
+    private readonly queued: Args,
+  ) {
+    let index = args.count - 1;
+    for (let weight = 0; index >= 2; index--) {
+      if (isLiteral(args, index)) continue;
+      const spec = commandOf(opcodeOf(readQueued(args, index, queued)));
+      weight += boundedCommands.get(fullName(spec))?.(queued) ?? unbounded;
+      if (weight > weightMax) break;
+      if (spec.kind === 'read') continue;
+      this.count += queued.count;
+      this.bytes += args.length(index);
+      this.adds ||= mayAdd(spec, queued);
+    }
+    this.start = index + 1;
+  }
+
+  /** Returns true if the memory admits all writes of the tail now, as if they were one command. */
+  fits(context: ApplyContext): boolean {
+    const { args, queued, bytes } = this;
+    if (!admitsTogether(context, this.count, bytes, this.adds)) return false;
+    const { keyspace } = context;
+    const { maxmemory, usedBytes } = keyspace;
+    if (!this.adds || maxmemory === 0 || usedBytes + bytes + CHARGE_OVERHEAD_BYTES <= maxmemory)
+      return true;
+    for (let index = this.start; index < args.count; index++) {
+      if (isLiteral(args, index)) continue;
+      const code = readQueued(args, index, queued);
+      const spec = this.commandOf(opcodeOf(code));
+      if (spec.kind === 'read' || !mayAdd(spec, queued)) continue;
+      if (spec.check(queued, context.level) !== null) continue;
+      context.database = databaseOf(code);
+      if (!fitsBesideKept(context, spec, queued)) return false;
+      if (spec.group === 'string') continue;
+      const grown = slotsOf(context, spec, queued).reduce(
+        (sum, slot) => sum + keyspace.charge(slot),
+        bytes,
+      );
+      if (grown > maxmemory) return false;
+    }
+    return true;
+  }
+}

@@ -1,0 +1,102 @@
+/** The two forms of EXEC, and what they check before any of their commands runs. */
+
+import { firstLevel } from '../../../levels.js';
+import type { Args } from '../../../resp/args.js';
+import {
+  type ApplyContext,
+  mayTakeLong,
+  neededLevel,
+  type ReadContext,
+  type ReadSpec,
+  type WriteSpec,
+} from '../../specs/command-spec.js';
+import { commonSlot, NO_SLOT, refusalOfSlot, slotOfKeys } from '../../specs/slot-guard.js';
+import { noCheck, writeSpec } from '../../specs/spec-helpers.js';
+
+import { type CommandOf, execOpcode, forEachQueued, watchesHold } from '../transaction.js';
+import { discardedText, TransactionRun } from './transaction-run.js';
+
+/** Creates EXEC for the log. `commandOf` finds the queued commands by opcode. */
+export function makeExecSpec(commandOf: CommandOf): WriteSpec {
+  const described = {
+    group: 'transactions',
+    flags: [],
+    summary: 'Executes a transaction.',
+    levelOf: (args: Args) => {
+      let needed = firstLevel;
+      forEachQueued(args, (opcode, queued) => {
+        needed = Math.max(needed, neededLevel(commandOf(opcode), queued));
+      });
+      return needed;
+    },
+  } as const;
+  const apply: WriteSpec['apply'] = (context, args, reply) => {
+    if (!watchesHold(context, args)) return reply.nilArray();
+    const elsewhere = refusalOfShard(context, args, commandOf);
+    if (elsewhere !== null) return reply.error(elsewhere);
+    const refusal = refusalOfParts(context, args, commandOf);
+    if (refusal !== null) return reply.error(discardedText(refusal));
+    new TransactionRun(context, context, args, commandOf).run(reply);
+  };
+  const isQuick: WriteSpec['isQuick'] = (args, scripts) => {
+    let areQuick = true;
+    forEachQueued(args, (opcode, queued) => {
+      areQuick &&= !mayTakeLong(commandOf(opcode), queued, scripts);
+    });
+    return areQuick;
+  };
+  return { ...writeSpec(execOpcode, 'exec', -2, described, noCheck, apply), isQuick };
+}
+
+/**
+ * Creates EXEC for reads only. When forwarded to another node, it has the same opcode as the logged
+ * EXEC.
+ */
+export function makeExecReadSpec(
+  { opcode, isQuick: _isQuick, ...described }: WriteSpec,
+  commandOf: CommandOf,
+): ReadSpec {
+  const { check: _check, apply: _apply, ...base } = described;
+  return {
+    ...base,
+    kind: 'read',
+    flags: ['readonly'],
+    opcode,
+    read(context, args, reply) {
+      if (!watchesHold(context, args)) return reply.nilArray();
+      const elsewhere = refusalOfShard(context, args, commandOf);
+      if (elsewhere !== null) return reply.error(elsewhere);
+      new TransactionRun(context, null, args, commandOf).run(reply);
+    },
+  };
+}
+
+/** A transaction with a write that a part of the state refuses is refused as a whole. */
+function refusalOfParts(
+  { parts, level }: ApplyContext,
+  args: Args,
+  commandOf: CommandOf,
+): string | null {
+  if (!parts.mayRefuse) return null;
+  let refusal: string | null = null;
+  forEachQueued(args, (opcode, queued) => {
+    const spec = commandOf(opcode);
+    if (spec.kind === 'write') refusal ??= parts.refusal(spec, queued, level);
+  });
+  return refusal;
+}
+
+/** All keys of a transaction must have one slot, which this shard serves. */
+function refusalOfShard(
+  { keyspace }: ReadContext,
+  args: Args,
+  commandOf: CommandOf,
+): string | null {
+  const { shard } = keyspace.slots;
+  if (shard === null) return null;
+  let slot = NO_SLOT;
+  forEachQueued(args, (opcode, queued) => {
+    slot = commonSlot(slot, slotOfKeys(commandOf(opcode), queued));
+  });
+  return refusalOfSlot(shard, slot);
+}

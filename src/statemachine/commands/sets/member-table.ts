@@ -1,0 +1,114 @@
+/**
+ * A hash table in which a merge combines all of its small sets, whose trees are not sorted. It is
+ * then sorted once, and read like one large set.
+ */
+import { equalBytes } from '../../bytes/byte-ranges.js';
+import { PackedStrings } from '../../bytes/packed-strings.js';
+import { hashBytes } from '../../keyspace/records/key-hash.js';
+import { Cursor, compareMembers, END, type MemberKey } from './member-cursors.js';
+
+/** Memory of a member in addition to its bytes. */
+export const tableMemberBytes = 64;
+
+export class MemberTable extends Cursor {
+  /** For each member its score so far, and the number of later sets in which it was found. */
+  readonly scores: number[] = [];
+  readonly hits: number[] = [];
+  /** The work of all searches so far. Members that were chosen for equal hashes make it large. */
+  probes = 0;
+  private readonly members = new PackedStrings();
+  private readonly hashes: number[] = [];
+  /** Each has the number of a member plus 1, or 0. At most half are used. */
+  private buckets = new Int32Array(16);
+  /** The bucket at which find() has ended. */
+  private bucket = 0;
+  private readonly order: number[] = [];
+  private place = 0;
+
+  get heldBytes(): number {
+    return this.members.byteLength + this.members.count * tableMemberBytes;
+  }
+
+  /** Returns the number of the member, or -1. */
+  find(bytes: Uint8Array, start: number, end: number): number {
+    const { buckets, members, hashes } = this;
+    const mask = buckets.length - 1;
+    const hash = hashBytes(bytes, start, end) & 0x7fffffff;
+    const length = end - start;
+    let bucket = hash & mask;
+    for (; buckets[bucket] !== 0; bucket = (bucket + 1) & mask) {
+      const index = buckets[bucket]! - 1;
+      this.probes++;
+      if (hashes[index] !== hash) continue;
+      const from = members.start(index);
+      if (members.end(index) - from !== length) continue;
+      if (equalBytes(members.bytes, from, bytes, start, length)) return index;
+      this.probes += length >>> 5;
+    }
+    this.hash = hash;
+    this.bucket = bucket;
+    return -1;
+  }
+
+  /** Adds the member that find() has just missed. */
+  add(bytes: Uint8Array, start: number, end: number, score: number): void {
+    this.members.add(bytes, start, end);
+    this.scores.push(score);
+    this.hits.push(0);
+    this.buckets[this.bucket] = this.hashes.push(this.hash);
+    if (2 * this.hashes.length > this.buckets.length) this.grow();
+  }
+
+  private grow(): void {
+    const { hashes } = this;
+    const buckets = new Int32Array(2 * this.buckets.length);
+    const mask = buckets.length - 1;
+    for (let index = 0; index < hashes.length; index++) {
+      let bucket = hashes[index]! & mask;
+      while (buckets[bucket] !== 0) bucket = (bucket + 1) & mask;
+      buckets[bucket] = index + 1;
+    }
+    this.buckets = buckets;
+  }
+
+  /** Sorts the members with this number of hits for reading. Nothing can be found afterwards. */
+  sort(hits: number): void {
+    const { hashes, members, buckets: pairs } = this;
+    let count = 0;
+    for (let index = 0; index < hashes.length; index++) {
+      if (this.hits[index] !== hits) continue;
+      pairs[2 * count] = index;
+      pairs[2 * count++ + 1] = hashes[index]!;
+    }
+    // The native sort leaves only members with equal hashes in the wrong order.
+    new BigUint64Array(pairs.buffer, 0, count).sort();
+    for (let nth = 0; nth < count; nth++) this.order.push(pairs[2 * nth]!);
+    const lengthOf = (index: number) => members.end(index) - members.start(index);
+    this.order.sort(
+      (one, other) =>
+        hashes[one]! - hashes[other]! ||
+        lengthOf(one) - lengthOf(other) ||
+        members.compare(one, other),
+    );
+    this.bytes = members.bytes;
+  }
+
+  read(): void {
+    const index = this.order[this.place];
+    this.hash = index === undefined ? END : this.hashes[index]!;
+    if (index === undefined) return;
+    this.start = this.members.start(index);
+    this.end = this.members.end(index);
+    this.score = this.scores[index]!;
+  }
+
+  next(): void {
+    this.place++;
+    this.read();
+  }
+
+  skipTo(key: MemberKey): void {
+    do this.next();
+    while (this.hash !== END && compareMembers(this, key) < 0);
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * What a union, an intersection or a difference asks of the budget before it begins. From
+ * `realCostLevel` on that is little, as the merge counts what it does.
+ */
+import type { ReplySink } from '../../../resp/reply-sink.js';
+import { type Budget, comparedBytesPerStep } from '../../bytes/budget.js';
+import type { Operand, Operands, Operation } from './operands.js';
+import { mainPart } from './set-algebra.js';
+
+/** Memory of an open set with its position. */
+const openSetBytes = 4000;
+/** Memory of a member of a small set, which a merge sorts first. */
+const sortedMemberBytes = 200;
+/** Steps for opening a set, and for a member of the result. */
+const openSteps = 100;
+const resultSteps = 12;
+
+/** The work for finding a key, and the memory of an operand. */
+const keySteps = 4;
+const operandBytes = 100;
+
+/** Call before the keys are opened. Returns false after an error reply. */
+export function admitsKeys(budget: Budget, count: number, reply: ReplySink): boolean {
+  if (budget.countsRealCost) return budget.admits(count * keySteps, 0, reply);
+  return budget.admits(0, count * openSetBytes, reply);
+}
+
+/** `isCopied` is true if the result begins as a copy of the main part, if there is one. */
+export function admitsOperands(
+  budget: Budget,
+  operation: Operation,
+  sets: Operands,
+  isCopied: boolean,
+  reply: ReplySink,
+): boolean {
+  if (!budget.countsRealCost) return budget.admits(...estimate(operation, sets, isCopied), reply);
+  const held = sets.filter((set) => set !== null);
+  const main = isCopied ? mainPart(operation, sets) : null;
+  const changes = main === null ? [] : held.filter((set) => set !== main);
+  const steps = changes.reduce(
+    (sum, { count, charge }) => sum + count * resultSteps + charge / comparedBytesPerStep,
+    0,
+  );
+  return budget.admits(steps, held.length * operandBytes, reply);
+}
+
+/** Returns the steps for one member of the result. */
+export function stepsPerResult(budget: Budget, operation: Operation, sets: Operands): number {
+  if (budget.countsRealCost || operation !== 'union') return resultSteps;
+  return resultSteps + sets.filter((set) => set !== null).length / 2;
+}
+
+/** Returns the worst case of the algorithms of level 9, apart from the result. */
+function estimate(
+  operation: Operation,
+  sets: Operands,
+  isStored: boolean,
+): readonly [steps: number, bytes: number] {
+  const main = isStored ? mainPart(operation, sets) : null;
+  const held = sets.filter((set) => set !== null);
+  const sum = (of: (set: Operand) => number) =>
+    held.reduce((total, set) => (set === main ? total : total + of(set)), 0);
+  const stepsOf = (set: Operand | null) =>
+    set === null ? 0 : set.count + set.charge / comparedBytesPerStep / 4;
+  let read = sum(stepsOf);
+  if (operation === 'inter')
+    read = sets.reduce((least, set) => Math.min(least, stepsOf(set)), read);
+  else if (operation === 'diff' && main === null) read = stepsOf(sets[0]!);
+  const sorted = sum((set) => (set.isSorted ? 0 : set.count));
+  // A union reads each member once. Otherwise it is searched in every set.
+  const perMember = operation === 'union' && main === null ? 2 : 2 * held.length;
+  return [
+    held.length * openSteps + sorted * resultSteps + read * perMember,
+    held.length * openSetBytes + sorted * sortedMemberBytes,
+  ];
+}

@@ -1,0 +1,88 @@
+/** The sets of a union, an intersection or a difference, which may be very many. */
+import { ABSENT, type StreamedView } from '../../keyspace/keyspace-view.js';
+import { SetItems } from '../../keyspace/trees/set-items.js';
+import {
+  MemberItem,
+  SortedSetItems,
+  type UseMember,
+} from '../../keyspace/trees/sorted-set-items.js';
+
+export type Operation = 'inter' | 'union' | 'diff';
+
+/** A set or sorted set that is not open. It is valid until the keyspace changes. */
+export interface Operand {
+  readonly slot: number;
+  readonly hasScores: boolean;
+  /** The factor for its scores. The members of a set have the score 1. */
+  readonly weight: number;
+  readonly count: number;
+  readonly charge: number;
+  /** True if its tree begins with the members in the order of their hashes. */
+  readonly isSorted: boolean;
+}
+
+/** Null stands for a key that does not exist. */
+export type Operands = readonly (Operand | null)[];
+
+/** The keyspace has one object of each class. These are others than the one that has the result. */
+class ReadSet extends SetItems {}
+class ReadSortedSet extends SortedSetItems {}
+class SearchedSet extends SetItems {}
+
+/** Opens an operand until the next one is opened. */
+export function openOperand(
+  keyspace: StreamedView,
+  { slot, hasScores }: Pick<Operand, 'slot' | 'hasScores'>,
+): SetItems | SortedSetItems {
+  const set = hasScores ? keyspace.collection(ReadSortedSet) : keyspace.collection(ReadSet);
+  keyspace.openTree(slot, set);
+  return set;
+}
+
+export function operandAt(
+  keyspace: StreamedView,
+  slot: number,
+  hasScores = false,
+  weight = 1,
+): Operand | null {
+  if (slot === ABSENT) return null;
+  const { count, tree, isSorted } = openOperand(keyspace, { slot, hasScores });
+  return { slot, hasScores, weight, count, charge: tree.charge, isSorted };
+}
+
+/** Visits the members of an operand in the order of its tree, until `use` returns false. */
+export function forEachMember(
+  keyspace: StreamedView,
+  operand: Operand,
+  use: (...member: Parameters<UseMember>) => unknown,
+): void {
+  const set = openOperand(keyspace, operand);
+  const { tree } = set;
+  const { nodes } = tree;
+  const item = new MemberItem();
+  tree.seekAt(0);
+  tree.exists();
+  for (let left = operand.count; left > 0; left--, tree.next()) {
+    if (set instanceof SetItems) {
+      set.readField();
+      if (use(nodes.bytes, nodes.start, nodes.end, 1) === false) return;
+    } else {
+      tree.read();
+      item.read(nodes.bytes, nodes.start, nodes.end);
+      if (use(nodes.bytes, item.start, item.end, item.score) === false) return;
+    }
+  }
+}
+
+/** Searches a set without scores. It may be called during forEachMember(). */
+export function hasMember(
+  keyspace: StreamedView,
+  { slot }: Operand,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): boolean {
+  const set = keyspace.collection(SearchedSet);
+  keyspace.openTree(slot, set);
+  return set.find(bytes, start, end);
+}

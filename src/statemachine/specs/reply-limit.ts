@@ -1,0 +1,92 @@
+/**
+ * Limits the memory of one reply. Large values and collections are streamed and hardly count, so
+ * only transactions and commands that return something for each of many arguments can reach it.
+ */
+import { agreedLimits } from '../../agreed-limits.js';
+import { nullSink, type ReplySink } from '../../resp/reply-sink.js';
+import { realCostLevel } from '../bytes/budget.js';
+import { CapacityError, refusalIn } from '../bytes/capacity-error.js';
+import type { StreamedView } from '../keyspace/keyspace-view.js';
+import type { ApplyContext, ReadSpec, WriteSpec } from './command-spec.js';
+import { HeldReply } from './held-reply.js';
+
+/** The limit above which what a command returns for one argument is streamed. */
+type PerArgument = 'streamedValueBytesMin' | 'streamedPieceBytes';
+
+/** Returns what a reply may take of the unused memory for data, beyond the limit of a command. */
+export function borrowedBytes({ budget, spareBytes }: StreamedView): number {
+  return Math.max(
+    0,
+    Math.min(spareBytes, budget.bytesMax, agreedLimits.borrowingBytesMax - budget.bytesMax),
+  );
+}
+
+/** Returns null if the reply certainly fits, or if its script or transaction measures it. */
+function holdReply(
+  keyspace: StreamedView,
+  bytesMax: number,
+  of: 'read' | 'write',
+  reply: ReplySink,
+): HeldReply | null {
+  const { budget } = keyspace;
+  if (bytesMax <= budget.bytesMax || !budget.isCommandAlone) return null;
+  const held = new HeldReply({ of, isUnread: reply === nullSink });
+  held.bytesMax = budget.bytesMax + borrowedBytes(keyspace);
+  return held;
+}
+
+/** Sends the reply of a read, of about `bytesMax` at most, or an error if it is too large. */
+export function replyLimited(
+  keyspace: StreamedView,
+  bytesMax: number,
+  reply: ReplySink,
+  write: (reply: ReplySink) => void,
+): void {
+  const held = holdReply(keyspace, bytesMax, 'read', reply);
+  if (held === null) return write(reply);
+  write(held);
+  if (!held.isTooLarge) return held.sendTo(reply);
+  held.close();
+  reply.error(keyspace.budget.refuseMemory());
+}
+
+/** Limits the reply of a read that returns something for each argument. */
+export function limitedRead(each: PerArgument, read: ReadSpec['read']): ReadSpec['read'] {
+  return (context, args, reply) =>
+    replyLimited(context.keyspace, args.count * agreedLimits[each], reply, (sink) =>
+      read(context, args, sink),
+    );
+}
+
+/** Does the same for a write, which is then undone. */
+export function limitedWrite(each: PerArgument, apply: WriteSpec['apply']): WriteSpec['apply'] {
+  return (context, args, reply) => {
+    // Clients that have waited get no more than `answerBytes`.
+    const isLimited = context.level >= realCostLevel && !Number.isFinite(context.answerBytes);
+    const bytesMax = isLimited ? args.count * agreedLimits[each] : 0;
+    const held = holdReply(context.keyspace, bytesMax, 'write', reply);
+    if (held === null) return apply(context, args, reply);
+    applyOnTrial(context, held, reply, () => apply(context, args, held));
+  };
+}
+
+/** Runs a write that replies to `held`. It is undone and refused if it meets a limit. */
+export function applyOnTrial(
+  { keyspace }: ApplyContext,
+  held: HeldReply,
+  reply: ReplySink,
+  apply: () => void,
+): void {
+  keyspace.beginUndoable();
+  try {
+    apply();
+    if (held.isTooLarge) throw new CapacityError(keyspace.budget.refuseMemory());
+  } catch (error) {
+    const refusal = refusalIn(error);
+    held.close();
+    keyspace.undoChanges();
+    return reply.error(refusal);
+  }
+  keyspace.keepChanges();
+  held.sendTo(reply);
+}
