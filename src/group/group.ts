@@ -16,6 +16,7 @@ import type { LatencyHistogram } from './latency-histogram.js';
 import type { UncertainWrites } from './leadership-history.js';
 import type { LogReport } from './log-report.js';
 import type { LeaseReport, MemberStatus, MemoryFacts, NodeHealth } from './node-reports.js';
+import type { NodeRefusal, NodeStatus } from './node-status.js';
 
 /** Is notified of the reads of a client that uses CLIENT TRACKING, to register the keys. */
 export interface ReadTracker {
@@ -41,8 +42,6 @@ export interface Origin {
   readonly tracker: ReadTracker | null;
   /** True after READONLY: with `replica-reads local`, reads may be local and stale. */
   readonly stale: boolean;
-  /** True if its login must be checked against current users, so that no read may be local. */
-  readonly isProvisional?: boolean;
   /** The database chosen with SELECT. It changes only while no operation is pending. */
   readonly database: number;
   /**
@@ -116,15 +115,11 @@ export interface SessionReadSpec extends SpecBase {
  * happen, so clients can safely retry it.
  */
 export type Refusal =
-  /** Another node leads: the client receives MOVED. */
-  | 'not-leader'
-  /**
-   * No leader is known: the command waits for a short time, then the client receives CLUSTERDOWN.
-   */
-  | 'no-leader'
-  /** A limit is reached: the command waits for a short time, then the client receives TRYAGAIN. */
-  | 'overloaded'
-  | 'loading'
+  | NodeRefusal
+  /** A WriteGate holds the write: it waits for a short time, then the client receives TRYAGAIN. */
+  | 'held-write'
+  /** The same for a command that a provisional login may not run. */
+  | 'unconfirmed-login'
   /** A member runs a version that does not know the command. */
   | 'older-member'
   /** A member may not know the command, as it has not reported its version to this leader yet. */
@@ -389,7 +384,7 @@ export interface ExecutionMeter {
   undoBegin(): void;
 }
 
-/** Makes writes wait at the leader. They are refused as `overloaded`, which is retried. */
+/** Makes writes wait at the leader. They are refused as `held-write`, which is retried. */
 export interface WriteGate {
   holds(spec: SpecBase, args: Args): boolean;
   /** True if it may hold any command. Batches of followers, which are not read, are then held. */
@@ -442,16 +437,8 @@ export interface GroupHooks {
   readonly readTracker: ReadTracker | null;
 }
 
-/** Whether this node can serve its clients (node/health). */
+/** The measurements of this node (node/health). Decisions use Group.status instead. */
 export interface OwnHealth {
-  /** See NodeHealth. Commands on keys are refused as `overloaded`. */
-  readonly isStuck: boolean;
-  /** True while it is stuck because a check has found its data different. */
-  readonly isWrong: boolean;
-  /** True while this follower is so far behind its leader that its reads fail. */
-  readonly isLagging: boolean;
-  /** True while entries have waited for seconds and none is applied, whichever disk hangs. */
-  readonly isStalled: boolean;
   /** The time that writes to the log have taken at least, for several seconds. */
   readonly lastingDiskMs: number;
   readonly own: NodeHealth;
@@ -461,6 +448,8 @@ export interface OwnHealth {
 export interface Group extends Operations, Applied, Leadership {
   readonly hooks: GroupHooks;
   readonly health: OwnHealth;
+  /** What this node may do now, and why not. */
+  readonly status: NodeStatus;
 }
 
 /** The names of the shared settings that hold users begin with this. */

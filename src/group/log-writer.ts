@@ -2,6 +2,7 @@
  * Writes commands of the node itself to the log, without a client. Like the name of a client's
  * command, the name of the spec is not logged.
  */
+
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import { type Reply, ReplyReader } from '../resp/reply.js';
@@ -9,11 +10,10 @@ import { ReplyBuffer } from '../resp/reply-buffer.js';
 import { commandOfAll, type Word } from '../resp/words.js';
 import type { KeyspaceSpec } from '../statemachine/api/specs.js';
 import type { Operations, Origin, Refusal } from './group.js';
+import { isTransient } from './refusals.js';
 
 const retryMs = 20;
 const errorStart = '-'.charCodeAt(0);
-/** The refusals that usually end soon. */
-const passing: ReadonlySet<Refusal> = new Set(['overloaded', 'no-leader', 'unknown-member']);
 
 export class LogWriter implements Origin {
   pending = 0;
@@ -88,7 +88,7 @@ export class LogWriter implements Origin {
       const refusal = this.group.write(this, spec, args);
       if (refusal === null) return { reply };
       this.waiting.splice(this.waiting.indexOf(take), 1);
-      if (!passing.has(refusal)) return refusal;
+      if (refusal === 'loading' || !isTransient(refusal)) return refusal;
       if (this.clock.monotonicMs() >= untilMs) return refusal;
       await new Promise<void>((done) => this.clock.after(retryMs, done));
     }

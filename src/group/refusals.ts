@@ -25,6 +25,39 @@ export const wrongDataError =
 
 export const loadingError = 'LOADING tgcache is loading the dataset in memory';
 
+export const unconfirmedLogin =
+  'TRYAGAIN this node cannot confirm the login now; the command was not executed: use another node';
+
+/** The causes of the refusals with the code TRYAGAIN. */
+const passingCauses = {
+  'hung-disk': 'the disk of this node hangs',
+  'new-leader': 'the new leader is still applying its log',
+  'changing-leader': 'the leadership is being transferred or confirmed',
+  'catching-up': 'the node lags behind the leader',
+  'held-write': 'writes are paused for a backup of shards or the move of a home',
+  overloaded: 'the node is overloaded',
+} as const;
+
+const transientRefusals: ReadonlySet<string> = new Set<string>([
+  ...Object.keys(passingCauses),
+  'wrong-data',
+  'stuck',
+  'loading',
+  'no-leader',
+  'unknown-member',
+  'unconfirmed-login',
+]);
+
+/** Returns whether the refusal usually ends by itself, so that the command can be tried again. */
+export function isTransient(refusal: Refusal): boolean {
+  return transientRefusals.has(refusal);
+}
+
+/** Returns whether a client should rather look for another node than wait at this one. */
+export function sendsAway(refusal: Refusal | null): refusal is 'wrong-data' | 'stuck' {
+  return refusal === 'wrong-data' || refusal === 'stuck';
+}
+
 /**
  * Returns the error for a refusal. Each of these errors guarantees that the command did not and
  * will not happen.
@@ -40,8 +73,12 @@ export function refusalText(
       return moved(group, slotOfCommand(spec, args));
     case 'no-leader':
       return noLeader(group);
-    case 'overloaded':
-      return 'TRYAGAIN the node is overloaded or lags behind; the command was not executed';
+    case 'wrong-data':
+      return wrongDataError;
+    case 'stuck':
+      return stuckError;
+    case 'unconfirmed-login':
+      return unconfirmedLogin;
     case 'loading':
       return loadingError;
     case 'older-member':
@@ -54,6 +91,8 @@ export function refusalText(
       return fullMemory(spec, outOfMemory(group.keyspace()));
     case 'too-large':
       return fullMemory(spec, tooLarge(group.keyspace(), args));
+    default:
+      return `TRYAGAIN ${passingCauses[refusal]}; the command was not executed`;
   }
 }
 
@@ -75,6 +114,7 @@ export function uploadRefusal({ capacity }: StreamedView, bytes: number): string
   return capacity.isTooLarge(bytes / 2) ? valueTooLargeText(capacity.valueBytesMax) : null;
 }
 
+const outdatedText = 'TRYAGAIN users or settings are being changed; the command was not executed';
 const uncertainText =
   'UNCERTAIN leadership was lost after the change was logged; it may or may not take effect';
 
@@ -88,12 +128,8 @@ export function changeRefusal(
 ): string {
   if (typeof outcome === 'object') return outcome.error;
   if (outcome === 'unknown') return uncertainText;
-  return refusalText(
-    outcome === 'outdated' ? 'overloaded' : outcome,
-    group,
-    { keys: noKeys },
-    args,
-  );
+  if (outcome === 'outdated') return outdatedText;
+  return refusalText(outcome, group, { keys: noKeys }, args);
 }
 
 function moved(group: GroupView, slot: number): string {

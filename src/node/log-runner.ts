@@ -57,8 +57,8 @@ export interface LogRunnerOptions
   readonly reconciler: MemberReconciler;
   readonly spares: Pick<Spares, 'reconcile'>;
   readonly level: ClusterLevel;
-  /** Returns the nodes with which this leader has contact. */
-  readonly reachable: (core: RaftCore) => ReadonlySet<NodeId>;
+  /** Returns the members that answer this leader and can store entries. */
+  readonly storing: (core: RaftCore) => ReadonlySet<NodeId>;
   /** Returns the hellos of the connected peers. */
   readonly peers: () => Iterable<PeerHello>;
   /** See RaftDriverOptions. */
@@ -110,7 +110,7 @@ export class LogRunner {
     const replayThrough = log.beforeIndex + log.entries.length;
     const loadedThrough = Math.min(log.hardState.commit, replayThrough);
     const { arrivals } = this;
-    this.undo = new UndoKeeper({ ...options, state });
+    this.undo = new UndoKeeper({ ...options, state, disk: parts.health.disk });
     this.slowEntries = new SlowEntries(options);
     this.firstSnapshot = firstSnapshotSender(options, () => this.driver.core.term);
     this.driver = new RaftDriver({
@@ -218,9 +218,9 @@ export class LogRunner {
 
   private makeStepAside(): StepAside {
     const { driver, options } = this;
-    const { health, holds: operations } = options.parts;
-    const reachable = () => options.reachable(driver.core);
-    return new StepAside({ ...options, driver, health, operations, reachable });
+    const { health, group, holds: operations } = options.parts;
+    const storing = () => options.storing(driver.core);
+    return new StepAside({ ...options, driver, health, group, operations, storing });
   }
 
   private makeInstaller(): SnapshotInstaller {
@@ -284,7 +284,7 @@ export class LogRunner {
     this.pulse.tick();
     group.tick();
     parts.health.tick(this.driver.core);
-    if (parts.health.isStuck) parts.sent.giveUp();
+    if (group.status.closes !== 'none') parts.sent.giveUp();
     // While other nodes may be busy with a long entry, their silence does not count.
     if (!this.driver.core.peersMayBeBusy) sharedSettings.changes.tick();
     received.resume();

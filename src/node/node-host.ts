@@ -6,6 +6,7 @@
 
 import { agreedLimits } from '../agreed-limits.js';
 import { TgError } from '../errors.js';
+import { storingMembers } from '../group/node-status.js';
 import { spareNodesSetting } from '../group/spare-nodes.js';
 import { formatHostPort, isAnyHost, readHostPort } from '../net/host-port.js';
 import type { Clock, LogStore, PeerHello, SnapshotStore, Trust } from '../ports.js';
@@ -122,6 +123,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       ownAddress: (known) => (isNamedAt(config, known) ? null : formatHostPort(peerAdvertise)),
       moved: new MovedMembers({ introduce: (address) => this.transport.introduce(address), clock }),
       wasReplaced: (peer) => this.spares.wasReplaced(peer),
+      storing: this.storing,
       clusterId,
       electionTicks,
     });
@@ -184,8 +186,11 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
 
   private makeMembership(): MemberChanges {
     const { reconciler, view, spares, clock } = this;
-    const { holds: operations, health } = this.parts;
+    const { holds: operations, health, group, consensus } = this.parts;
     return new MemberChanges({
+      group,
+      storing: this.storing,
+      pulse: () => consensus.pulse(),
       health,
       reconciler,
       view,
@@ -195,6 +200,13 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       driver: () => this.driver,
     });
   }
+
+  /** Returns the members that answer this leader and can store entries. */
+  private readonly storing = (core: RaftCore): ReadonlySet<NodeId> => {
+    const { health } = this.parts;
+    const healthOf = (id: NodeId) => (id === core.id ? health : health.of(id));
+    return storingMembers(this.view.reachable(core), healthOf);
+  };
 
   /** Null until this node is part of a cluster. */
   get driver(): RaftDriver | null {
@@ -232,9 +244,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       electionTimeoutMs: settings.number('election-timeout-ms'),
       recorded: () => shared(spareNodesSetting),
       record: (text) => parts.sharedSettings.propose([[spareNodesSetting, text]]),
-      reachable: (core) => view.reachable(core),
-      hangs: (id) =>
-        (id === this.config.id ? parts.health : parts.health.of(id)).ailment === 'hung-disk',
+      storing: this.storing,
       zoneOf: (id) => view.zone(id),
     });
   }
@@ -438,8 +448,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     if (driver !== null) {
       await this.giveUpLeases(driver);
       const reachable = (id: string) => reconciler.isReachable(driver.core.configuration, id);
-      const { holds: operations, health } = this.parts;
-      await handOver({ driver, health, operations, clock, reachable, withinMs: handOverMs });
+      const { holds: operations, health, group } = this.parts;
+      await handOver({ driver, health, group, operations, clock, reachable, withinMs: handOverMs });
     }
     await this.server.stop(drainMs);
     this.ticker.stop();
@@ -506,7 +516,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       reconciler: this.reconciler,
       spares: this.spares,
       level: this.level,
-      reachable: (core) => this.view.reachable(core),
+      storing: this.storing,
       peers: () => this.view.connectedPeers(),
       others: this.questions,
       electionTicks: electionTicksOf(config),

@@ -165,6 +165,7 @@ export class NodeParts {
       state: this.state,
       freshness: this.freshness,
       electionTimeoutMs: settings.number('election-timeout-ms'),
+      status: () => this.group.status,
       isWritingSnapshot: () => (this.snapshotter?.info().currentMs ?? -1) >= 0,
       onChange: () => this.signal.changed(),
     });

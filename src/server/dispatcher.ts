@@ -7,13 +7,13 @@
 import { TgError } from '../errors.js';
 import type { Group, Refusal, SessionReadSpec } from '../group/group.js';
 import { seenBy } from '../group/nodes.js';
-import { noAuth, refusalText, stuckError, wrongDataError } from '../group/refusals.js';
+import { isTransient, noAuth, refusalText, sendsAway } from '../group/refusals.js';
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import { Args } from '../resp/args.js';
 import { fullName, type KeyspaceSpec, type WriteSpec } from '../statemachine/api/specs.js';
 import type { Acl } from './acl/acl.js';
-import { unconfirmedLogin } from './acl/confirmations.js';
+import { provisionalRefusal } from './acl/provisional.js';
 import { withRights } from './acl/script-rights.js';
 import type { Client, Stall } from './clients/client.js';
 import type { ClientPause } from './clients/client-pause.js';
@@ -60,10 +60,7 @@ const notQueued: ReadonlySet<string> = new Set([
   'quit',
   'reset',
 ]);
-/** Refusals that usually end soon, so commands wait instead of failing. */
-const transientRefusals: ReadonlySet<Refusal> = new Set([
-  ...(['loading', 'no-leader', 'overloaded', 'unknown-member'] as const),
-]);
+
 /**
  * Returns whether MULTI refuses to queue the command. EXEC itself waits for a leader and for free
  * capacity, and reports the leader if the transaction has no keys. Transactions of reads alone need
@@ -73,7 +70,7 @@ function refusesQueueing(refusal: Refusal, spec: AnySpec, session: Session): boo
   if (refusal === 'not-leader') {
     return spec.kind === 'write' && spec.keys.first > 0 && session.watchCount === 0;
   }
-  return !transientRefusals.has(refusal);
+  return !isTransient(refusal);
 }
 
 /**
@@ -135,11 +132,7 @@ export class Dispatcher {
     if (!client.isAuthenticated && !spec.flags.includes('no_auth')) {
       return this.refuse(client, noAuth, spec);
     }
-    if (!client.session.isConfirmed) {
-      if (this.parts.acl.mustConfirm(client, spec)) return 'wait';
-      if (client.isProvisional && spec.kind === 'local' && spec.showsKeys === true)
-        return this.refuse(client, unconfirmedLogin, spec);
-    }
+    if (!client.session.isConfirmed && this.parts.acl.mustConfirm(client, spec)) return 'wait';
     if (hasLongKey(spec, args)) return this.refuse(client, keyTooLong, spec);
     if (!client.session.user.unrestricted) {
       const verdict = this.parts.acl.judge(client, spec, args);
@@ -152,6 +145,10 @@ export class Dispatcher {
       }
       if (verdict !== null) return this.refuse(client, verdict.error, spec);
     }
+    const unconfirmed = client.session.isProvisional
+      ? this.checkProvisional(client, spec, args)
+      : null;
+    if (unconfirmed !== null) return this.refuseProvisional(client, spec, args, unconfirmed);
     if (client.protocol === 2 && client.subscriptions.any && !fromSubscriber.has(spec.name)) {
       return this.refuse(client, notFromSubscriber(spec.name), spec);
     }
@@ -178,6 +175,29 @@ export class Dispatcher {
     }
     if (client.isBehind && !hasShortReply(client, spec, args)) return 'unread';
     return this.execute(client, spec, args);
+  }
+
+  /** The status may have changed since the commands of a transaction were queued. */
+  private checkProvisional({ session }: Client, spec: AnySpec, args: Args): Refusal | null {
+    const commands = spec.name === 'exec' ? (session.queued ?? []) : [{ spec, args }];
+    for (const each of commands) {
+      const refusal = provisionalRefusal(each.spec, each.args, this.parts.group);
+      if (refusal !== null) return refusal;
+    }
+    return null;
+  }
+
+  private refuseProvisional(client: Client, spec: AnySpec, args: Args, why: Refusal): Stall | null {
+    // Some clients end if a subscription is refused, but all repeat it on a new connection.
+    const subscribes = spec.name.endsWith('subscribe');
+    if (sendsAway(why)) {
+      if (!subscribes) return this.sendAway(client, spec, args, why);
+      client.finish();
+      return null;
+    }
+    if (this.mayWait(client, why, subscribes)) return 'wait';
+    client.undoExecution();
+    return this.refuse(client, this.textOf(why, client, spec, args), spec);
   }
 
   /** Handles a command that the router has stopped. */
@@ -252,13 +272,12 @@ export class Dispatcher {
       spec.group === 'scripting' ? withRights(this.parts.nodeId, client, spec, args) : null;
     const refusal = sent === null ? client.submit(spec, args) : client.submit(sent.spec, sent.args);
     // Commands that were sent together share the time for which nothing can be decided.
-    if (refusal === null || !transientRefusals.has(refusal)) client.parkedUntilMs = 0;
+    if (refusal === null || !isTransient(refusal)) client.parkedUntilMs = 0;
     if (refusal === null) {
       if (this.parts.monitors.any) this.parts.monitors.notify(client, spec, args);
       return null;
     }
-    if (refusal === 'overloaded' && this.parts.group.health.isStuck)
-      return this.sendAway(client, spec);
+    if (sendsAway(refusal)) return this.sendAway(client, spec, args, refusal);
     if (this.mayWait(client, refusal)) return 'wait';
     client.undoExecution();
     this.parts.usage.rejected(spec);
@@ -266,10 +285,10 @@ export class Dispatcher {
   }
 
   /** Closes the connection after the error, so that the client looks for another node. */
-  private sendAway(client: Client, spec: AnySpec): null {
+  private sendAway(client: Client, spec: AnySpec, args: Args, why: Refusal): null {
     client.undoExecution();
     this.parts.usage.rejected(spec);
-    client.replyError(this.parts.group.health.isWrong ? wrongDataError : stuckError);
+    client.replyError(this.textOf(why, client, spec, args));
     client.finish();
     return null;
   }
@@ -281,9 +300,11 @@ export class Dispatcher {
     spec: WriteSpec,
     args: Args,
   ): Stall | null {
-    if (this.parts.group.health.isStuck) return this.sendAway(client, spec);
     const refusal = this.parts.group.writeRefusal(spec, args, client);
-    if (refusal === null || transientRefusals.has(refusal)) {
+    if (sendsAway(refusal)) return this.sendAway(client, spec, args, refusal);
+    // The leader would hand an element to a node that cannot deliver it.
+    if (refusal === 'hung-disk' && this.mayWait(client, refusal)) return 'wait';
+    if (refusal === null || isTransient(refusal)) {
       return this.runLocal(client, writes.blocking(spec), args);
     }
     this.parts.usage.rejected(spec);
@@ -300,11 +321,11 @@ export class Dispatcher {
    * `isPatient`: it may wait without a time limit.
    */
   mayWait(client: Client, refusal: Refusal, isPatient = false): boolean {
-    if (!transientRefusals.has(refusal) || client.hasLeft) return false;
+    if (!isTransient(refusal) || sendsAway(refusal) || client.hasLeft) return false;
     const { clock, clientScheduler } = this.parts;
     const now = clock.monotonicMs();
     if (client.parkedUntilMs === 0) client.parkedUntilMs = now + limits.waitMsMax;
-    if (now >= client.parkedUntilMs && !isPatient) return false;
+    if (now >= client.parkedUntilMs && !isPatient && refusal !== 'hung-disk') return false;
     clientScheduler.park(client);
     return true;
   }

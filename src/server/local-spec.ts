@@ -50,7 +50,7 @@ type Described = Partial<Omit<SpecBase, 'name' | 'arity' | 'summary'>> &
   Pick<
     LocalSpec,
     | 'anytime'
-    | 'showsKeys'
+    | 'allowsProvisional'
     | 'outlastsWrongData'
     | 'channels'
     | 'shardChannels'

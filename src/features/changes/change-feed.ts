@@ -215,7 +215,7 @@ export class ChangeFeed implements KeyListener {
     after: Position | null,
     taker: ChangeConsumer,
   ): Promise<ChangeReader | NoReader> {
-    const { group, report, table } = this.parts;
+    const { group, table } = this.parts;
     if (this.readerCount >= changeLimits.changeReadersMax) return 'full';
     this.hold();
     let isSure = true;
@@ -224,7 +224,7 @@ export class ChangeFeed implements KeyListener {
       await this.askOthersToHold();
       isSure = await group.catchUp();
     }
-    if (report.loadingInfo() !== null || group.health.isStuck) return 'not-now';
+    if (group.status.feeds !== null) return 'not-now';
     const ring = this.ring!;
     if (after !== null && after.index > group.appliedIndex) {
       // The position belongs to another log, unless there is no leader that could confirm how far
@@ -251,7 +251,7 @@ export class ChangeFeed implements KeyListener {
     if (this.readerCount >= changeLimits.changeReadersMax) return 'full';
     this.hold(wanted.hasValues);
     await this.askOthersBeforeRead(wanted.hasValues);
-    if (!(await group.catchUp())) return 'not-now';
+    if (group.status.feeds !== null || !(await group.catchUp())) return 'not-now';
     if (from !== null && from.index > group.appliedIndex) return 'too-old';
     const read = new FeedRead(wanted, {
       group,

@@ -28,6 +28,7 @@ export function nearCommand({ feedReaders }: NearCommandParts): LocalSpec {
       acl: ['read', 'stream', 'fast'],
       ruledAs: 'xread',
       anytime: true,
+      allowsProvisional: () => true,
       since: '7.2.4',
       summary: 'Reports statistics of the near cache or replica that uses this connection.',
       syntax:

@@ -5,6 +5,7 @@ import { RefusalLog } from '../../net/tls/refusal-log.js';
 import type { TlsPort } from '../../net/tls/server-tls.js';
 import type { Extension } from '../../server/extension.js';
 import type { Feature, FeatureHost } from '../feature.js';
+import { confirmLogin, confirmLoginRequest } from './confirm-login.js';
 import type { ForwardedSocket } from './forwarding/forwarded-socket.js';
 import type { HttpFeature } from './http-feature.js';
 import { HttpListener } from './http-listener.js';
@@ -22,7 +23,10 @@ export const http: Feature<HttpParts> = {
     return {
       listeners,
       // A node without HTTP answers these too, because the request may have come to another one.
-      answers: { 'member-order': (details) => handleMemberRequest(host.server, details) },
+      answers: {
+        'member-order': (details) => handleMemberRequest(host.server, details),
+        [confirmLoginRequest]: (details) => confirmLogin(host.server, details),
+      },
       serveForwarded(socket) {
         listener ??= new HttpListener(host.server, { ...commonOptions(host), ...nowhere });
         listener.serveForwarded(socket);

@@ -43,6 +43,11 @@ function runRequest(membership: Membership, order: MemberRequest): Promise<Membe
   }
 }
 
+/** Returns the full name of the command whose permission the request needs. */
+export function commandFor({ what }: MemberRequest): string {
+  return what === 'transfer' ? 'tgcache|transfer-leader' : 'tgcache|member';
+}
+
 interface MemberRequestParts {
   readonly acl: Acl;
   readonly table: CommandTable;
@@ -56,9 +61,7 @@ export async function handleMemberRequest(
 ): Promise<MemberOutcome> {
   const { user: name, order } = details as Ordered;
   const user = acl.find(name);
-  const spec = table.named(
-    order.what === 'transfer' ? 'tgcache|transfer-leader' : 'tgcache|member',
-  );
+  const spec = table.named(commandFor(order));
   if (user === null || !user.enabled || spec === null || user.check(spec, new Args()) !== null) {
     return { kind: 'error', text: `NOPERM ${name} may not change the members at the leader` };
   }

@@ -3,8 +3,8 @@
  * the query, then the permissions of the user.
  */
 
+import { unconfirmedLogin } from '../../group/refusals.js';
 import { commandOf } from '../../resp/words.js';
-import { unconfirmedLogin } from '../../server/acl/confirmations.js';
 import { denialText } from '../../server/acl/denials.js';
 import { ask } from './ask.js';
 import type { Exchange } from './exchange.js';
@@ -31,9 +31,14 @@ const harmless: ReadonlyMap<string, readonly string[]> = new Map([
 export async function checkRequest(exchange: Exchange, route: Route): Promise<void> {
   const parameters = queryParametersOf(route);
   if (parameters !== null) checkQuery(exchange.query, parameters);
-  if (route.showsKeys && exchange.caller.client.session.isProvisional)
+  if (needsConfirmation(exchange, route) && exchange.caller.client.session.isProvisional)
     throw errorOfReply(new Error(unconfirmedLogin));
   for (const name of route.rights ?? []) await checkRight(exchange, name);
+}
+
+function needsConfirmation({ server }: Exchange, route: Route): boolean {
+  if (route.access === 'anyone' || route.onlyCommands || route.allowsProvisional) return false;
+  return route.method !== 'GET' || server.group.status.logins !== 'local';
 }
 
 function checkQuery(query: Query, parameters: readonly Parameter[]): void {

@@ -51,8 +51,11 @@ export interface Route<Parts = unknown> {
    * A token is required even while there is no password, because a page cannot add one by itself.
    */
   readonly wantsToken?: true;
-  /** The answer names keys without a read of the group, so a provisional login is refused. */
-  readonly showsKeys?: true;
+  /**
+   * A provisional login may use the route: it shows only the health of nodes, or acts only through
+   * commands, or at another node after confirmAt().
+   */
+  readonly allowsProvisional?: true;
   /** The answer contains only results of commands, and these confirm the login themselves. */
   readonly onlyCommands?: true;
   /**

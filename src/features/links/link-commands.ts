@@ -42,6 +42,7 @@ export function linkCommands(parts: LinkCommandParts): LocalSpec[] {
         ...shared,
         acl: ['admin', 'slow', 'dangerous'],
         flags: ['admin', 'noscript', 'no_multi'],
+        allowsProvisional: (args) => args.is(2, 'LIST'),
         isSecret: (args, at) => at >= 4 && args.is(at - 1, 'PASSWORD'),
         summary: 'Manages links, which copy keys from other clusters.',
         syntax:

@@ -19,6 +19,7 @@ export const linkRoutes: readonly Route<Parts>[] = [
     method: 'GET',
     path: '/v1/links',
     operation: 'listLinks',
+    allowsProvisional: true,
     gives: { shape: 'LinksReport' },
     about:
       'The links that copy keys from other clusters, how far they are behind, and where the keys ' +

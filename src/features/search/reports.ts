@@ -34,7 +34,6 @@ export const indexesRoute: Route<Parts> = {
   gives: { shape: 'IndexList' },
   about: 'The search indexes, with their size and progress at this node.',
   access: 'user',
-  showsKeys: true,
   rights: ['ft.info'],
   parameters: [],
   answers: { 200: 'The indexes whose keys the user may read, ordered by name.' },

@@ -60,6 +60,7 @@ export const shardRoutes: readonly Route<Parts>[] = [
     method: 'GET',
     path: '/v1/shard-names',
     operation: 'listShardNames',
+    allowsProvisional: true,
     gives: { shape: 'ShardNames' },
     about: 'The names of the shards, for the parameter `shard`. It asks no other shard.',
     access: 'user',
@@ -71,6 +72,7 @@ export const shardRoutes: readonly Route<Parts>[] = [
     method: 'GET',
     path: '/v1/shards',
     operation: 'listShards',
+    allowsProvisional: true,
     gives: { shape: 'ShardsStatus' },
     about:
       'All shards with their slots, sizes and moves; none unless this cluster is a shard. Users ' +

@@ -33,6 +33,7 @@ export function shardCommand(parts: CommandParts): LocalSpec {
       since: '7.2.4',
       acl: ['admin', 'slow', 'dangerous'],
       flags: ['admin', 'noscript', 'no_multi'],
+      allowsProvisional: (args) => args.is(2, 'STATUS'),
       isSecret: (args, at) => at >= 3 && (args.is(2, 'JOIN') || args.is(2, 'REJOIN')),
       summary: 'Manages shards, which divide the keys among several clusters.',
       syntax:

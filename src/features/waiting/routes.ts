@@ -43,7 +43,6 @@ export const waitedKeyRoutes: readonly Route[] = [
     gives: { shape: 'WaitedKeyPage' },
     about: 'The keys for which clients wait, as with BLPOP or XREAD, and how many do.',
     access: 'user',
-    showsKeys: true,
     rights: ['type'],
     parameters: [countParameter('keys', waitingLimits.waitedKeysShownMax, countDefault)],
     answers: {

@@ -43,13 +43,14 @@ export class LogWrites {
     this.isAlone = !write.appends;
     const { logStore, clock, disk, wake, onWritten, onFailed } = this.options;
     const begunMs = clock.monotonicMs();
-    const begun = disk.begin();
+    const bytes = write.entries.reduce((sum, { data }) => sum + data.length, 0);
+    const begun = disk.begin(bytes);
     logStore.write(write).then(
       () => {
         this.end();
         clock.promptly(() => {
           wake();
-          disk.end(begun, write.sync);
+          disk.end(begun, write.sync, bytes);
           onWritten(write, begunMs);
         });
       },

@@ -10,6 +10,8 @@ const samplesMax = 8;
 const samplePeriodsMax = 120;
 /** Number of periods for which the longest write is remembered. */
 const worstPeriods = 3;
+/** A working disk writes at least this fast. */
+const bytesPerMsMin = 40_000;
 
 interface Sample {
   readonly period: number;
@@ -22,9 +24,29 @@ export class DiskWatch {
   waitedMs = 0;
   private nowMs = 0;
   private inFlight = 0;
+  private inFlightBytes = 0;
+  /** The value of `waitedMs` when the disk last completed other work. */
+  private busyMs = 0;
   private period = 0;
   private current = { count: 0, totalMs: 0, worstMs: 0 };
   private samples: readonly Sample[] = [];
+
+  /**
+   * `busyMsMax` bounds the time that work can explain, because writes that are not synced may
+   * continue on a disk that hangs.
+   */
+  constructor(private readonly busyMsMax: number) {}
+
+  /** The part of `waitedMs` that neither the size of the writes nor other work explains. */
+  get hungMs(): number {
+    const explainedMs = this.busyMs + Math.floor(this.inFlightBytes / bytesPerMsMin);
+    return Math.max(0, this.waitedMs - Math.min(explainedMs, this.busyMsMax));
+  }
+
+  /** Call it when a write has ended that is not watched, such as a chunk of a snapshot. */
+  progressed(): void {
+    this.busyMs = this.waitedMs;
+  }
 
   /** `passedMs` is the real time of this tick, as far as it counts towards a hang. */
   tick(passedMs: number): void {
@@ -33,16 +55,19 @@ export class DiskWatch {
   }
 
   /** Returns the value to pass to end(). */
-  begin(): number {
+  begin(bytes = 0): number {
+    this.inFlightBytes += bytes;
     this.inFlight++;
     return this.nowMs;
   }
 
   /** `isSample` is true for the writes that all nodes make alike, so that they can be compared. */
-  end(begun: number, isSample: boolean): void {
+  end(begun: number, isSample: boolean, bytes = 0): void {
+    this.inFlightBytes -= bytes;
     this.inFlight--;
     const { waitedMs } = this;
     this.waitedMs = 0;
+    this.busyMs = 0;
     if (!isSample) return;
     const { current } = this;
     current.count++;

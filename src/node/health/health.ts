@@ -2,10 +2,12 @@
  * Judges whether this node is sick, by comparing its disk and its process with those of the other
  * voters, and exchanges the results with them. What all nodes suffer alike is no fault of one.
  */
+
 import { ApplicationKind, decodeHealth, encodeHealth } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import type { OwnHealth } from '../../group/group.js';
 import type { Ailment, NodeHealth } from '../../group/node-reports.js';
+import { conditionBits as bit, canStore, type NodeStatus } from '../../group/node-status.js';
 import type { Clock, PeerHello } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { NodeId } from '../../raft/types.js';
@@ -19,10 +21,11 @@ export interface HealthOptions {
   readonly electionTimeoutMs: number;
   readonly state: { readonly isWrong: boolean };
   readonly freshness: { readonly freshAtMs: number; isWithin(ms: number): boolean };
+  readonly status: () => NodeStatus;
   readonly isWritingSnapshot: () => boolean;
   /** Returns false if the message was certainly not sent. */
   readonly send: (to: NodeId, payload: Uint8Array) => boolean;
-  /** Called when the node becomes stuck, and when it serves again. */
+  /** Called when the node has other conditions than before. */
   readonly onChange: () => void;
 }
 
@@ -38,10 +41,18 @@ const hangWrites = 40;
 // These times are multiples of the election timeout, or of the period if that is longer.
 /** A write hangs after this time. */
 const hangTimeouts = 2;
+/** Maximum time by which the work of a busy disk delays that verdict. */
+const busyTimeouts = 8;
 /** A hang of this time is no burst, so the node is stuck even if the others are too. */
 const longHangTimeouts = 30;
 /** A follower that lags by this time fails its reads, which wait for three timeouts. */
 const lagTimeouts = 5;
+
+/**
+ * Number of periods for which a node that is left behind keeps its clients. Moving costs them more
+ * than a short stall, as subscribers miss messages.
+ */
+const gracePeriods = 2;
 
 /** Number of election timeouts without a leader in which each healthy node starts an election. */
 const yieldTimeouts = 2;
@@ -57,16 +68,18 @@ const activeSleepTicks = 5;
 
 /** Nodes of earlier releases report nothing, and count as healthy. */
 const unknown: NodeHealth = {
-  ...{ ailment: null, isStuck: false, isResting: false },
-  ...{ diskMs: 0, worstDiskMs: 0, pausedPercent: 0 },
+  ailment: null,
+  isStuck: false,
+  isResting: false,
+  diskMs: 0,
+  worstDiskMs: 0,
+  pausedPercent: 0,
 };
 
 export class Health implements OwnHealth {
-  readonly disk = new DiskWatch();
-  isStuck = false;
-  isLagging = false;
-  /** True while the disk hangs and a majority continues without it. */
-  isLeftBehind = false;
+  readonly disk: DiskWatch;
+  /** The conditions that the last tick has found, as bits (group/node-status.ts). */
+  conditions = 0;
   /** Monotonic time until which this node does not want the leadership back. */
   restsUntilMs = Number.NEGATIVE_INFINITY;
   private slowness: Ailment | null = null;
@@ -94,30 +107,22 @@ export class Health implements OwnHealth {
     this.pauses = new PauseWatch(options.clock);
     this.timeoutMs = Math.max(options.electionTimeoutMs, nodeLimits.healthPeriodMs);
     this.hangMs = hangTimeouts * this.timeoutMs;
+    this.disk = new DiskWatch(busyTimeouts * this.timeoutMs);
   }
 
   get ailment(): Ailment | null {
-    if (this.disk.waitedMs >= this.hangMs) return 'hung-disk';
-    return this.isWrong ? 'wrong-data' : this.slowness;
+    if (this.disk.hungMs >= this.hangMs) return 'hung-disk';
+    return this.options.state.isWrong ? 'wrong-data' : this.slowness;
   }
 
-  get isWrong(): boolean {
-    return this.options.state.isWrong;
-  }
-
-  /** Call it when `isWrong` has changed. A wrong node is stuck before it applies another entry. */
+  /** Call it when a check has put this node out, or has let it return. */
   verdictChanged(): void {
-    this.isStuck ||= this.isWrong;
     this.report();
     this.options.onChange();
   }
 
   get lastingDiskMs(): number {
     return this.disk.lastingMs;
-  }
-
-  get isStalled(): boolean {
-    return this.isStuck || this.stalledMs >= this.hangMs;
   }
 
   /** False while a sick node leaves an election to the others. */
@@ -127,11 +132,16 @@ export class Health implements OwnHealth {
   }
 
   get own(): NodeHealth {
-    const { ailment, isStuck, disk, pauses } = this;
+    const { ailment, disk, pauses } = this;
+    const isStuck = this.options.status().closes !== 'none';
     const isResting = this.options.clock.monotonicMs() < this.restsUntilMs;
     return {
-      ...{ ailment, isStuck, isResting },
-      ...{ diskMs: disk.usualMs, worstDiskMs: disk.worstMs, pausedPercent: pauses.percent },
+      ailment,
+      isStuck,
+      isResting,
+      diskMs: disk.usualMs,
+      worstDiskMs: disk.worstMs,
+      pausedPercent: pauses.percent,
     };
   }
 
@@ -143,7 +153,7 @@ export class Health implements OwnHealth {
   /** Returns how fit another node is to lead: 0 if fully, and more the less it is. */
   rankOf(peer: NodeId): number {
     const { ailment, isStuck, isResting } = this.of(peer);
-    if (isStuck || ailment === 'hung-disk') return Number.POSITIVE_INFINITY;
+    if (isStuck || !canStore({ ailment })) return Number.POSITIVE_INFINITY;
     return ailment === null ? Number(isResting) : 2;
   }
 
@@ -155,18 +165,18 @@ export class Health implements OwnHealth {
   }
 
   tick(core: RaftCore): void {
-    const { ailment, isStuck } = this;
+    const { conditions } = this;
     const nowMs = Math.round(this.options.clock.monotonicMs());
     const passedMs = Math.min(nowMs - this.tickedMs, lateTickMsMax);
     this.tickedMs = nowMs;
     this.disk.tick(passedMs);
     this.pauses.tick(this.sleepTicks * tickMs);
     this.count(core, passedMs);
-    this.judgeService(core);
+    this.conditions = this.judgeService(core);
     const isPeriodOver = nowMs >= this.period.endMs;
     if (isPeriodOver) this.endPeriod(core);
-    if (isPeriodOver || ailment !== this.ailment || isStuck !== this.isStuck) this.report();
-    if (isStuck !== this.isStuck) this.options.onChange();
+    if (isPeriodOver || conditions !== this.conditions) this.report();
+    if (conditions !== this.conditions) this.options.onChange();
   }
 
   private count(core: RaftCore, passedMs: number): void {
@@ -174,7 +184,7 @@ export class Health implements OwnHealth {
     const { seen } = this;
     const { freshAtMs } = this.options.freshness;
     const isBehind = contact === null || contact.committed > stableIndex;
-    this.behindMs = isBehind ? Math.min(this.behindMs + passedMs, this.disk.waitedMs) : 0;
+    this.behindMs = isBehind ? Math.min(this.behindMs + passedMs, this.disk.hungMs) : 0;
     const isStalled = lastApplied === seen.applied && lastApplied < lastLogIndex;
     this.stalledMs = isStalled ? this.stalledMs + passedMs : 0;
     const isStale = freshAtMs === seen.freshAtMs && contact !== null && role !== 'leader';
@@ -185,20 +195,23 @@ export class Health implements OwnHealth {
     seen.freshAtMs = freshAtMs;
   }
 
-  private judgeService(core: RaftCore): void {
-    const { hangMs, timeoutMs } = this;
-    const { waitedMs } = this.disk;
-    this.isLeftBehind =
-      this.behindMs >= hangMs &&
-      isMajority(core, (id) => hangTimeouts * this.of(id).worstDiskMs <= waitedMs);
-    // Both end only when the node has caught up, so that a single write brings no clients back.
-    const mayEnd = (this.isStuck || this.isLagging) && waitedMs < hangMs;
-    if (mayEnd && (core.role === 'leader' || this.options.freshness.isWithin(hangMs))) {
-      this.isStuck = false;
-      this.isLagging = false;
+  private judgeService(core: RaftCore): number {
+    const { hangMs, timeoutMs, behindMs } = this;
+    const { waitedMs, hungMs } = this.disk;
+    // These end only when the node has caught up, so that a single write brings no clients back.
+    let bits = this.conditions & (bit.stuck | bit.lagging);
+    const mayEnd = bits !== 0 && hungMs < hangMs;
+    if (mayEnd && (core.role === 'leader' || this.options.freshness.isWithin(hangMs))) bits = 0;
+    if (hungMs >= hangMs) bits |= bit.hungDisk;
+    const isFaster = (id: NodeId) => hangTimeouts * this.of(id).worstDiskMs <= waitedMs;
+    if (behindMs >= hangMs && isMajority(core, isFaster)) {
+      bits |= bit.leftBehind;
+      if (behindMs >= hangMs + gracePeriods * nodeLimits.healthPeriodMs) bits |= bit.stuck;
     }
-    this.isStuck ||= this.isWrong || this.isLeftBehind || waitedMs >= longHangTimeouts * timeoutMs;
-    this.isLagging ||= this.staleMs >= Math.max(lagTimeouts * timeoutMs, hangMs);
+    if (waitedMs >= longHangTimeouts * timeoutMs) bits |= bit.stuck;
+    if (this.staleMs >= Math.max(lagTimeouts * timeoutMs, hangMs)) bits |= bit.lagging;
+    if (this.stalledMs >= hangMs) bits |= bit.stalled;
+    return bits;
   }
 
   private endPeriod(core: RaftCore): void {

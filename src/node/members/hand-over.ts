@@ -4,6 +4,7 @@
  * is waited for.
  */
 
+import type { NodeStatus } from '../../group/node-status.js';
 import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { NodeId } from '../../raft/types.js';
@@ -16,7 +17,8 @@ export interface HandOverOptions {
   readonly driver: RaftDriver;
   readonly operations: Holdable;
   readonly clock: Clock;
-  readonly health: Pick<Health, 'rankOf' | 'isStalled'>;
+  readonly health: Pick<Health, 'rankOf'>;
+  readonly group: { readonly status: Pick<NodeStatus, 'isStalled'> };
   /**
    * Returns true if the node is connected and uses the data directory that the configuration names.
    */
@@ -30,7 +32,7 @@ export async function handOver(options: HandOverOptions): Promise<void> {
   const { core } = driver;
   if (driver.stopped || core.role !== 'leader') return;
   if (core.transferTarget === null && transferTargetOf(core, reachable, health) === null) return;
-  const idleWithinMs = health.isStalled ? 0 : withinMs / 2;
+  const idleWithinMs = options.group.status.isStalled ? 0 : withinMs / 2;
   await whileHeld({ operations, clock, idleWithinMs }, async () => {
     await until(clock, withinMs, () => isOver(options));
     // By then the new leader is known, so that clients can be redirected to it.

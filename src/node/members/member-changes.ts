@@ -11,6 +11,7 @@ import type {
   Membership,
   NewMemberKind,
 } from '../../group/membership.js';
+import type { NodeStatus } from '../../group/node-status.js';
 import { formatHostPort } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
@@ -41,7 +42,12 @@ export interface MemberChangesOptions {
   readonly operations: Holdable;
   readonly spares: Pick<Spares, 'recorded' | 'mark' | 'forget'>;
   readonly clock: Clock;
-  readonly health: Pick<Health, 'rankOf' | 'isStalled'>;
+  readonly health: Pick<Health, 'rankOf' | 'of'>;
+  readonly group: { readonly status: Pick<NodeStatus, 'isStalled'> };
+  /** Returns the members that answer this leader and can store entries. */
+  readonly storing: (core: RaftCore) => ReadonlySet<string>;
+  /** Logs an entry without effect. */
+  readonly pulse: () => void;
 }
 
 interface Plan {
@@ -51,6 +57,8 @@ interface Plan {
 
 /** Time after which an uncommitted change is reported as uncertain. */
 const commitMs = 5000;
+/** Time in which the future voters must store an entry before they are relied on. */
+const probeMs = 2000;
 /** Longer than the leader continues a transfer before it cancels it. */
 const transferMs = 5000;
 
@@ -171,9 +179,11 @@ export class MemberChanges implements Membership {
       return failed(`${code} ${target} is not reachable`);
     }
     if (!Number.isFinite(health.rankOf(target))) {
-      return failed(`ERR the disk of ${target} does not keep up: choose another node`);
+      const isWrong = health.of(target).ailment === 'wrong-data';
+      const why = isWrong ? `data of ${target} needs repair` : `disk of ${target} does not keep up`;
+      return failed(`ERR the ${why}: choose another node`);
     }
-    const idleWithinMs = health.isStalled ? 0 : transferMs / 2;
+    const idleWithinMs = this.options.group.status.isStalled ? 0 : transferMs / 2;
     return whileHeld({ operations, clock, idleWithinMs }, () => this.transferTo(core, target));
   }
 
@@ -216,14 +226,43 @@ export class MemberChanges implements Membership {
   }
 
   private async change(plan: (core: RaftCore) => MemberOutcome | Plan): Promise<MemberOutcome> {
+    let planned = this.planNow(plan);
+    if (
+      isPlan(planned) &&
+      planned.wanted.voters.length !== this.core!.configuration.voters.length
+    ) {
+      const stored = await this.probe(this.core!, planned.wanted);
+      planned = this.planNow(plan);
+      if (isPlan(planned) && !keepsQuorum(planned.wanted, stored)) {
+        const late = planned.wanted.voters.filter((id) => !stored.has(id)).join(', ');
+        return failed(`TRYAGAIN too few of the future voters keep up with the log (not: ${late})`);
+      }
+    }
+    return isPlan(planned) ? this.propose(this.options.driver()!, planned) : planned;
+  }
+
+  private planNow(plan: (core: RaftCore) => MemberOutcome | Plan): MemberOutcome | Plan {
     const refusal = this.refusal();
     if (refusal !== null) return { kind: 'refused', refusal };
-    const driver = this.options.driver()!;
+    const core = this.core!;
     // An uncommitted configuration may still be undone, so no answer or change can be based on it.
-    if (driver.core.configurationIndex > driver.core.commitIndex) return pending;
-    const planned = plan(driver.core);
-    if (!isPlan(planned)) return planned;
-    return this.propose(driver, planned);
+    return core.configurationIndex > core.commitIndex ? pending : plan(core);
+  }
+
+  /**
+   * Returns the members that store a new entry, as soon as they are a majority of `wanted`. A node
+   * reports a hung disk only after seconds, and not before it has something to write.
+   */
+  private async probe(core: RaftCore, wanted: Configuration): Promise<ReadonlySet<string>> {
+    this.options.pulse();
+    const index = core.lastLogIndex;
+    const stored = () => {
+      const all = [{ id: core.id, matchIndex: core.stableIndex }, ...core.status().peers];
+      return new Set(all.filter(({ matchIndex }) => matchIndex >= index).map(({ id }) => id));
+    };
+    const isOver = () => core.role !== 'leader' || keepsQuorum(wanted, stored());
+    await until(this.options.clock, probeMs, isOver);
+    return stored();
   }
 
   private async propose(driver: RaftDriver, { wanted, note }: Plan): Promise<MemberOutcome> {
@@ -247,19 +286,22 @@ export class MemberChanges implements Membership {
   }
 
   /**
-   * Returns an error if the wanted voters would have no reachable majority. The client may retry if
-   * the missing voters are connected and have only not answered this leader yet, as after a recent
-   * change of leader.
+   * Returns an error if the wanted voters would have no majority that stores entries. The client
+   * may retry if the missing voters are connected and have only not answered this leader yet, as
+   * after a recent change of leader.
    */
   private quorumFault(core: RaftCore, wanted: Configuration): MemberOutcome | null {
-    const answering = this.options.view.reachable(core);
-    if (keepsQuorum(wanted, answering)) return null;
-    const silent = wanted.voters.filter((voter) => !answering.has(voter));
-    const soon = silent.filter((voter) => this.options.view.isConnected(voter));
-    const code = keepsQuorum(wanted, new Set([...answering, ...soon])) ? 'TRYAGAIN' : 'ERR';
+    const { view } = this.options;
+    const storing = this.options.storing(core);
+    if (keepsQuorum(wanted, storing)) return null;
+    const answering = view.reachable(core);
+    const missing = wanted.voters.filter((id) => !storing.has(id));
+    const soon = missing.filter((id) => view.isConnected(id) && !answering.has(id));
+    const code = keepsQuorum(wanted, new Set([...storing, ...soon])) ? 'TRYAGAIN' : 'ERR';
+    const named = missing.map((id) => (answering.has(id) ? `${id} with a hung disk` : id));
     return failed(
       `${code} of the voters ${wanted.voters.join(', ')} only a minority would be reachable ` +
-        `(not now: ${silent.join(', ')}); bring them back or remove them first`,
+        `(not now: ${named.join(', ')}); bring them back or remove them first`,
     );
   }
 

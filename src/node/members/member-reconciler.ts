@@ -15,7 +15,6 @@ import {
   keepsQuorum,
   memberOf,
   promoted,
-  reachable,
   readdressed,
   rebound,
   withLearner,
@@ -41,6 +40,8 @@ export interface MemberReconcilerOptions {
   /** Returns true if a spare has replaced this node. It becomes a spare when it returns. */
   readonly wasReplaced: (id: NodeId) => boolean;
   readonly clusterId: () => string | null;
+  /** Returns the members that answer this leader and can store entries. */
+  readonly storing: (core: RaftCore) => ReadonlySet<NodeId>;
   readonly electionTicks: number;
 }
 
@@ -165,13 +166,8 @@ export class MemberReconciler {
     for (const id of configuration.learners) {
       if (!this.caughtUp.has(id) || memberOf(configuration, id)?.staysLearner) continue;
       const next = promoted(configuration, id);
-      if (
-        keepsQuorum(
-          next,
-          reachable(core, (peer) => this.peers.has(peer)),
-        )
-      )
-        return next;
+      const storing = this.options.storing(core);
+      if (storing.has(id) && keepsQuorum(next, storing)) return next;
     }
     return null;
   }

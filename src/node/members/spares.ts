@@ -31,9 +31,8 @@ export interface SparesOptions {
   /** Logs a new text as this leader. Resolves when it is applied or certainly is not. */
   readonly record: (text: string) => Promise<unknown>;
   readonly reconciler: Pick<MemberReconciler, 'isCaughtUp' | 'isStartedAsSpare'>;
-  readonly reachable: (core: RaftCore) => ReadonlySet<NodeId>;
-  /** Returns true for a node that answers, but cannot store entries. It counts as away. */
-  readonly hangs: (id: NodeId) => boolean;
+  /** Returns the members that answer this leader and can store entries. */
+  readonly storing: (core: RaftCore) => ReadonlySet<NodeId>;
   readonly zoneOf: (id: NodeId) => string | null;
   readonly logger: Pick<Logger, 'warn'>;
 }
@@ -110,7 +109,7 @@ export class Spares {
   /** Returns the next configuration to propose, or null. Call it regularly on the leader. */
   reconcile(core: RaftCore): Configuration | null {
     const status = core.status();
-    this.watch(status);
+    this.watch(status, this.options.storing(core));
     const { configuration, readyToServe, transferTarget } = status;
     const isChanging = core.configurationIndex > core.commitIndex || transferTarget !== null;
     if (!readyToServe || isChanging || configuration.outgoing.length > 0) return null;
@@ -125,7 +124,8 @@ export class Spares {
     if (replacement === null) return null;
     const { lost, spare } = replacement;
     const seconds = Math.round(this.awayMs.get(lost)! / 1000);
-    const state = this.options.hangs(lost) ? 'stuck' : 'unreachable';
+    const answers = status.peers.some(({ id, recentlyActive }) => id === lost && recentlyActive);
+    const state = answers ? 'stuck' : 'unreachable';
     this.options.logger.warn(
       { lost, spare },
       `${lost} has been ${state} for ${seconds} s: the spare ${spare} replaces it`,
@@ -140,7 +140,7 @@ export class Spares {
     });
   }
 
-  private watch({ term, configuration, peers }: RaftStatus): void {
+  private watch({ term, configuration, peers }: RaftStatus, storing: ReadonlySet<NodeId>): void {
     const nowMs = this.options.clock.monotonicMs();
     if (term !== this.term) {
       this.term = term;
@@ -150,15 +150,14 @@ export class Spares {
     const passedMs = Math.min(nowMs - this.checkedMs, countedMsMax);
     this.checkedMs = nowMs;
     const away = peers
-      .filter(({ id, recentlyActive }) => !recentlyActive || this.options.hangs(id))
-      .filter(({ id }) => isReplaceable(configuration, id))
+      .filter(({ id }) => !storing.has(id) && isReplaceable(configuration, id))
       .map(({ id }) => id);
     for (const id of this.awayMs.keys()) if (!away.includes(id)) this.awayMs.delete(id);
     for (const id of away) this.awayMs.set(id, (this.awayMs.get(id) ?? 0) + passedMs);
   }
 
   private replacementIn(core: RaftCore, configuration: Configuration): Replacement | null {
-    const { replaceAfterMs, electionTimeoutMs, reachable, hangs } = this.options;
+    const { replaceAfterMs, electionTimeoutMs, storing } = this.options;
     const afterMs = replaceAfterMs();
     if (afterMs === 0) return null;
     const minMs = Math.max(afterMs, electionsMin * electionTimeoutMs);
@@ -166,7 +165,7 @@ export class Spares {
       .filter(([, awayMs]) => awayMs >= minMs)
       .sort(([, a], [, b]) => b - a)[0] ?? [null];
     if (lost === null) return null;
-    const answering = new Set([...reachable(core)].filter((id) => !hangs(id)));
+    const answering = storing(core);
     const spare = this.spareFor(lost, configuration, answering);
     if (spare === null || !keepsQuorum(configuration, answering)) return null;
     const next = replaced(configuration, lost, spare);

@@ -2,6 +2,7 @@
  * Transfers the leadership of a sick node while a majority is healthy. This needs no write to its
  * disk: the target gets the log from memory, and is elected by the others.
  */
+import type { Group } from '../../group/group.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
@@ -14,10 +15,11 @@ import type { Holdable } from './hold.js';
 export interface StepAsideOptions {
   readonly driver: RaftDriver;
   readonly health: Health;
+  readonly group: Pick<Group, 'status'>;
   readonly operations: Holdable;
   readonly clock: Clock;
-  /** Returns the nodes with which this leader has contact. */
-  readonly reachable: () => ReadonlySet<NodeId>;
+  /** Returns the members that answer this leader and can store entries. */
+  readonly storing: () => ReadonlySet<NodeId>;
   readonly logger: Pick<Logger, 'warn'>;
 }
 
@@ -46,13 +48,16 @@ export class StepAside {
     const { ailment } = health;
     if (ailment === null || core.role !== 'leader' || core.transferring) return;
     const hangs = ailment === 'hung-disk';
-    const { isWrong } = health;
+    const { conditions } = this.options.group.status;
+    const isWrong = conditions.includes('wrongData');
     const servesNone = hangs || isWrong;
-    const isDue = hangs ? health.isLeftBehind : isWrong || clock.monotonicMs() >= this.retryAtMs;
+    const isDue = hangs
+      ? conditions.includes('leftBehind')
+      : isWrong || clock.monotonicMs() >= this.retryAtMs;
     if (!isDue || this.isTransferring) return;
     // Slow nodes are better than one that serves no client.
     const reachable = (id: NodeId) =>
-      this.options.reachable().has(id) && (servesNone || health.of(id).ailment === null);
+      this.options.storing().has(id) && (servesNone || health.of(id).ailment === null);
     const target = transferTargetOf(core, reachable, health);
     // A node with wrong data still stores entries and votes.
     if (target === null || !(isWrong || isMajority(core, reachable))) return;

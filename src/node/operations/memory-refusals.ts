@@ -32,7 +32,7 @@ export class MemoryRefusals {
       return refusal;
     }
     if (wait === undefined) void this.catchUp(origin);
-    return 'overloaded';
+    return 'catching-up';
   }
 
   private async catchUp(origin: Origin): Promise<void> {

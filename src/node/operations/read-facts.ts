@@ -6,6 +6,7 @@ import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
+import type { CurrentStatus } from './current-status.js';
 import type { Freshness } from './freshness.js';
 import type { LeaseReads } from './lease-reads.js';
 import type { OperationQueue } from './operation-queue.js';
@@ -13,13 +14,13 @@ import type { ReadBatch } from './read-batch.js';
 import type { ReadConsistency, ReadFacts } from './read-path.js';
 
 export interface CurrentReadFactsOptions {
-  readonly state: Pick<AppliedState, 'loading' | 'machine'>;
-  readonly consensus: Pick<Consensus, 'core'>;
+  readonly state: Pick<AppliedState, 'machine'>;
+  readonly consensus: Pick<Consensus, 'isLeader'>;
   readonly level: Pick<ClusterLevel, 'own' | 'refusal'>;
   readonly freshness: Pick<Freshness, 'isWithin'>;
   readonly queue: Pick<OperationQueue, 'isFull'>;
   readonly readBatch: Pick<ReadBatch, 'isBehind'>;
-  readonly isHeld: () => boolean;
+  readonly status: CurrentStatus;
   readonly forwards: (origin: Origin) => boolean;
   readonly leaseReads: Pick<LeaseReads, 'mayRun'>;
   readonly readConsistency: () => ReadConsistency;
@@ -42,22 +43,12 @@ export class CurrentReadFacts implements ReadFacts {
     return this;
   }
 
-  get isLoading(): boolean {
-    return this.options.state.loading;
+  get status(): ReadFacts['status'] {
+    return this.options.status.get();
   }
 
-  get role(): ReadFacts['role'] {
-    const { core } = this.options.consensus;
-    if (core === null) return 'none';
-    return core.role === 'leader' ? 'leader' : 'follower';
-  }
-
-  get isLeaderKnown(): boolean {
-    return this.options.consensus.core?.leader != null;
-  }
-
-  get isHeld(): boolean {
-    return this.options.isHeld();
+  get isLeader(): boolean {
+    return this.options.consensus.isLeader;
   }
 
   get consistency(): ReadConsistency {
@@ -74,12 +65,10 @@ export class CurrentReadFacts implements ReadFacts {
   }
 
   private get isAlwaysConfirmed(): boolean {
-    if (this.origin.isProvisional === true) return true;
     return this.spec.kind === 'session-read' && this.spec.isAlwaysConfirmed === true;
   }
 
   get isFresh(): boolean {
-    if (this.options.state.machine.keyspace.isReleased) return false;
     return this.options.freshness.isWithin(Number(this.options.maxStalenessMs()));
   }
 

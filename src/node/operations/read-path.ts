@@ -2,22 +2,16 @@
  * Chooses the path of a read. This is a pure function of the facts at its arrival; its test lists
  * all paths.
  */
+
 import type { Refusal } from '../../group/group.js';
+import type { NodeStatus } from '../../group/node-status.js';
 
 export type ReadConsistency = 'linearizable' | 'lease' | 'lease-all' | 'local';
 
 /** Facts are read one by one and only when needed, because some are expensive. */
 export interface ReadFacts {
-  /** True until this node has restored the state from before its start. */
-  readonly isLoading: boolean;
-  /** `none` means that this node belongs to no cluster yet. */
-  readonly role: 'leader' | 'follower' | 'none';
-  readonly isLeaderKnown: boolean;
-  /**
-   * True while operations for this leader wait, because another leader will follow or may have been
-   * elected.
-   */
-  readonly isHeld: boolean;
+  readonly status: Pick<NodeStatus, 'reads' | 'localReads'>;
+  readonly isLeader: boolean;
   readonly consistency: ReadConsistency;
   /** True if a lease allows this read. Asking renews it, and counts the read. */
   readonly hasLease: boolean;
@@ -52,17 +46,13 @@ export type ReadPath =
   | 'when-confirmed';
 
 export function chooseReadPath(read: ReadFacts): ReadPath {
-  if (read.isLoading) return 'loading';
-  const { role } = read;
-  if (role === 'none') return 'no-leader';
-  const isLeader = role === 'leader';
-  const { consistency } = read;
+  const { status, isLeader, consistency } = read;
   const isLocal = consistency === 'local' || (!isLeader && read.takesOld);
-  if (isLeader) {
-    if (read.isHeld) return 'overloaded';
-  } else {
-    if (isLocal && !read.isFresh) return 'overloaded';
-    if ((!isLocal || read.precedesWrite) && !read.isLeaderKnown) return 'no-leader';
+  const refusal = isLocal ? status.localReads : status.reads;
+  if (refusal !== null) return refusal;
+  if (!isLeader) {
+    if (isLocal && !read.isFresh) return 'catching-up';
+    if (read.precedesWrite && status.reads !== null) return status.reads;
     if (read.precedesWrite && !read.forwards) return 'not-leader';
   }
   if (read.levelRefusal !== null) return read.levelRefusal;

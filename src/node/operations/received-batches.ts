@@ -10,10 +10,15 @@ import type { GroupView } from '../../group/nodes.js';
 import { refusalText, usersChanging } from '../../group/refusals.js';
 import type { Clock } from '../../ports.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
-import type { Args } from '../../resp/args.js';
+import { Args } from '../../resp/args.js';
 import { findSpec, specByOpcode } from '../../statemachine/api/commands.js';
 import { PayloadReader } from '../../statemachine/api/entries.js';
-import { isAlwaysQuick, type KeyspaceSpec, mayTakeLong } from '../../statemachine/api/specs.js';
+import {
+  isAlwaysQuick,
+  type KeyspaceSpec,
+  mayTakeLong,
+  noKeys,
+} from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
@@ -78,7 +83,8 @@ export class ReceivedBatches {
     const refuse = (error: string | null) => this.refuse(from, head, error);
     const isInTerm = () => consensus.isLeader && consensus.core!.term === head.term;
     if (!isInTerm()) return refuse(null);
-    if (this.options.refusal() !== null) return refuse(overloadedText);
+    const refusal = this.options.refusal();
+    if (refusal !== null) return refuse(this.textOf(refusal));
     const bytes = reader.rest();
     if (bytes.length > 0 && head.usersMark !== this.options.users.mark)
       return refuse(usersChanging);
@@ -117,6 +123,13 @@ export class ReceivedBatches {
     const refusal = level.writeRefusal(spec, args);
     if (refusal !== null) return refusalText(refusal, group, spec, args);
     return group.raiseLevel(spec, args) ? null : overloadedText;
+  }
+
+  /** The error goes to the clients of a follower, so it must not seem to be about their node. */
+  private textOf(refusal: Refusal): string {
+    if (refusal === 'overloaded') return overloadedText;
+    const cause = refusal === 'loading' ? 'new-leader' : refusal;
+    return refusalText(cause, this.options.group, { keys: noKeys }, new Args());
   }
 
   private refuse(to: NodeId, { sender, message }: BatchHead, error: string | null): void {

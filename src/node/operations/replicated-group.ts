@@ -12,6 +12,7 @@ import type {
   Refusal,
   SessionReadSpec,
 } from '../../group/group.js';
+import type { NodeStatus } from '../../group/node-status.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { Settings } from '../../settings/settings.js';
@@ -27,6 +28,7 @@ import type { Holds } from '../members/hold.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
 import type { CurrentUsers } from '../shared-settings/current-users.js';
 import { Admission } from './admission.js';
+import { CurrentStatus } from './current-status.js';
 import type { Freshness } from './freshness.js';
 import type { Hooks } from './hooks.js';
 import type { LeaseReads } from './lease-reads.js';
@@ -64,6 +66,7 @@ const runningScripts: readonly string[] = ['eval', 'evalsha', 'fcall'];
 export class ReplicatedGroup implements Group {
   readonly hooks: Hooks;
   readonly health: Health;
+  private readonly currentStatus: CurrentStatus;
   private readonly admission: Admission;
   private readonly facts: CurrentReadFacts;
   private readonly afterPause: PauseGuard;
@@ -86,10 +89,9 @@ export class ReplicatedGroup implements Group {
       onSure: () => signal.changed(),
     });
     this.memoryRefusals = new MemoryRefusals({ clock, group: this, signal });
-    const { freshness, leaseReads } = options;
-    const settingsApplied = () => this.hasAppliedSettings;
-    const isHeld = () => this.isHeld;
-    this.admission = new Admission({ consensus, state, level, hooks, isHeld, settingsApplied });
+    const { freshness, leaseReads, health } = options;
+    this.currentStatus = new CurrentStatus({ state, consensus, health, freshness, leader: this });
+    this.admission = new Admission({ state, level, hooks });
     this.facts = new CurrentReadFacts({
       state,
       consensus,
@@ -98,12 +100,16 @@ export class ReplicatedGroup implements Group {
       queue,
       readBatch: reads.readBatch,
       leaseReads,
-      isHeld,
+      status: this.currentStatus,
       forwards: (origin) => this.forwards(origin),
       readConsistency: settings.watch('read-consistency') as () => ReadConsistency,
       replicaReads: settings.watch('replica-reads'),
       maxStalenessMs: settings.watch('max-staleness-ms'),
     });
+  }
+
+  get status(): NodeStatus {
+    return this.currentStatus.get();
   }
 
   write(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
@@ -127,8 +133,7 @@ export class ReplicatedGroup implements Group {
   /** Returns null if this node can add the write to its log now. */
   private admit(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
     this.options.reads.readBatch.run();
-    if (this.health.isStuck) return 'overloaded';
-    const refusal = this.admission.write(spec, args, origin.database);
+    const refusal = this.status.writes ?? this.admission.write(spec, args, origin.database);
     if (refusal !== null) return refusal;
     // If the whole cluster works at the newest level, no command can need a higher one.
     return this.isNewestLevel || this.raiseLevel(spec, args) ? null : 'overloaded';
@@ -157,7 +162,7 @@ export class ReplicatedGroup implements Group {
   }
 
   writeRefusal(spec: SpecBase, args: Args, origin?: Origin): Refusal | null {
-    const refusal = this.admission.write(spec, args, origin?.database);
+    const refusal = this.status.writes ?? this.admission.write(spec, args, origin?.database);
     if (refusal !== 'not-leader' || !this.forwardsWrite(origin, spec)) return refusal;
     return this.options.level.refusal(spec, args);
   }
@@ -165,7 +170,6 @@ export class ReplicatedGroup implements Group {
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): Refusal | null {
     const { reads } = this.options;
     reads.readBatch.runIfInterleaved(origin);
-    if (this.health.isStuck) return 'overloaded';
     const path = chooseReadPath(this.facts.of(origin, spec, args));
     switch (path) {
       case 'now':
@@ -206,7 +210,8 @@ export class ReplicatedGroup implements Group {
     const raisesLevel = !this.isNewestLevel && this.levelFor(spec, args) > this.level;
     // A leader of an earlier release cannot log the level.
     if (raisesLevel && view.level(leader) !== level.own) return 'not-leader';
-    if (this.keyspace().isReleased) return 'overloaded';
+    const { forwarding } = this.status;
+    if (forwarding !== null) return forwarding;
     // The leader would refuse the whole batch, with the commands of other clients.
     const held = raisesLevel ? level.writeRefusal(spec, args) : null;
     const lack = held ?? this.admission.memory(spec, args, origin.database);
@@ -219,7 +224,7 @@ export class ReplicatedGroup implements Group {
 
   /** Returns the reason why this node logs no batch of a follower now. */
   get batchRefusal(): Refusal | null {
-    return this.admission.batch();
+    return this.status.batches ?? this.admission.batch();
   }
 
   defer(origin: Origin, bytes: Uint8Array): void {
@@ -250,7 +255,10 @@ export class ReplicatedGroup implements Group {
     this.afterPause.clear();
   }
 
-  /** See AdmissionOptions.settingsApplied. */
+  /**
+   * True if this leader has applied the limits and all changes of users that earlier leaders
+   * acknowledged, and knows the time of the log.
+   */
   get hasAppliedSettings(): boolean {
     const { users, state, consensus } = this.options;
     return users.known && state.machine.settingsInitialised && consensus.hasTime;

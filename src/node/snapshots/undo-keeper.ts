@@ -3,6 +3,7 @@
  * snapshot, the last one and the log have all of it, and a restart finds the entry again. So they
  * are copied only when a snapshot is about to replace them. No failure here stops the node.
  */
+
 import { isCorruption } from '../../errors.js';
 import type { Logger } from '../../log.js';
 import type {
@@ -19,6 +20,7 @@ import { encodeBackup } from '../../storage/backup-format.js';
 import { encodeUndo } from '../../storage/undo-files.js';
 import { version } from '../../version.js';
 import type { AppliedState } from '../consensus/applied-state.js';
+import type { DiskWatch } from '../health/disk-watch.js';
 import { nodeLimits } from '../limits.js';
 import { readLog } from './stored-log.js';
 
@@ -29,6 +31,7 @@ export interface UndoKeeperOptions {
   readonly logStore: Pick<LogStore, 'read'>;
   readonly snapshotStore: SnapshotStore;
   readonly undoStore: UndoStore;
+  readonly disk: Pick<DiskWatch, 'progressed'>;
   readonly clock: Pick<Clock, 'wallMs' | 'every' | 'after'>;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
   readonly undoWindowMs: () => number;
@@ -98,7 +101,11 @@ export class UndoKeeper {
       this.uncopied = null;
       if (present.index === index && index > this.base.index) this.base = present;
     };
-    return { write: (chunk) => writer.write(chunk), commit, abort: () => writer.abort() };
+    const write = async (chunk: Uint8Array) => {
+      await writer.write(chunk);
+      this.options.disk.progressed();
+    };
+    return { write, commit, abort: () => writer.abort() };
   }
 
   /** Deletes all copies. Resolves to false if that has failed. */
@@ -197,6 +204,7 @@ export class UndoKeeper {
       if (this.isStopped) throw new Error('the node has stopped');
       await this.checkSpace(piece.length);
       yield piece;
+      this.options.disk.progressed();
       this.copiedBytes += piece.length;
     }
   }

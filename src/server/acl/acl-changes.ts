@@ -60,6 +60,6 @@ export class AclChanges {
         this.sharedSettings.changeSettings(pairs, true));
       if (outcome !== 'outdated') return outcome;
     }
-    return 'overloaded';
+    return 'outdated';
   }
 }

@@ -29,7 +29,6 @@ export interface AclClient {
 export interface AclSession {
   readonly login: Login;
   loginMs: number;
-  isProvisional: boolean;
   readonly user: User;
   readonly endsWithLogin: boolean;
   /** The commands queued since MULTI; null outside a transaction. */

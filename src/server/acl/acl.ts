@@ -221,7 +221,6 @@ export class Acl {
     const { session } = client;
     session.begin(login);
     session.loginMs = this.parts.clock.wallMs();
-    session.isProvisional = !login.isOpen && this.confirmations.mayMissChanges;
     if (isConfirmed) session.confirmed();
     else if (!session.endsWithLogin && login.holds()) this.confirmations.confirmLater(client);
   }

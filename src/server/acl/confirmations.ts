@@ -2,6 +2,7 @@
  * Confirms logins against users that are as current as a linearizable read: this node asks the
  * leader for the commit index and applies the log up to it. If that is not possible, the users
  * known here decide, so that operators can log in while there is no majority or a disk hangs.
+ * Such a login is provisional (provisional.ts).
  */
 
 import type { Group } from '../../group/group.js';
@@ -11,12 +12,9 @@ import type { AclClient } from './acl-client.js';
 import type { Login } from './login.js';
 
 interface ConfirmationsParts {
-  readonly group: Pick<Group, 'leader' | 'catchUp' | 'health'>;
+  readonly group: Pick<Group, 'leader' | 'catchUp' | 'status'>;
   readonly clock: Pick<Clock, 'every'>;
 }
-
-export const unconfirmedLogin =
-  'TRYAGAIN this node cannot confirm the login now, so it shows no keys: use another node';
 
 /** Interval in which a login that waits checks whether the log has stalled. */
 const stallCheckMs = 100;
@@ -33,17 +31,11 @@ export class Confirmations {
 
   constructor(private readonly parts: ConfirmationsParts) {}
 
-  /** True while the log stalls here, although other nodes may change the users. */
-  get mayMissChanges(): boolean {
-    const { group } = this.parts;
-    return group.health.isStuck || (group.health.isStalled && group.leader() !== null);
-  }
-
   /** Resolves to true when all changes of users that were acknowledged before are applied here. */
   async ask(): Promise<boolean> {
     const { group } = this.parts;
     const isLeaderless = group.leader() === null;
-    if ((isLeaderless && this.isCutOff) || group.health.isStalled) return false;
+    if ((isLeaderless && this.isCutOff) || group.status.isStalled) return false;
     const isSure = await this.catchUp(isLeaderless ? limits.waitMsMax : Number.POSITIVE_INFINITY);
     this.isCutOff = !isSure;
     return isSure;
@@ -60,7 +52,7 @@ export class Confirmations {
       };
       const cancel = clock.every(stallCheckMs, () => {
         waitedMs += stallCheckMs;
-        if (waitedMs >= msMax || group.health.isStalled) end(false);
+        if (waitedMs >= msMax || group.status.isStalled) end(false);
       });
       void group.catchUp().then(end);
     });
@@ -84,7 +76,7 @@ export class Confirmations {
    */
   async confirmWaiting(): Promise<void> {
     if (this.isAsking || this.waiting.size === 0) return;
-    if (this.parts.group.leader() === null) return this.endProvisional();
+    if (this.parts.group.leader() === null) return;
     const asked = this.waiting;
     this.waiting = new Map();
     this.isAsking = true;
@@ -97,14 +89,5 @@ export class Confirmations {
       else this.waiting.set(client, login);
     }
     if (isSure) void this.confirmWaiting();
-  }
-
-  /**
-   * The log of a healthy node may stall shortly before it loses its leader. Logins of that time get
-   * what later ones get, or they would have no local reads for the whole outage.
-   */
-  private endProvisional(): void {
-    if (this.mayMissChanges || this.parts.group.health.own.ailment === 'hung-disk') return;
-    for (const { session } of this.waiting.keys()) session.isProvisional = false;
   }
 }

@@ -267,10 +267,6 @@ export class Client implements Origin, Subscriber {
     return this.subscriptions.any || monitors || follows;
   }
 
-  get isProvisional(): boolean {
-    return this.session.isProvisional;
-  }
-
   // Commands
 
   /** Whether another command may be run. */

@@ -37,7 +37,7 @@ interface ClientState {
 export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
   readonly clients: Map<number, Client>;
   readonly live: LiveSettings;
-  readonly group: ClientParts['group'] & Pick<Group, 'health' | 'onChange'>;
+  readonly group: ClientParts['group'] & Pick<Group, 'status' | 'onChange'>;
   readonly acl: ClientParts['acl'] & {
     readonly defaultIsOpen: boolean;
     letInNobody(client: Client): void;
@@ -130,7 +130,7 @@ export class Connections {
   /** Called periodically. */
   check(): void {
     if (this.parts.live.idleMsMax > 0) this.closeIdle();
-    if (this.parts.group.health.isStalled) this.closeStalled();
+    if (this.parts.group.status.isStalled) this.closeStalled();
     for (const listener of this.listeners) listener.check();
   }
 
@@ -146,7 +146,7 @@ export class Connections {
       const { session, subscriptions } = client;
       const isBlocked = session.blocked !== null || session.follows || subscriptions.any;
       const waits = client.isWaitingForNode || client.stall === 'busy';
-      if ((isBlocked && group.health.isStuck) || (client.hasLeft && waits && isScarce))
+      if ((isBlocked && group.status.closes !== 'none') || (client.hasLeft && waits && isScarce))
         client.close();
     }
   }
@@ -157,8 +157,9 @@ export class Connections {
    */
   private closeMisled(): void {
     const { clients, group } = this.parts;
-    const isNew = group.health.isWrong && !this.wasWrong;
-    this.wasWrong = group.health.isWrong;
+    const isWrong = group.status.closes === 'all';
+    const isNew = isWrong && !this.wasWrong;
+    this.wasWrong = isWrong;
     if (!isNew) return;
     for (const client of [...clients.values()]) {
       const { stall, lastSpec } = client;

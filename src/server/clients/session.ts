@@ -18,8 +18,8 @@ export interface LocalCommand extends SpecBase {
    * is queued in order. Otherwise the command waits until the client has no pending ones.
    */
   readonly anytime?: boolean;
-  /** True if the reply has names or values of keys, which a provisional login must not get. */
-  readonly showsKeys?: boolean;
+  /** Lets a feature add its command to what a provisional login may run (acl/provisional.ts). */
+  readonly allowsProvisional?: (args: Args) => boolean;
   /** True if the command is still answered when the data of this node is found wrong meanwhile. */
   readonly outlastsWrongData?: boolean;
   run(client: Origin, args: Args, reply: ReplySink): unknown;
@@ -64,8 +64,6 @@ export class Session {
   loginMs = 0;
   /** True if the login was checked against users that are as current as a linearizable read. */
   isConfirmed = false;
-  /** True if the login did not wait for the stalled log. Confirmations ends this state. */
-  isProvisional = false;
   /**
    * State of the second check of a login or a refusal that may be based on outdated users
    * (Acl.retriesLogin).
@@ -147,6 +145,11 @@ export class Session {
     return (this.isConfirmed && !this.endsWithLogin) || this.login.holds();
   }
 
+  /** True if the client has shown credentials that may have been revoked (acl/provisional.ts). */
+  get isProvisional(): boolean {
+    return !this.isConfirmed && !this.login.isOpen;
+  }
+
   begin(login: Login): void {
     this.login = login;
     this.isConfirmed = false;
@@ -159,7 +162,6 @@ export class Session {
    */
   confirmed(): void {
     this.isConfirmed ||= this.login.holds();
-    if (this.isConfirmed) this.isProvisional = false;
   }
 
   /** Ends the transaction and all watches, as EXEC and DISCARD do. */

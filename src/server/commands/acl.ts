@@ -56,7 +56,6 @@ const logDescribed = {
   ...admin,
   summary: 'Lists denied commands and failed logins.',
   syntax: '[count | RESET]',
-  showsKeys: true,
 } as const;
 
 const genpassBits = 256;

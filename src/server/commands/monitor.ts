@@ -13,7 +13,6 @@ export function monitorCommands({ monitors }: MonitorCommandParts): LocalSpec[] 
     acl: ['admin', 'slow', 'dangerous'],
     // Inside a transaction its messages would be mixed with the replies.
     flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi'],
-    showsKeys: true,
     since: '1.0.0',
     summary: 'Listens for all requests received by the server in real-time.',
   } as const;

@@ -4,6 +4,7 @@
  */
 
 import type { ClusterNode, Group } from '../../group/group.js';
+import { canStore } from '../../group/node-status.js';
 import {
   canServe,
   type GroupView,
@@ -127,7 +128,7 @@ function address(group: GroupView, reply: ReplySink): void {
 /** The voting members are the sentinels, and their majority is the quorum. */
 function checkQuorum(group: GroupView, reply: ReplySink): void {
   const voters = group.nodes().filter(({ role }) => role !== 'learner');
-  const usable = voters.filter(({ self, connected }) => self || connected).length;
+  const usable = voters.filter(({ connected, health }) => connected && canStore(health)).length;
   if (usable > voters.length / 2) {
     const reached = 'Quorum and failover authorization can be reached';
     return reply.simple(`OK ${usable} usable Sentinels. ${reached}`);

@@ -34,7 +34,6 @@ export function slowLogCommands(parts: SlowLogCommandParts): LocalSpec[] {
           complexity: 'O(N) where N is the number of entries returned',
           summary: "Returns the slow log's entries.",
           syntax: '[count]',
-          showsKeys: true,
         },
         (client, args, reply) => get(parts, client.user, args, reply),
       ),

@@ -1,7 +1,9 @@
 /** The checks that a node makes of itself, and a leader of its cluster. Features add their own. */
+
 import { duration, finding, unreachable } from '../../group/findings.js';
 import type { Group, GroupReport } from '../../group/group.js';
 import type { CertificateFacts, Finding } from '../../group/node-reports.js';
+import { canStore } from '../../group/node-status.js';
 import type { Clock } from '../../ports.js';
 import type { MachineUsage } from '../metrics/machine-usage.js';
 import type { ServerStats } from '../metrics/stats.js';
@@ -23,17 +25,31 @@ const clockMsMax = 2000;
 /** A follower is unreachable after this silence, although its connection is open. */
 const silentMsMax = 3000;
 
-function leadership({ nodeId, group, report }: CheckedParts): Finding[] {
-  if (report.loadingInfo() !== null)
-    return [finding('lagging', nodeId, `${nodeId} is loading its data.`)];
-  if (group.leader() === null)
-    return [finding('no-leader', nodeId, `${nodeId} has no contact to a leader.`)];
-  const { isStalled, isStuck, isLagging, own } = group.health;
-  if (own.ailment === 'hung-disk' || own.ailment === 'wrong-data') return [];
-  if (isStuck || isLagging)
-    return [finding('lagging', nodeId, `${nodeId} is too far behind to serve clients.`)];
-  if (!isStalled || !group.isLeader) return [];
-  return [finding('stalled', null, 'Writes wait, because no majority stores them.')];
+/** Reports the first condition that keeps clients waiting, unless another check describes it. */
+function service({ nodeId, group }: CheckedParts): Finding[] {
+  for (const condition of group.status.conditions) {
+    switch (condition) {
+      case 'wrongData':
+      case 'hungDisk':
+      case 'noLeader':
+        return [];
+      case 'loading':
+        return [finding('lagging', nodeId, `${nodeId} is loading its data.`)];
+      case 'stuck':
+      case 'lagging':
+        if (!canStore(group.health.own)) return [];
+        return [finding('lagging', nodeId, `${nodeId} is too far behind to serve clients.`)];
+      case 'stalled':
+        if (!group.isLeader) return [];
+        return [finding('stalled', null, 'Writes wait, because no majority stores them.')];
+    }
+  }
+  return [];
+}
+
+function leadership({ nodeId, group }: CheckedParts): Finding[] {
+  if (group.status.failedChecks[0] !== 'leader-known') return [];
+  return [finding('no-leader', nodeId, `${nodeId} has no contact to a leader.`)];
 }
 
 function followers({ group, report, clock }: CheckedParts): Finding[] {
@@ -106,6 +122,7 @@ function wallClock({ nodeId, report }: CheckedParts): Finding[] {
 
 const checks = [
   leadership,
+  service,
   followers,
   diskSpeed,
   processSpeed,

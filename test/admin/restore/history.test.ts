@@ -151,12 +151,12 @@ it('a backup from a node that is out has a warning, until the node is repaired',
   await fill(node, 'k');
   expect(await notes()).not.toContain('Warning');
   node.machine.links.set('changed-outside', 'yes');
-  await until(() => node.group.health.isWrong);
+  await until(() => node.group.status.reads === 'wrong-data');
   cluster.isolate(node);
   await pass(10);
   expect(await notes()).toContain('Warning: a check found');
   cluster.heal();
-  await until(() => !node.group.health.isStuck);
+  await until(() => !node.group.health.own.isStuck);
   expect(await notes()).not.toContain('Warning');
 });
 

@@ -10,12 +10,12 @@ it('a stuck node ends its streams of changes, and begins none until it has caugh
   const resumed = `/v1/changes?after=${node.group.appliedIndex}`;
   const heal = sicken(node, 'hung-disk');
   await cluster.leader.command('SET', 'a', 1);
-  await until(() => node.group.health.isStuck);
+  await until(() => node.group.health.own.isStuck);
   await until(() => source.isOver);
   for (const path of ['/v1/changes', resumed])
     expect((await node.http('GET', path)).status).toBe(503);
   heal();
-  await until(() => !node.group.health.isStuck);
+  await until(() => !node.group.health.own.isStuck);
   const { events } = await listen(node, resumed);
   await until(() => JSON.stringify(events).includes('"key":"a"'));
 });

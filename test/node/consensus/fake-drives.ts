@@ -62,7 +62,7 @@ export class DriverWorld {
     };
     this.driver = new RaftDriver({
       onDamage: () => {},
-      disk: new DiskWatch(),
+      disk: new DiskWatch(0),
       core: new RaftCore(configFor('n1', changes), restored),
       logStore: this.logStore,
       transport: this.transport,

@@ -6,6 +6,7 @@ import {
   parseLeadershipHistory,
 } from '../../../src/group/leadership-history.js';
 import { stuckError } from '../../../src/group/refusals.js';
+import { DiskWatch } from '../../../src/node/health/disk-watch.js';
 import { itLong } from '../../harness/quick.js';
 import {
   now,
@@ -194,37 +195,6 @@ describe('a follower whose disk hangs', () => {
   });
 });
 
-it.each(['stalled', 'stuck'])('a login at a %s node reaches no key', async (state) => {
-  const { cluster, n1, n2 } = await three({
-    ...{ 'read-consistency': 'local', 'max-staleness-ms': '60000' },
-    'slowlog-log-slower-than': '0',
-  });
-  await n1.command('ACL', 'SETUSER', 'ops', 'on', '>old', '~*', '+@all');
-  await n2.command('SET', 'secret', 'kept');
-  const headers = { authorization: `Basic ${btoa('ops:old')}` };
-  const get = (path: string) => n2.http('GET', `/v1/${path}`, { headers });
-  expect(String((await get('log')).body)).toContain('secret');
-  const heals = (state === 'stuck' ? [n2] : cluster.nodes).map((node) => sicken(node, 'hung-disk'));
-  void failure((await n1.connect()).call('SET', 'a', 1));
-  await pass(4000);
-  expect(n2.group.health).toMatchObject({ isStalled: true, isStuck: state === 'stuck' });
-  const client = await n2.connect();
-  expect(await client.call('AUTH', 'ops', 'old')).toBe('OK');
-  for (const command of [['SLOWLOG', 'GET'], ['MONITOR'], ['ACL', 'LOG']])
-    expect(await failure(client.call(...command))).toContain('cannot confirm the login');
-  const log = await get('log');
-  expect([log.status, log.body.includes('secret')]).toEqual([200, false]);
-  for (const path of ['key-history/secret', 'busiest-keys', 'eviction', 'slow-commands', 'queues'])
-    expect((await get(path)).status, path).toBe(503);
-  // A local read would not notice that no leader can confirm it.
-  cluster.isolate(n2);
-  expect(await failure(client.call('GET', 'secret'))).toMatch(/TRYAGAIN|CLUSTERDOWN/);
-  cluster.heal();
-  for (const heal of heals) heal();
-  await pass(5000);
-  expect((await get('key-history/secret')).status).toBe(200);
-});
-
 it('logins in a minority get local reads and reports', async () => {
   const set = { 'read-consistency': 'local', 'max-staleness-ms': '60000' };
   const cluster = await startCluster({ nodes: 4, set: { ...set, 'slowlog-log-slower-than': '0' } });
@@ -236,7 +206,7 @@ it('logins in a minority get local reads and reports', async () => {
   for (const other of lost) sicken(other, 'hung-disk');
   // This write stalls the log while the follower still knows its leader.
   void failure((await n1.connect()).call('SET', 'a', 1));
-  await until(() => node.group.health.isStalled);
+  await until(() => node.group.status.isStalled);
   const [early, late] = [await node.connect(), await node.connect()];
   await early.call('AUTH', 'ops', 'pass');
   for (const other of lost) cluster.isolate(other);
@@ -262,8 +232,59 @@ it('a stuck node closes its subscribers, and keeps the other idle clients', asyn
   await subscriber.call('SUBSCRIBE', 'news');
   sicken(n2, 'hung-disk');
   await n1.command('SET', 'a', 1);
-  await pass(4000);
+  await pass(3800);
+  expect(subscriber.closed).toBe(false);
+  await pass(700);
   expect(await idle.call('CLIENT', 'LIST', 'TYPE', 'pubsub')).toBe('');
+});
+
+it('clients of a follower ride out a stall of 3.8 s', async () => {
+  const { n2 } = await three();
+  const [subscriber, early, late] = [await n2.connect(), await n2.connect(), await n2.connect()];
+  await subscriber.call('SUBSCRIBE', 'news');
+  const heal = sicken(n2, 'hung-disk');
+  const first = early.call('INCR', 'n');
+  await pass(2200);
+  expect(n2.group.status.writes).toBe('hung-disk');
+  const second = late.call('INCR', 'n');
+  await pass(1600);
+  heal();
+  expect([await first, await second]).toEqual([1, 2]);
+  await pass(2000);
+  expect(subscriber.closed).toBe(false);
+});
+
+it('other writes that make progress delay a hand-over, by at most 8 s', async () => {
+  const { n1 } = await three();
+  sicken(n1, 'hung-disk');
+  void failure(n1.command('SET', 'a', 1));
+  const fromMs = now();
+  for (; n1.group.isLeader && now() - fromMs < 20_000; await pass(200))
+    n1.sim.parts!.health.disk.progressed();
+  expect(Math.floor((now() - fromMs) / 1000)).toBe(10);
+});
+
+it('a large write gets the time that a slow disk needs for it', () => {
+  const disk = new DiskWatch(8000);
+  const begun = disk.begin(100e6);
+  disk.tick(3000);
+  expect(disk.hungMs).toBe(500);
+  disk.begin(100);
+  disk.end(begun, true, 100e6);
+  disk.tick(3000);
+  expect(disk.hungMs).toBe(3000);
+});
+
+it('a hung disk is no part of a majority, also before its node knows of it', async () => {
+  const { n1, n2, n3 } = await three();
+  const remove = (id: string) => failure(n1.command('TGCACHE', 'MEMBER', 'REMOVE', id));
+  sicken(n2, 'hung-disk');
+  expect(await remove('n3')).toMatch(/TRYAGAIN too few .*n2|n2 with a hung disk/);
+  await pass(1000);
+  for (const id of ['n1', 'n3']) expect(await remove(id)).toMatch(/ERR .*n2 with a hung disk/);
+  expect(await n1.command('SENTINEL', 'CKQUORUM', 'tgcache')).toContain('OK 2 usable');
+  expect(await remove('n2')).toContain('OK');
+  expect(await n3.command('SET', 'a', 1)).toBe('OK');
 });
 
 it('all nodes stay ready while all disks hang for 20 s, and operators get in', async () => {

@@ -35,7 +35,8 @@ async function run(
   const driver = { core: bench.core, stopped: false, act } as unknown as RaftDriver;
   let done = false;
   const ended = handOver({
-    health: { rankOf: () => 0, isStalled: false },
+    health: { rankOf: () => 0 },
+    group: { status: { isStalled: false } },
     withinMs: 1500,
     driver,
     operations,

@@ -1,5 +1,7 @@
 /** Answers to operators while voters are silent. */
+
 import { describe, expect, it } from 'vitest';
+import type { NodeHealth } from '../../../src/group/node-reports.js';
 import type { RaftDriver } from '../../../src/node/consensus/raft-driver.js';
 import type { ClusterView } from '../../../src/node/members/cluster-view.js';
 import { MemberChanges } from '../../../src/node/members/member-changes.js';
@@ -22,7 +24,12 @@ function leader(
     isConnected: (id: string) => connected.includes(id),
   };
   return new MemberChanges({
-    health: { rankOf: () => 0, isStalled: false },
+    health: { rankOf: () => 0, of: () => ({}) as NodeHealth },
+    group: { status: { isStalled: false } },
+    storing: view.reachable,
+    pulse: () => {
+      for (const peer of voters.slice(1)) ack(bench, peer, core.lastLogIndex);
+    },
     driver: () => ({ core, schedule: () => {} }) as unknown as RaftDriver,
     reconciler: { decline: () => {} } as unknown as MemberReconciler,
     view: view as unknown as ClusterView,
@@ -58,6 +65,7 @@ it('says that a change took effect also when its entry has left the memory', asy
   const bench = leaderBench(configurationOf(voters), { logWindowBytesMax: 1000 });
   const clock = new FakeClock();
   const removed = leader(voters, voters, bench, clock).remove('n4');
+  await new Promise(setImmediate);
   const index = bench.core.lastLogIndex;
   for (let at = 0; at < 20; at++) {
     bench.core.propose(new Uint8Array(500));

@@ -1,5 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { keepsQuorum, memberOf } from '../../../src/node/members/configuration-changes.js';
+import {
+  keepsQuorum,
+  memberOf,
+  reachable,
+} from '../../../src/node/members/configuration-changes.js';
 import { MemberReconciler } from '../../../src/node/members/member-reconciler.js';
 import type { PeerHello } from '../../../src/ports.js';
 import type { Message } from '../../../src/raft/messages.js';
@@ -29,12 +33,13 @@ beforeEach(() => {
 });
 
 function intakeFor(configuration: Configuration): MemberReconciler {
-  const reconciler = new MemberReconciler({
+  const reconciler: MemberReconciler = new MemberReconciler({
     self: 'n1',
     ownAddress: () => ownAddress,
     moved: { hasMoved: (_member, said) => foundAt.includes(said) },
     wasReplaced: (id) => id === replaced,
     clusterId: () => cluster,
+    storing: (core) => reachable(core, (id) => reconciler.incarnationOf(id) !== null),
     electionTicks: 10,
   });
   for (const member of configuration.members) {

@@ -47,7 +47,6 @@ beforeEach(() => {
   replaceAfter = replaceAfterMs;
   lead(['n1', 'n2', 'n3'], ['n4']);
   spares = new Spares({
-    hangs: () => false,
     clock,
     clusterId: () => 'this',
     replaceAfterMs: () => replaceAfter,
@@ -60,7 +59,7 @@ beforeEach(() => {
       isCaughtUp: (id) => caughtUp.includes(id),
       isStartedAsSpare: (id) => startedAsSpare.includes(id),
     },
-    reachable: () => new Set(answering),
+    storing: () => new Set(answering),
     zoneOf: (id) => zones[id] ?? null,
     logger: { warn: ((_: unknown, message: string) => warnings.push(message)) as never },
   });

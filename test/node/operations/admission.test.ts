@@ -1,7 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { WriteGate } from '../../../src/group/group.js';
 import { Admission } from '../../../src/node/operations/admission.js';
-import type { RaftCore } from '../../../src/raft/raft.js';
 import type { Args } from '../../../src/resp/args.js';
 import { ByteRange } from '../../../src/statemachine/bytes/byte-ranges.js';
 import { TransactionBuilder } from '../../../src/statemachine/commands/transaction.js';
@@ -10,29 +9,17 @@ import { execSpec } from '../../../src/statemachine/machine/logged-commands.js';
 import { StateMachine } from '../../../src/statemachine/state-machine.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
 
-const leader = {
-  role: 'leader',
-  leader: 'n1',
-  transferring: false,
-  uncommittedBytes: 0,
-} as unknown as RaftCore;
-
 let keyspace: Keyspace;
-let settingsApplied: boolean;
 let admission: Admission;
 let hooks: { gates: WriteGate[] };
 
 beforeEach(() => {
   keyspace = new Keyspace();
-  settingsApplied = true;
   hooks = { gates: [] };
   const machine = new StateMachine(keyspace);
   admission = new Admission({
-    consensus: { core: leader },
-    state: { machine, loading: false },
-    isHeld: () => false,
+    state: { machine },
     hooks,
-    settingsApplied: () => settingsApplied,
     level: { own: machine.level, writeRefusal: () => null },
   });
 });
@@ -48,15 +35,8 @@ describe('a leader', () => {
     const write = (key: string) => admission.write(specOf('set'), argsOf('set', key, 'v'));
     expect([write('held'), admission.batch()]).toEqual([null, null]);
     hooks.gates.push({ holds: (_spec, args) => args.text(1) === 'held', mayHold: true });
-    expect([write('held'), write('other')]).toEqual(['overloaded', null]);
-    expect(admission.batch()).toBe('overloaded');
-  });
-
-  it('takes no write before it knows the users that leaders before it acknowledged', () => {
-    settingsApplied = false;
-    expect(admission.write(specOf('set'), argsOf('set', 'k', 'v'))).toBe('overloaded');
-    settingsApplied = true;
-    expect(admission.write(specOf('set'), argsOf('set', 'k', 'v'))).toBeNull();
+    expect([write('held'), write('other')]).toEqual(['held-write', null]);
+    expect(admission.batch()).toBe('held-write');
   });
 
   it('takes nothing that may grow while memory is full, nor a transaction with it', () => {

@@ -12,12 +12,12 @@ it('does not judge a write by a state that was up to date for an earlier one', a
   const refusals = new MemoryRefusals({ clock, group: { catchUp }, signal });
   const origin = plainOrigin();
   const judge = () => refusals.judge(origin, 'out-of-memory');
-  expect(judge()).toBe('overloaded');
+  expect(judge()).toBe('catching-up');
   await Promise.resolve();
   expect(judge()).toBe('out-of-memory');
-  expect(judge()).toBe('overloaded');
+  expect(judge()).toBe('catching-up');
   await Promise.resolve();
   // The client has given up, and sends another write later.
   clock.turn();
-  expect([judge(), caughtUp]).toEqual(['overloaded', 3]);
+  expect([judge(), caughtUp]).toEqual(['catching-up', 3]);
 });

@@ -71,7 +71,7 @@ describe('a leader that was stopped', () => {
     expect(refusals()).toEqual([null, null]);
     clock.turn();
     clock.pass(600);
-    expect(refusals()).toEqual(['overloaded', 'overloaded']);
+    expect(refusals()).toEqual(['changing-leader', 'changing-leader']);
   });
 });
 

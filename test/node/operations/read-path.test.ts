@@ -1,5 +1,7 @@
 /** All paths of a read. Each line changes some of the facts that its group has in common. */
+
 import { describe, expect, it } from 'vitest';
+import { conditionBits as bit, statusOf } from '../../../src/group/node-status.js';
 import {
   chooseReadPath,
   type ReadFacts,
@@ -7,10 +9,8 @@ import {
 } from '../../../src/node/operations/read-path.js';
 
 const leader: ReadFacts = {
-  isLoading: false,
-  role: 'leader',
-  isLeaderKnown: true,
-  isHeld: false,
+  status: statusOf(0),
+  isLeader: true,
   consistency: 'linearizable',
   hasLease: false,
   takesOld: false,
@@ -22,7 +22,7 @@ const leader: ReadFacts = {
   hasWhatClientSaw: true,
   isFull: false,
 };
-const follower: ReadFacts = { ...leader, role: 'follower' };
+const follower: ReadFacts = { ...leader, isLeader: false, status: statusOf(bit.following) };
 const lease = { consistency: 'lease', hasLease: true } as const;
 const local = { consistency: 'local' } as const;
 const stale = { takesOld: true, isFresh: true } as const;
@@ -44,8 +44,8 @@ const ofLeader: readonly Line[] = [
   // A leader never returns old data.
   ['when-confirmed', stale],
   ['when-confirmed', { precedesWrite: true }],
-  ['loading', { ...local, isLoading: true }],
-  ['overloaded', { ...local, isHeld: true }],
+  ['loading', { ...local, status: statusOf(bit.loading) }],
+  ['changing-leader', { ...local, status: statusOf(bit.held) }],
   ['overloaded', { isFull: true }],
   ['now', { ...lease, isFull: true }],
   ['older-member', { ...local, levelRefusal: 'older-member' }],
@@ -53,26 +53,24 @@ const ofLeader: readonly Line[] = [
 
 const ofFollower: readonly Line[] = [
   ['when-confirmed', {}],
-  ['no-leader', { isLeaderKnown: false }],
+  ['no-leader', { status: statusOf(bit.noLeader) }],
   // With `lease`, only the leader has one.
   ['when-confirmed', lease],
   ['now', { ...lease, consistency: 'lease-all' }],
   ['when-confirmed', { consistency: 'lease-all', hasLease: false }],
   ['now', stale],
-  ['now', { ...stale, isLeaderKnown: false }],
+  ['now', { ...stale, status: statusOf(bit.noLeader) }],
   ['when-applied', { ...stale, hasWhatClientSaw: false }],
   ['when-applied', { ...stale, isBehindOthers: true }],
-  ['overloaded', { ...stale, isFresh: false }],
+  ['catching-up', { ...stale, isFresh: false }],
   ['now', { ...local, isFresh: true }],
-  ['overloaded', { ...local, isFresh: false }],
-  ['loading', { ...stale, isLoading: true }],
+  ['catching-up', { ...local, isFresh: false }],
+  ['loading', { ...stale, status: statusOf(bit.loading) }],
   ['older-member', { ...stale, levelRefusal: 'older-member' }],
   ['overloaded', { isFull: true }],
-  // Whether operations for a leader wait does not matter here.
-  ['when-confirmed', { isHeld: true }],
   ['not-leader', { precedesWrite: true }],
   ['not-leader', { ...stale, precedesWrite: true }],
-  ['no-leader', { ...stale, precedesWrite: true, isLeaderKnown: false }],
+  ['no-leader', { ...stale, precedesWrite: true, status: statusOf(bit.noLeader) }],
   ['when-confirmed', { precedesWrite: true, forwards: true }],
 ];
 
@@ -88,8 +86,8 @@ describe('the path of a read', () => {
   it.each<Line>([
     ['no-leader', {}],
     ['no-leader', local],
-    ['loading', { isLoading: true }],
+    ['loading', { status: statusOf(bit.loading) }],
   ])('is %s before the node belongs to a cluster, with %j', (way, facts) => {
-    expect(chooseReadPath({ ...leader, role: 'none', isLeaderKnown: false, ...facts })).toBe(way);
+    expect(chooseReadPath({ ...follower, status: statusOf(bit.noCluster), ...facts })).toBe(way);
   });
 });

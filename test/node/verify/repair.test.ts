@@ -30,8 +30,8 @@ async function start(set = {}) {
 const verify = async (node: Node) =>
   ((await node.command('TGCACHE', 'VERIFY')) as string[][]).map(([, result]) => result);
 const read = (node: Node) => node.command('GET', 'account').catch((error: Error) => error.message);
-const untilOut = (node: Node) => until(() => node.group.health.isWrong);
-const untilBack = (node: Node) => until(() => !node.group.health.isStuck);
+const untilOut = (node: Node) => until(() => node.group.status.reads === 'wrong-data');
+const untilBack = (node: Node) => until(() => !node.group.health.own.isStuck);
 
 it('equal nodes are equal, and one that is down is not checked', async () => {
   const { n1, n2, n3 } = await start();
@@ -52,7 +52,7 @@ it.each([0, 1])('node %i is named and repaired, while the others take writes', a
   expect(await read(node)).toMatch(/^CLUSTERDOWN the data of this node needs repair/);
   expect((await node.http('GET', '/readyz')).status).toBe(503);
   let count = 0;
-  while (node.group.health.isStuck) {
+  while (node.group.health.own.isStuck) {
     count = Number(await n3.command('INCR', 'count'));
     await pass(20);
   }

@@ -26,7 +26,7 @@ export function proofOf(
 /** Returns null unless the users of this shard accept the login. */
 export function loginOfSender(
   { acl, clock }: LoginParts,
-  { user: name, proof }: Sender,
+  { user: name, proof }: Pick<Sender, 'user' | 'proof'>,
 ): Login | null {
   const user = acl.find(name);
   if (user === null) return null;

@@ -84,6 +84,7 @@ export const commandLineRoutes: readonly Route[] = [
     method: 'POST',
     path: '/v1/command',
     operation: 'runCommand',
+    allowsProvisional: true,
     gives: { shape: 'CommandAnswer' },
     about:
       'Runs one command, given as an array of its arguments. In arguments and replies, text is ' +

@@ -2,37 +2,19 @@
  * Health checks for load balancers and process managers: whether the node is alive, and whether it
  * is ready for requests. A node that starts or joins is not ready before it has caught up.
  */
-import type { Server } from '../../../server/server.js';
+import { readinessChecks } from '../../../group/node-status.js';
 import { type Exchange, sendText } from '../exchange.js';
 import { HttpError } from '../http-error.js';
 import type { Route } from '../route.js';
 
 type Check = readonly [name: string, holds: boolean];
 
-function checksOf({
-  group,
-  report,
-  sharedSettings,
-}: Pick<Server, 'group' | 'report' | 'sharedSettings'>): readonly Check[] {
-  return [
-    ['loaded', report.loadingInfo() === null],
-    ['leader-known', group.leader() !== null],
-    // The node has applied everything that the leader knew to be committed at some time after the
-    // start, and has not fallen far behind since.
-    [
-      'caught-up',
-      sharedSettings.settingsKnown === 'current' &&
-        !group.health.isLagging &&
-        !group.health.isStuck,
-    ],
-  ];
-}
-
 function ready({ server, query, response }: Exchange): void {
   const role = query.text('role');
   if (role !== null && role !== 'leader') throw new HttpError(400, "role can only be 'leader'");
   const isVerbose = query.flag('verbose');
-  const checks = [...checksOf(server)];
+  const { failedChecks } = server.group.status;
+  const checks = readinessChecks.map((name): Check => [name, !failedChecks.includes(name)]);
   if (role === 'leader') checks.push(['leads', server.group.isLeader]);
   const isReady = checks.every(([, holds]) => holds);
   const shown = checks.filter(([, holds]) => isVerbose || !holds);

@@ -33,6 +33,7 @@ export const meRoutes: readonly Route[] = [
     method: 'GET',
     path: '/v1/me',
     operation: 'getCurrentUser',
+    allowsProvisional: true,
     gives: { shape: 'Me' },
     about: 'The current user, and the commands that this user may run.',
     access: 'user',

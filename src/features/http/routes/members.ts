@@ -3,11 +3,13 @@
  * and the leader executes them. A request that was certainly not executed is retried for a moment,
  * because the leader may have changed.
  */
+
 import type { ClusterNode } from '../../../group/group.js';
 import { ask } from '../ask.js';
+import { confirmAt } from '../confirm-login.js';
 import { type Exchange, parseJsonObject, sendNoContent } from '../exchange.js';
 import { busy, errorOfReply, HttpError } from '../http-error.js';
-import { type MemberRequest, sendMemberRequest } from '../member-requests.js';
+import { commandFor, type MemberRequest, sendMemberRequest } from '../member-requests.js';
 import type { Route } from '../route.js';
 
 /** How long requests are retried, in ms. By then a new leader knows which voters it reaches. */
@@ -27,10 +29,13 @@ function wordsOf(order: MemberRequest): readonly string[] {
 
 /** Returns null if the request was executed. Errors with status 503 can be retried. */
 async function tryAt(
-  { caller, request, server }: Exchange,
+  exchange: Exchange,
   leader: ClusterNode,
   order: MemberRequest,
 ): Promise<HttpError | null> {
+  const { caller, request, server } = exchange;
+  const refusal = await confirmAt(exchange, leader.id, commandFor(order));
+  if (refusal !== null) return refusal;
   const outcome = await sendMemberRequest(
     server,
     leader.id,
@@ -117,6 +122,7 @@ export const memberRoutes: readonly Route[] = [
     method: 'POST',
     path: '/v1/cluster/members',
     operation: 'addMember',
+    allowsProvisional: true,
     about: 'Adds a member. An example of a body is {"id": "n4", "address": "10.0.0.4:17001"}.',
     access: 'user',
     body: {
@@ -141,6 +147,7 @@ export const memberRoutes: readonly Route[] = [
     method: 'POST',
     path: '/v1/cluster/members/{id}/promote',
     operation: 'promoteMember',
+    allowsProvisional: true,
     about: 'Makes a learner a voting member.',
     access: 'user',
     answers: changed,
@@ -150,6 +157,7 @@ export const memberRoutes: readonly Route[] = [
     method: 'DELETE',
     path: '/v1/cluster/members/{id}',
     operation: 'removeMember',
+    allowsProvisional: true,
     about: 'Removes a member.',
     access: 'user',
     answers: changed,
@@ -159,6 +167,7 @@ export const memberRoutes: readonly Route[] = [
     method: 'POST',
     path: '/v1/cluster/leader',
     operation: 'transferLeadership',
+    allowsProvisional: true,
     about:
       'Transfers the leadership to the node that the body names, as in {"id": "n2"}, or to the ' +
       'most suitable one.',

@@ -370,6 +370,7 @@ export function metricsRoute(sources: readonly MetricSource[]): Route {
     method: 'GET',
     path: '/metrics',
     operation: 'getMetrics',
+    allowsProvisional: true,
     about: 'The metrics of this node, for Prometheus.',
     access: 'user',
     rights: ['info'],

@@ -83,7 +83,6 @@ export const busiestKeyRoutes: readonly Route[] = [
       'The keys that clients read and write most, at all nodes: estimates from a sample of the ' +
       'commands of the last minutes. Reads of the web console do not count.',
     access: 'user',
-    showsKeys: true,
     rights: ['type'],
     parameters: [
       countParameter('keys', inspectionLimits.keyUsesReportedMax, countDefault),

@@ -4,6 +4,7 @@ import type { ClientWait } from '../../../group/node-reports.js';
 import { limits } from '../../../limits.js';
 import { collect } from '../../http/all-nodes.js';
 import { ask } from '../../http/ask.js';
+import { confirmAt } from '../../http/confirm-login.js';
 import { type Exchange, sendJson, sendNoContent } from '../../http/exchange.js';
 import { HttpError } from '../../http/http-error.js';
 import { countParameter, type Route } from '../../http/route.js';
@@ -69,7 +70,8 @@ async function giveClients(exchange: Exchange): Promise<void> {
   sendJson(response, 200, page);
 }
 
-async function endClient({ caller, named, response, server }: Exchange): Promise<void> {
+async function endClient(exchange: Exchange): Promise<void> {
+  const { caller, named, response, server } = exchange;
   const [node, id] = [String(named.node), String(named.id)];
   const noSuchClient = () => new HttpError(404, 'no such client, or it has disconnected');
   if (!/^[1-9]\d{0,14}$/.test(id)) throw new HttpError(400, 'the client id must be a number');
@@ -80,6 +82,8 @@ async function endClient({ caller, named, response, server }: Exchange): Promise
   const member = server.group.nodes().find((each) => each.id === node);
   if (member === undefined) throw new HttpError(404, 'no such node');
   if (!member.connected) throw new HttpError(503, `${node} cannot be reached; nothing was done`);
+  const refusal = await confirmAt(exchange, node, 'client|kill');
+  if (refusal !== null) throw refusal;
   // The other node may itself wait for the leader.
   const msMax = limits.waitMsMax + limits.questionMsMax;
   const ended = await server.others.ask(node, 'end-client', Number(id), msMax);
@@ -119,6 +123,7 @@ export const clientRoutes: readonly Route[] = [
     method: 'DELETE',
     path: '/v1/clients/{node}/{id}',
     operation: 'closeClient',
+    allowsProvisional: true,
     about: 'Closes the connection of a client at any node.',
     access: 'user',
     rights: ['client|kill'],

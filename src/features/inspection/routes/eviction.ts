@@ -150,7 +150,6 @@ export const evictionRoutes: readonly Route<Parts>[] = [
       'Which keys are evicted next when memory is needed, and why: the limits, the queues, and ' +
       'the next keys in their order.',
     access: 'user',
-    showsKeys: true,
     rights: ['info'],
     parameters: [
       { name: 'db', type: 'integer', most: 15, about: 'Only keys of this database get a row.' },

@@ -242,7 +242,6 @@ export const jobRoutes: readonly Route<Parts>[] = [
     gives: { shape: 'Jobs' },
     about: 'The jobs of all nodes: running ones and the last ones that have ended.',
     access: 'user',
-    showsKeys: true,
     rights: needed,
     parameters: [],
     answers: { 200: 'The jobs. `silent` names members that did not answer.' },
@@ -259,7 +258,6 @@ export const jobRoutes: readonly Route<Parts>[] = [
       '60000}; `db`, `type` and `until` are optional. The job runs at this node until it is ' +
       'done or stopped.',
     access: 'user',
-    showsKeys: true,
     rights: needed,
     parameters: [],
     body: { type: 'application/json', schema: order },
@@ -276,7 +274,6 @@ export const jobRoutes: readonly Route<Parts>[] = [
     operation: 'stopJob',
     about: 'Stops a job at any node. Keys that it has already changed stay changed.',
     access: 'user',
-    showsKeys: true,
     rights: needed,
     parameters: [],
     answers: {

@@ -164,7 +164,6 @@ export const keyHistoryRoutes: readonly Route[] = [
       'What happened to a key, also if it no longer exists: the newest changes with their cause, ' +
       'command and client. Users who may not run CLIENT LIST do not get the clients.',
     access: 'user',
-    showsKeys: true,
     rights: ['type'],
     parameters: [
       countParameter('changes', limits.keyHistoryShownMax, countDefault),

@@ -66,7 +66,7 @@ function patternIn({ query }: Exchange, kind: Kind | null): Buffer | null {
 
 function readableKeys({ caller, server }: Exchange): KeyFilter['mayRead'] {
   const { user, isProvisional } = caller.client.session;
-  if (isProvisional) return () => false;
+  if (isProvisional && server.group.status.logins !== 'local') return () => false;
   const reading = server.table.named('type')!;
   const key = new Args();
   return (args, index) => {
@@ -272,6 +272,7 @@ export const logRoutes: readonly Route[] = [
     method: 'GET',
     path: '/v1/log',
     operation: 'listLogEntries',
+    allowsProvisional: true,
     gives: { shape: 'LogPage' },
     about:
       'The newest entries of the log: what each one did, which nodes have it on disk, and how ' +

@@ -39,6 +39,7 @@ export const metricHistoryRoutes: readonly Route<Parts>[] = [
     method: 'GET',
     path: '/v1/figures',
     operation: 'getMetricHistory',
+    allowsProvisional: true,
     gives: { shape: 'MetricHistoryResponse' },
     about:
       'The metrics of the last hour, of one node or of all nodes together, as columns with a ' +

@@ -105,7 +105,6 @@ export const nearCacheRoutes: readonly Route[] = [
       'nodes: how many and which keys, the last changes they were notified of, and the share ' +
       'of reads that they answer from the near cache (TGCACHE NEAR).',
     access: 'user',
-    showsKeys: true,
     rights: ['client|list'],
     parameters: [],
     answers: {

@@ -126,6 +126,7 @@ export const nodeRoutes: readonly Route[] = [
     method: 'GET',
     path: '/v1/cluster/nodes',
     operation: 'listNodes',
+    allowsProvisional: true,
     gives: { shape: 'ClusterNodes' },
     about:
       'The state that each node reports: its vote, log and memory, and since when it does not ' +
@@ -138,6 +139,7 @@ export const nodeRoutes: readonly Route[] = [
     method: 'GET',
     path: '/v1/cluster/leaders',
     operation: 'listLeaders',
+    allowsProvisional: true,
     gives: { shape: 'Leaders' },
     about:
       'The last 20 leaders, the newest first: when and why the leader changed, and how this ' +

@@ -36,7 +36,6 @@ export const queueRoutes: readonly Route<QueueParts>[] = [
       'The keys that clients have waited for, and streams with consumer groups: their length ' +
       'and its trend, their workers, and whether they are stuck.',
     access: 'user',
-    showsKeys: true,
     rights: ['type'],
     parameters: [
       countParameter('queues, and of groups', inspectionLimits.queuesShownMax, countDefault),

@@ -90,7 +90,6 @@ export const slowCommandRoutes: readonly Route[] = [
       'The slow logs of all nodes, with the reason why a command was slow if it is certain. ' +
       'Commands of the web console are left out.',
     access: 'user',
-    showsKeys: true,
     rights: ['slowlog|get'],
     parameters: [
       countParameter('commands', limits.slowCommandsShownMax, countDefault),

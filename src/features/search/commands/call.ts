@@ -2,7 +2,7 @@
 
 import type { Origin, Refusal, SessionReadSpec } from '../../../group/group.js';
 import { seenBy } from '../../../group/nodes.js';
-import { refusalText } from '../../../group/refusals.js';
+import { noAuth, refusalText } from '../../../group/refusals.js';
 import type { Args } from '../../../resp/args.js';
 import { ReplyBuffer } from '../../../resp/reply-buffer.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
@@ -115,10 +115,15 @@ class ReadBarrier implements Origin {
   readonly reply = new ReplyBuffer();
   answered = () => {};
 
-  constructor(client: Client) {
+  constructor(private readonly client: Client) {
     this.lastWrite = client.lastWrite;
     this.seenIndex = client.seenIndex;
     this.stale = client.stale;
+  }
+
+  /** A provisional login may have ended while the read waited. */
+  denied(): string | null {
+    return this.client.isAuthenticated ? null : noAuth;
   }
 
   async passed(): Promise<void> {
@@ -136,6 +141,7 @@ export function specOf(parts: CommandParts, command: SearchCommand): LocalSpec {
   const described = {
     ...{ syntax, summary, complexity: 'O(N)' },
     group: 'search',
+    allowsProvisional: () => access === 'read',
     acl: [access, 'search'],
     flags: [access === 'read' ? 'readonly' : 'write', 'noscript', 'no_multi'],
   } as const;

@@ -1,6 +1,7 @@
 /**
  * The liveness mode: a minority of each cluster gets faults that never end, and the clients of the
- * other nodes must get about their usual speed. The nodes run with the default timeouts.
+ * other nodes must get about their usual speed. The nodes run with the default timeouts. An
+ * operator changes the members meanwhile, which must never stop the writes.
  */
 import { nodeOfShard, redisNodeId } from '../../../../src/group/nodes.js';
 import { ownShard, runOf } from '../../../../src/statemachine/api/shards.js';
@@ -87,6 +88,8 @@ class LivenessSimulation {
   private readonly cutOff = new Set<SimNode>();
   private readonly probes: Probe[] = [];
   private endMs = 0;
+  private changes = 0;
+  private refusedChanges = 0;
 
   constructor(private readonly profile: LivenessProfile) {
     this.random = stream(profile.seed, 71);
@@ -104,7 +107,8 @@ class LivenessSimulation {
     this.endMs = beginMs + lastMs + settleMs + judgedMs;
     for (const fault of profile.faults) scheduler.after(fault.atMs, () => this.strike(fault));
     const clients = shards.flatMap((_, slot) => [this.use(slot, true), this.use(slot, false)]);
-    const work = Promise.all([...clients, this.moveSlot(lastMs)]);
+    const mistakes = shards.map((shard) => this.removeNeeded(shard, lastMs));
+    const work = Promise.all([...clients, ...mistakes, this.moveSlot(lastMs)]);
     work.catch((error: unknown) => scheduler.fail(error));
     await scheduler.run(this.endMs - judgedMs);
     const terms = () => shards.map(({ nemesis }) => nemesis.leader?.core?.term).join();
@@ -116,12 +120,19 @@ class LivenessSimulation {
       this.checkResumption(shard, beginMs);
       shard.checkDigests();
     }
+    const handOvers = [...this.sick.keys()].filter(({ parts }) => parts!.health.restsUntilMs > 0);
+    await this.finish(
+      'change of the members',
+      Promise.all(shards.map((each) => this.replaceSick(each))),
+    );
     history.check();
     return {
       ...{ seed: profile.seed, trace: scheduler.traceHash, steps: scheduler.steps },
       ...{ virtualMs: scheduler.now, operations: history.operations.length },
       undecided: history.undecided,
-      handOvers: [...this.sick.keys()].filter(({ parts }) => parts!.health.restsUntilMs > 0).length,
+      handOvers: handOvers.length,
+      changes: this.changes,
+      refusedChanges: this.refusedChanges,
     };
   }
 
@@ -167,6 +178,47 @@ class LivenessSimulation {
       const order = ['CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', '1', '1', 'NODE', node];
       await client.ask([source.nemesis.leader ?? source.nodes[0]!], [order]);
       await client.sleep(1000);
+    }
+  }
+
+  /** Tries to remove a healthy voter without which the hung disks would leave no majority. */
+  private async removeNeeded(shard: SimShard, afterMs: number): Promise<void> {
+    const { random, sick } = this;
+    const { nodes, nemesis } = shard;
+    const client = new QueueClient(this.wires, random);
+    await client.sleep(afterMs + 1 + random(6000));
+    const working = nodes.filter((node) => sick.get(node)?.kind !== 'hung-disk');
+    if (2 * (working.length - 1) > nodes.length - 1) return;
+    for (let attempt = 0; attempt < 3; attempt++) {
+      const { id } = pick(random, working);
+      const order = ['TGCACHE', 'MEMBER', 'REMOVE', id];
+      const reply = await client.ask([nemesis.leader ?? nodes[0]!], [order], 3 * resumeMs);
+      if (!isError(reply)) this.fail(`${id} was removed`);
+      this.refusedChanges++;
+      await client.sleep(random(1000));
+    }
+  }
+
+  /** Removes the sick members, and adds them as learners. A write must follow each change. */
+  private async replaceSick(shard: SimShard): Promise<void> {
+    const { nodes, nemesis } = shard;
+    const client = new QueueClient(this.wires, this.random);
+    const insist = async (...words: string[]) => {
+      while (isError(await client.ask([nemesis.leader ?? nodes[0]!], [words], resumeMs)))
+        await client.sleep(200);
+    };
+    for (const { id } of nodes.filter((node) => this.sick.has(node))) {
+      // A leader with a broken link cannot know that the others are a majority without it.
+      if (this.sick.get(nemesis.leader!)?.kind === 'one-way-link')
+        await insist('TGCACHE', 'TRANSFER-LEADER');
+      for (const change of [
+        ['REMOVE', id],
+        ['ADD', id, `${id}:1`],
+      ]) {
+        await insist('TGCACHE', 'MEMBER', ...change);
+        await insist('SET', keptKey(this.shards.indexOf(shard), 'changed'), id);
+        this.changes++;
+      }
     }
   }
 

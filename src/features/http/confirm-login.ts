@@ -1,0 +1,49 @@
+/**
+ * Has another node confirm a provisional login, before the request changes something there. Nodes
+ * up to 0.8.0 do not know this request, and so confirm nothing.
+ */
+import { unconfirmedLogin } from '../../group/refusals.js';
+import { limits } from '../../limits.js';
+import { Args } from '../../resp/args.js';
+import type { Server } from '../../server/server.js';
+import type { Exchange } from './exchange.js';
+import { loginOfSender, proofOf } from './forwarding/logins.js';
+import type { Sender } from './forwarding/other-shards.js';
+import { errorOfReply, HttpError } from './http-error.js';
+
+export const confirmLoginRequest = 'confirm-login';
+
+interface Credentials extends Pick<Sender, 'user' | 'proof'> {
+  /** The full name of the command that the user must be allowed to run. */
+  readonly command: string;
+}
+
+/** Resolves to null if the login is confirmed here or by that node, and otherwise to the error. */
+export async function confirmAt(
+  { server, caller, request }: Exchange,
+  node: string,
+  command: string,
+): Promise<HttpError | null> {
+  const { isProvisional, login } = caller.client.session;
+  if (!isProvisional) return null;
+  const proof = proofOf(server, request, login);
+  const details: Credentials = { user: login.user.name, proof, command };
+  const msMax = limits.waitMsMax + limits.questionMsMax;
+  const answer = await server.others.ask(node, confirmLoginRequest, details, msMax);
+  if (answer === true) return null;
+  if (answer === false) return new HttpError(403, `NOPERM ${node} refuses this login or request`);
+  return errorOfReply(new Error(unconfirmedLogin));
+}
+
+/** Answers the request of confirmAt(). Resolves to null if this node cannot tell either. */
+export async function confirmLogin(server: Server, details: unknown): Promise<boolean | null> {
+  if (!(await server.acl.confirmations.ask())) return null;
+  const { user, proof, command } = details as Credentials;
+  const spec = server.table.named(command);
+  const login = loginOfSender(server, { user, proof });
+  if (spec === null || login === null || login.user.check(spec, new Args()) !== null) return false;
+  // A cookie stands for any password that the other node knows, so none of them may be revoked.
+  const holds = (hash: string) =>
+    loginOfSender(server, { user, proof: { kind: 'password', hashes: [hash] } }) !== null;
+  return proof.kind !== 'password' || proof.hashes.every(holds);
+}

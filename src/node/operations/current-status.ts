@@ -1,0 +1,49 @@
+/** Collects the conditions of this node, from which group/node-status.ts derives its status. */
+import { conditionBits as bit, type NodeStatus, statusOf } from '../../group/node-status.js';
+import type { AppliedState } from '../consensus/applied-state.js';
+import type { Consensus } from '../consensus/consensus.js';
+import type { Health } from '../health/health.js';
+import { nodeLimits } from '../limits.js';
+
+export interface CurrentStatusOptions {
+  readonly state: Pick<AppliedState, 'loading' | 'isWrong' | 'machine'>;
+  readonly consensus: Pick<Consensus, 'core'>;
+  readonly health: Pick<Health, 'conditions'>;
+  readonly freshness: { readonly freshAtMs: number };
+  readonly leader: { readonly hasAppliedSettings: boolean; readonly isHeld: boolean };
+}
+
+export class CurrentStatus {
+  private bits = 0;
+  private status = statusOf(0);
+
+  constructor(private readonly options: CurrentStatusOptions) {}
+
+  /** Each command calls this, so the status is derived only when a condition has changed. */
+  get(): NodeStatus {
+    const { state, health, freshness } = this.options;
+    let bits = health.conditions | this.roleConditions();
+    if (state.isWrong) bits |= bit.wrongData;
+    if (state.loading) bits |= bit.loading | bit.starting;
+    if (freshness.freshAtMs === Number.NEGATIVE_INFINITY) bits |= bit.starting;
+    if (state.machine.keyspace.isReleased) bits |= bit.installing;
+    if (bits !== this.bits) {
+      this.bits = bits;
+      this.status = statusOf(bits);
+    }
+    return this.status;
+  }
+
+  private roleConditions(): number {
+    const { consensus, leader } = this.options;
+    const { core } = consensus;
+    if (core === null) return bit.noCluster;
+    if (core.role !== 'leader') return core.leader === null ? bit.noLeader : bit.following;
+    let bits = 0;
+    if (!leader.hasAppliedSettings) bits |= bit.newLeader;
+    if (leader.isHeld) bits |= bit.held;
+    if (core.transferring) bits |= bit.transferring;
+    if (core.uncommittedBytes >= nodeLimits.uncommittedBytesMax) bits |= bit.fullLog;
+    return bits;
+  }
+}

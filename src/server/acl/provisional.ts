@@ -1,0 +1,73 @@
+/**
+ * What a provisional login may do. This node could not confirm it, so its password may have been
+ * revoked. Whatever is not listed here is refused, also a command that is added later.
+ */
+import type { Group, Refusal } from '../../group/group.js';
+import { sendsAway } from '../../group/refusals.js';
+import type { Args } from '../../resp/args.js';
+import { fullName, type SpecBase } from '../../statemachine/api/specs.js';
+
+interface Command extends SpecBase {
+  readonly kind: string;
+  /** See LocalCommand. */
+  readonly allowsProvisional?: (args: Args) => boolean;
+}
+
+/** A name without a subcommand stands for all of its subcommands. */
+const listOf = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/));
+
+/** These set up the connection itself, or show the health of the node and of its cluster. */
+const always = listOf(
+  `ping echo time select readonly readwrite asking command module acl|whoami wait waitaof
+  multi exec discard unwatch unsubscribe punsubscribe sunsubscribe tgcache|forward
+  client|id client|getname client|setname client|setinfo client|info client|reply client|tracking
+  client|caching client|trackinginfo client|getredir client|maint_notifications client|no-evict
+  client|no-touch
+  info role lastsave sentinel slowlog|len memory|stats memory|doctor memory|malloc-stats
+  latency|latest latency|history latency|doctor latency|graph latency|histogram
+  cluster|info cluster|myid cluster|myshardid cluster|nodes cluster|shards cluster|slots
+  cluster|links cluster|replicas cluster|slaves cluster|keyslot tgcache|slots tgcache|applied`,
+);
+
+/** No node can confirm a login while there is no leader. These act only on this node then. */
+const forRepairs = listOf(
+  `config client shutdown save bgsave bgrewriteaof memory|purge latency|reset slowlog|reset
+  script|kill function|kill`,
+);
+
+/** These show what this node has. They need a node that lacks nothing but a leader. */
+const forLocalLogins = listOf(
+  `subscribe psubscribe ssubscribe pubsub monitor slowlog debug xread
+  acl|log acl|list acl|users acl|getuser acl|dryrun acl|cat acl|genpass`,
+);
+
+/** Only the leader executes these, and only if it still leads. Other nodes redirect the client. */
+const ofLeader = listOf('tgcache|member tgcache|transfer-leader');
+
+function isIn(list: ReadonlySet<string>, spec: SpecBase): boolean {
+  return list.has(fullName(spec)) || (spec.container !== undefined && list.has(spec.container));
+}
+
+type Node = Pick<Group, 'status' | 'isLeader' | 'leader'>;
+
+function isAllowed(spec: Command, args: Args, node: Node): boolean {
+  const { status } = node;
+  // A leader has the current users, or its writes take no effect. Without one, a write waits.
+  if (spec.kind === 'write') return node.isLeader || status.writes === 'no-leader';
+  // A read is local because an operator has enabled that, or its login is checked when it runs.
+  if (spec.kind !== 'local') return true;
+  if (spec.flags.includes('no_auth') || spec.name === 'help' || isIn(always, spec)) return true;
+  if (isIn(ofLeader, spec)) return !status.conditions.includes('newLeader');
+  if (isIn(forRepairs, spec)) return node.leader() === null;
+  if (isIn(forLocalLogins, spec)) return status.logins === 'local';
+  return spec.allowsProvisional?.(args) === true;
+}
+
+/** Returns null if a provisional login may run the command now. */
+export function provisionalRefusal(spec: Command, args: Args, node: Node): Refusal | null {
+  if (isAllowed(spec, args, node)) return null;
+  const { writes, logins } = node.status;
+  const isOfApplications = spec.kind === 'write' || spec.flags.includes('pubsub');
+  if (isOfApplications && (sendsAway(writes) || writes === 'hung-disk')) return writes;
+  return logins === 'local' ? 'no-leader' : 'unconfirmed-login';
+}
