@@ -4,8 +4,18 @@
  */
 
 import { expect, it } from 'vitest';
+import { execSpec } from '../../../../src/statemachine/api/commands.js';
+import { encodeLevel, encodeSettings } from '../../../../src/statemachine/entries/batch-format.js';
+import { neededLevel } from '../../../../src/statemachine/specs/command-spec.js';
 import { howMany } from '../../../harness/full.js';
+import { CommandMachine } from '../../../statemachine/command-machine.js';
+import {
+  drawCommands,
+  drawLimits,
+  transactionOf,
+} from '../../../statemachine/commands/exec/random-transactions.js';
 import { LogMaker } from '../../../statemachine/log-maker.js';
+import { Draw } from '../../../statemachine/write-samples.js';
 import { apply, digestOf, machineOf } from './released-machine.js';
 import { releaseFolder, releases } from './releases.js';
 
@@ -26,5 +36,25 @@ it.for(releases)(title, async ([release, level]) => {
     const differs = maker.digests.findIndex((digest, at) => digest !== digests[at]);
     expect(differs, `seed ${seed}: the first ${digestEvery} entries with another state`).toBe(-1);
     expect(digests.length).toBe(maker.digests.length);
+  }
+});
+
+it('under low limits, transactions of level 9 have the results of release 0.8.0', async () => {
+  for (let seed = 1; seed <= howMany(2, 30); seed++) {
+    const draw = new Draw(seed);
+    const ours = new CommandMachine();
+    const released = new CommandMachine([], await machineOf(releaseFolder('0.8.0')));
+    const replay = (entry: Uint8Array) => [ours.replay(entry), released.replay(entry)];
+    replay(encodeLevel(ours.nowMs, 1, 9));
+    replay(encodeSettings(ours.nowMs, 2, [['maxmemory-policy', 'allkeys-tlru']]));
+    for (let round = 0; round < 500; round++) {
+      replay(encodeSettings(ours.nowMs, round, drawLimits(draw)));
+      const transaction = transactionOf(drawCommands(draw, ours.nowMs));
+      if (neededLevel(execSpec, transaction) > 9) continue;
+      const reply = ours.exec(transaction);
+      expect(reply === released.replay(ours.entries.at(-1)!), `${seed}: ${round}`).toBe(true);
+      if (round % digestEvery === digestEvery - 1)
+        expect(digestOf(ours.machine)).toBe(digestOf(released.machine));
+    }
   }
 });
