@@ -88,6 +88,8 @@ export const nodeLimits = {
    */
   slowLogMsMin: 1000,
   slowLogBytesPerMs: 10 * KiB,
+  /** Entries are slow below this speed. The scripts of job queues are several times as fast. */
+  usualEntryBytesPerMs: 1 * KiB,
   /** Maximum number of copies from before flushes. */
   undoSpansMax: 4,
   /** They leave this much disk space besides that for a snapshot, as checked at this interval. */

@@ -3,12 +3,14 @@
  * due. They can also end the process without an exception, so the next start names the one that was
  * being applied.
  */
+
 import { adviceForEntry } from '../../errors.js';
 import type { Logger } from '../../log.js';
 import type { Clock, LogStore } from '../../ports.js';
 import type { Entry, LogIndex } from '../../raft/types.js';
 import { listCommands } from '../../statemachine/api/entries.js';
 import { fewArguments, isAlwaysQuick, type KeyspaceSpec } from '../../statemachine/api/specs.js';
+import { nodeLimits } from '../limits.js';
 
 export interface SlowEntriesOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
@@ -17,8 +19,14 @@ export interface SlowEntriesOptions {
 }
 
 export class SlowEntries {
-  /** The time that such entries have taken since this process started. */
+  /**
+   * The time that such entries have taken since this process started, beyond what is usual for
+   * their size. The size of the log makes a snapshot due anyway.
+   */
   totalMs = 0;
+  /** The part of the usual time that recent entries have left. It covers pauses of the process. */
+  private spareMs = 0;
+  private entryBytes = 0;
   private readonly diedAt: LogIndex;
   private index: LogIndex = 0;
   /** Null unless the current entry has a command that may be slow. */
@@ -31,6 +39,7 @@ export class SlowEntries {
 
   beginEntry({ index, data }: Entry): void {
     this.index = index;
+    this.entryBytes = data.length;
     if (index !== this.diedAt) return;
     const names = [...new Set(listCommands(data).map(({ command }) => command))].join(', ');
     this.options.logger.warn(
@@ -51,7 +60,10 @@ export class SlowEntries {
 
   endEntry(): void {
     if (this.begunMs === null) return;
-    this.totalMs += this.options.clock.monotonicMs() - this.begunMs;
+    const tookMs = this.options.clock.monotonicMs() - this.begunMs;
+    const leftMs = this.spareMs + this.entryBytes / nodeLimits.usualEntryBytesPerMs - tookMs;
+    this.totalMs += Math.max(0, -leftMs);
+    this.spareMs = Math.min(Math.max(0, leftMs), nodeLimits.slowLogMsMin);
     this.begunMs = null;
     this.record(0);
   }
