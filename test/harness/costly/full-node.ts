@@ -53,21 +53,33 @@ function send(port: number, commands: readonly Command[]): Promise<string | null
   });
 }
 
+export function startSmallNode(program: string | undefined): Promise<NodeCluster> {
+  return NodeCluster.start({
+    nodes: 1,
+    set: [`memory-limit=${limitMiB}mb`, 'maxmemory=auto', 'keep-prefixes=big:'],
+    // In a container, Node.js gives the heap about half of the limit.
+    env: () => ({ NODE_OPTIONS: `--max-old-space-size=${limitMiB / 2}` }),
+    // The next command fails, and so reports it.
+    onSurprise: () => {},
+    ...(program === undefined ? {} : { program: () => program }),
+  });
+}
+
+/** Returns the peak of the resident memory since the last call, in MiB. */
+export async function takePeak(cluster: NodeCluster): Promise<number> {
+  const folder = `/proc/${(await cluster.info('n1', 'server')).get('process_id')}`;
+  const [, peak] = /VmHWM:\s*(\d+)/.exec(readFileSync(`${folder}/status`, 'utf8'))!;
+  writeFileSync(`${folder}/clear_refs`, '5');
+  return Math.ceil(Number(peak) / 1024);
+}
+
 class FullNode {
   private filled = 0;
 
   constructor(readonly cluster: NodeCluster) {}
 
   static async start(program: string | undefined): Promise<FullNode> {
-    const cluster = await NodeCluster.start({
-      nodes: 1,
-      set: [`memory-limit=${limitMiB}mb`, 'maxmemory=auto', 'keep-prefixes=big:'],
-      // In a container, Node.js gives the heap about half of the limit.
-      env: () => ({ NODE_OPTIONS: `--max-old-space-size=${limitMiB / 2}` }),
-      // The next command fails, and so reports it.
-      onSurprise: () => {},
-      ...(program === undefined ? {} : { program: () => program }),
-    });
+    const cluster = await startSmallNode(program);
     const node = new FullNode(cluster);
     const error = await node.send([...largeValues()]);
     if (error === null) return node;
@@ -118,13 +130,9 @@ class FullNode {
     await this.cluster.ready(5 * answerMs);
   }
 
-  /** Returns the peak of the resident memory since the last call, in MiB. */
   async takePeak(): Promise<number> {
     await this.send([['DEL', 'nothing']]);
-    const folder = `/proc/${(await this.cluster.info('n1', 'server')).get('process_id')}`;
-    const [, peak] = /VmHWM:\s*(\d+)/.exec(readFileSync(`${folder}/status`, 'utf8'))!;
-    writeFileSync(`${folder}/clear_refs`, '5');
-    return Math.ceil(Number(peak) / 1024);
+    return takePeak(this.cluster);
   }
 }
 
