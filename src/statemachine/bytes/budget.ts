@@ -23,6 +23,14 @@ export const copiedBytesPerStep = 128;
 
 const unlimited = Number.POSITIVE_INFINITY;
 const reportedGarbageBytes = 4 * 1024 * 1024;
+/**
+ * The memory of a script is counted again only if it wants this share more than the last count has
+ * found. Otherwise a script at its limit would do little else.
+ */
+const recountShare = 1 / 16;
+
+/** Returns the memory that the running script can still reach, and the work of finding that out. */
+type CountMemory = () => { readonly bytes: number; readonly steps: number };
 
 export class Budget {
   stepsMax = unlimited;
@@ -32,6 +40,11 @@ export class Budget {
   /** What the running script has counted. Both are 0 outside of scripts. */
   private steps = 0;
   bytes = 0;
+  /** All that the script has allocated, and what it could reach at the last count. */
+  allocatedBytes = 0;
+  private reachedBytes = 0;
+  /** Null if garbage counts, or if the script has reached its limit. */
+  private countMemory: CountMemory | null = null;
   private undoBytes = 0;
   private isInScript = false;
   /** The error of a command that was refused, with which its script must end. */
@@ -92,9 +105,36 @@ export class Budget {
 
   // Commands must not be interrupted, so none of their methods throws.
 
+  /** Returns true if this much memory is left, if necessary without the garbage of the script. */
+  fits(bytes: number): boolean {
+    return bytes <= this.bytesLeft || this.fitsAfterCount(bytes);
+  }
+
+  private fitsAfterCount(bytes: number): boolean {
+    const { countMemory, reachedBytes } = this;
+    this.countMemory = null;
+    if (countMemory === null || bytes > this.bytesLeft + this.bytes) return false;
+    if (this.bytes + bytes < reachedBytes * (1 + recountShare)) return false;
+    const found = countMemory();
+    this.steps += Math.ceil(found.steps);
+    if (this.steps > this.stepsMax) return false;
+    this.bytes = found.bytes;
+    this.reachedBytes = found.bytes;
+    this.noteGarbage(found.bytes);
+    if (bytes > this.bytesLeft) return false;
+    this.countMemory = countMemory;
+    return true;
+  }
+
+  /** Returns fits() for a command that may continue after others have begun. */
+  fitsLater(): (bytes: number) => boolean {
+    const { bytesLeft, isInScript } = this;
+    return (bytes) => (isInScript ? this.fits(bytes) : bytes <= bytesLeft);
+  }
+
   /** Call before a command changes anything. Returns its error if it does not fit, or null. */
   refusal(steps: number, bytes: number): string | null {
-    if (bytes > this.bytesLeft) return this.refuseMemory();
+    if (!this.fits(bytes)) return this.refuseMemory();
     if (steps > this.stepsLeft) return this.refuseWork();
     this.visited(steps);
     this.noteGarbage(bytes);
@@ -217,7 +257,10 @@ export class Budget {
 
   // The methods for scripts throw a CapacityError at a limit, which scripts cannot catch.
 
-  beginScript(): void {
+  beginScript(countMemory: CountMemory | null): void {
+    this.countMemory = countMemory;
+    this.allocatedBytes = 0;
+    this.reachedBytes = 0;
     this.isInScript = true;
     this.refused = null;
   }
@@ -225,6 +268,7 @@ export class Budget {
   /** `luaSteps` are those of its code and its calls, which have limits of their own. */
   endScript(luaSteps: number): void {
     this.isInScript = false;
+    this.countMemory = null;
     this.addToTransaction(Math.max(this.steps, luaSteps));
     this.steps = 0;
     this.bytes = 0;
@@ -240,12 +284,17 @@ export class Budget {
   allocate(bytes: number): void {
     this.need(bytes);
     this.bytes += bytes;
+    this.allocatedBytes += bytes;
     this.noteGarbage(bytes);
   }
 
   /** Checks memory that is garbage after the current operation. */
   need(bytes: number): void {
-    if (bytes > this.bytesLeft) throw new CapacityError(this.refuseMemory());
+    const { steps } = this;
+    if (this.fits(bytes)) return;
+    // The count itself may have used up the work.
+    if (this.steps > steps) this.work(0);
+    throw new CapacityError(this.refuseMemory());
   }
 
   /** Call after each command of a script, with the memory that it now takes to undo the script. */
@@ -262,7 +311,8 @@ export class AllowanceError extends CapacityError {}
 
 /** The budget of a result whose size shows only while it is collected, perhaps in later steps. */
 export class Allowance {
-  bytesLeft: number;
+  private bytes = 0;
+  private readonly fitsInBudget: (bytes: number) => boolean;
   steps = 0;
   private readonly stepsMax: number;
 
@@ -272,8 +322,13 @@ export class Allowance {
     private readonly memberSteps = 0,
     private readonly memberBytes = 0,
   ) {
-    this.bytesLeft = budget.bytesLeft;
+    this.fitsInBudget = budget.fitsLater();
     this.stepsMax = budget.stepsLeft;
+  }
+
+  /** Returns true if this much memory is left beside the members. */
+  fits(bytes: number): boolean {
+    return this.fitsInBudget(this.bytes + bytes);
   }
 
   /** Counts one member. @throws CapacityError */
@@ -284,8 +339,8 @@ export class Allowance {
 
   /** Counts other memory. @throws CapacityError */
   hold(bytes: number): void {
-    this.bytesLeft -= bytes;
-    if (this.bytesLeft < 0) throw new AllowanceError(this.budget.refuseMemory());
+    this.bytes += bytes;
+    if (!this.fits(0)) throw new AllowanceError(this.budget.refuseMemory());
     this.budget.noteGarbage(bytes);
   }
 

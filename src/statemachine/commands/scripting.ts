@@ -453,7 +453,7 @@ export const scriptSubcommands: readonly KeyspaceSpec[] = [
     }),
     noCheck,
     (context, args, reply) => {
-      const loaded = scriptsOf(context).load(args, 2, true);
+      const loaded = scriptsOf(context).load(args, 2, true, true);
       if (typeof loaded === 'string') reply.error(loaded);
       else reply.text(loaded.sha);
     },

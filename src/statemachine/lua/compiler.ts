@@ -1,14 +1,18 @@
 /**
  * Compiles Lua 5.1 to JavaScript. The result only contains generated names, numbers, quoted strings
  * and calls of the operations in machine.ts. No text of the script becomes a name, so a script can
- * only access Lua values. Each loop and each function counts steps.
+ * only access Lua values. Each loop and each function counts steps. The README of this folder
+ * explains the frames in which the values are.
  */
 import { Lexer, SyntaxFault, type Token } from './lexer.js';
-import { FunctionScope } from './scope.js';
+import { FunctionScope, type Local, type Variable } from './scope.js';
+import { stackUseOf } from './stack-use.js';
 
 /** Generated JavaScript for an expression, with what is known about its value. */
 interface Code {
   readonly js: string;
+  /** The same without storing the value in the frame, for a use after which nothing else runs. */
+  readonly bare: string;
   /** The name in error texts, such as "local 'x'". */
   readonly name: string;
   /** True for a call or `...`, which may have no value or several. */
@@ -32,7 +36,7 @@ interface Item {
 }
 
 type Target =
-  | { readonly kind: 'local'; readonly js: string; readonly isUpvalue: boolean }
+  | { readonly kind: 'local'; readonly variable: Variable }
   | {
       readonly kind: 'field';
       readonly table: string;
@@ -53,6 +57,20 @@ export interface Site {
 /** Maximum depth of nested statements and expressions. */
 const levelsMax = 200;
 const depthMax = 150;
+/** Maximum stack space for parsing one statement, in addition to that of the running functions. */
+const parserBytesMax = 350_000;
+/** The steps and the stack space of an operation include a list of up to this many values. */
+export const shortListMax = 32;
+/** Number of registers that the next call of a function overwrites in any case. */
+const callRegisters = 3;
+/** Maximum number of slots that are emptied one by one. */
+const clearedInPlaceMax = 12;
+/** The globals whose fields never change, and so need not be held. */
+const libraries: ReadonlySet<string> = new Set(
+  'redis server string table math bit cjson cmsgpack struct'
+    .split(' ')
+    .map((name) => `global '${name}'`),
+);
 
 interface Operator {
   readonly left: number;
@@ -83,10 +101,11 @@ const pausingSteps = 20;
 const pausingBytes = 300;
 /** Stack space for each argument of any call. */
 const argumentBytes = 16;
+const leave = 'V.stackLeft+=R;V.frame=F[0];';
 const blockEnds: ReadonlySet<string> = new Set(['else', 'elseif', 'end', 'until']);
 
 function plain(js: string, more: Partial<Code> = {}): Code {
-  return { js, name: '', isMany: false, test: null, depth: 0, target: null, ...more };
+  return { js, bare: js, name: '', isMany: false, test: null, depth: 0, target: null, ...more };
 }
 
 export interface Compiled {
@@ -105,11 +124,22 @@ export interface CompilerOptions {
   readonly canPause: boolean;
   /** True if functions with `...` have the local variable `arg` (see Machine). */
   readonly hasArg: boolean;
+  /** True if wide and deep statements are bounded and counted (see Machine). */
+  readonly isBounded: boolean;
   /** True if functions report what LibraryMemory must know. */
   readonly isLibrary: boolean;
 }
 
-export class Compiler {
+/** @throws SyntaxFault */
+export function compileChunk(source: string, options: CompilerOptions): Compiled {
+  // Whether a variable needs a cell shows only after its first uses.
+  const compiler = new Compiler(source, options, []);
+  const compiled = compiler.compile();
+  const cells = compiler.locals.map(({ isCaptured, isAssigned }) => isCaptured && isAssigned);
+  return cells.includes(true) ? new Compiler(source, options, cells).compile() : compiled;
+}
+
+class Compiler {
   private readonly lexer: Lexer;
   private token: Token;
   /** The line of the previous token. */
@@ -117,13 +147,17 @@ export class Compiler {
   private ahead: Token | null = null;
   private readonly sites: Site[] = [];
   private readonly operands = new Map<string, readonly string[]>();
-  private locals = 0;
+  readonly locals: Local[] = [];
+  /** For each function, one that creates it from the variables that it captures. */
+  private readonly makers: string[] = [];
   private level = 0;
   private scope: FunctionScope;
 
   constructor(
     source: string,
     private readonly options: CompilerOptions,
+    /** For each local variable in the order of the source, whether it has a cell. */
+    private readonly cells: readonly boolean[],
   ) {
     this.lexer = new Lexer(source);
     this.token = this.lexer.next();
@@ -132,9 +166,10 @@ export class Compiler {
 
   /** @throws SyntaxFault */
   compile(): Compiled {
+    this.scope.takeSlot();
     const body = this.block();
     if (this.token.kind !== 'end') this.expected('<eof>');
-    const js = `return ${this.functionAround(this.scope, ['...A'], body)};`;
+    const js = `${this.makers.join('')}return ${this.functionAround(['...A'], ['A'], body)};`;
     return { js, sites: this.sites };
   }
 
@@ -200,13 +235,46 @@ export class Compiler {
 
   // Variables
 
-  private newLocal(name: string): string {
-    const js = `L${this.locals++}`;
-    this.scope.declare(name, js);
-    return js;
+  private newLocal(name: string, slot = this.scope.takeSlot()): Local {
+    const hasCell = this.cells[this.locals.length] ?? false;
+    const local = { slot, hasCell, isCaptured: false, isAssigned: false };
+    this.locals.push(local);
+    this.scope.declare(name, local);
+    return local;
   }
 
-  private site(line: number, ...names: readonly string[]): number {
+  /** Returns code for a value that stays in the frame until the end of the statement. */
+  private held(js: string, more: Partial<Code> = {}): Code {
+    return plain(`${this.scope.takeSlot()}=${js}`, { bare: js, ...more });
+  }
+
+  /** Checks the stack space of a statement, and returns the number of its registers. */
+  private measure(js: string): number {
+    const { registers, parserBytes } = stackUseOf(js);
+    if (parserBytes > parserBytesMax && this.options.isBounded) {
+      throw new SyntaxFault('chunk has too many syntax levels', this.lineBefore, null);
+    }
+    this.scope.registers = Math.max(this.scope.registers, registers);
+    return registers;
+  }
+
+  /** Frees the slots from `from` on. Returns code that drops all that `js` has left behind. */
+  private clearing(js: string, from: number): string {
+    const { top } = this.scope;
+    this.scope.top = from;
+    const registers = this.measure(js);
+    if (top === from && registers <= callRegisters) return '';
+    if (top - from > clearedInPlaceMax) return `F.fill(${wiping(registers - 2)},${from},${top})`;
+    let cleared = '';
+    for (let at = from; at < top; at++) cleared += `F[${at}]=0,`;
+    return cleared + (registers > callRegisters ? wiping(registers) : '0');
+  }
+
+  private cleared(js: string, from: number): string {
+    return `${js}${this.clearing(js, from)};`;
+  }
+
+  private site(line: number, names: readonly string[] = []): number {
     // Most operations of a script have the same few operands.
     const key = names.join('\0');
     const known = this.operands.get(key) ?? names;
@@ -217,18 +285,21 @@ export class Compiler {
 
   // Functions
 
-  private functionAround(scope: FunctionScope, parameters: readonly string[], body: string) {
+  /** `first` has the values of the first slots of the frame. */
+  private functionAround(parameters: readonly string[], first: readonly string[], body: string) {
+    const { scope, options } = this;
     // A function that calls no other one cannot be paused.
-    const pauses = this.options.canPause && scope.calls;
-    const names = pauses ? [...scope.temporaryNames, 'C'] : scope.temporaryNames;
-    const temporaries = names.length === 0 ? '' : `let ${names.join()};`;
+    const pauses = options.canPause && scope.calls;
     const work = scope.work(this.sites.length) + (pauses ? pausingSteps : 0);
-    const bytes = scope.bytes + (pauses ? pausingBytes : 0);
+    const ownBytes = Math.max(scope.bytes, options.isBounded ? scope.registerBytes : 0);
+    const bytes = ownBytes + (pauses ? pausingBytes : 0);
+    const frame = `[V.frame,${first.join()}${',0'.repeat(scope.slotCount - 1 - first.length)}]`;
     const js =
       `function${pauses ? '*' : ''}(${parameters.join()}){` +
       `const R=${bytes}+${argumentBytes}*arguments.length;` +
       `if((V.steps-=${work})<0||(V.stackLeft-=R)<0)V.end();` +
-      `${temporaries}${body}V.stackLeft+=R;return none}`;
+      `const F=V.frame=${frame};let ${['K', ...scope.counters].join()};` +
+      `${scope.slotCount > shortListMax ? 'V.entered();' : ''}${body}${leave}return none}`;
     return pauses ? `pausable(${js})` : js;
   }
 
@@ -251,24 +322,32 @@ export class Compiler {
     const outer = this.scope;
     const { length } = this.sites;
     this.scope = new FunctionScope(outer, hasVarargs, length, (what) => this.fail(what));
-    const parameters = names.map((name) => this.newLocal(name));
+    const parameters = names.map((_, at) => `L${at}`);
+    const first = hasVarargs ? ['U', 'A'] : ['U'];
+    for (const _ of first) this.scope.takeSlot();
+    for (const [at, name] of names.entries()) {
+      first.push(stored(this.newLocal(name), parameters[at]!));
+    }
     const arg = hasVarargs && this.options.hasArg ? this.newLocal('arg') : null;
     const body = this.block();
     this.needEnd('end', 'function', line);
     const all = hasVarargs ? [...parameters, '...A'] : parameters;
-    const js = this.functionAround(this.scope, all, this.argument(arg) + body);
-    const { upvalueCount } = this.scope;
+    const maker = `M${this.makers.length}`;
+    const js = this.functionAround(all, first, this.argument(arg) + body);
+    this.makers.push(`function ${maker}(U){return ${js}}`);
+    const captured = this.scope.upvalues.map((each) => each.js).join();
     this.scope = outer;
-    return plain(`closure(${upvalueCount},${js})`, { test: 'true' });
+    const list = captured === '' ? 'none' : `[${captured}]`;
+    return this.held(`closure(${maker},${list})`, { test: 'true' });
   }
 
   /**
    * Declares `arg` for LUA_COMPAT_VARARG. It is nil if the function itself uses `...`, otherwise a
    * table.
    */
-  private argument(arg: string | null): string {
+  private argument(arg: Local | null): string {
     if (arg === null) return '';
-    return this.scope.usesVarargs ? `let ${arg};` : `let ${arg}=table(A,["n",A.length],-1);`;
+    return declared(arg, this.scope.usesVarargs ? 'undefined' : 'table(A,["n",A.length],-1)');
   }
 
   // Statements
@@ -287,58 +366,70 @@ export class Compiler {
 
   /** Compiles a block with its own variables. */
   private innerBlock(): string {
+    const { top } = this.scope;
     this.scope.open();
     const js = this.block();
     this.scope.close();
-    return js;
+    return js + this.cleared('', top);
   }
 
   private statement(): string {
     const { line } = this.token;
+    const { top } = this.scope;
     if (this.take('if')) return this.ifStatement(line);
     if (this.take('while')) {
       const test = this.condition();
       this.need('do');
       const [body, turn] = this.loopBody(() => this.innerBlock());
       this.needEnd('end', 'while', line);
-      return `while(${test}){${turn}${body}}`;
+      return `while(${test}){${turn}${body}}${this.afterLoop(top)}`;
     }
     if (this.take('do')) {
       const body = this.innerBlock();
       this.needEnd('end', 'do', line);
-      return `{${body}}`;
+      return body;
     }
-    if (this.take('for')) return this.forStatement(line);
-    if (this.take('repeat')) return this.repeatStatement(line);
-    if (this.take('function')) return this.functionStatement(line);
+    if (this.take('for')) return this.forStatement(line) + this.afterLoop(top);
+    if (this.take('repeat')) return this.repeatStatement(line) + this.afterLoop(top);
+    if (this.take('function')) return this.cleared(this.functionStatement(line), top);
     if (this.take('local')) {
       return this.take('function') ? this.localFunction(line) : this.localStatement();
     }
     if (this.take('return')) return this.returnStatement();
     if (this.take('break')) return this.breakStatement();
-    return this.expressionStatement();
+    return this.cleared(this.expressionStatement(), top);
   }
 
-  private condition(): string {
-    return testOf(this.expression());
+  /** The slots from `from` on are free after the condition. */
+  private condition(from = this.scope.top): string {
+    const test = testOf(this.expression());
+    const clearing = this.clearing(test, from);
+    return clearing === '' ? test : `K=${test},${clearing},K`;
   }
 
+  /** The branches follow each other, because V8 parses a chain of `else if` recursively. */
   private ifStatement(line: number): string {
-    let js = '';
+    const label = `B${this.level}`;
+    const branches: string[] = [];
     do {
       const test = this.condition();
       this.need('then');
-      js += `${js === '' ? '' : 'else '}if(${test}){${this.innerBlock()}}`;
+      branches.push(`if(${test}){${this.innerBlock()}`);
     } while (this.take('elseif'));
-    if (this.take('else')) js += `else{${this.innerBlock()}}`;
+    const otherwise = this.take('else') ? `else{${this.innerBlock()}}` : '';
     this.needEnd('end', 'if', line);
-    return js;
+    const js = `${branches.join(`break ${label}}`)}}${otherwise}`;
+    return branches.length === 1 ? js : `${label}:{${js}}`;
   }
 
-  private loops = 0;
+  /** Drops the variables of a loop, and those of the blocks that `break` has left. */
+  private afterLoop(from: number): string {
+    this.scope.top = Math.max(from, this.scope.variablesEnd);
+    return this.cleared('', from);
+  }
 
   private breakStatement(): string {
-    if (this.loops === 0) {
+    if (this.scope.loops === 0) {
       throw new SyntaxFault('no loop to break', this.token.line, this.token.near);
     }
     return 'break;';
@@ -350,19 +441,20 @@ export class Compiler {
    */
   private loopBody(make: () => string): readonly [body: string, turn: string] {
     const before = this.sites.length;
-    this.loops++;
+    this.scope.loops++;
     const js = make();
-    this.loops--;
+    this.scope.loops--;
     const work = 1 + this.sites.length - before;
     return [js, `if((V.steps-=${work})<0)V.end();`];
   }
 
   private repeatStatement(line: number): string {
+    const { top } = this.scope;
     this.scope.open();
     const [body, turn] = this.loopBody(() => this.block());
     this.needEnd('until', 'repeat', line);
     // The condition can use the variables of the body.
-    const test = this.condition();
+    const test = this.condition(top);
     this.scope.close();
     return `for(;;){${turn}${body}if(${test})break;}`;
   }
@@ -374,43 +466,43 @@ export class Compiler {
     while (this.take(',')) names.push(this.name());
     if (!this.is('in')) this.fail("'=' or 'in' expected");
     this.advance();
+    const [walk, values] = [this.scope.takeSlot(), this.scope.takeSlot()];
+    const { top } = this.scope;
     const given = this.listAsArray(this.expressions());
     this.need('do');
-    const [walk, values] = [`W${this.locals++}`, `W${this.locals++}`];
+    const head = this.cleared(`${walk}=walk(${given},${this.site(line)});`, top);
     this.scope.open();
-    const locals = names.map((each) => this.newLocal(each));
-    const site = this.site(line);
-    const [body, turn] = this.loopBody(() => this.block());
+    const locals = names.map((each, at) => declared(this.newLocal(each), `${values}[${at}]`));
+    const [body, turn] = this.loopBody(() => this.innerBlock());
     this.scope.close();
     this.needEnd('end', 'for', line);
-    const declared = locals.map((local, at) => `${local}=${values}[${at}]`).join();
-    return (
-      `{const ${walk}=walk(${given},${site});let ${values};` +
-      `while((${values}=${walk}.next())!==null){${turn}let ${declared};${body}}}`
-    );
+    return `${head}while((${values}=${walk}.next())!==null){${turn}${locals.join('')}${body}}`;
   }
 
   private numericFor(name: string, line: number): string {
+    const { top, loops, counters } = this.scope;
     this.need('=');
     const from = single(this.expression());
     this.need(',');
     const to = single(this.expression());
     const step = this.take(',') ? single(this.expression()) : '1';
     this.need('do');
-    const [at, last, by] = [`W${this.locals++}`, `W${this.locals++}`, `W${this.locals++}`];
+    const [at, last, by] = [`I${loops}`, `J${loops}`, `S${loops}`];
+    counters.add(at).add(last).add(by);
+    const site = this.site(line);
+    const head = this.cleared(
+      `${at}=bound(${from},'initial',${site});${last}=bound(${to},'limit',${site});` +
+        `${by}=bound(${step},'step',${site});`,
+      top,
+    );
     this.scope.open();
-    const local = this.newLocal(name);
-    const [body, turn] = this.loopBody(() => this.block());
+    const local = declared(this.newLocal(name), at);
+    const [body, turn] = this.loopBody(() => this.innerBlock());
     this.scope.close();
     this.needEnd('end', 'for', line);
-    const site = this.site(line);
     const continues = step === '1' ? `${at}<=${last}` : `${by}>0?${at}<=${last}:${at}>=${last}`;
-    return (
-      `{let ${at}=bound(${from},'initial',${site});const ${last}=bound(${to},'limit',${site}),` +
-      // Lua subtracts the step once before the loop, which may round fractions.
-      `${by}=bound(${step},'step',${site});` +
-      `for(${at}=${at}-${by}+${by};${continues};${at}+=${by}){${turn}let ${local}=${at};${body}}}`
-    );
+    // Lua subtracts the step once before the loop, which may round fractions.
+    return `${head}for(${at}=${at}-${by}+${by};${continues};${at}+=${by}){${turn}${local}${body}}`;
   }
 
   private functionStatement(line: number): string {
@@ -422,68 +514,61 @@ export class Compiler {
       target = this.field(target, plain(JSON.stringify(field)), `field '${field}'`, line);
       if (self) break;
     }
-    return this.assign(
-      target.target!,
-      this.inFunction(() => this.functionBody(self, line)).js,
-      line,
-    );
-  }
-
-  private inFunction(make: () => Code): Code {
-    const { loops } = this;
-    this.loops = 0;
-    const code = make();
-    this.loops = loops;
-    return code;
+    return this.assign(target.target!, this.functionBody(self, line).js, line);
   }
 
   private localFunction(line: number): string {
-    const js = this.newLocal(this.name());
-    return `let ${js};${js}=${this.inFunction(() => this.functionBody(false, line)).js};`;
+    const local = this.newLocal(this.name());
+    const { top } = this.scope;
+    const { bare } = this.functionBody(false, line);
+    // A recursive function captures its variable before that has a value.
+    if (local.isCaptured) local.isAssigned = true;
+    const js = local.hasCell
+      ? `${declared(local, 'undefined')}${local.slot}.value=${bare};`
+      : declared(local, bare);
+    return this.cleared(js, top);
   }
 
   private localStatement(): string {
     const names = [this.name()];
     while (this.take(',')) names.push(this.name());
+    const slots = names.map(() => this.scope.takeSlot());
+    const { top } = this.scope;
     const values = this.take('=') ? this.expressions() : [];
-    if (names.length === 1 && values.length === 1) {
-      const value = single(values[0]!);
-      return `let ${this.newLocal(names[0]!)}=${value};`;
-    }
-    return this.spread(names.length, values, (given) =>
-      names.map((name, at) => `let ${this.newLocal(name)}=${given[at]};`).join(''),
-    );
+    const declare = (given: readonly string[]) =>
+      names.map((name, at) => declared(this.newLocal(name, slots[at]), given[at]!)).join('');
+    const isOne = names.length === 1 && values.length === 1;
+    const js = isOne ? declare([lastUse(values[0]!)]) : this.spread(names.length, values, declare);
+    return this.cleared(js, top);
   }
 
-  /** Evaluates all values and passes the names of their variables to `use`. */
+  /** Evaluates all values and passes their places to `use`. */
   private spread(
     wanted: number,
     values: readonly Code[],
     use: (given: readonly string[]) => string,
   ): string {
-    const last = values.at(-1);
-    const nil = 'undefined';
-    if (last?.isMany === true && values.length <= wanted) {
-      const list = `W${this.locals++}`;
-      const given = Array.from({ length: wanted }, (_, at) => `${list}[${at}]`);
-      return `const ${list}=${this.listAsArray(values)};${use(given)}`;
+    const places = (make: (at: number) => string) =>
+      Array.from({ length: wanted }, (_, at) => make(at));
+    if (values.at(-1)?.isMany === true && values.length <= wanted) {
+      const list = this.scope.takeSlot();
+      return `${list}=${this.listAsArray(values)};${use(places((at) => `${list}[${at}]`))}`;
     }
-    const held = values.map((value) => [`W${this.locals++}`, single(value)] as const);
-    const declared = held.map(([name, js]) => `const ${name}=${js};`).join('');
-    const given = Array.from({ length: wanted }, (_, at) => held[at]?.[0] ?? nil);
-    return `${declared}${use(given)}`;
+    const slots = values.map(() => this.scope.takeSlot());
+    const evaluated = values.map((value, at) => `${slots[at]}=${single(value)};`).join('');
+    return evaluated + use(places((at) => slots[at] ?? 'undefined'));
   }
 
   private returnStatement(): string {
     const { kind, text } = this.token;
     const isBare = kind === 'end' || this.is(';') || (kind === 'keyword' && blockEnds.has(text));
-    if (isBare) return 'V.stackLeft+=R;return none;';
+    if (isBare) return `${leave}return none;`;
+    const { top } = this.scope;
     const values = this.expressions();
-    const [only] = values;
-    const isOne = values.length === 1 && only!.isMany === false;
-    const js = isOne || values.length === 1 ? only!.js : this.listAsArray(values);
-    const held = `W${this.locals++}`;
-    return `const ${held}=${js};V.stackLeft+=R;return ${held};`;
+    const js = values.length === 1 ? values[0]!.bare : this.listAsArray(values);
+    this.measure(js);
+    this.scope.top = top;
+    return `K=${js};${leave}return K;`;
   }
 
   private expressionStatement(): string {
@@ -493,16 +578,17 @@ export class Compiler {
     if (code.isMany) {
       // A call gets its position after those of its arguments.
       this.sites.at(-1)!.isStatement = true;
-      return `${code.js};`;
+      return `${code.bare};`;
     }
     const targets = [this.targetOf(code)];
     while (this.take(',')) targets.push(this.targetOf(this.suffixed()));
     this.need('=');
     const values = this.expressions();
     if (targets.length === 1 && values.length === 1) {
-      return this.assign(targets[0]!, single(values[0]!), line);
+      const [target, value] = [targets[0]!, values[0]!];
+      return this.assign(target, target.kind === 'local' ? lastUse(value) : single(value), line);
     }
-    return `{${this.assignAll(targets, values, line)}}`;
+    return this.assignAll(targets, values, line);
   }
 
   private targetOf({ target }: Code): Target {
@@ -516,8 +602,8 @@ export class Compiler {
     let held = '';
     const places = targets.map((target): Target => {
       if (target.kind === 'local') return target;
-      const [table, key] = [`W${this.locals++}`, `W${this.locals++}`];
-      held += `const ${table}=${target.table},${key}=${target.key};`;
+      const [table, key] = [this.scope.takeSlot(), this.scope.takeSlot()];
+      held += `${table}=${target.table};${key}=${target.key};`;
       return { kind: 'field', table, key, name: target.name };
     });
     const assigned = this.spread(targets.length, values, (given) =>
@@ -531,11 +617,13 @@ export class Compiler {
 
   private assign(target: Target, value: string, line: number): string {
     if (target.kind === 'local') {
-      const { js, isUpvalue } = target;
+      const { js, isUpvalue, local } = target.variable;
+      local.isAssigned = true;
+      if (!local.hasCell) return `${js}=${value};`;
       const reports = isUpvalue && this.options.isLibrary;
-      return `${reports ? `assigning(${js},(X)=>{${js}=X});` : ''}${js}=${value};`;
+      return `${reports ? `assigning(${js});` : ''}${js}.value=${value};`;
     }
-    return `put(${target.table},${target.key},${value},${this.site(line, target.name)});`;
+    return `put(${target.table},${target.key},${value},${this.site(line, [target.name])});`;
   }
 
   // Expressions
@@ -550,9 +638,12 @@ export class Compiler {
   private listAsArray(values: readonly Code[]): string {
     const last = values.at(-1);
     if (last === undefined) return 'none';
-    if (!last.isMany) return `[${values.map(single).join()}]`;
+    if (!last.isMany) {
+      const list = `[${values.map(single).join()}]`;
+      return values.length > shortListMax ? `listed(${list})` : list;
+    }
     if (values.length === 1) return `all(${last.js})`;
-    return `[${values.slice(0, -1).map(single).join()},...all(${last.js})]`;
+    return `joined([${values.slice(0, -1).map(single).join()}],${last.js})`;
   }
 
   private expression(priority = 0): Code {
@@ -577,15 +668,18 @@ export class Compiler {
     const parts = [left];
     do parts.push(this.expression(5));
     while (this.take('..'));
-    const site = this.site(line, ...parts.map(({ name }) => name));
-    const depth = Math.max(...parts.map((part) => part.depth)) + 1;
-    return plain(`concat([${parts.map(single).join()}],${site})`, { depth });
+    const site = this.site(
+      line,
+      parts.map(({ name }) => name),
+    );
+    const depth = deepest(parts) + 1;
+    return this.held(`concat([${parts.map(single).join()}],${site})`, { depth });
   }
 
   private binary(text: string, { call }: Operator, left: Code, right: Code, line: number): Code {
     const depth = Math.max(left.depth, right.depth) + 1;
     if (text === 'and' || text === 'or') return this.logical(text, left, right, depth);
-    const site = this.site(line, left.name, right.name);
+    const site = this.site(line, [left.name, right.name]);
     const operands = `${single(left)},${single(right)}`;
     if (call === 'eq' || call === '!eq') {
       const js = `${call}(${operands})`;
@@ -593,14 +687,13 @@ export class Compiler {
     }
     const js = `${call}(${operands},${site})`;
     const isTest = ['lt', 'gt', 'le', 'ge'].includes(call);
-    return plain(js, { depth, test: isTest ? js : null });
+    return isTest ? plain(js, { depth, test: js }) : this.held(js, { depth });
   }
 
   private logical(text: 'and' | 'or', left: Code, right: Code, depth: number): Code {
     const held = this.scope.takeTemporary();
     const [yes, no] = text === 'and' ? [single(right), held] : [held, single(right)];
     const js = `(isTrue(${held}=${single(left)})?${yes}:${no})`;
-    this.scope.giveTemporary(held);
     const sign = text === 'and' ? '&&' : '||';
     return plain(js, { depth, test: `(${testOf(left)}${sign}${testOf(right)})` });
   }
@@ -618,8 +711,9 @@ export class Compiler {
     if (call === 'minus' && /^[\d.]/.test(operand.js)) {
       return plain(`(-${operand.js})`, { test: 'true' });
     }
-    const js = `${call}(${single(operand)},${this.site(line, operand.name)})`;
-    return plain(js, { depth: operand.depth + 1 });
+    const js = `${call}(${single(operand)},${this.site(line, [operand.name])})`;
+    const depth = operand.depth + 1;
+    return call === 'length' ? plain(js, { depth }) : this.held(js, { depth });
   }
 
   private simple(): Code {
@@ -636,7 +730,7 @@ export class Compiler {
     if (this.take('true')) return plain('true', { test: 'true' });
     if (this.take('false')) return plain('false', { test: 'false' });
     if (this.is('{')) return this.table();
-    if (this.take('function')) return this.inFunction(() => this.functionBody(false, line));
+    if (this.take('function')) return this.functionBody(false, line);
     if (this.is('...')) {
       if (!this.scope.hasVarargs) this.fail("cannot use '...' outside a vararg function");
       this.advance();
@@ -651,19 +745,23 @@ export class Compiler {
     if (found === null) {
       return this.field(plain('E'), plain(JSON.stringify(name)), `global '${name}'`, line);
     }
-    const { js, isUpvalue } = found;
+    const { js, isUpvalue, local } = found;
     const called = `${isUpvalue ? 'upvalue' : 'local'} '${name}'`;
-    return plain(js, { name: called, target: { kind: 'local', js, isUpvalue } });
+    const more = { name: called, target: { kind: 'local', variable: found } } as const;
+    // A call may assign to the variable while the statement still needs its old value.
+    return local.hasCell ? this.held(`${js}.value`, more) : plain(js, more);
   }
 
   private field(table: Code, key: Code, name: string, line: number): Code {
     const [tableJs, keyJs] = [single(table), single(key)];
-    const site = this.site(line, table.name);
-    return plain(`index(${tableJs},${keyJs},${site})`, {
+    const site = this.site(line, [table.name]);
+    const js = `index(${tableJs},${keyJs},${site})`;
+    const more: Partial<Code> = {
       name,
       depth: Math.max(table.depth, key.depth) + 1,
       target: { kind: 'field', table: tableJs, key: keyJs, name: table.name },
-    });
+    };
+    return tableJs === 'E' || libraries.has(table.name) ? plain(js, more) : this.held(js, more);
   }
 
   private suffixed(): Code {
@@ -706,11 +804,10 @@ export class Compiler {
       const method = this.name();
       const given = this.callArguments();
       const held = this.scope.takeTemporary();
-      this.scope.giveTemporary(held);
       const found = `index(${held}=${single(code)},${JSON.stringify(method)},`;
-      const js = `${found}${this.site(line, code.name)})`;
+      const js = `${found}${this.site(line, [code.name])})`;
       const self = plain(held, { depth: code.depth });
-      return this.called(plain(js, { name: `method '${method}'` }), [self, ...given], line);
+      return this.called(this.held(js, { name: `method '${method}'` }), [self, ...given], line);
     }
     if (!this.is('(') && !this.is('{') && kind !== 'string') return null;
     const given = this.callArguments();
@@ -718,23 +815,27 @@ export class Compiler {
   }
 
   private called(called: Code, given: readonly Code[], line: number): Code {
-    const depth = Math.max(called.depth, ...given.map((each) => each.depth)) + 1;
-    const site = this.site(line, called.name);
-    const values = given.map(single);
-    const last = given.at(-1);
-    if (last?.isMany === true) values[values.length - 1] = `all(${last.js})`;
-    // Calls within the arguments change the recorded position, so it is set again before this call.
-    if (values.some((js) => js.includes('('))) values.push(`at(${site},${values.pop()})`);
-    if (last?.isMany === true) values.push(`...${values.pop()}`);
-    const [callee, listed] = [single(called), values.join()];
-    if (!this.options.canPause) {
-      return plain(`callee(${callee},${site})(${listed})`, { isMany: true, depth });
-    }
-    // The arguments are evaluated before C is set, so one variable is enough for all calls of a
-    // function.
-    const begun = `C=pausing(${callee},${site})(${listed})`;
+    const depth = Math.max(called.depth, deepest(given)) + 1;
+    const site = this.site(line, [called.name]);
+    const [callee, listed] = [single(called), this.listAsArguments(given, site)];
+    const more = { isMany: true, depth };
+    if (!this.options.canPause) return this.held(`callee(${callee},${site})(${listed})`, more);
+    const slot = this.scope.takeSlot();
+    const begun = `${slot}=pausing(${callee},${site})(${listed})`;
     this.scope.calls = true;
-    return plain(`(isPaused(${begun})?yield*C:C)`, { isMany: true, depth });
+    return plain(`(isPaused(${begun})?${slot}=yield*${slot}:${slot})`, more);
+  }
+
+  private listAsArguments(given: readonly Code[], site: number): string {
+    const last = given.at(-1);
+    if (last === undefined) return '';
+    // V8 takes a register for each argument that is written out, and limits their number.
+    if (given.length > shortListMax) return `...spread(${this.listAsArray(given)},${site})`;
+    const values = given.map(single);
+    // Calls within the arguments change the recorded position, so it is set again before this call.
+    if (last.isMany) values[values.length - 1] = `...spread(${last.js},${site})`;
+    else if (values.some((js) => js.includes('('))) values.push(`at(${site},${values.pop()})`);
+    return values.join();
   }
 
   private callArguments(): readonly Code[] {
@@ -757,14 +858,15 @@ export class Compiler {
     const items: Item[] = [];
     // Holds the table while its elements are evaluated, if they must be added one by one.
     const held = this.scope.takeTemporary();
+    this.scope.constructors++;
     while (!this.is('}')) {
       items.push(this.item());
       if (!this.take(',') && !this.take(';')) break;
     }
-    this.scope.giveTemporary(held);
+    this.scope.constructors--;
     this.needEnd('}', '{', line);
-    const depth = 1 + Math.max(0, ...items.map((item) => item.depth));
-    return plain(this.tableOf(items, held, this.site(line)), { test: 'true', depth });
+    const bare = this.tableOf(items, held, this.site(line));
+    return plain(`${held}=${bare}`, { bare, test: 'true', depth: 1 + deepest(items) });
   }
 
   private item(): Item {
@@ -797,7 +899,7 @@ export class Compiler {
       const isAll = value.isMany && at === items.length - 1;
       return isAll ? `${held}.addAll(all(${value.js}))` : `${held}.add(${single(value)})`;
     });
-    return `(${held}=filling(),${added.join()},${held}.filled())`;
+    return `[${held}=filling(),${added.join()}][0].filled()`;
   }
 
   private isSymbolAhead(): boolean {
@@ -809,6 +911,28 @@ export class Compiler {
 function single({ js, isMany }: Code): string {
   if (!isMany) return js;
   return js === 'A' ? 'A[0]' : `first(${js})`;
+}
+
+/** Does the same for a value that is stored in a variable at once. */
+function lastUse(code: Code): string {
+  return single({ ...code, js: code.bare });
+}
+
+/** Returns a call whose function and arguments overwrite this number of registers. */
+function wiping(registers: number): string {
+  return `wipe(${'0,'.repeat(Math.max(0, registers - 1))})`;
+}
+
+function stored({ hasCell }: Local, value: string): string {
+  return hasCell ? `cell(${value})` : value;
+}
+
+function declared(local: Local, value: string): string {
+  return `${local.slot}=${stored(local, value)};`;
+}
+
+function deepest(parts: readonly { readonly depth: number }[]): number {
+  return parts.reduce((most, { depth }) => Math.max(most, depth), 0);
 }
 
 function testOf(code: Code): string {

@@ -2,17 +2,24 @@
  * A function that can pause and return values, and that continues when it is called with new
  * values.
  */
-import type { LuaFunction, Paused, Results, Value } from './value.js';
+import { sizes } from './sizes.js';
+import type { Frame, Held, Holder, LuaFunction, Paused, Results, Value } from './value.js';
 
 type Status = 'suspended' | 'running' | 'normal' | 'dead';
 
-export class Coroutine {
+export class Coroutine implements Holder {
   /**
    * The status in Lua. It is `normal` while the coroutine waits for another one that it resumed.
    */
   status: Status = 'suspended';
   /** Stack space of the functions that are paused. */
   heldBytes = 0;
+  /** The last count of memory that has found it (reachable.ts). */
+  mark = 0;
+  /** The frame below those of its functions: that of the caller, itself and its arguments. */
+  private readonly base: Frame = [undefined, this, undefined];
+  /** The frame of the function that is paused. */
+  private top: Frame | undefined;
   private paused: Paused | null = null;
 
   constructor(private readonly main: LuaFunction) {}
@@ -21,18 +28,41 @@ export class Coroutine {
     return 'thread';
   }
 
+  get held(): readonly Held[] {
+    return [this.main, this.top];
+  }
+
+  get ownBytes(): number {
+    return sizes.routine + this.heldBytes;
+  }
+
   /** Runs until the function yields or ends. `status` tells which of both happened. */
-  resume(given: readonly Value[]): Results {
-    const { main } = this;
-    const paused = this.paused ?? (main.pausing ?? main)(...given);
-    if (!isPaused(paused)) {
-      this.status = 'dead';
-      return paused;
+  resume(given: readonly Value[], stack: { frame: Frame }): Results {
+    const { main, base } = this;
+    const { frame } = stack;
+    base[0] = frame;
+    base[2] ??= given;
+    stack.frame = this.top ?? base;
+    this.top = undefined;
+    try {
+      const paused = this.paused ?? (main.pausing ?? main)(...given);
+      if (!isPaused(paused)) return paused;
+      this.paused = paused;
+      const { done, value } = paused.next(given);
+      if (done !== true) this.top = stack.frame;
+      return value;
+    } finally {
+      stack.frame = frame;
+      base[0] = undefined;
+      if (this.top === undefined) this.end();
+      else this.status = 'suspended';
     }
-    this.paused = paused;
-    const { done, value } = paused.next(given);
-    this.status = done === true ? 'dead' : 'suspended';
-    return value;
+  }
+
+  private end(): void {
+    this.status = 'dead';
+    this.paused = null;
+    this.base[2] = undefined;
   }
 }
 

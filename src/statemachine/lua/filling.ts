@@ -3,19 +3,20 @@
 import type { Budget } from '../bytes/budget.js';
 import { sizes } from './sizes.js';
 import { Table } from './table.js';
-import type { Value } from './value.js';
+import type { Held, Holder, Value } from './value.js';
 
 /** The part of the machine that stores an element. */
 interface Storing {
   readonly budget: Budget;
   readonly library: { created(table: Table): void } | null;
+  listed(values: readonly Value[]): readonly Value[];
   putRaw(table: Table, key: Value, value: Value, site: number): void;
 }
 
 /** Lua writes the elements without keys in groups of this size, after the keys between them. */
 const listedAtOnce = 50;
 
-export class Filling {
+export class Filling implements Holder {
   private readonly table = new Table();
   private listed: Value[] = [];
   private length = 0;
@@ -25,8 +26,12 @@ export class Filling {
     machine.library?.created(this.table);
   }
 
+  get held(): readonly Held[] {
+    return [this.table];
+  }
+
   private list(): void {
-    for (const value of this.listed) {
+    for (const value of this.machine.listed(this.listed)) {
       this.machine.budget.allocate(this.table.setListed(++this.length, value));
     }
     this.listed = [];

@@ -4,15 +4,14 @@
  * which a node that started from a snapshot has not executed.
  */
 import type { Table } from './table.js';
-
-/** Maximum number of assignments to variables that can be undone. */
-const assignmentsMax = 1000;
+import type { Cell } from './value.js';
 
 export class LibraryMemory {
   private readonly tables = new Set<Table>();
   private readonly changes: (() => void)[] = [];
-  private isLoaded = false;
-  private assignments = 0;
+  /** The tables and variables that the running call has changed. */
+  readonly changed: (Table | Cell)[] = [];
+  isLoaded = false;
   /** False if the library must be loaded again before its next call. */
   isIntact = true;
 
@@ -26,6 +25,10 @@ export class LibraryMemory {
     if (!this.isLoaded) this.isIntact = false;
   }
 
+  owns(table: Table): boolean {
+    return this.tables.has(table);
+  }
+
   /** From now on changes are recorded. */
   loaded(): void {
     this.isLoaded = true;
@@ -37,9 +40,10 @@ export class LibraryMemory {
    * to the library.
    */
   releases(table: Table): boolean {
-    if (!this.tables.has(table)) return false;
+    if (!this.owns(table)) return false;
     const before = table.copy();
     table.isFixed = false;
+    this.changed.push(table);
     this.changes.push(() => {
       table.become(before);
       table.isFixed = true;
@@ -48,15 +52,19 @@ export class LibraryMemory {
   }
 
   /** Called before a function assigns to a variable of another one that contains it. */
-  assigning(undo: () => void): void {
-    if (!this.isLoaded) return;
-    this.assignments++;
-    if (this.assignments <= assignmentsMax) this.changes.push(undo);
-    else this.isIntact = false;
+  assigning(cell: Cell): void {
+    if (!this.isLoaded || !cell.isFixed) return;
+    const { value } = cell;
+    cell.isFixed = false;
+    this.changed.push(cell);
+    this.changes.push(() => {
+      cell.value = value;
+      cell.isFixed = true;
+    });
   }
 
   restore(): void {
     for (let undo = this.changes.pop(); undo !== undefined; undo = this.changes.pop()) undo();
-    this.assignments = 0;
+    this.changed.length = 0;
   }
 }

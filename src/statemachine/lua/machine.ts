@@ -5,19 +5,25 @@
  */
 
 import { Budget, comparedBytesPerStep, copiedBytesPerStep } from '../bytes/budget.js';
-import { Compiler, type Site } from './compiler.js';
+import { compileChunk, type Site, shortListMax } from './compiler.js';
 import { type Coroutine, isPaused } from './coroutine.js';
 import { isQuickPower, pow } from './elementary.js';
 import { Filling } from './filling.js';
 import type { LibraryMemory } from './library-memory.js';
 import { numberOfText, textOfNumber } from './numbers.js';
+import { Reachable } from './reachable.js';
 import { sizeOfString, sizes } from './sizes.js';
 import { Table } from './table.js';
 import {
   all,
+  Cell,
+  type Frame,
   first,
+  type Held,
+  type Holder,
   LuaError,
   type LuaFunction,
+  native,
   none,
   notEnoughMemory,
   type Paused,
@@ -57,6 +63,14 @@ const pausableSteps = 10;
 const metaMax = 100;
 /** The step of an operation includes a comparison of strings up to this length. */
 const shortComparisonMax = 1024;
+/** Maximum number of values in a list of results. */
+const valuesMax = 1_000_000;
+const copiedValuesPerStep = 2;
+/** Stack space for each argument that is passed to one more function of JavaScript. */
+const passedBytes = 8;
+/** Maximum numbers of elements and of other keys in a table, below those of an array and a Map. */
+const elementsMax = 2 ** 26;
+const fieldsMax = 2 ** 24 - 1;
 
 type Operations = Readonly<Record<string, unknown>>;
 
@@ -78,6 +92,12 @@ export class Machine {
   library: LibraryMemory | null = null;
   /** Total length of the strings that the script can still create. */
   bytesLeft = 0;
+  /** The frame of the running function. Whatever catches an error must restore it. */
+  frame: Frame = [];
+  /** The memory that stays until the end of the script, whatever it can reach. */
+  private keptBytes = 0;
+  /** Number of times that the memory was counted. */
+  private counts = 0;
   private stepsMax = 0;
   /** Number of steps that were available so far. */
   private stepsGiven = 0;
@@ -86,11 +106,13 @@ export class Machine {
 
   /**
    * If `hasArg` is true, functions with `...` also have the local variable `arg`, a table of these
-   * values with their number in the field `n`, as in Lua 5.1 with LUA_COMPAT_VARARG.
+   * values with their number in the field `n`, as in Lua 5.1 with LUA_COMPAT_VARARG. If
+   * `isBounded` is true, lists of values are counted, and no limit of V8 is reached.
    */
   constructor(
     private readonly hasArg = true,
     readonly budget = new Budget(),
+    readonly isBounded = true,
   ) {}
 
   begin({ steps, bytes }: Bounds): void {
@@ -102,6 +124,79 @@ export class Machine {
     this.site = -1;
     this.running = null;
     this.hasCoroutines = false;
+    this.keptBytes = 0;
+  }
+
+  /** Counts memory that stays until the end of the script. */
+  keep(bytes: number): void {
+    this.budget.allocate(bytes);
+    this.keptBytes += bytes;
+  }
+
+  /** Makes a value reachable until `frame` is restored, as it is when a library function ends. */
+  hold(held: Held): void {
+    this.frame = [this.frame, held];
+  }
+
+  /** Does the same for all that is allocated from now on, such as the parts of a result. */
+  holdAllocations(): Allocations {
+    const allocations = new Allocations(this.budget);
+    this.hold(allocations);
+    return allocations;
+  }
+
+  /** Counts what the script can reach from its frames and from `roots`. */
+  countMemory(roots: readonly Held[]): Reachable {
+    const { budget, library } = this;
+    const found = new Reachable(++this.counts, library, budget.bytesMax, budget.stepsLeft);
+    found.bytes = this.keptBytes;
+    found.count([this.frame, roots, library?.changed]);
+    return found;
+  }
+
+  /** Counts a list of values that was just made, and returns it. */
+  listed<List extends readonly Held[]>(values: List): List {
+    if (values.length <= shortListMax || !this.isBounded) return values;
+    const { frame, budget } = this;
+    this.hold(values);
+    budget.work(values.length / copiedValuesPerStep);
+    budget.allocate(values.length * sizes.slot);
+    this.frame = frame;
+    return values;
+  }
+
+  /** Counts the frame of a function that has many slots. */
+  entered(): void {
+    if (!this.isBounded) return;
+    this.budget.work(this.frame.length / shortListMax);
+    this.budget.allocate(this.frame.length * sizes.slot);
+  }
+
+  /** Appends results to a new list of values. */
+  joined(values: Value[], results: Results): readonly Value[] {
+    const more = all(results);
+    if (values.length + more.length > valuesMax && this.isBounded) {
+      throw this.fault('stack overflow (too many results)');
+    }
+    if (more.length > shortListMax) return this.listed(values.concat(more));
+    for (const value of more) values.push(value);
+    return this.listed(values);
+  }
+
+  /** Returns results that become arguments, if they fit on the stack. */
+  spread(results: Results, site: number): readonly Value[] {
+    this.site = site;
+    const values = all(results);
+    if (values.length <= shortListMax || !this.isBounded) return values;
+    this.budget.work(values.length / copiedValuesPerStep);
+    // A function counts its arguments only when they are on the stack already.
+    if (2 * passedBytes * values.length > this.stackLeft) this.end();
+    return values;
+  }
+
+  /** Does the same as takeRoom(), for a function that passes its arguments to another one. */
+  passingOn({ length }: readonly Value[]): void {
+    if (length > shortListMax && this.isBounded) this.takeRoom(passedBytes * length);
   }
 
   /** Number of steps since the script began. */
@@ -137,8 +232,9 @@ export class Machine {
     // Functions that can pause are slower, so they are only compiled for chunks that use
     // coroutines.
     const canPause = this.hasCoroutines || source.includes('coroutine');
-    const options = { firstSite: this.places.length, canPause, hasArg: this.hasArg, isLibrary };
-    const { js, sites } = new Compiler(source, options).compile();
+    const { hasArg, isBounded } = this;
+    const options = { firstSite: this.places.length, canPause, hasArg, isBounded, isLibrary };
+    const { js, sites } = compileChunk(source, options);
     for (const { line, names, isStatement } of sites) {
       this.places.push({ line, names, isStatement, chunk });
     }
@@ -179,6 +275,11 @@ export class Machine {
     this.bytesLeft -= bytes;
     if (bytes > stringBytesMax || this.bytesLeft < 0) throw new LuaError(notEnoughMemory);
     this.budget.allocate(size);
+  }
+
+  /** Call while the parts of a string are collected, before V8 refuses to join them. */
+  checkLength(length: number): void {
+    if (length > stringBytesMax && this.isBounded) throw new LuaError(notEnoughMemory);
   }
 
   /** Counts the work of comparing a value with another one, or with the keys of a table. */
@@ -242,7 +343,16 @@ export class Machine {
     if (typeof value === 'function') return value as LuaFunction;
     const method = this.metamethod(value, '__call');
     if (typeof method !== 'function') throw this.misuse('call', value, site, 0);
-    return (...given) => method(value, ...given);
+    return native(
+      (...given) => {
+        const { stackLeft } = this;
+        this.passingOn(given);
+        const results = method(value, ...given);
+        this.stackLeft = stackLeft;
+        return results;
+      },
+      [method, value],
+    );
   }
 
   /** Does the same as callee(), for a caller that can wait while the function is paused. */
@@ -266,17 +376,21 @@ export class Machine {
 
   /** Calls a function from a library. Such a call has no position in the script. */
   call(value: Value, ...given: readonly Value[]): Results {
-    const { site } = this;
+    const { site, frame } = this;
+    this.hold(given);
     const results = this.callee(value, -1)(...given);
+    this.frame = frame;
     this.site = site;
     return results;
   }
 
   /** Calls a metamethod. */
   private answer(method: Value, ...given: readonly Value[]): Results {
-    const { stackLeft } = this;
+    const { stackLeft, frame } = this;
     this.takeRoom(metamethodBytes);
+    this.hold(given);
     const results = this.callee(method, this.site)(...given);
+    this.frame = frame;
     this.stackLeft = stackLeft;
     return results;
   }
@@ -339,7 +453,11 @@ export class Machine {
     if (Number.isNaN(key)) throw this.fault('table index is NaN', site);
     this.comparing(key);
     const grown = table.set(key, value);
-    if (grown > 0) this.budget.allocate(grown);
+    if (grown === 0) return;
+    this.budget.allocate(grown);
+    const { length } = table.list;
+    const isFull = length > elementsMax || table.placeCount - length > fieldsMax;
+    if (isFull && this.isBounded) throw new ScriptEnd('a table of the script is too large');
   }
 
   arithmetic(
@@ -408,7 +526,10 @@ export class Machine {
         this.took(concatenationSteps);
         const length = left.length + right.length;
         const size = sizeOfString(length);
+        const { counts } = this;
         this.making(length, size - counted);
+        // No frame has the end of the chain, so a count of the memory has missed it.
+        if (this.counts !== counts) this.budget.allocate(counted);
         if (size > 0) counted = length;
         text = left + right;
         continue;
@@ -440,8 +561,21 @@ export class Machine {
   }
 }
 
+/** All that has been allocated since this object was created. */
+class Allocations implements Holder {
+  private readonly bytesBefore: number;
+
+  constructor(private readonly budget: Budget) {
+    this.bytesBefore = budget.allocatedBytes;
+  }
+
+  get ownBytes(): number {
+    return this.budget.allocatedBytes - this.bytesBefore;
+  }
+}
+
 /** Returns the values for the next iteration, or null at the end. */
-interface Walk {
+interface Walk extends Holder {
   next(): readonly Value[] | null;
 }
 
@@ -452,6 +586,10 @@ class TableWalk implements Walk {
     private readonly machine: Machine,
     private readonly table: Table,
   ) {}
+
+  get held(): readonly Held[] {
+    return [this.table];
+  }
 
   next(): readonly Value[] | null {
     const place = this.machine.nextPlace(this.table, this.place);
@@ -471,6 +609,10 @@ class CallingWalk implements Walk {
     private control: Value,
   ) {
     this.site = machine.site;
+  }
+
+  get held(): readonly Held[] {
+    return [this.step, this.state, this.control];
   }
 
   next(): readonly Value[] | null {
@@ -508,11 +650,19 @@ function callsOf(V: Machine): Operations {
     callee: (value: Value, site: number) => V.callee(value, site),
     isPaused,
     pausing: (value: Value, site: number) => V.pausing(value, site),
-    closure: (captured: number, run: LuaFunction) => {
+    closure: (make: (captured: readonly Held[]) => LuaFunction, captured: readonly Held[]) => {
+      const run = make(captured);
       const size = run.pausing === undefined ? sizes.function : sizes.routine;
-      V.budget.allocate(size + captured * sizes.place);
+      V.budget.allocate(size + captured.length * sizes.place);
+      if (captured.length > 0) run.held = captured;
       return run;
     },
+    cell: (value: Value) => new Cell(value, V.library?.isLoaded === false),
+    assigning: (cell: Cell) => V.library?.assigning(cell),
+    listed: (values: readonly Held[]) => V.listed(values),
+    joined: (values: Value[], results: Results) => V.joined(values, results),
+    spread: (results: Results, site: number) => V.spread(results, site),
+    wipe: () => 0,
     pausable: (pausing: Pausing) => {
       V.steps -= pausableSteps;
       const run: LuaFunction = (...given) => V.unpaused(pausing(...given));
@@ -523,6 +673,39 @@ function callsOf(V: Machine): Operations {
       V.site = site;
       return value;
     },
+  };
+}
+
+/** Each operation is written out, because V8 optimizes all closures of one function together. */
+function arithmeticOf(V: Machine): Operations {
+  const power = (a: number, b: number) => {
+    if (!isQuickPower(a, b)) V.took(elementarySteps);
+    return pow(a, b);
+  };
+  return {
+    add: (a: Value, b: Value, site: number): Value =>
+      typeof a === 'number' && typeof b === 'number'
+        ? a + b
+        : V.arithmetic('__add', a, b, site, (x, y) => x + y),
+    sub: (a: Value, b: Value, site: number): Value =>
+      typeof a === 'number' && typeof b === 'number'
+        ? a - b
+        : V.arithmetic('__sub', a, b, site, (x, y) => x - y),
+    mul: (a: Value, b: Value, site: number): Value =>
+      typeof a === 'number' && typeof b === 'number'
+        ? a * b
+        : V.arithmetic('__mul', a, b, site, (x, y) => x * y),
+    div: (a: Value, b: Value, site: number): Value =>
+      typeof a === 'number' && typeof b === 'number'
+        ? a / b
+        : V.arithmetic('__div', a, b, site, (x, y) => x / y),
+    mod: (a: Value, b: Value, site: number): Value =>
+      typeof a === 'number' && typeof b === 'number'
+        ? modulo(a, b)
+        : V.arithmetic('__mod', a, b, site, modulo),
+    pow: (a: Value, b: Value, site: number): Value => V.arithmetic('__pow', a, b, site, power),
+    minus: (a: Value, site: number): Value =>
+      typeof a === 'number' ? -a : V.arithmetic('__unm', a, a, site, (value) => -value),
   };
 }
 
@@ -552,36 +735,18 @@ function comparisonsOf(V: Machine): Operations {
 
 /** The operations by the names that the compiler uses. */
 function operationsOf(V: Machine): Operations {
-  const arithmetic =
-    (event: string, compute: (a: number, b: number) => number) =>
-    (a: Value, b: Value, site: number): Value =>
-      typeof a === 'number' && typeof b === 'number'
-        ? compute(a, b)
-        : V.arithmetic(event, a, b, site, compute);
   return {
     none,
     all,
     first,
     isTrue,
-    add: arithmetic('__add', (a, b) => a + b),
-    sub: arithmetic('__sub', (a, b) => a - b),
-    mul: arithmetic('__mul', (a, b) => a * b),
-    div: arithmetic('__div', (a, b) => a / b),
-    mod: arithmetic('__mod', modulo),
-    pow: arithmetic('__pow', (a, b) => {
-      if (!isQuickPower(a, b)) V.took(elementarySteps);
-      return pow(a, b);
-    }),
-    minus: (a: Value, site: number): Value =>
-      typeof a === 'number' ? -a : V.arithmetic('__unm', a, a, site, (value) => -value),
+    ...arithmeticOf(V),
     ...comparisonsOf(V),
     concat: (values: readonly Value[], site: number) => V.concatenate(values, site),
     length: (value: Value, site: number) => V.lengthOf(value, site),
     index: (table: Value, key: Value, site: number) => V.index(table, key, site),
     put: (table: Value, key: Value, value: Value, site: number) => V.put(table, key, value, site),
     ...callsOf(V),
-    assigning: (value: Value, assign: (value: Value) => void) =>
-      V.library?.assigning(() => assign(value)),
     walk: (given: readonly Value[], site: number) => V.walk(given, site),
     bound: (value: Value, what: string, site: number) => {
       const number = V.toNumber(value);
@@ -595,10 +760,17 @@ function operationsOf(V: Machine): Operations {
       V.budget.allocate(sizes.table + (list.length + pairs.length / 2) * sizes.place);
       const table = new Table(list.length === 0 ? [] : list.slice());
       V.library?.created(table);
+      if (list.length > shortListMax && V.isBounded) {
+        V.budget.work(list.length / copiedValuesPerStep);
+      }
       if (pairs.length === 0 || table.adopt(pairs)) return table;
+      const { frame } = V;
+      V.hold(table);
+      V.listed(pairs);
       for (let at = 0; at < pairs.length; at += 2) {
         V.putRaw(table, pairs[at], pairs[at + 1], site);
       }
+      V.frame = frame;
       return table;
     },
   };

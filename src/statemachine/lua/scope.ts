@@ -1,30 +1,55 @@
-/** Finds the variable for a name while a function is compiled. */
+/** Finds the variable for a name while a function is compiled, and lays out its frame. */
 
-/** The limits of Lua, which also limit the size of a stack frame. */
+/** The limits of Lua. */
 const localsMax = 200;
 const upvaluesMax = 60;
 /** Upper limits for the stack space of a call of the smallest function, and of each variable. */
 const frameBytes = 400;
 const variableBytes = 16;
+/** The stack space of a register in V8, and of a call without its registers. */
+const registerBytes = 8;
+const bareFrameBytes = 160;
+
+export interface Local {
+  /** Its place in the frame of its function. */
+  readonly slot: string;
+  /** True if the slot holds a Cell. Closures get a copy of any other variable. */
+  readonly hasCell: boolean;
+  isCaptured: boolean;
+  isAssigned: boolean;
+}
 
 export interface Variable {
-  /** The name in the generated JavaScript: L and a number. */
+  readonly local: Local;
+  /** The place in which the current function finds the value or the cell. */
   readonly js: string;
-  /** Used in error texts. */
   readonly isUpvalue: boolean;
 }
 
 export class FunctionScope {
-  private readonly blocks: Map<string, string>[] = [new Map()];
+  private readonly blocks: Map<string, Local>[] = [new Map()];
   /** True if the function calls others, so that coroutine.yield() may pause it. */
   calls = false;
   /** True if the function itself, not counting nested ones, contains the expression `...`. */
   usesVarargs = false;
   private active = 0;
   private mostActive = 0;
-  private readonly upvalues = new Set<string>();
+  /** The variables that the function captures, as the outer function finds them. */
+  readonly upvalues: Variable[] = [];
+  /** The first free slot of the frame. Slot 0 holds the frame of the caller. */
+  top = 1;
+  slotCount = 1;
+  /** The first slot that no variable has had so far. */
+  variablesEnd = 1;
+  /** Number of loops around the current statement. */
+  loops = 0;
+  /** The variables of JavaScript with which numeric loops count. */
+  readonly counters = new Set<string>();
+  /** The most registers that a statement needs (stack-use.ts). */
+  registers = 0;
+  /** Number of table constructors around the current expression. */
+  constructors = 0;
   private temporaries = 0;
-  private freeTemporaries: string[] = [];
 
   constructor(
     private readonly outer: FunctionScope | null,
@@ -42,46 +67,43 @@ export class FunctionScope {
     this.active -= this.blocks.pop()!.size;
   }
 
-  /** `js` must not be the name of another variable. */
-  declare(name: string, js: string): void {
+  declare(name: string, local: Local): void {
     this.active++;
     this.mostActive = Math.max(this.mostActive, this.active);
+    this.variablesEnd = Math.max(this.variablesEnd, this.top);
     if (this.active > localsMax) this.fail(`too many local variables (limit is ${localsMax})`);
     // A redeclared variable of the same block can no longer be accessed, but still counts.
     const block = this.blocks.at(-1)!;
     if (block.has(name)) block.set(`${name} ${this.active}`, block.get(name)!);
-    block.set(name, js);
+    block.set(name, local);
   }
 
   /** Returns null for a global variable. */
   find(name: string): Variable | null {
     for (let at = this.blocks.length - 1; at >= 0; at--) {
-      const js = this.blocks[at]!.get(name);
-      if (js !== undefined) return { js, isUpvalue: false };
+      const local = this.blocks[at]!.get(name);
+      if (local !== undefined) return { local, js: local.slot, isUpvalue: false };
     }
     const found = this.outer?.find(name) ?? null;
     if (found === null) return null;
-    this.upvalues.add(found.js);
-    if (this.upvalues.size > upvaluesMax) this.fail(`too many upvalues (limit is ${upvaluesMax})`);
-    return { js: found.js, isUpvalue: true };
+    const { local } = found;
+    local.isCaptured = true;
+    const known = this.upvalues.findIndex((each) => each.local === local);
+    const at = known < 0 ? this.upvalues.push(found) - 1 : known;
+    if (at >= upvaluesMax) this.fail(`too many upvalues (limit is ${upvaluesMax})`);
+    return { local, js: `U[${at}]`, isUpvalue: true };
   }
 
-  /** Returns a variable for a value that is needed twice. Release it with giveTemporary(). */
+  /** Returns the next slot of the frame. It is free again when `top` is lowered. */
+  takeSlot(): string {
+    this.slotCount = Math.max(this.slotCount, this.top + 1);
+    return `F[${this.top++}]`;
+  }
+
+  /** Does the same for a value that is needed twice, which counts as stack space. */
   takeTemporary(): string {
-    return this.freeTemporaries.pop() ?? `T${this.temporaries++}`;
-  }
-
-  giveTemporary(name: string): void {
-    this.freeTemporaries.push(name);
-  }
-
-  /** Number of variables of outer functions that this one uses. */
-  get upvalueCount(): number {
-    return this.upvalues.size;
-  }
-
-  get temporaryNames(): readonly string[] {
-    return Array.from({ length: this.temporaries }, (_, at) => `T${at}`);
+    this.temporaries = Math.max(this.temporaries, this.constructors + 1);
+    return this.takeSlot();
   }
 
   /** Steps that a call costs. All operations count, although some may not be executed. */
@@ -89,8 +111,13 @@ export class FunctionScope {
     return 1 + operationsNow - this.operationsBefore;
   }
 
-  /** Stack space of a call. */
+  /** Stack space of a call, judged by the variables. */
   get bytes(): number {
     return frameBytes + variableBytes * (this.mostActive + this.temporaries);
+  }
+
+  /** Stack space of a call, judged by the widest statement. */
+  get registerBytes(): number {
+    return bareFrameBytes + registerBytes * (this.registers + this.counters.size);
   }
 }

@@ -22,6 +22,10 @@ export class Table {
   meta: Table | null = null;
   /** Set for the tables of libraries, which scripts must not change. */
   isFixed = false;
+  /** The last count of memory that has found it (reachable.ts). */
+  mark = 0;
+  /** True once an element or a field was added, for which V8 reserves spare places. */
+  private hasGrown = false;
 
   /** `list` has the values for the keys 1, 2, ... It may have gaps. */
   constructor(public list: Value[] = []) {}
@@ -58,6 +62,15 @@ export class Table {
     return this.list.length + (this.pairs?.length ?? 0) / 2;
   }
 
+  /** The memory of the table, without the objects and long strings in it. */
+  get ownBytes(): number {
+    const { length } = this.list;
+    const fields = this.placeCount - length;
+    if (!this.hasGrown) return sizes.table + (length + fields) * sizes.place;
+    const spare = length > 0 ? sizes.shortList : 0;
+    return sizes.table + spare + length * sizes.place + fields * sizes.field;
+  }
+
   /**
    * Lets a new table use this array of names and values, which has no spare places. Returns false
    * if they must be set one by one.
@@ -79,6 +92,7 @@ export class Table {
     copy.pairs = this.pairs?.slice() ?? null;
     copy.positions = this.positions && new Map(this.positions);
     copy.deleted = this.deleted;
+    copy.hasGrown = this.hasGrown;
     return copy;
   }
 
@@ -89,6 +103,7 @@ export class Table {
     this.pairs = other.pairs;
     this.positions = other.positions;
     this.deleted = other.deleted;
+    this.hasGrown = other.hasGrown;
   }
 
   /** `key` must be neither nil nor NaN. Returns the bytes by which the table has grown. */
@@ -113,6 +128,7 @@ export class Table {
   /** Does the same for the next element of the list. */
   append(value: Value): number {
     const length = this.list.push(value);
+    this.hasGrown = true;
     if (this.pairs !== null) {
       this.setOther(length, undefined);
       this.takeFollowing();
@@ -156,6 +172,7 @@ export class Table {
       this.deleted = 0;
     }
     const { pairs } = this;
+    this.hasGrown = true;
     this.positions?.set(key, pairs.length);
     pairs.push(key, value);
     if (this.positions !== null || pairs.length <= 2 * searchedKeysMax) return;

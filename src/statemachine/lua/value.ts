@@ -18,10 +18,37 @@ export interface LuaFunction {
   pausing?: Pausing;
   /** Set for functions of the libraries, which cannot be the main function of a coroutine. */
   isNative?: true;
+  /** All that the function keeps alive. */
+  held?: readonly Held[];
+  /** The last count of memory that has found it (reachable.ts). */
+  mark?: number;
 }
 
-export function native(run: LuaFunction): LuaFunction {
+/** A variable that closures share, and that is assigned after its declaration. */
+export class Cell {
+  mark = 0;
+
+  /** `isFixed` is true if LibraryMemory must know of the next assignment. */
+  constructor(
+    public value: Value,
+    public isFixed: boolean,
+  ) {}
+}
+
+/** An object of the runtime that keeps values alive, or takes memory of its own. */
+export interface Holder {
+  readonly held?: readonly Held[];
+  readonly ownBytes?: number;
+}
+
+export type Held = Value | Cell | Holder | readonly Held[];
+
+/** The frame of the caller, followed by the variables and intermediate values of a call. */
+export type Frame = Held[];
+
+export function native(run: LuaFunction, held?: readonly Held[]): LuaFunction {
   run.isNative = true;
+  if (held !== undefined) run.held = held;
   return run;
 }
 
@@ -57,7 +84,8 @@ export function typeName(value: Value): string {
 
 /** Returns the text of an error value. */
 export function textOfError(value: Value): string {
-  return typeof value === 'object' ? typeName(value) : String(value ?? 'nil');
+  const hasText = typeof value !== 'object' && typeof value !== 'function';
+  return hasText ? String(value ?? 'nil') : typeName(value);
 }
 
 /**

@@ -3,6 +3,7 @@
 import { firstLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { intern } from '../lua/reachable.js';
 import { applyWrite, fullText } from '../specs/apply-write.js';
 import { blockingLevel } from '../specs/blocking.js';
 import {
@@ -196,7 +197,7 @@ export class ScriptCommands {
     const spec = whole ?? sub();
     if (spec === null || (spec.level ?? firstLevel) > this.level) return null;
     // A script can write the same name in very many ways.
-    if (whole !== null && this.known.size < knownMax) this.known.set(word, whole);
+    if (whole !== null && this.known.size < knownMax) this.known.set(intern(word), whole);
     return spec;
   }
 }
@@ -222,10 +223,12 @@ const writesNothing = 'ERR Write commands are not allowed from read-only scripts
 
 /** The subscribers differ from node to node, so the reply to a script is always 0. */
 function publish(kind: ScriptMessage['kind']): Simple {
-  return ({ effects, writes }, words, reply) => {
+  return ({ effects, writes, args }, words, reply) => {
     if (words.length !== 3) return wrongCount;
     if (writes === null) return writesNothing;
-    effects.messages.push({ kind, channel: words[1]!, payload: words[2]! });
+    // The strings of the script may be views of far longer ones.
+    const copy = args.of(words);
+    effects.messages.push({ kind, channel: copy.text(1), payload: copy.text(2) });
     effects.heldBytes += messageBytes + words[1]!.length + words[2]!.length;
     reply.integer(0);
     return null;

@@ -6,7 +6,7 @@
 import { agreedLimits } from '../../agreed-limits.js';
 import { isFailedAllocation } from '../../errors.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import type { Budget } from '../bytes/budget.js';
+import { type Budget, realCostLevel } from '../bytes/budget.js';
 import { CapacityError } from '../bytes/capacity-error.js';
 import { type Environment, environmentOf } from '../lua/library/environment.js';
 import { define } from '../lua/library/library.js';
@@ -70,6 +70,8 @@ export class Engine {
   keptBytes = 0;
   /** The memory that the last run has counted. */
   private memoryBytes = 0;
+  private readonly countMemory = () =>
+    this.machine.countMemory([this.globals.get('KEYS'), this.globals.get('ARGV')]);
 
   /** `level` is the level of the cluster, on which the behaviour of scripts depends. */
   constructor(
@@ -78,7 +80,7 @@ export class Engine {
     private readonly budget: Budget,
     private readonly onFault: (error: unknown) => void,
   ) {
-    const machine = new Machine(level >= revisedLevel, budget);
+    const machine = new Machine(level >= revisedLevel, budget, level >= realCostLevel);
     this.machine = machine;
     this.environment = environmentOf(machine, level >= redis8Level);
     this.redis = new RedisLibrary({
@@ -110,7 +112,7 @@ export class Engine {
     table.meta = new Table();
     define(machine, table.meta, {
       __index: (given) => {
-        const name = String(given.values[1]);
+        const name = nameOf(given.values[1]);
         const what = `Script attempted to access nonexistent global variable '${name}'`;
         throw machine.fault(what);
       },
@@ -150,10 +152,12 @@ export class Engine {
     const places = machine.placeCount;
     const database = running?.context.database ?? 0;
     let replyBytes = 0;
-    budget.beginScript();
+    const { frame } = machine;
+    // While a library is loaded, LibraryMemory keeps all its tables.
+    budget.beginScript(running !== null && this.level >= realCostLevel ? this.countMemory : null);
     try {
       const value = work();
-      if (running !== null && budget.isLimited) replyBytes = measureResult(value, budget);
+      if (running !== null && budget.isLimited) replyBytes = measureResult(value, machine);
       redis.end(value);
       this.keep(running);
       return value;
@@ -168,6 +172,7 @@ export class Engine {
       return { text: `${what}${isUndone ? '; nothing was changed' : ''}${this.placeIn(name)}` };
     } finally {
       this.running = null;
+      machine.frame = frame;
       this.memoryBytes = budget.bytes;
       budget.endScript(machine.stepsTaken);
       budget.replied(replyBytes);
@@ -177,6 +182,12 @@ export class Engine {
       // SELECT only applies until the end of the script.
       if (running !== null) running.context.database = database;
     }
+  }
+
+  /** Call first in a run. The command keeps the arguments, whatever the script does with them. */
+  countArguments({ keys, values, bytes }: Given): void {
+    this.budget.allocate(bytes);
+    this.machine.hold([keys, values]);
   }
 
   /** Sets the globals KEYS and ARGV for EVAL. Functions, which have none, pass null. */
@@ -251,6 +262,11 @@ export class Engine {
 /** Deletes what this engine has compiled. */
 export function forget<Key>(engine: Engine, compiled: Map<Key, { readonly engine: Engine }>): void {
   for (const [key, { engine: owner }] of compiled) if (owner === engine) compiled.delete(key);
+}
+
+/** The source of a compiled function differs between nodes, so it must not be part of a text. */
+function nameOf(key: Value): string {
+  return typeof key === 'function' ? 'function' : String(key);
 }
 
 /** Returns true if the error means that the script has reached one of its limits. */

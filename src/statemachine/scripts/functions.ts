@@ -12,7 +12,14 @@ import type { Arguments } from '../lua/library/arguments.js';
 import { define } from '../lua/library/library.js';
 import { LibraryMemory } from '../lua/library-memory.js';
 import { listOf, Table } from '../lua/table.js';
-import { first, type LuaFunction, none, type Results, type Value } from '../lua/value.js';
+import {
+  first,
+  type LuaFunction,
+  none,
+  type Results,
+  textOfError,
+  type Value,
+} from '../lua/value.js';
 import type { ScriptRun } from './call.js';
 import { type Cost, type Engine, forget, isFailure } from './engine.js';
 import { isFlag, type ScriptFlag } from './first-line.js';
@@ -188,7 +195,8 @@ export class Functions {
     const value = engine.run(name, running, () => {
       machine.bytesLeft -= cost.bytes;
       machine.took(cost.steps);
-      this.budget.allocate(cost.memoryBytes + given.bytes);
+      machine.keep(cost.memoryBytes);
+      engine.countArguments(given);
       const { callback } = functions.get(name)!;
       return first(machine.call(callback, listOf(given.keys), listOf(given.values)));
     });
@@ -297,7 +305,7 @@ function namedArguments({ values: [named] }: Arguments): Registered | string {
       if (!(value instanceof Table)) {
         return `${word} argument to ${here} must be a table representing function flags`;
       }
-      const given = value.list.map(String);
+      const given = value.list.map(textOfError);
       if (!given.every(isFlag)) return 'unknown flag given';
       flags = given.filter(isFlag);
     } else return 'unknown argument given to redis.register_function';

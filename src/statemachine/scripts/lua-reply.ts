@@ -2,6 +2,7 @@
 
 import { textOfDouble } from '../../resp/double-text.js';
 import type { ReplySink, StreamedReply } from '../../resp/reply-sink.js';
+import type { Budget } from '../bytes/budget.js';
 import { textOfBytes } from '../bytes/latin1.js';
 import { sizeOfString, sizes } from '../lua/sizes.js';
 import { Table } from '../lua/table.js';
@@ -44,11 +45,11 @@ export class LuaSink implements ReplySink {
   /** Minimum length of `encoded` at which it contains another complete string. */
   private encodedNeeded = 0;
 
-  /** The caller must end the script if the reply takes more than `stepsMax` or `bytesMax`. */
+  /** The caller must end the script if the reply takes more than `stepsMax`, or does not fit. */
   constructor(
     private readonly protocol: 2 | 3,
-    private readonly stepsMax = Number.POSITIVE_INFINITY,
-    private readonly bytesMax = Number.POSITIVE_INFINITY,
+    private readonly stepsMax: number,
+    private readonly budget: Pick<Budget, 'fits'>,
   ) {}
 
   /** The steps for the work of the command and for its strings. */
@@ -61,14 +62,14 @@ export class LuaSink implements ReplySink {
    * otherwise take all memory of every node before the script ends.
    */
   private get isTooLong(): boolean {
-    return this.steps > this.stepsMax || this.memoryBytes > this.bytesMax;
+    return this.steps > this.stepsMax || !this.budget.fits(this.memoryBytes);
   }
 
   private put(value: Value): void {
     this.values++;
     if (this.open.length > 0) this.memoryBytes += sizes.place;
     if (typeof value === 'object') this.memoryBytes += sizes.table + sizes.place;
-    if (this.memoryBytes > this.bytesMax) return;
+    if (!this.budget.fits(this.memoryBytes)) return;
     let whole = value;
     for (;;) {
       const inner = this.open.at(-1);
@@ -87,7 +88,7 @@ export class LuaSink implements ReplySink {
   private begin(left: number, whole: Value, take: Open['take']): void {
     if (left === 0) return this.put(whole);
     this.memoryBytes += sizes.table + sizes.shortList;
-    if (this.memoryBytes <= this.bytesMax) this.open.push({ left, take, whole });
+    if (this.budget.fits(this.memoryBytes)) this.open.push({ left, take, whole });
   }
 
   defers(): boolean {
@@ -125,7 +126,7 @@ export class LuaSink implements ReplySink {
   }
 
   bulk(bytes: Uint8Array, start: number, end: number): void {
-    if (this.memoryBytes + end - start > this.bytesMax) this.memoryBytes += end - start;
+    if (!this.budget.fits(this.memoryBytes + end - start)) this.memoryBytes += end - start;
     this.text(this.isTooLong ? '' : textOfBytes(bytes, start, end));
   }
 
@@ -210,7 +211,7 @@ export class LuaSink implements ReplySink {
   raw(bytes: Uint8Array): void {
     // The pieces are copied once more when a string is complete.
     const pendingBytes = 2 * (this.encoded.length + bytes.length);
-    if (this.memoryBytes + pendingBytes > this.bytesMax) this.memoryBytes += pendingBytes;
+    if (!this.budget.fits(this.memoryBytes + pendingBytes)) this.memoryBytes += pendingBytes;
     if (this.isTooLong) return;
     this.encoded += textOfBytes(bytes, 0, bytes.length);
     const { encoded } = this;

@@ -176,7 +176,7 @@ export class RedisLibrary {
       // A command must not be interrupted by a stack overflow, so the space is checked before.
       if (machine.stackLeft < commandStackBytes) throw machine.fault('stack overflow');
       budget.need(length);
-      const sink = new LuaSink(this.protocol, this.costs?.stepsLeft, budget.bytesLeft);
+      const sink = new LuaSink(this.protocol, this.costs?.stepsLeft ?? Infinity, budget);
       const refusal = carriedOut(() => callCommand(running, commands, words, sink));
       budget.need(sink.memoryBytes);
       budget.noteGarbage(length + sink.memoryBytes);
@@ -305,7 +305,7 @@ function carriedOut<T>(run: () => T): T {
 function withCode(given: string): string {
   const text = given.split('\0', 1)[0]!.replace(/^-/, '');
   const space = text.indexOf(' ');
-  const message = text.slice(space + 1).replace(/^[\r\n]+|[\r\n]+$/g, '');
+  const message = text.slice(space + 1).replace(/^[\r\n]+|(?<![\r\n])[\r\n]+$/g, '');
   return `${space < 0 ? 'ERR' : text.slice(0, space)} ${message}`;
 }
 

@@ -3,6 +3,7 @@
  * times, so a few steps can build a result that no memory holds.
  */
 import type { Budget } from '../bytes/budget.js';
+import type { Machine } from '../lua/machine.js';
 import { Table } from '../lua/table.js';
 import type { Value } from '../lua/value.js';
 import { depthMax, pairsOf } from './lua-reply.js';
@@ -15,10 +16,11 @@ const replyCopies = 2;
 const textFields = ['err', 'ok', 'big_number'];
 
 /** Returns the memory of the reply. @throws CapacityError if it does not fit. */
-export function measureResult(value: Value, budget: Budget): number {
-  const before = budget.bytes;
-  count(value, budget, 0);
-  return budget.bytes - before;
+export function measureResult(value: Value, machine: Machine): number {
+  machine.hold(value);
+  const reply = machine.holdAllocations();
+  count(value, machine.budget, 0);
+  return reply.ownBytes;
 }
 
 function count(value: Value, budget: Budget, depth: number): void {

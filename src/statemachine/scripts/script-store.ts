@@ -1,7 +1,7 @@
 /**
  * The scripts from the log by their SHA-1, and the libraries of functions. This is state and equal
- * on every node. The total size of scripts is limited. The oldest ones are removed first, because
- * clients send a missing script again.
+ * on every node. The total size of scripts is limited. Those that EVAL has only cached are removed
+ * first, because their clients send them again. They never displace one of SCRIPT LOAD.
  */
 import { agreedLimits } from '../../agreed-limits.js';
 
@@ -14,11 +14,14 @@ export interface Library {
  * Scripts are stored as settings in a snapshot, whose names begin with this. The values are lines.
  */
 const scriptPrefix = 'script:';
+const cachedMark = ':cached';
 const libraryPrefix = 'function:';
 
 /** A source is in memory this many times while a snapshot is written, each with some objects. */
 const storedCopies = 8;
 const storedOverheadBytes = 2000;
+/** Cached scripts may take this share of the limit even if loaded ones take all of it. */
+const cachedShare = 1 / 8;
 
 const escaped = (text: string) => text.replace(/\\/g, '\\\\').replace(/\n/g, '\\n');
 const unescaped = (text: string) =>
@@ -28,13 +31,20 @@ export class ScriptStore {
   private scripts = new Map<string, string>();
   private libraries = new Map<string, Library>();
   private scriptBytes = 0;
+  /** Those of the scripts that are only cached, in the same order, and their total length. */
+  private cached = new Set<string>();
+  private cachedBytes = 0;
   /** What there was before the running transaction, if that may be undone. */
   private before: {
     readonly scripts: Map<string, string>;
     readonly libraries: Map<string, Library>;
     readonly scriptBytes: number;
+    readonly cached: Set<string>;
+    readonly cachedBytes: number;
     /** The scripts that were added to that map since. */
     readonly added: string[];
+    /** The cached scripts that SCRIPT LOAD has named since. */
+    readonly loaded: string[];
   } | null = null;
 
   find(sha: string): string | null {
@@ -42,31 +52,60 @@ export class ScriptStore {
   }
 
   /** `memoryBytes` is the memory of one command, in which a snapshot must encode all scripts. */
-  add(sha: string, source: string, memoryBytes: number): void {
-    if (this.scripts.has(sha)) return;
+  add(sha: string, source: string, memoryBytes: number, isCached = false): void {
+    const before = this.before?.scripts === this.scripts ? this.before : null;
+    if (!this.scripts.has(sha)) {
+      this.insert(sha, source, isCached);
+      before?.added.push(sha);
+    } else if (isCached || !this.cached.has(sha)) return;
+    else if (before === null) this.uncache(sha);
+    else before.loaded.push(sha);
+    if (before === null) this.evict(sha, memoryBytes);
+  }
+
+  private insert(sha: string, source: string, isCached: boolean): void {
     this.scripts.set(sha, source);
     this.scriptBytes += source.length;
-    if (this.before?.scripts === this.scripts) this.before.added.push(sha);
-    else this.evict(sha, memoryBytes);
+    if (!isCached) return;
+    this.cached.add(sha);
+    this.cachedBytes += source.length;
+  }
+
+  private uncache(sha: string): void {
+    if (this.cached.delete(sha)) this.cachedBytes -= this.scripts.get(sha)!.length;
+  }
+
+  private remove(sha: string): void {
+    this.uncache(sha);
+    this.scriptBytes -= this.scripts.get(sha)!.length;
+    this.scripts.delete(sha);
   }
 
   /** Until keepChanges() or undoChanges(), none of the present scripts is evicted. */
   beginUndoable(): void {
-    const { scripts, libraries, scriptBytes } = this;
-    this.before = { scripts, libraries, scriptBytes, added: [] };
+    const { scripts, libraries, scriptBytes, cached, cachedBytes } = this;
+    this.before = { scripts, libraries, scriptBytes, cached, cachedBytes, added: [], loaded: [] };
   }
 
   keepChanges(memoryBytes: number): void {
-    const { scripts, added } = this.before!;
+    const { scripts, added, loaded } = this.before!;
     this.before = null;
-    if (scripts === this.scripts && added.length > 0) this.evict(added.at(-1)!, memoryBytes);
+    const newest = added.at(-1) ?? loaded.at(-1);
+    if (scripts !== this.scripts || newest === undefined) return;
+    for (const sha of loaded) this.uncache(sha);
+    this.evict(newest, memoryBytes);
   }
 
   /** Returns true if that has changed the libraries. */
   undoChanges(): boolean {
-    const { scripts, libraries, scriptBytes, added } = this.before!;
+    const { scripts, libraries, scriptBytes, cached, cachedBytes, added } = this.before!;
     const hadOtherLibraries = libraries !== this.libraries;
-    for (const sha of added) scripts.delete(sha);
+    for (const sha of added) {
+      scripts.delete(sha);
+      cached.delete(sha);
+    }
+    this.cached = cached;
+    this.cachedBytes = cachedBytes;
     this.scripts = scripts;
     this.libraries = libraries;
     this.scriptBytes = scriptBytes;
@@ -82,19 +121,28 @@ export class ScriptStore {
 
   /** Removes scripts other than `sha` until the rest fits. */
   private evict(sha: string, memoryBytes: number): void {
-    for (const [oldest, { length }] of this.scripts) {
+    const { scripts, cached } = this;
+    const isWithin = (count: number, bytes: number, share = 1) =>
+      bytes <= agreedLimits.scriptBytesMax * share &&
+      bytes * storedCopies + count * storedOverheadBytes <= memoryBytes * share;
+    for (const oldest of cached) {
       const fits =
-        this.scriptBytes <= agreedLimits.scriptBytesMax &&
-        this.scriptBytes * storedCopies + this.scripts.size * storedOverheadBytes <= memoryBytes;
+        isWithin(scripts.size, this.scriptBytes) ||
+        isWithin(cached.size, this.cachedBytes, cachedShare);
       if (fits || oldest === sha) break;
-      this.scripts.delete(oldest);
-      this.scriptBytes -= length;
+      this.remove(oldest);
+    }
+    for (const oldest of scripts.keys()) {
+      if (isWithin(scripts.size - cached.size, this.scriptBytes - this.cachedBytes)) break;
+      if (oldest !== sha && !cached.has(oldest)) this.remove(oldest);
     }
   }
 
   flush(): void {
     this.scripts = new Map();
     this.scriptBytes = 0;
+    this.cached = new Set();
+    this.cachedBytes = 0;
   }
 
   /** The sources, from the oldest on. */
@@ -146,8 +194,9 @@ export class ScriptStore {
 
   /** The scripts and libraries as names and values of settings. */
   get stored(): readonly (readonly [string, string])[] {
+    const markOf = (sha: string) => (this.cached.has(sha) ? cachedMark : '');
     const scripts = [...this.scripts].map(([sha, source], at): [string, string] => [
-      `${scriptPrefix}${String(at).padStart(8, '0')}:${sha}`,
+      `${scriptPrefix}${String(at).padStart(8, '0')}${markOf(sha)}:${sha}`,
       escaped(source),
     ]);
     const libraries = this.allLibraries.map(({ name, source }): [string, string] => [
@@ -160,9 +209,8 @@ export class ScriptStore {
   /** Restores an element of `stored`. Returns false if it is an ordinary setting. */
   restore(name: string, value: string): boolean {
     if (name.startsWith(scriptPrefix)) {
-      const source = unescaped(value);
-      this.scripts.set(name.slice(name.lastIndexOf(':') + 1), source);
-      this.scriptBytes += source.length;
+      const sha = name.slice(name.lastIndexOf(':') + 1);
+      this.insert(sha, unescaped(value), name.includes(cachedMark));
       return true;
     }
     if (!name.startsWith(libraryPrefix)) return false;

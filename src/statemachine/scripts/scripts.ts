@@ -6,7 +6,7 @@ import { assert } from '../../errors.js';
 import { firstLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import type { Budget } from '../bytes/budget.js';
+import { type Budget, realCostLevel } from '../bytes/budget.js';
 import { equalBytes } from '../bytes/byte-ranges.js';
 import { latin1Bytes } from '../bytes/latin1.js';
 import { sha1Hex } from '../bytes/sha1.js';
@@ -41,6 +41,11 @@ const chunkName = 'user_script';
 const enginesMax = 10;
 /** Arguments up to this size stay in their machine until its next script. */
 const keptArgumentBytes = 64 * 1024;
+/**
+ * A node has three times the memory of a command beside its data. Up to this size, a command and
+ * its garbage need nearly all of that.
+ */
+const tightCommandBytes = 64 * 1024 * 1024;
 
 export class Scripts implements KnownScripts {
   readonly store = new ScriptStore();
@@ -88,7 +93,8 @@ export class Scripts implements KnownScripts {
 
   /** Keeps fewer compiled scripts on small nodes. `commandBytes` is 0 if it is not known. */
   fitInto(commandBytes: number): void {
-    this.plannedBytes = commandBytes / 4 || Number.POSITIVE_INFINITY;
+    const spareBytes = Math.min(commandBytes, 2 * (commandBytes - tightCommandBytes));
+    this.plannedBytes = Math.max(commandBytes / 4, spareBytes) || Number.POSITIVE_INFINITY;
   }
 
   /** The engine for the next script that is compiled. */
@@ -141,15 +147,16 @@ export class Scripts implements KnownScripts {
 
   /**
    * Compiles the source in argument `at`, or returns an error text if it is invalid. If `keeps` is
-   * true, EVALSHA finds the script from now on at all nodes.
+   * true, EVALSHA finds the script from now on at all nodes. `isLoaded` is true for SCRIPT LOAD.
    */
-  load(args: Args, at: number, keeps: boolean): Script | string {
+  load(args: Args, at: number, keeps: boolean, isLoaded = false): Script | string {
     const refusal = sourceRefusal(this.budget, args.length(at), () => args.text(at));
     if (refusal !== null) return refusal;
     const script = this.sentBefore(args, at) ?? this.compile(args.text(at));
     if (typeof script === 'string') return script;
     this.byLength.set(script.source.length, script);
-    if (keeps) this.store.add(script.sha, script.source, this.budget.bytesMax);
+    const isCached = !isLoaded && this.clusterLevel >= realCostLevel;
+    if (keeps) this.store.add(script.sha, script.source, this.budget.bytesMax, isCached);
     return script;
   }
 
@@ -243,7 +250,7 @@ export class Scripts implements KnownScripts {
     engine.setArguments(given);
     this.isRunning = true;
     const value = engine.run(sha, running, () => {
-      this.budget.allocate(given.bytes);
+      engine.countArguments(given);
       return first(main());
     });
     this.isRunning = false;

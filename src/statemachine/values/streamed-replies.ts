@@ -209,7 +209,7 @@ class KeysReply extends OfKeys {
   private part = new Uint8Array(1024);
   private used = 0;
   private readonly budget: Budget;
-  private readonly bytesMax: number;
+  private readonly fits: (bytes: number) => boolean;
 
   constructor(
     keyspace: StreamedView,
@@ -220,7 +220,7 @@ class KeysReply extends OfKeys {
   ) {
     super(keyspace, database, wants);
     this.budget = keyspace.budget;
-    this.bytesMax = keyspace.budget.bytesLeft;
+    this.fits = keyspace.budget.fitsLater();
   }
 
   next(reply: ReplySink): boolean {
@@ -228,7 +228,7 @@ class KeysReply extends OfKeys {
       this.allFound = this.walk.step(agreedLimits.streamedPieceKeys) || this.count >= this.most;
       if (!this.allFound) return false;
       this.walk.close();
-      const error = this.heldBytes > this.bytesMax ? this.budget.refuseMemory() : this.refusal();
+      const error = this.fits(this.heldBytes) ? this.refusal() : this.budget.refuseMemory();
       if (error !== null) {
         reply.error(error);
         return true;
@@ -243,7 +243,7 @@ class KeysReply extends OfKeys {
   }
 
   protected found(bytes: Uint8Array, start: number, end: number): void {
-    if (this.count >= this.most || this.heldBytes > this.bytesMax) return;
+    if (this.count >= this.most || !this.fits(this.heldBytes)) return;
     const header = `$${end - start}\r\n`;
     const needed = header.length + end - start + lineEnd.length;
     if (this.used + needed > this.part.length) this.nextPart(needed);

@@ -88,7 +88,79 @@ export const allocations = [
   'redis.error_reply(s .. i)',
 ];
 
+/** Defines `big()`, which returns a new string of this length each time. */
+export const withBig = (length: number) =>
+  `local n, pad = 0, ('-'):rep(${length}) ` +
+  'local function big() n = n + 1 return table.concat({n, pad}) end ';
+
+const inList = (value: string) => `local t = {} for i = 1, N do t[i] = ${value} end DONE`;
+const inRecursion = (body: string) =>
+  `local depth = 0 local function f(...) depth = depth + 1 if depth > N then DONE return '' end ` +
+  `${body} end f()`;
+const paused = (body: string, given = '') =>
+  `local t = {} for i = 1, N do t[i] = coroutine.wrap(function(...) ${body} end) ` +
+  `t[i](${given}) end DONE`;
+
+/** Programs that can reach N results of `big()` when they come to DONE. */
+export const holders = [
+  inList('big()'),
+  inList('{[big()] = true}'),
+  inList('(function(x) return function() return x end end)(big())'),
+  inList('(function(x) x = big() return function() return x end end)()'),
+  inList('setmetatable({}, {__index = {big()}})'),
+  inList("big():gmatch('.')"),
+  inList('select(2, pcall(error, big()))'),
+  'for i = 1, N do ARGV[i] = big() end DONE',
+  paused('local x = big() coroutine.yield()'),
+  paused('coroutine.yield()', 'big()'),
+  paused('return big(), coroutine.yield()'),
+  inRecursion('local x = big() f()'),
+  inRecursion('f(big())'),
+  inRecursion('return big() == f()'),
+  inRecursion('return #{big(), [1] = f(), 2}'),
+  inRecursion('local x = big() return x == (function() x = nil return f() end)()'),
+  inRecursion('for _ in pairs({1, big()}) do f() break end'),
+  inRecursion('for _ in ipairs({1, big()}) do f() break end'),
+  inRecursion('local x = big() coroutine.wrap(f)()'),
+  inRecursion('xpcall(function() error({big()}) end, function(x) x = nil f() end)'),
+  inRecursion("string.gsub('ab', '.', function(c) if c == 'a' then return big() end f() end)"),
+  inRecursion('local x load(function() if x then f() else x = 1 return big() end end)'),
+  inRecursion(
+    'local t = {big(), 1, 2} table.sort(t, function() if t[1] then t[1] = nil f() end end)',
+  ),
+];
+
+/** Programs that have made as many, but can no longer reach them. */
+export const droppers = [
+  inList('#big()'),
+  inList('big():sub(1, 20)'),
+  inList("big():match('^....................')"),
+  inList('cjson.decode(\'["a string that stays","\' .. big() .. \'"]\')[1]'),
+  inList("table.concat({'equal', pad})"),
+  inList("('a'):gmatch('.', big())"),
+  inList(
+    '(function(x, y) local f = function() return x end return function() return y end end)(big())',
+  ),
+  inList('pcall(function() local x = big() error() end)'),
+  paused('', 'big()'),
+  paused('do local x = big() end coroutine.yield()'),
+  paused('coroutine.yield() coroutine.yield()').replace('t[i]()', 't[i]() t[i](big())'),
+  inRecursion('local x = big() x = nil f()'),
+  inRecursion('while true do local a, b, c, x = 1, 2, 3, big() break end f()'),
+  inRecursion('type(1, 2, 3, 4, 5, 6, 7, 8, big()) f()'),
+  inRecursion('if type(1, 2, 3, 4, 5, {{big()}}) then f() end'),
+  inRecursion('local c = coroutine type(1, 2, 3, type(4, 5, big() or 1)) f()'),
+  inRecursion('f((function() return big():sub(1, 20) end)())'),
+];
+
+export const programOf = (shape: string, count: number, length: number, done = '') =>
+  withBig(length) + shape.replace(/\bN\b/, String(count)).replace('DONE', done);
+
 const programs: readonly ((draw: Draw) => string)[] = [
+  (d) => `local t = {} for i = 1, 2e6 do t[i % ${d.upTo(3e5)} + 1] = ${d.of(allocations)} end`,
+  (d) =>
+    `local t for i = 1, ${d.upTo(2e6)} do local u = t t = ` +
+    `${d.of(['function() return u end', 'function() u = i end', 'setmetatable({}, u)'])} end`,
   (d) => `local t = {1} for i = 1, ${d.upTo(60)} do t = {t, t} end return t`,
   (d) =>
     `local t = {} for i = 1, ${d.upTo(1e6)} do t[i] = s end return ` +
@@ -213,7 +285,8 @@ export const repeating = (text: string): string[] => [
 
 function script(draw: Draw, body: string): Case {
   const library =
-    `#!lua name=costly\nredis.register_function('run', function() ${prelude}` + `${body} end)`;
+    `#!lua name=costly\nredis.register_function('run', function(_, ARGV) ${prelude}` +
+    `${body} end)`;
   const commands = draw.of([
     [['EVAL', prelude + body, '0']],
     [['EVAL', prelude + body, '0']],
@@ -274,6 +347,14 @@ const kinds: readonly ((draw: Draw) => Case)[] = [
   command,
   (d) => script(d, keeping(d.of(allocations), d.upTo(2e6))),
   (d) => script(d, d.of(programs)(d)),
+  (d) => {
+    const [shape, count] = [d.of([...holders, ...droppers]), d.of([10, 40, 400])];
+    const length = d.upTo(3e8 / count);
+    return {
+      ...script(d, programOf(shape, count, length)),
+      title: `${count} x ${length}: ${shape}`,
+    };
+  },
   (d) => d.of(rareKinds)(d),
   (d) => {
     const { title, commands } = command(d);

@@ -28,8 +28,7 @@ export class Work {
     this.keptBytes += bytes;
     const { budget } = this;
     if (bytes > 0) budget?.noteGarbage(bytes);
-    if (budget !== null && this.keptBytes > budget.bytesLeft)
-      throw new Refusal(budget.refuseMemory());
+    if (budget !== null && !budget.fits(this.keptBytes)) throw new Refusal(budget.refuseMemory());
   }
 
   /** @throws Refusal if the limit is exceeded. */

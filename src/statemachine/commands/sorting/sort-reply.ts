@@ -110,8 +110,7 @@ export class Sorting {
         bytes += elementBytes + (found === null ? 0 : found.end - found.start);
       });
       if (bytes > agreedLimits.sortedBytesMax) return budget.noteLimit(tooLarge);
-      if (2 * bytes + nth * foundBytes > this.sorted.allowance.bytesLeft)
-        return budget.refuseMemory();
+      if (!this.sorted.allowance.fits(2 * bytes + nth * foundBytes)) return budget.refuseMemory();
     }
     budget.replied(2 * bytes);
     this.found = values;

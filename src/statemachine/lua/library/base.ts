@@ -63,7 +63,7 @@ export function unpack(given: Arguments): Results {
 }
 
 const digitValues = '0123456789abcdefghijklmnopqrstuvwxyz';
-const wholeNumeral = /^[ \t\n\v\f\r]*([+-]?)(.*?)[ \t\n\v\f\r]*$/s;
+const wholeNumeral = /^[ \t\n\v\f\r]*([+-]?)([0-9a-z]*)[ \t\n\v\f\r]*(.?)/s;
 const wordMax = 2n ** 64n - 1n;
 
 function toNumber(given: Arguments): Results {
@@ -72,9 +72,9 @@ function toNumber(given: Arguments): Results {
   const text = given.string(1).toLowerCase();
   given.machine.budget.work(text.length);
   if (base < 2 || base > 36) throw given.fault(2, 'base out of range');
-  const [, sign, written] = wholeNumeral.exec(text.split('\0', 1)[0]!)!;
+  const [, sign, written, rest] = wholeNumeral.exec(text.split('\0', 1)[0]!)!;
   const digits = base === 16 ? written!.replace(/^0x(?=[0-9a-f])/, '') : written!;
-  if (digits === '') return undefined;
+  if (digits === '' || rest !== '') return undefined;
   let value = 0n;
   for (const char of digits) {
     const digit = digitValues.indexOf(char);
@@ -107,17 +107,19 @@ export function guarded(
   run: () => Results,
   caught: (value: Value) => Results,
 ): Results {
-  const { stackLeft, site } = machine;
+  const { stackLeft, site, frame } = machine;
   try {
-    return [true, ...all(run())];
+    return machine.joined([true], run());
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;
     machine.steps -= caughtSteps;
     const { value } = error;
+    machine.frame = frame;
+    machine.hold(value);
     machine.budget.allocate(typeof value === 'string' ? sizeOfString(value.length) : sizes.table);
     machine.stackLeft = stackLeft;
     machine.site = site;
-    return [false, ...all(caught(value))];
+    return machine.joined([false], caught(value));
   }
 }
 
@@ -212,7 +214,7 @@ function loadText(machine: Machine, globals: Table, source: string, name: string
   const chunk = chunkName(named, nameBytes.running);
   machine.took(loadSteps + 10 * source.length);
   machine.takeRoom(loadBytes);
-  machine.budget.allocate(sizeOfSource(source));
+  machine.keep(sizeOfSource(source));
   if (source.startsWith('\x1b')) return [undefined, `${chunk}: bad header in precompiled chunk`];
   try {
     return machine.compile(source, chunk, globals);
@@ -236,12 +238,15 @@ function load(given: Arguments, globals: Table): Results {
       machine,
       () => {
         const pieces: string[] = [];
-        for (;;) {
+        machine.hold(pieces);
+        for (let length = 0; ; ) {
           const piece = first(machine.call(read));
           const text = piece === undefined ? '' : textOf(piece);
           if (text === '') return pieces.join('');
           if (text === null) throw machine.fault('reader function must return a string');
           machine.making(text.length);
+          length += text.length;
+          machine.checkLength(length);
           pieces.push(text);
         }
       },

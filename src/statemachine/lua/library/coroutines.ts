@@ -45,20 +45,19 @@ function resume(machine: Machine, coroutine: Coroutine, given: readonly Value[])
   const { status, heldBytes } = coroutine;
   if (status !== 'suspended') throw new LuaError(`cannot resume ${status} coroutine`);
   machine.took(resumeSteps + Math.floor(heldBytes / heldBytesPerStep));
-  const { stackLeft, site, running } = machine;
+  const { stackLeft, site, running, frame } = machine;
   machine.takeRoom(resumeBytes + heldBytes);
   if (running !== null) running.status = 'normal';
   coroutine.status = 'running';
   machine.running = coroutine;
   try {
-    const results = coroutine.resume(given);
+    const results = coroutine.resume(given, machine);
     coroutine.heldBytes = stackLeft - resumeBytes - machine.stackLeft;
+    machine.hold(results);
     machine.budget.allocate(Math.max(0, coroutine.heldBytes - heldBytes));
     return results;
-  } catch (error) {
-    coroutine.status = 'dead';
-    throw error;
   } finally {
+    machine.frame = frame;
     machine.running = running;
     if (running !== null) running.status = 'running';
     machine.stackLeft = stackLeft;
@@ -70,14 +69,22 @@ function resume(machine: Machine, coroutine: Coroutine, given: readonly Value[])
 function wrap(given: Arguments): Results {
   const { machine } = given;
   const coroutine = create(given);
-  return native((...values) => {
+  return native(resumerOf(machine, coroutine), [coroutine]);
+}
+
+function resumerOf(machine: Machine, coroutine: Coroutine): LuaFunction {
+  return (...values) => {
     try {
-      return resume(machine, coroutine, values);
+      const { stackLeft } = machine;
+      machine.passingOn(values);
+      const results = resume(machine, coroutine, values);
+      machine.stackLeft = stackLeft;
+      return results;
     } catch (error) {
       if (!(error instanceof LuaError) || typeof error.value !== 'string') throw error;
       throw new LuaError(machine.placeOf() + error.value);
     }
-  });
+  };
 }
 
 function* paused(...values: readonly Value[]): Paused {

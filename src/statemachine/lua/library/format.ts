@@ -86,7 +86,7 @@ function escaped(text: string): string {
 export function format(given: Arguments): Results {
   const { machine } = given;
   let at = 1;
-  const growing = new GrowingText(machine.budget);
+  const growing = new GrowingText(machine);
   machine.budget.need(given.string(1).length * sizes.place);
   const made = given.string(1).replace(item, (...found: readonly (string | undefined)[]) => {
     const [all = '', flags = '', width = '', precision, kind] = found;

@@ -56,13 +56,17 @@ export class JsonSettings {
 
 class Encoder {
   private readonly growing: GrowingText;
+  /** The tables that are being encoded. */
+  private readonly open: Table[] = [];
+  /** The part of the text that has been counted as allocated. */
+  private countedBytes = 0;
 
   constructor(
     private readonly machine: Machine,
     private readonly settings: JsonSettings,
     private readonly hasArrayMarks: boolean,
   ) {
-    this.growing = new GrowingText(machine.budget);
+    this.growing = new GrowingText(machine);
   }
 
   private quoted(text: string): string {
@@ -99,6 +103,8 @@ class Encoder {
     if (depth * levelBytes > this.machine.stackLeft) throw this.machine.fault('stack overflow');
     this.machine.budget.work(table.placeCount);
     this.growing.add('{}');
+    // The lookup of a mark may call a function, which may remove this table from the outer one.
+    this.open[depth - 1] = table;
     const isMarked = this.isMarked(table, depth);
     const length = isMarked ? table.length : this.lengthOfList(table);
     const parts: string[] = [];
@@ -116,12 +122,19 @@ class Encoder {
   private isMarked({ meta }: Table, depth: number): boolean {
     if (meta === null || !this.hasArrayMarks) return false;
     const { machine } = this;
-    const { stackLeft, site } = machine;
+    const { stackLeft, site, frame } = machine;
+    if (meta.meta !== null && machine.isBounded) {
+      const { bytes } = this.growing;
+      machine.hold({ held: this.open, ownBytes: bytes });
+      machine.budget.allocate(bytes - this.countedBytes);
+      this.countedBytes = bytes;
+    }
     // The lookup may call a function, which needs its stack space in addition to the encoder's.
     machine.takeRoom(depth * levelBytes);
     const mark = machine.index(meta, arrayMark);
     machine.stackLeft = stackLeft;
     machine.site = site;
+    machine.frame = frame;
     return mark !== undefined && mark !== false;
   }
 
@@ -253,6 +266,7 @@ export function jsonLibrary(
       if (text.length >= 2 && text.slice(0, 2).includes('\0')) {
         throw machine.fault('JSON parser does not support UTF-16 or UTF-32');
       }
+      machine.holdAllocations();
       return new JsonReader(machine, settings, text).decode();
     },
     ...settingFunctions(settings, hasArrayMarks),

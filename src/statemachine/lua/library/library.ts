@@ -20,14 +20,14 @@ export function define(machine: Machine, into: Table, functions: Functions): voi
   for (const [name, run] of Object.entries(functions)) {
     const called = native((...values) => {
       machine.took(callSteps);
-      const { stackLeft } = machine;
+      const { stackLeft, frame } = machine;
       machine.takeRoom(callBytes + argumentBytes * values.length);
       const results = run(new Arguments(machine, values));
       machine.stackLeft = stackLeft;
-      if (Array.isArray(results) && results.length > resultsMax) {
-        throw machine.fault('stack overflow (too many results)');
-      }
-      return results;
+      machine.frame = frame;
+      if (!Array.isArray(results)) return results;
+      if (results.length > resultsMax) throw machine.fault('stack overflow (too many results)');
+      return machine.listed(results);
     });
     into.set(name, called);
   }

@@ -173,6 +173,7 @@ function unpacked(given: Arguments, limit: number | null, offset: number): Resul
   if (offset > text.length) {
     throw given.machine.fault(`Start offset ${offset} greater than input length ${text.length}.`);
   }
+  given.machine.holdAllocations();
   const reader = new Unpacker(given.machine, text, offset);
   const values: Value[] = [];
   while (reader.at < text.length && (limit === null || values.length < limit)) {
@@ -186,7 +187,7 @@ function unpacked(given: Arguments, limit: number | null, offset: number): Resul
 export const packFunctions: Functions = {
   pack: (given) => {
     if (given.count === 0) throw given.fault(0, 'MessagePack pack needs input.');
-    const growing = new GrowingText(given.machine.budget);
+    const growing = new GrowingText(given.machine);
     const text = given.values.map((value) => packed(given.machine, growing, value, 0)).join('');
     given.machine.making(text.length);
     return text;

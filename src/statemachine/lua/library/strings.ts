@@ -80,11 +80,13 @@ function find(given: Arguments, isFind: boolean): Results {
 
 function eachMatch(given: Arguments): Results {
   const [text, pattern] = [given.string(1), given.string(2)];
-  given.machine.library?.createdIterator();
-  given.machine.budget.allocate(sizes.routine);
+  // The iterator must not keep further arguments alive.
+  const { machine } = given;
+  machine.library?.createdIterator();
+  machine.budget.allocate(sizes.routine);
   let from = 0;
-  return native(() => {
-    const matcher = new Matcher(given.machine, text, pattern);
+  const next = () => {
+    const matcher = new Matcher(machine, text, pattern);
     for (let at = from; at <= text.length; at++) {
       const end = matcher.match(at, 0);
       if (end < 0) continue;
@@ -92,7 +94,8 @@ function eachMatch(given: Arguments): Results {
       return matcher.found(at, end, true);
     }
     return undefined;
-  });
+  };
+  return native(next, [text, pattern]);
 }
 
 type Replace = (matcher: Matcher, start: number, end: number) => Value;
@@ -120,6 +123,7 @@ function replacementOf(given: Arguments): Replace {
       const part = char === '0' ? whole : textOf(matcher.captured(Number(char) - 1, start, end))!;
       bytes += part.length;
       machine.budget.need(bytes);
+      machine.checkLength(bytes);
       return part;
     });
   };
@@ -133,6 +137,8 @@ function substitute(given: Arguments): Results {
   const isAnchored = pattern[0] === '^';
   const matcher = new Matcher(machine, text, pattern);
   const parts: string[] = [];
+  const callsBack = textOf(given.values[2]) === null;
+  if (callsBack) machine.hold(parts);
   let at = 0;
   // The text before this position is in `parts`.
   let done = 0;
@@ -153,7 +159,10 @@ function substitute(given: Arguments): Results {
       parts.push(part);
       done = end;
       length += part.length - (end - at);
-      machine.budget.need(length + parts.length * sizes.place);
+      machine.checkLength(length);
+      const isCounted = callsBack && machine.isBounded;
+      if (isCounted) machine.budget.allocate(2 * sizes.place);
+      machine.budget.need(length + (isCounted ? 0 : parts.length * sizes.place));
     }
     if (end > at) at = end;
     else if (at < text.length) at++;

@@ -93,6 +93,7 @@ function pack(given: Arguments): Results {
       const value = given.string(at);
       const length = size === 0 ? value.length : size;
       if (value.length < length) throw given.fault(at, 'string too short');
+      given.machine.checkLength(text.length + length);
       text += value.slice(0, length) + (kind === 's' ? '\0' : '');
     } else if (kind === 'f' || kind === 'd') {
       text += floatBytes(given.number(at), size as 4 | 8, littleEndian);

@@ -98,6 +98,8 @@ function sort(given: Arguments): Results {
   machine.takeRoom(halvingBytes * Math.ceil(Math.log2(table.length + 1)));
   machine.budget.need(table.length * sizes.place);
   const values = Array.from({ length: table.length }, (_, at) => table.get(at + 1));
+  // The comparisons may empty the table, or sort it again.
+  machine.hold(machine.listed(values));
   for (const [at, value] of merged(values, isLess).entries()) machine.putRaw(table, at + 1, value);
   return none;
 }
