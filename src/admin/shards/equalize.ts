@@ -1,7 +1,7 @@
 /** Gives all shards the functions and settings of one. It uses only the commands of Redis. */
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
-import { commonSettings, comparable } from '../../settings/shard-settings.js';
+import { commandLimits, commonSettings, comparable } from '../../settings/shard-settings.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { errorForPeople } from '../client/refusals.js';
 import { RespSession } from '../client/resp-session.js';
@@ -38,6 +38,7 @@ interface Setup {
 
 const answerMs = 30_000;
 const fixedSetting = 'databases';
+const comparedSettings = [...commonSettings, ...commandLimits];
 
 /** Changes nothing unless `approve`, which gets what differs, resolves to true. */
 export async function equalize(
@@ -97,7 +98,7 @@ async function atLeader<Result>(
 }
 
 async function setupOf(ask: Ask): Promise<Setup> {
-  const settings = textsIn(await ask('CONFIG', 'GET', ...commonSettings));
+  const settings = textsIn(await ask('CONFIG', 'GET', ...comparedSettings));
   const listed = ((await ask('FUNCTION', 'LIST', 'WITHCODE')) as Reply[]).map(textsIn);
   const libraries = listed.map(
     (each) => [each.get('library_name')!, each.get('library_code')!] as const,
@@ -114,7 +115,9 @@ function textsIn(reply: Reply): Texts {
 }
 
 function adjustmentOf(shard: string, found: Setup, wanted: Setup): Adjustment {
-  const settings = commonSettings
+  // Releases before 0.8.0 do not have all of them.
+  const settings = comparedSettings
+    .filter((name) => found.settings.has(name) && wanted.settings.has(name))
     .map((name) => ({ name, from: found.settings.get(name)!, to: wanted.settings.get(name)! }))
     .filter(({ name, from, to }) => comparable(name, from) !== comparable(name, to));
   const names = new Set([...wanted.libraries.keys(), ...found.libraries.keys()]);

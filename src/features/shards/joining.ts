@@ -26,6 +26,7 @@ import type { OwnFacts } from './own-facts.js';
 import type { PeerConnections } from './peers/peer-connections.js';
 import type { Questions } from './peers/questions.js';
 import { loadScripts, scriptsAt } from './setup/loaded-scripts.js';
+import { ownLimits } from './setup/own-setup.js';
 import { expected, ShardError, type ShardLog } from './shard-log.js';
 import type { ShardName } from './shard-name.js';
 import { copiedSettings, type SharedStore } from './sharing/shared-store.js';
@@ -155,6 +156,7 @@ export function setupOf({
 }: JoiningParts): Questions['setup']['answer'] {
   const settings: SettingPairs = [
     ...copiedSettings.map((name) => [name, sharedSettings.clusterSetting(name) ?? ''] as const),
+    ...ownLimits({ sharedSettings }),
     ...sharedSettings.clusterSettings(userPrefix),
   ];
   const requirepass = facts.usesRequirepass ? facts.requirepass : null;

@@ -156,7 +156,10 @@ async function askAll(parts: StatusParts) {
       answers.flatMap(({ answer }) => ('users' in answer ? [answer.users] : [])),
     ),
     differentLibraries: differences(setups.map(({ libraries }) => libraries)),
-    differentSettings: differences(setups.map(({ settings }) => settings)),
+    differentSettings: [
+      ...differences(setups.map(({ settings }) => settings)),
+      ...differences(setups.flatMap(({ limits }) => (limits ? [limits] : []))),
+    ],
   };
 }
 

@@ -29,7 +29,16 @@ it('a new shard gets users, functions and settings, and differences are reported
   const [a] = await startShards(1, one);
   const b = await startCluster({ ...one, seed: 2 });
   await a.leader.command('ACL', 'SETUSER', 'app', 'on', '>pw', '+@all');
-  await a.leader.command('CONFIG', 'SET', 'keep-prefixes', 'jobs:');
+  await a.leader.command(
+    'CONFIG',
+    'SET',
+    'keep-prefixes',
+    'jobs:',
+    'command-memory-limit',
+    0,
+    'command-work-limit',
+    77_000,
+  );
   await a.leader.command(
     'FUNCTION',
     'LOAD',
@@ -41,6 +50,7 @@ it('a new shard gets users, functions and settings, and differences are reported
   expect(await b.leader.command('ACL', 'USERS')).toEqual(['app', 'default']);
   expect(await b.leader.command('FCALL', 'f', 0)).toBe('é');
   expect(await b.leader.command('CONFIG', 'GET', 'keep-prefixes')).toContain('jobs:');
+  expect(b.leader.machine.keyspace.budget).toMatchObject({ bytesMax: Infinity, stepsMax: 77_000 });
   expect((await statusAt(b.leader)).differentUsers).toEqual([]);
 
   await a.leader.command('ACL', 'DELUSER', 'app');

@@ -2,13 +2,15 @@
 import { createHash } from 'node:crypto';
 import type { SettingPairs } from '../../../group/group.js';
 import type { Server } from '../../../server/server.js';
-import { commonSettings, comparable } from '../../../settings/shard-settings.js';
+import { commandLimits, commonSettings, comparable } from '../../../settings/shard-settings.js';
 
 /** Shards send it to each other, so its fields keep their names. */
 export interface Setup {
   readonly settings: SettingPairs;
   /** The name of each library, with a digest of its code. */
   readonly libraries: SettingPairs;
+  /** The limits of one command. Known from 0.9.0 on. */
+  readonly limits?: SettingPairs;
 }
 
 export type SetupParts = Pick<Server, 'group' | 'sharedSettings' | 'settings'>;
@@ -30,9 +32,16 @@ export function ownSetup({ group, sharedSettings, settings }: SetupParts): Setup
       if (!libraryDigests.has(library)) libraryDigests.set(library, digestOf(library.source));
       return [library.name, libraryDigests.get(library)!];
     }),
+    limits: ownLimits({ sharedSettings }),
   };
 }
 
+export function ownLimits({ sharedSettings }: Pick<Server, 'sharedSettings'>): SettingPairs {
+  return commandLimits.map((name) => [name, sharedSettings.clusterSetting(name) ?? '0']);
+}
+
+/** It leaves out the limits, so that it equals that of older releases. */
 export function setupDigest(parts: SetupParts): string {
-  return digestOf(JSON.stringify(ownSetup(parts)));
+  const { settings, libraries } = ownSetup(parts);
+  return digestOf(JSON.stringify({ settings, libraries }));
 }

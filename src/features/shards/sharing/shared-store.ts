@@ -33,7 +33,7 @@ import type { OwnFacts } from '../own-facts.js';
 import type { SharingMessage, Update } from '../peers/questions.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 
-/** The shared settings that a new shard copies besides the users. Its limits stay its own. */
+/** The settings that shards share besides the users. A new shard copies them in any case. */
 export const copiedSettings = [...commonSettings, passwordIsShared];
 const sharedPrefixes = [userPrefix, tokenPrefix, lastRulesPrefix, historyPrefix];
 /** The shared setting that has the Sharing as JSON. */

@@ -33,9 +33,11 @@ it('reports what differs, and gives all shards the functions and settings of one
   await Promise.all([load(a, 'f', 'é'), load(a, 'g', '1'), load(b, 'f', 'è'), load(b, 'h', '1')]);
   await a.leader.command('CONFIG', 'SET', 'keep-prefixes', 'jobs:');
   await b.leader.command('CONFIG', 'SET', 'notify-keyspace-events', 'Ex', 'maxmemory', '1gb');
+  await b.leader.command('CONFIG', 'SET', 'command-memory-limit', 0);
   expect((await remarks(b)).slice(0, 2)).toEqual([
     'These libraries of functions differ between shards: f, h, g',
-    'These settings differ between shards: keep-prefixes, notify-keyspace-events',
+    'These settings differ between shards: keep-prefixes, notify-keyspace-events, ' +
+      'command-memory-limit',
   ]);
   const planned = await equalize(nodesOf(b), 'a', async () => false);
   expect(planned.flatMap(adjustmentLines)).toEqual([
@@ -44,6 +46,7 @@ it('reports what differs, and gives all shards the functions and settings of one
     'b: delete the library h',
     "b: change keep-prefixes from '' to 'jobs:'",
     "b: change notify-keyspace-events from 'xE' to ''",
+    "b: change command-memory-limit from '0' to 'auto'",
   ]);
   expect(await differingShards(a)).toBe(1);
   await equalize(nodesOf(b), 'a', async () => true);
