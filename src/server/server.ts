@@ -218,6 +218,7 @@ function createParts(options: ServerOptions) {
     faults,
   });
   const connections = new Connections({
+    onWarning: options.onWarning,
     group,
     clock,
     live,

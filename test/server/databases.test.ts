@@ -48,13 +48,10 @@ describe('SELECT', () => {
     );
   });
 
-  it('within MULTI with watched keys is refused: it could not be undone', async () => {
-    const refusal =
-      '-EXECABORT Transaction discarded because of SELECT, which a change of a watched key ' +
-      'cannot undo.';
+  it('within MULTI is undone if a watched key has changed', async () => {
     await expectReplies(
-      ['WATCH a', 'MULTI', 'SELECT 2', 'SET a 2', 'EXEC', 'EXISTS a'],
-      ['+OK', '+OK', '+QUEUED', '+QUEUED', refusal, ':0'],
+      ['WATCH a', 'SET a 0', 'MULTI', 'SELECT 2', 'SET a 2', 'EXEC', 'GET a'],
+      ['+OK', '+OK', '+OK', '+QUEUED', '+QUEUED', '*-1', '$1\r\n0'],
     );
   });
 

@@ -164,7 +164,10 @@ export class Caller implements ClientLink {
       this.reader.take(part);
     }
     // Push messages are not kept in memory, so they do not count.
-    if (this.replyBytes > httpLimits.httpRepliesBytesMax && !this.isIdle) this.client.close();
+    if (this.replyBytes > httpLimits.httpRepliesBytesMax && !this.isIdle)
+      this.client.closeAtLimit(
+        `the replies to one HTTP request exceed ${httpLimits.httpRepliesBytesMax} bytes`,
+      );
   }
 
   /** Writes the next piece of a streamed reply. Called by StreamedReplies. */

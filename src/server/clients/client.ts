@@ -8,6 +8,7 @@
  * its arguments remain valid.
  */
 
+import { assert } from '../../errors.js';
 import type { Group, Origin, ReadTracker, Refusal, SessionReadSpec } from '../../group/group.js';
 import { canReach } from '../../group/nodes.js';
 import { noAuth, usersChanging } from '../../group/refusals.js';
@@ -17,6 +18,7 @@ import { Args } from '../../resp/args.js';
 import type { Push } from '../../resp/push.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { realCostLevel } from '../../statemachine/api/admission.js';
 import { isExec } from '../../statemachine/api/commands.js';
 import type { KeyspaceSpec, SpecBase } from '../../statemachine/api/specs.js';
 import type { Login } from '../acl/login.js';
@@ -25,11 +27,12 @@ import type { User } from '../acl/user.js';
 import type { Faults } from '../faults.js';
 import { serverLimits } from '../limits.js';
 import type { LiveSettings, OutputLimit } from '../live-settings.js';
+import { AwaitedExec } from './awaited-exec.js';
 import type { ClientsBudget } from './memory/budget.js';
 import { ClientMemory } from './memory/client-memory.js';
 import { budgetLimits } from './memory/limits.js';
 import { ReplyQueue, type ReplyTaker } from './reply-queue.js';
-import { type ClientCommand, Session } from './session.js';
+import { type ClientCommand, type Execution, Session } from './session.js';
 import { type Subscriber, Subscriptions } from './subscriptions.js';
 
 /** The reason why a command cannot be dispatched now. */
@@ -98,7 +101,7 @@ export interface Endpoints {
 /** The parts of the server that a client uses. */
 export interface ClientParts {
   readonly clock: Pick<Clock, 'wallMs'>;
-  readonly group: Pick<Group, 'write' | 'read' | 'defer' | 'keyspace' | 'leader'>;
+  readonly group: Pick<Group, 'write' | 'read' | 'defer' | 'keyspace' | 'leader' | 'hooks'>;
   readonly dispatcher: { dispatch(client: Client, args: Args): Stall | null };
   readonly clientScheduler: { flushSoon(client: Client): void };
   readonly budget: Pick<ClientsBudget, 'input' | 'output' | 'pushes' | 'unreadBytesMax'>;
@@ -116,6 +119,7 @@ export interface ClientParts {
   readonly extensions: { readonly router: { movedWithTls(error: string): string } | null };
   readonly senders: { add(client: Client): number };
   readonly faults: Pick<Faults, 'report'>;
+  readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
   readonly onClose: (client: Client) => void;
 }
 
@@ -173,6 +177,10 @@ export class Client implements Origin, Subscriber {
   /** Arguments of the newest command. */
   private args = noArgs;
   private ending = false;
+  /** Set while the only pending command is an EXEC for which later commands must wait. */
+  private awaited: AwaitedExec | null = null;
+  /** True from beginLocalReply() to endLocalReply(). */
+  private isReplyLocal = false;
   /** Monotonic time in milliseconds of the first MOVED; null if there was none. */
   private redirectedAtMs: number | null = null;
   /** The number of the sender, and the user and name that it stands for. */
@@ -196,7 +204,7 @@ export class Client implements Origin, Subscriber {
     };
     this.replies = new ReplyQueue(noteError, link, parts.budget);
     if (link.takesLate) {
-      this.replies.output.replyBytesMax = () => parts.group.keyspace().budget.bytesMax;
+      this.replies.output.replyBytesMax = () => this.replyBytesMax;
     }
     if (this.isEncrypted) {
       // The state machine does not know which port its client uses.
@@ -277,7 +285,9 @@ export class Client implements Origin, Subscriber {
       !this.closed &&
       (this.pending === 0
         ? !this.memory.mustRepay
-        : this.pending < serverLimits.connectionPendingMax && this.memory.hasSpace)
+        : this.awaited === null &&
+          this.pending < serverLimits.connectionPendingMax &&
+          this.memory.hasSpace)
     );
   }
 
@@ -340,11 +350,27 @@ export class Client implements Origin, Subscriber {
     const { session } = this;
     const isCaching = session.caching === 'next';
     if (isCaching) session.caching = 'pending';
+    if (session.execution !== null) this.awaitOutcome(session.execution);
     const refusal =
       spec.kind === 'write' ? group.write(this, spec, args) : group.read(this, spec, args);
     if (refusal === null) this.countPending(args.byteLength, spec);
-    else if (isCaching) session.caching = 'next';
+    else {
+      if (isCaching) session.caching = 'next';
+      this.awaited = null;
+    }
     return refusal;
+  }
+
+  private awaitOutcome(execution: Execution): void {
+    const { publish, databaseBefore, protocolBefore } = execution;
+    // The group writes the reply, perhaps at once.
+    this.isReplyLocal = false;
+    if (publish === null && databaseBefore === this.database && protocolBefore === this.protocol)
+      return;
+    assert(this.pending === 0, 'such a transaction has waited for the pending commands');
+    this.awaited = new AwaitedExec((isDiscarded) =>
+      isDiscarded ? this.undoExecution(execution) : publish?.(),
+    );
   }
 
   private countPending(bytes: number, spec: KeyspaceSpec | SessionReadSpec | null): void {
@@ -423,8 +449,7 @@ export class Client implements Origin, Subscriber {
   }
 
   /** Undoes SELECT and HELLO of a transaction, because EXEC was refused as a whole. */
-  undoExecution(): void {
-    const { execution } = this.session;
+  undoExecution(execution = this.session.execution): void {
     if (execution === null) return;
     this.session.database = execution.databaseBefore;
     this.replies.protocol = execution.protocolBefore;
@@ -434,7 +459,22 @@ export class Client implements Origin, Subscriber {
 
   /** The sink for the next reply. answered() or done() completes the reply. */
   get reply(): ReplySink {
-    return this.replies.next;
+    const sink = this.replies.next;
+    return this.awaited ?? sink;
+  }
+
+  /**
+   * The size of one reply at which the client is closed. That is the last resort for the replies
+   * that the state machine does not limit: those of local commands, and of writes at lower levels.
+   */
+  private get replyBytesMax(): number {
+    const { group } = this.parts;
+    const { budget, level } = group.keyspace();
+    // Feeds, links and exports read through XREAD and TGCACHE, and bound their batches themselves.
+    const isUnchecked = this.isReplyLocal
+      ? this.lastSpec?.keys.first === 0 && this.lastSpec.container !== 'tgcache'
+      : level < realCostLevel && group.hooks.applyingOrigin === this;
+    return isUnchecked ? budget.bytesMax : Number.POSITIVE_INFINITY;
   }
 
   /** What the link sends. */
@@ -444,6 +484,12 @@ export class Client implements Origin, Subscriber {
 
   /** Called when the reply to the oldest pending operation is complete. */
   answered(): void {
+    const { awaited } = this;
+    if (awaited !== null) {
+      this.awaited = null;
+      awaited.onOutcome(awaited.isDiscarded);
+      awaited.sendTo(this.replies.next);
+    }
     if (this.session.caching === 'pending') this.session.caching = null;
     this.replies.end();
     this.memory.answered();
@@ -457,6 +503,7 @@ export class Client implements Origin, Subscriber {
    * complete.
    */
   beginLocalReply(): ReplySink {
+    this.isReplyLocal = true;
     return this.pending === 0 ? this.replies.next : this.replies.later;
   }
 
@@ -465,6 +512,7 @@ export class Client implements Origin, Subscriber {
    * commands.
    */
   endLocalReply(): void {
+    this.isReplyLocal = false;
     const bytes = this.replies.later.take();
     if (bytes !== null) {
       this.parts.group.defer(this, bytes);
@@ -598,7 +646,8 @@ export class Client implements Origin, Subscriber {
   }
 
   private flushSoon(): void {
-    if (this.output.hasOverflowed && !this.closed) return this.closeAtOutputLimit();
+    if (this.output.hasOverflowed && !this.closed)
+      return this.closeAtOutputLimit('one reply exceeds command-memory-limit');
     if (this.isDirty) return;
     this.isDirty = true;
     this.parts.clientScheduler.flushSoon(this);
@@ -654,8 +703,15 @@ export class Client implements Origin, Subscriber {
     this.parts.onClose(this);
   }
 
-  closeAtOutputLimit(): void {
+  closeAtOutputLimit(cause = 'its unread output exceeds client-output-buffer-limit'): void {
     if (!this.closed) this.parts.stats.outputDisconnections++;
+    this.closeAtLimit(cause);
+  }
+
+  /** Closes the client and logs why, because it gets no error that would tell. */
+  closeAtLimit(cause: string): void {
+    if (this.closed) return;
+    this.parts.onWarning(this.logFields, `closed the client ${this.address}: ${cause}`);
     this.close();
   }
 

@@ -4,6 +4,7 @@
  * compared when it is executed.
  */
 import { assert } from '../../errors.js';
+import type { PublishedMessage } from '../../group/cluster-subscribers.js';
 import type { Group, Origin, SessionReadSpec } from '../../group/group.js';
 import { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -13,13 +14,14 @@ import type { Acl } from '../acl/acl.js';
 import { withRights } from '../acl/script-rights.js';
 import { Client } from '../clients/client.js';
 import { QueuedCommands } from '../clients/queued-commands.js';
-import type { CommandQueue, Execution, LocalCommand, QueuedCommand } from '../clients/session.js';
+import type { CommandQueue, Execution, LocalCommand } from '../clients/session.js';
 import type { Dispatcher } from '../dispatcher.js';
 import type { LiveSettings } from '../live-settings.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { UsageMeter } from '../metrics/usage.js';
 import type { MissingWatches } from '../pushes/missing-watches.js';
 import type { Monitors } from '../pushes/monitors.js';
+import type { PubSub } from '../pushes/pubsub.js';
 
 /** The parts of the server that these commands use. */
 export interface TransactionCommandParts {
@@ -31,6 +33,7 @@ export interface TransactionCommandParts {
   readonly acl: Acl;
   readonly usage: UsageMeter;
   readonly monitors: Monitors;
+  readonly pubsub: Pick<PubSub, 'publish' | 'withholding'>;
 }
 
 const noArgs = new Args();
@@ -156,19 +159,11 @@ function exec(
       const text = 'EXECABORT Transaction discarded because a key could not be watched.';
       return abort(parts, client, reply, text);
     }
-    const lasting = session.watchCount > 0 ? session.queued.find(outlivesIt(client)) : undefined;
-    if (lasting !== undefined) {
-      session.endTransaction();
-      return reply.error(cannotUndo(lasting.spec.name));
-    }
     if (session.watchCount === 0 && !session.queued.some(({ spec }) => spec.kind !== 'local')) {
       parts.monitors.notify(client, execSpec, noArgs);
       return runHere(parts, client, session.queued, reply);
     }
-    const { database: databaseBefore, protocol: protocolBefore } = client;
-    const built = build(parts, client, session.queued);
-    const { version: usersVersion } = parts.acl;
-    session.execution = { args: built, usersVersion, databaseBefore, protocolBefore };
+    session.execution = prepare(parts, client, session.queued);
   }
   const { execution } = session;
   execution.args.attempt = args.attempt;
@@ -234,21 +229,6 @@ function changedRights(
 }
 
 /**
- * Returns whether a queued command has a lasting effect on the connection. Local commands run
- * before it is known whether a watched key has changed, so such an effect could not be undone.
- */
-function outlivesIt({ protocol }: Client): (queued: QueuedCommand) => boolean {
-  return ({ spec, args }) =>
-    spec.name === 'select' ||
-    (spec.name === 'hello' && args.count > 1 && args.text(1) !== String(protocol));
-}
-
-function cannotUndo(name: string): string {
-  const what = `${name.toUpperCase()}, which a change of a watched key cannot undo.`;
-  return `EXECABORT Transaction discarded because of ${what}`;
-}
-
-/**
  * Returns whether EXEC must wait for pending commands: a WATCH may be among them, they may find
  * a watched key that was missing, or a local command may depend on them.
  */
@@ -271,6 +251,18 @@ function runHere(
     else if (spec.kind === 'local') runLocal(parts, client, spec, args, reply);
   }
   client.session.endTransaction();
+}
+
+function prepare(parts: TransactionCommandParts, client: Client, queued: CommandQueue): Execution {
+  const { pubsub, acl } = parts;
+  const { database: databaseBefore, protocol: protocolBefore } = client;
+  const messages: PublishedMessage[] = [];
+  const args = pubsub.withholding(messages, () => build(parts, client, queued));
+  const publishAll = () => {
+    for (const message of messages) pubsub.publish(message);
+  };
+  const publish = messages.length > 0 ? publishAll : null;
+  return { args, usersVersion: acl.version, databaseBefore, protocolBefore, publish };
 }
 
 /**

@@ -15,6 +15,7 @@ import { encodeLastElement, encodePush, longPushBytesMin, type Push } from '../.
 import type { Subscriber } from '../clients/subscriptions.js';
 
 export class PubSub {
+  private withheld: PublishedMessage[] | null = null;
   private readonly tables: Readonly<Record<SubscriptionKind, Map<string, Set<Subscriber>>>> = {
     channels: new Map(),
     patterns: new Map(),
@@ -73,16 +74,40 @@ export class PubSub {
    * node knows those of others.
    */
   publish(message: PublishedMessage): number {
+    if (this.withheld !== null) {
+      this.withheld.push(message);
+      return this.countHere(message) + this.countElsewhere(message);
+    }
     if (message.kind !== 'shard') this.toOtherShards?.(message);
     return this.publishInShard(message);
   }
 
+  /** Runs `work`, and adds to `messages` what it publishes instead of sending that. */
+  withholding<Result>(messages: PublishedMessage[], work: () => Result): Result {
+    this.withheld = messages;
+    try {
+      return work();
+    } finally {
+      this.withheld = null;
+    }
+  }
+
   publishInShard(message: PublishedMessage): number {
-    const { kind, channel } = message;
     this.broadcast(message);
-    const elsewhere =
-      kind === 'shard' ? this.cluster.count('shards', channel) : this.cluster.reached(channel);
+    const elsewhere = this.countElsewhere(message);
     return this.deliver(message) + elsewhere;
+  }
+
+  private countElsewhere({ kind, channel }: PublishedMessage): number {
+    return kind === 'shard' ? this.cluster.count('shards', channel) : this.cluster.reached(channel);
+  }
+
+  private countHere({ kind, channel }: PublishedMessage): number {
+    const { shards, channels, patterns } = this.tables;
+    if (kind === 'shard') return shards.get(channel)?.size ?? 0;
+    let count = channels.get(channel)?.size ?? 0;
+    for (const [pattern, those] of patterns) if (matchesGlob(pattern, channel)) count += those.size;
+    return count;
   }
 
   /**

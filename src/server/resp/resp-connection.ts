@@ -392,7 +392,9 @@ export class RespConnection implements ClientLink {
     const { client } = this;
     const { softBytes, softMs } = client.outputLimit;
     const unread = client.replies.unreadLength;
-    if (client.outputBytes > serverLimits.connectionOutputHardMax) client.closeAtOutputLimit();
+    const { connectionOutputHardMax: bytesMax } = serverLimits;
+    if (client.outputBytes > bytesMax)
+      client.closeAtOutputLimit(`its unread output exceeds ${bytesMax} bytes`);
     else if (softBytes === 0 || unread <= softBytes) this.overSoftSinceMs = 0;
     else if (this.overSoftSinceMs === 0) this.overSoftSinceMs = nowMs;
     else if (nowMs - this.overSoftSinceMs > softMs) client.closeAtOutputLimit();
@@ -403,7 +405,11 @@ export class RespConnection implements ClientLink {
   /** The error must follow the replies to pending commands. The last of them calls this again. */
   private endBroken(): void {
     const { client } = this;
-    if (this.parser.tooLarge) this.server.stats.inputDisconnections++;
+    if (this.parser.tooLarge) {
+      this.server.stats.inputDisconnections++;
+      if (this.parser.error === null)
+        client.closeAtLimit('a command exceeds client-query-buffer-limit');
+    }
     if (this.parser.error === null) return client.close();
     if (client.pending > 0) return;
     client.replyError(this.refusal ?? `ERR Protocol error: ${this.parser.error}`);

@@ -6,6 +6,7 @@ export {
   budgetLevel,
   memoryLimitSetting,
   plannedMemorySetting,
+  realCostLevel,
   workLimitSetting,
 } from '../bytes/budget.js';
 export { capacityText } from '../bytes/capacity-error.js';

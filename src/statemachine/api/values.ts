@@ -12,6 +12,7 @@ export { isKeptIn, isTree } from '../keyspace/trees/collection.js';
 export { ListItems } from '../keyspace/trees/list-items.js';
 export type { StreamId } from '../keyspace/trees/stream-ids.js';
 export { StreamItems } from '../keyspace/trees/stream-items.js';
+export { HeldReply } from '../specs/held-reply.js';
 export { invalidCursor, parseCursor } from '../values/scan-options.js';
 export {
   countKeys,

@@ -66,6 +66,7 @@ export class HeldReply implements ReplySink, StreamedReply {
   private readonly streamed = new Set<StreamedReply>();
   /** The argument of the last call of defers(). */
   private deferredBytes = 0;
+  private isWatching = false;
 
   constructor(private readonly options: HeldReplyOptions = {}) {}
 
@@ -78,7 +79,7 @@ export class HeldReply implements ReplySink, StreamedReply {
   /** Call either this or close(), and that before any change is undone. */
   sendTo(reply: ReplySink): void {
     if (this.options.isUnread) return this.close();
-    for (const late of this.streamed) late.watchCopy?.(null);
+    this.endWatches();
     if (this.bytes > copiedBytesMax && reply.defers(this.stringBytes)) return reply.late(this);
     this.streamed.clear();
     for (let segment = this.unsent(); segment !== null; segment = this.unsent()) {
@@ -125,12 +126,16 @@ export class HeldReply implements ReplySink, StreamedReply {
   }
 
   close(): void {
-    for (const late of this.streamed) {
-      late.watchCopy?.(null);
-      late.close();
-    }
+    this.endWatches();
+    for (const late of this.streamed) late.close();
     this.streamed.clear();
     this.segments.length = 0;
+  }
+
+  /** A later transaction may watch the same values, so this happens only once. */
+  private endWatches(): void {
+    if (this.isWatching) for (const late of this.streamed) late.watchCopy?.(null);
+    this.isWatching = false;
   }
 
   // Recording
@@ -185,6 +190,7 @@ export class HeldReply implements ReplySink, StreamedReply {
     this.bytes += late.heldBytes;
     const isKept = this.add(late, this.deferredBytes) !== null;
     const isWatched = isOfWrite && late.watchCopy !== undefined && !this.isTooLarge;
+    this.isWatching ||= isWatched;
     if (isWatched) late.watchCopy!(this);
     if (isKept || isWatched) this.streamed.add(late);
     else late.close();

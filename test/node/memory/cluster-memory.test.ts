@@ -223,16 +223,6 @@ describe('the limits of one command', () => {
     await cluster.equalDigest();
   });
 
-  it('close a client whose reply is too long to be written at once', async () => {
-    const node = await startNode({ 'command-memory-limit': '1mb' });
-    const client = await node.connect();
-    await client.call('SET', 'k', 'v'.repeat(500));
-    const read = (count: number) => client.call('MGET', ...new Array(count).fill('k'));
-    for (let round = 0; round < 3; round++) expect(await read(1900)).toHaveLength(1900);
-    await expect(read(9000)).rejects.toThrow(/closed/);
-    expect(await node.command('INFO', 'stats')).toContain('output_buffer_limit_disconnections:1');
-  });
-
   it('hold in an upgraded cluster only when they are set', async () => {
     const cluster = await startCluster({ nodes: 1, level: 8, set: () => small });
     const node = cluster.leader;

@@ -212,8 +212,8 @@ describe('MULTI', () => {
     expect(exec).toMatch(/^\*2\r\n%7\r\n[\s\S]*_\r\n$/);
     expect(after).toBe('_\r\n');
     await cluster.changeLeader(node);
-    const [, , , watched] = await say('WATCH a', 'MULTI', 'HELLO 2', 'EXEC');
-    expect(watched).toMatch(/^-EXECABORT Transaction discarded because of HELLO/);
+    const watched = await say('WATCH a', 'SET a 2', 'MULTI', 'HELLO 2', 'EXEC', 'GET no');
+    expect(watched.slice(-2)).toEqual(['_\r\n', '_\r\n']);
     pipe.close();
   });
 

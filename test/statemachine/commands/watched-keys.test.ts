@@ -1,6 +1,8 @@
-/** WATCH of very many keys. */
+/** WATCH of very many keys, and after very many changes. */
 import { expect, it } from 'vitest';
 import { TransactionBuilder } from '../../../src/statemachine/commands/transaction.js';
+import { encodeLevel } from '../../../src/statemachine/entries/batch-format.js';
+import { CommandMachine } from '../command-machine.js';
 
 it('each watched key is compared with few others', () => {
   const builder = new TransactionBuilder();
@@ -19,4 +21,14 @@ it('each watched key is compared with few others', () => {
   expect(builder.watchCount).toBe(count);
   expect(builder.watchedVersion(Buffer.from('key:7'), 1)).toBe(8);
   expect(builder.watchedVersion(Buffer.from('key:7'), 0)).toBe(0);
+});
+
+it.each([9, 10])('a key that level %i wrote when the versions wrapped is not absent', (level) => {
+  const node = new CommandMachine([['level', String(level)]]);
+  node.machine.keyspace.skipVersions(2 ** 32 - 1);
+  node.run('SET', 'k', 'v');
+  node.replay(encodeLevel(node.nowMs, 1, 10));
+  const builder = new TransactionBuilder();
+  builder.watch(Buffer.from('k'), 0);
+  expect(node.exec(builder.build())).toBe('*-1\r\n');
 });

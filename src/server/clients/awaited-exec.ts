@@ -1,0 +1,37 @@
+/**
+ * Receives the reply of an EXEC whose local commands depend on its outcome: messages are published,
+ * and SELECT and HELLO remain, only if the transaction may have taken effect.
+ */
+import { HeldReply } from '../../statemachine/api/values.js';
+
+/** The errors after which a write may have taken effect. */
+const mayHaveRun = /^(UNCERTAIN|DONE|FORGOTTEN|NOSESSION) /;
+const codeBytesMax = 16;
+
+export class AwaitedExec extends HeldReply {
+  /** True if the transaction certainly had no effect. */
+  isDiscarded = false;
+
+  constructor(readonly onOutcome: (isDiscarded: boolean) => void) {
+    super();
+  }
+
+  override nilArray(): void {
+    if (this.bytes === 0) this.isDiscarded = true;
+    super.nilArray();
+  }
+
+  override error(text: string): void {
+    if (this.bytes === 0) this.isDiscarded = !mayHaveRun.test(text);
+    super.error(text);
+  }
+
+  /** The errors after the loss of a leader are encoded already. */
+  override raw(bytes: Uint8Array): void {
+    if (this.bytes === 0) {
+      const start = String.fromCharCode(...bytes.subarray(0, codeBytesMax));
+      this.isDiscarded = start.startsWith('-') && !mayHaveRun.test(start.slice(1));
+    }
+    super.raw(bytes);
+  }
+}
