@@ -72,6 +72,14 @@ export const agreedLimits = {
    */
   waitedNamesMax: 10_000,
   waitedNameBytesMax: 1 * KiB,
+  /**
+   * Guarded fills know this number of the newest entries, removals of keys, and fences. An older
+   * position is refused. The prefix of a fence is cut to the last limit.
+   */
+  historyEntriesMax: 65_536,
+  historyRemovalsMax: 65_536,
+  historyFencesMax: 1024,
+  fenceBytesMax: 256,
   /** Maximum number of prefixes in the setting `keep-prefixes`. */
   keepPrefixesMax: 100,
   /** Maximum number of members that HRANDFIELD returns if it may return one several times. */

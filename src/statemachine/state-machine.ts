@@ -40,6 +40,7 @@ import {
   memoryLevel,
 } from './keyspace/state/capacity.js';
 import { type PolicyName, policyNumbers } from './keyspace/state/policy-numbers.js';
+import { guardedFillsLevel } from './keyspace/state/removal-history.js';
 import { machineLimits } from './limits.js';
 import { fullMemory, mayGrow } from './machine/growth.js';
 import { specByOpcode } from './machine/logged-commands.js';
@@ -331,13 +332,19 @@ export class StateMachine {
   endEntry(): void {
     assert(this.remaining === 0, 'commands are left in the entry');
     this.preparation.end();
-    this.appliedIndex = this.applyContext.entryIndex;
+    this.applied(this.applyContext.entryIndex);
   }
 
   /** Skips an entry without a payload, which is a no-op or a configuration change. */
   skipEntry(index: number): void {
     assertFollows(index, this.appliedIndex);
+    this.applied(index);
+  }
+
+  private applied(index: number): void {
     this.appliedIndex = index;
+    if (this.level >= guardedFillsLevel)
+      this.keyspace.history.endEntry(index, this.keyspace.changes);
   }
 
   /**

@@ -112,7 +112,14 @@ const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
     shardSweepKeysMax: 2048,
   },
   8: { shardEpochsSkipped: 256 },
-  10: { streamedValueBytesMin: 16 * KiB, borrowingBytesMax: 1024 * MiB },
+  10: {
+    historyEntriesMax: 65_536,
+    historyRemovalsMax: 65_536,
+    historyFencesMax: 1024,
+    fenceBytesMax: 256,
+    streamedValueBytesMin: 16 * KiB,
+    borrowingBytesMax: 1024 * MiB,
+  },
 };
 const actual = { ...agreedLimits, FAR_DUE_MAX_MS };
 

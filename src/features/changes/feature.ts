@@ -5,7 +5,7 @@ import type { HttpFeature } from '../http/http-feature.js';
 import { ChangeFeed, holdChanges } from './change-feed.js';
 import { FeedReaders } from './feed-readers.js';
 import { nearCommand } from './near-command.js';
-import { placedGet } from './placed-get.js';
+import { placedGet, unchangedCommand } from './placed-get.js';
 import { changeRoutes } from './routes.js';
 import { feedXread } from './xread.js';
 
@@ -23,7 +23,7 @@ function create({ server }: FeatureHost): Changes {
   return {
     feed,
     feedReaders,
-    subcommands: [placedGet({ group }), nearCommand({ feedReaders })],
+    subcommands: [placedGet({ group }), unchangedCommand({ group }), nearCommand({ feedReaders })],
     variants: [feedXread({ clock, table, acl, feed, feedReaders })],
     answers: { [holdChanges]: (details) => feed.holdForOthers(details) },
     checks: [() => feed.tick()],

@@ -1,11 +1,16 @@
 /**
  * TGCACHE GET, which returns values and the log position at which they were read. A client that
  * caches the values can then determine which changes of the stream they already
- * include.
+ * include. TGCACHE UNCHANGED renews such a position for a guarded fill.
  */
 
 import type { Group, SessionReadSpec } from '../../group/group.js';
-import { giveStrings } from '../../statemachine/api/typed-reads.js';
+import {
+  checkPosition,
+  giveStrings,
+  guardedFillsLevel,
+  isUnchangedSince,
+} from '../../statemachine/api/typed-reads.js';
 import { positionText } from './change.js';
 import { ShardLabel } from './shard-label.js';
 
@@ -41,3 +46,33 @@ export function placedGet({ group }: PlacedGetParts): SessionReadSpec {
     },
   };
 }
+
+export function unchangedCommand({ group }: PlacedGetParts): SessionReadSpec {
+  const label = new ShardLabel(group);
+  return {
+    kind: 'session-read',
+    isAlwaysConfirmed: true,
+    name: 'unchanged',
+    container: 'tgcache',
+    arity: 4,
+    group: 'string',
+    acl: ['read', 'string', 'fast'],
+    flags: ['readonly', 'fast', 'noscript', 'no_multi'],
+    keys: { first: 2, last: 2, step: 1 },
+    since: '7.2.4',
+    summary:
+      'Returns the present log position if the key is unchanged since the given one, or nil.',
+    complexity: 'O(N) with N keys removed since the position.',
+    syntax: 'key position',
+    run(_origin, context, args, reply) {
+      const error = context.level < guardedFillsLevel ? lowLevel : checkPosition(args, 3);
+      if (error !== null) return reply.error(error);
+      if (!isUnchangedSince(context, args, 2, 3)) return reply.nil();
+      reply.text(group.appliedIndex + label.suffixFor(args, 2));
+    },
+  };
+}
+
+const lowLevel =
+  `ERR guarded fills need level ${guardedFillsLevel}: ` +
+  'upgrade all nodes, and send TGCACHE RAISE-LEVEL';

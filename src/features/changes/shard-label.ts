@@ -25,12 +25,12 @@ export class ShardLabel {
    * naming their key twice, which nodes of all releases accept without a further permission.
    */
   suffixFor(args: Args, at: number): string {
-    const { state, formerEpoch } = this.group.state.shards;
+    const { state, formerEpoch, keyspace } = this.group.state.shards;
     const isAlone = state === null || state.shards.length === 1;
     if (isAlone && (args.count !== at + 2 || args.text(at) !== args.text(at + 1))) return '';
     const slot = slotOf(args.bytes, args.start(at), args.end(at));
+    if (!isAlone) return keyspace.slots.shard!.positionSuffix(slot);
     const epoch = state === null ? formerEpoch : tokenEpoch(state, slot);
-    if (!isAlone) return `@${this.id}@${epoch}`;
     return epoch > 1 ? `@@${epoch}` : '';
   }
 }

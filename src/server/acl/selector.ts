@@ -115,11 +115,20 @@ export class Selector {
   }
 
   private checkKeys(spec: SpecBase, args: Args): Denial | null {
-    if (this.keys.all || spec.keys.first === 0) return null;
+    if (this.keys.all) return null;
+    const { prefixAt } = spec.keys;
+    if (prefixAt !== undefined && !this.keys.allowPrefix(args.text(prefixAt), 'write')) {
+      return { reason: 'key', index: prefixAt };
+    }
+    if (spec.keys.first === 0) return null;
     for (const [nth, index] of keyPositions(spec, args).entries()) {
       if (spec.keys.isFree?.(args, index)) continue;
       const { read, write } = rightsFor[useOfKey(spec, args, nth)];
       if (!this.keys.allow(args, index, read, write)) return { reason: 'key', index };
+    }
+    const guardAt = spec.keys.guardAt?.(args) ?? 0;
+    if (guardAt !== 0 && !this.keys.allow(args, guardAt, true, false)) {
+      return { reason: 'key', index: guardAt };
     }
     const index = spec.keys.patternAt?.(args) ?? 0;
     if (index === 0 || this.keys.allowsReadingAll) return null;

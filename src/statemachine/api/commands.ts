@@ -24,3 +24,4 @@ export {
   isExec,
   specByOpcode,
 } from '../machine/logged-commands.js';
+export { fenceSpec } from '../parts/history/history-part.js';

@@ -18,5 +18,7 @@ export {
   readOptionsIn,
 } from '../commands/streams/read-options.js';
 export { replyNews, startOfRead } from '../commands/streams/stream-reads.js';
+export { checkPosition, isUnchangedSince } from '../commands/strings/guarded-fills.js';
 export { giveStrings } from '../commands/strings/strings.js';
+export { guardedFillsLevel } from '../keyspace/state/removal-history.js';
 export { HashItems } from '../keyspace/trees/hash-items.js';

@@ -10,7 +10,7 @@ import type {
   ReadSpec,
   WriteSpec,
 } from '../specs/command-spec.js';
-import { lookUp } from '../specs/key-access.js';
+import { invalidateAbsent, lookUp } from '../specs/key-access.js';
 import { noCheck, oneKey, readSpec, withKeyUses, writeSpec } from '../specs/spec-helpers.js';
 import {
   checkExpire,
@@ -56,8 +56,11 @@ function allows({ nx, xx, gt, lt }: Conditions, current: number, due: number): b
 
 function expire(context: ApplyContext, args: Args, unit: ExpireUnit, reply: ReplySink): void {
   const slot = context.peek(args, 1);
-  if (slot === ABSENT) return reply.integer(0);
   const due = dueOf(context, args, 2, unit);
+  if (slot === ABSENT) {
+    if (due <= context.nowMs) invalidateAbsent(context, args, 1);
+    return reply.integer(0);
+  }
   const current = context.keyspace.dueMs(slot);
   if (!allows(conditions(args) as Conditions, current, Math.ceil(due))) return reply.integer(0);
   expireAt(context, args, slot, due);

@@ -11,6 +11,7 @@ import type { KeptNames } from './eviction/kept-names.js';
 import type { KeyListener } from './records/key-listener.js';
 import type { Capacity } from './state/capacity.js';
 import type { PolicyName } from './state/policy-numbers.js';
+import type { RemovalHistory } from './state/removal-history.js';
 import type { ServedSlots } from './state/served-slots.js';
 import type { HeldValue, KeyWalk, VisitKey } from './state/streamed-reads.js';
 import type { Collection, CollectionClass } from './trees/collection.js';
@@ -99,6 +100,8 @@ export interface StreamedView extends KeyspaceView {
   readonly changes: number;
   /** Returns true if the slot has the same key and version as when `changes` was `validAt`. */
   isUnchanged(slot: number, validAt: number): boolean;
+  /** Returns true if certainly nothing has written or invalidated the key after this entry. */
+  isUnchangedSince(index: number, key: ByteRange, database: number): boolean;
   /** Limit for the number of keys; 0 means no limit. */
   readonly maxkeys: number;
   readonly policy: PolicyName;
@@ -159,6 +162,8 @@ export interface KeepingKeyspace {
   keepWaitedFor(name: Uint8Array): void;
   /** Does the same for a single key, as long as it exists. */
   keepKey(slot: number): void;
+  /** Does not evict a key as long as it has a TTL of its own. */
+  keepUntilDue(slot: number): void;
   /** Applies a new value of `keep-prefixes`. */
   keepPrefixes(text: string): void;
   /** Returns true if `default-ttl` and `max-ttl` do not apply to the key, because it is kept. */
@@ -177,6 +182,13 @@ export interface UndoableChanges {
   readonly undoExcessBytes: number;
   keepChanges(): void;
   undoChanges(): void;
+}
+
+/** Refuses older guarded fills without a change of a key. */
+export interface Invalidations {
+  /** Records the removal of a key that does not exist. */
+  invalidate(bytes: Uint8Array, start: number, end: number, database: number): void;
+  readonly history: Pick<RemovalHistory, 'fence'>;
 }
 
 export interface ExpiryCounts {

@@ -3,6 +3,7 @@
 import { assert } from '../../errors.js';
 import type { Args } from '../../resp/args.js';
 import { handedOutPart } from '../parts/handed-out/handed-out-part.js';
+import { historyPart } from '../parts/history/history-part.js';
 import { indexesPart } from '../parts/indexes/indexes-part.js';
 import { linksPart } from '../parts/links/links-part.js';
 import { sessionsPart } from '../parts/once/sessions-part.js';
@@ -19,6 +20,7 @@ export const allParts: readonly Part[] = [
   linksPart,
   shardsPart,
   indexesPart,
+  historyPart,
 ];
 
 const marks = allParts.flatMap(({ stored }) => (stored ? [stored.name, stored.chunkKind] : []));

@@ -14,7 +14,9 @@ export interface PartHost {
 
 /** `State` is a class that no other part has. Commands find it with `context.parts.get()`. */
 export interface Part<State extends object = object> {
-  /** The commands that nodes log to change it. Clients and scripts cannot send them. */
+  /**
+   * The commands that change it. Scripts cannot send them, and clients only those of the server.
+   */
   readonly commands: readonly WriteSpec[];
   /** Returns the state, unless `stored` restores it. */
   create(host: PartHost): State;

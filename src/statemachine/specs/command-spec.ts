@@ -9,6 +9,7 @@ import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type {
   ExpiryCounts,
+  Invalidations,
   KeepingKeyspace,
   MutableKeyspace,
   MutableTrees,
@@ -127,6 +128,13 @@ export interface KeySpec {
    * BY). It needs the permission to read all keys.
    */
   readonly patternAt?: (args: Args) => number;
+  /**
+   * Returns the position of a key that the command only compares, or 0 if there is none (SET ...
+   * GUARD). It needs the permission to read, and may be in another slot.
+   */
+  readonly guardAt?: (args: Args) => number;
+  /** Position of a prefix. It needs the permission to write all keys that begin with it. */
+  readonly prefixAt?: number;
   /** Returns true if the argument is at the position of a key but needs no permission. */
   readonly isFree?: (args: Args, index: number) => boolean;
   /**
@@ -317,6 +325,7 @@ export interface ApplyContext extends ReadContext {
     MutableTrees &
     KeepingKeyspace &
     ExpiryCounts &
+    Invalidations &
     UndoableChanges &
     StreamedView;
   /** Commands may use the databases below this number, which is a setting. */

@@ -34,6 +34,11 @@ export function removeKey(context: ApplyContext, args: Args, index: number, slot
   context.notify('g', 'del', args, index);
 }
 
+/** Call when a command would have removed the key, had it existed. Older fills are refused then. */
+export function invalidateAbsent(context: ApplyContext, args: Args, index: number): void {
+  context.keyspace.invalidate(args.bytes, args.start(index), args.end(index), context.database);
+}
+
 /** Returns the length of the key's value, or 0 if the key does not exist. */
 export function heldBytes(context: ReadContext, args: Args, index: number): number {
   const slot = context.peek(args, index);

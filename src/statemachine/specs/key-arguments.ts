@@ -1,8 +1,10 @@
 /**
  * Finds the keys among the arguments of a command, and how it uses them, by its key specification.
  */
+
 import type { Args } from '../../resp/args.js';
 import { parseInt64 } from '../bytes/numbers.js';
+import { guardedFillsLevel } from '../keyspace/state/removal-history.js';
 import type { KeySpec, KeyUse, SpecBase } from './command-spec.js';
 
 /** Returns the positions of the keys among the arguments; the command name has position 0. */
@@ -47,6 +49,10 @@ export function withKeysOfLevel<Spec extends Pick<SpecBase, 'keys'>>(
   spec: Spec,
   level: number,
 ): Spec {
+  if (level < guardedFillsLevel && spec.keys.guardAt !== undefined) {
+    const { guardAt: _guardAt, ...keys } = spec.keys;
+    return { ...spec, keys };
+  }
   if (level >= exactOptionsLevel || spec.keys.skipped === undefined) return spec;
   const { skipped: _skipped, ...keys } = spec.keys;
   return { ...spec, keys };

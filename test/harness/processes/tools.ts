@@ -100,6 +100,7 @@ const tools = {
     apt('php-illuminate-queue php-illuminate-redis php-illuminate-events'),
     ...['php', '-r', laravel('Queue', 'Redis', 'Events')],
   ],
+  go: ['install Go 1.26 or later', 'go', 'version'],
   'go-program': ['go build -C test/harness/clients/go -o target/', 'test', '-e', goProgram],
   'java-program': ['mvn -q -f test/harness/clients/java package', 'test', '-e', javaProgram],
   'rust-program': [

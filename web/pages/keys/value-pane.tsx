@@ -287,6 +287,7 @@ const usageTexts = [
 ] as const;
 
 const keptTexts = {
+  noevict: 'Not evicted before it expires, because it was set with NOEVICT',
   'waited-for': 'Never evicted, because clients have waited for it',
   prefix: 'Never evicted, because its name begins with one of keep-prefixes',
   groups: 'Never evicted, because the stream has consumer groups',

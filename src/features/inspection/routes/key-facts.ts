@@ -30,6 +30,7 @@ const reasons: Readonly<Record<number, KeyFacts['kept']>> = {
   [Kept.waitedFor]: 'waited-for',
   [Kept.byPrefix]: 'prefix',
   [Kept.byValue]: 'groups',
+  [Kept.untilDue]: 'noevict',
 };
 
 /** Adds what all nodes count. Returns null if a node did not answer. */

@@ -15,10 +15,10 @@ export interface KeyFacts extends KeyRow {
   /** The number of clients that wait for the key, or null if it is not known. */
   readonly waiting: number | null;
   /**
-   * Why the key is never evicted: clients have waited for it, `keep-prefixes` names it, or it is a
-   * stream with groups. Null if it may be evicted.
+   * Why the key is never evicted: clients have waited for it, `keep-prefixes` names it, it is a
+   * stream with groups, or it was set with NOEVICT. Null if it may be evicted.
    */
-  readonly kept: 'waited-for' | 'prefix' | 'groups' | null;
+  readonly kept: 'waited-for' | 'prefix' | 'groups' | 'noevict' | null;
   /** The name of the shard that has the key. Missing if the cluster is no shard. */
   readonly shard?: string;
 }

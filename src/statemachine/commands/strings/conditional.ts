@@ -1,10 +1,13 @@
 /** DELIFEQ, DELEX, MSETEX and DIGEST, for compare-and-set and compare-and-delete without WATCH. */
+
+import { firstLevel } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
+import { guardedFillsLevel } from '../../keyspace/state/removal-history.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
-import { removeKey, wrongType } from '../../specs/key-access.js';
+import { invalidateAbsent, removeKey, wrongType } from '../../specs/key-access.js';
 import { redis8Level } from '../../specs/newer-options.js';
 import {
   noCheck,
@@ -15,6 +18,7 @@ import {
   writeSpec,
 } from '../../specs/spec-helpers.js';
 import { checkExpire, dueOf } from '../../values/expire-time.js';
+import { checkPosition, isUnchangedSince } from './guarded-fills.js';
 import { setExpiring } from './set.js';
 import { type StringOptions, stringOptions } from './string-options.js';
 import { findString, isString, peekString } from './string-values.js';
@@ -25,6 +29,7 @@ const int32Max = 2 ** 31 - 1;
 function deleteIfEqual(context: ApplyContext, args: Args, reply: ReplySink): void {
   const slot = peekString(context, args, 1, reply);
   if (slot === null) return;
+  if (slot === ABSENT) invalidateAbsent(context, args, 1);
   const equal = slot !== ABSENT && valueIs(context, slot, args, 2);
   if (equal) removeKey(context, args, 1, slot);
   reply.integer(equal ? 1 : 0);
@@ -33,22 +38,29 @@ function deleteIfEqual(context: ApplyContext, args: Args, reply: ReplySink): voi
 const invalidCondition = 'ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE';
 const notString = 'ERR Key should be of string type if conditions are specified';
 
-function checkDelEx(args: Args): string | null {
+const isGuarded = (args: Args) => args.count === 4 && args.is(2, 'IFUNCHANGED');
+
+function checkDelEx(args: Args, level: number): string | null {
   if (args.count === 2) return null;
   if (args.count !== 4) return "ERR wrong number of arguments for 'delex' command";
+  if (level >= guardedFillsLevel && isGuarded(args)) return checkPosition(args, 3);
   return conditionAt(args, 2) === null ? invalidCondition : null;
 }
 
 /** Without a condition, DELEX deletes keys of any type. */
 function delEx(context: ApplyContext, args: Args, reply: ReplySink): void {
   const slot = context.peek(args, 1);
-  if (slot === ABSENT) return reply.integer(0);
+  if (slot === ABSENT) {
+    if (!isGuarded(args)) invalidateAbsent(context, args, 1);
+    return reply.integer(0);
+  }
   if (args.count === 4) {
     if (!isString(context, slot)) {
       return reply.error(context.level < redis8Level ? wrongType : notString);
     }
-    const condition = { word: conditionAt(args, 2)!, value: 3 };
-    const holds = valueConditionHolds(context, args, condition, slot);
+    const holds = isGuarded(args)
+      ? isUnchangedSince(context, args, 1, 3)
+      : valueConditionHolds(context, args, { word: conditionAt(args, 2)!, value: 3 }, slot);
     if (typeof holds === 'string') return reply.error(holds);
     if (!holds) return reply.integer(0);
   }
@@ -128,7 +140,10 @@ export const conditionalCommands: readonly KeyspaceSpec[] = [
       complexity: 'O(N)',
       summary:
         'Deletes a key if its value or the digest of its value is, or is not, the given one.',
-      syntax: 'key [IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]',
+      syntax:
+        'key [IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest | ' +
+        'IFUNCHANGED position]',
+      levelOf: (args) => (isGuarded(args) ? guardedFillsLevel : firstLevel),
     },
     checkDelEx,
     delEx,

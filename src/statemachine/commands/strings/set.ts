@@ -1,8 +1,12 @@
 /** SET and its variants: GETSET, SETNX, SETEX, PSETEX, MSET, MSETNX. */
+
+import { firstLevel } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
+import { guardedFillsLevel } from '../../keyspace/state/removal-history.js';
 import type { ApplyContext, KeySpec, WriteSpec } from '../../specs/command-spec.js';
+import { invalidateAbsent } from '../../specs/key-access.js';
 import {
   noCheck,
   oneKey,
@@ -12,6 +16,7 @@ import {
   writeSpec,
 } from '../../specs/spec-helpers.js';
 import { checkExpire, dueOf, type ExpireUnit } from '../../values/expire-time.js';
+import { checkPosition, guardHolds, isUnchangedSince, positionOfFill } from './guarded-fills.js';
 import { type StringOptions, stringOptions } from './string-options.js';
 import { isString, peekString, replyString } from './string-values.js';
 import { conditionAt, valueConditionHolds } from './value-condition.js';
@@ -19,6 +24,7 @@ import { conditionAt, valueConditionHolds } from './value-condition.js';
 const setKeys: KeySpec = {
   ...withKeyUses(oneKey, 'RW access update'),
   useOf: (args) => (returnsOldValue(args) ? 'RW access update' : 'OW update'),
+  guardAt: (args) => (args.count < 8 ? 0 : (stringOptions(args, 3, 'set')?.guardAt ?? 0)),
   shownUseOf: (args) => {
     for (let at = 3; at < args.count; at++) if (args.is(at, 'GET')) return 'RW access update';
     return returnsOldValue(args) ? 'RW update' : 'OW update';
@@ -68,8 +74,10 @@ export function setExpiring(
   if (expired) {
     keyspace.countPast('expired');
     const slot = context.peek(args, key);
-    if (slot === ABSENT) context.notify('n', 'new', args, key);
-    else {
+    if (slot === ABSENT) {
+      invalidateAbsent(context, args, key);
+      context.notify('n', 'new', args, key);
+    } else {
       keyspace.listener?.overwritten?.(args.view(key), context.database, !isString(context, slot));
       keyspace.remove(slot);
     }
@@ -79,10 +87,23 @@ export function setExpiring(
   if (expired) context.notify('x', 'expired', args, key);
 }
 
-function checkSet(args: Args): string | null {
+function levelOfOptions({ positionAt, noEvict }: StringOptions): number {
+  return positionAt !== 0 || noEvict ? guardedFillsLevel : firstLevel;
+}
+
+function levelOfSet(args: Args): number {
+  // The usual forms, with at most a TTL, need not be parsed.
+  if (args.count < 5 || (args.count === 5 && !args.is(3, 'IFUNCHANGED'))) return firstLevel;
+  const options = stringOptions(args, 3, 'set');
+  return options === null ? firstLevel : levelOfOptions(options);
+}
+
+function checkSet(args: Args, level: number): string | null {
   if (args.count === 3) return null;
   const options = stringOptions(args, 3, 'set');
-  if (options === null) return syntaxError;
+  if (options === null || level < levelOfOptions(options)) return syntaxError;
+  const error = options.positionAt === 0 ? null : checkPosition(args, options.positionAt);
+  if (error !== null) return error;
   return options.unit === null
     ? null
     : checkExpire(args, options.expireAt, options.unit, 'set', true);
@@ -94,7 +115,7 @@ function applySet(context: ApplyContext, args: Args, reply: ReplySink): void {
     return reply.ok();
   }
   const options = stringOptions(args, 3, 'set')!;
-  const looks = options.get || options.condition !== null;
+  const looks = options.get || options.condition !== null || options.positionAt !== 0;
   const slot = looks ? peekString(context, args, 1, reply) : context.peek(args, 1);
   if (slot === null) return;
   const allowed = allowsSet(context, args, options, slot);
@@ -104,18 +125,23 @@ function applySet(context: ApplyContext, args: Args, reply: ReplySink): void {
     if (slot === ABSENT) context.missed(args, 1);
   }
   if (allowed) storeSet(context, args, options, slot);
+  // A writer that only updates what is cached has a newer value than a running load.
+  else if (options.xx) invalidateAbsent(context, args, 1);
   if (options.get) return;
-  if (allowed) reply.ok();
-  else reply.nil();
+  if (!allowed) reply.nil();
+  else if (options.withPosition) reply.text(positionOfFill(context, args));
+  else reply.ok();
 }
 
 /** Returns an error text if the condition is invalid. */
 function allowsSet(
   context: ApplyContext,
   args: Args,
-  { nx, xx, condition }: StringOptions,
+  { nx, xx, condition, positionAt, guardAt }: StringOptions,
   slot: number,
 ): boolean | string {
+  if (guardAt !== 0 && !guardHolds(context, args, guardAt)) return false;
+  if (positionAt !== 0) return isUnchangedSince(context, args, 1, positionAt);
   if (nx) return slot === ABSENT;
   if (xx) return slot !== ABSENT;
   return condition === null || valueConditionHolds(context, args, condition, slot);
@@ -127,6 +153,8 @@ function storeSet(context: ApplyContext, args: Args, options: StringOptions, slo
   if (unit !== null) {
     setExpiring(context, args, 1, 2, dueOf(context, args, expireAt, unit));
   } else setPair(context, args, 1, 2, keepTtl && slot !== ABSENT ? keyspace.deadline(slot) : 0);
+  const stored = options.noEvict ? context.peek(args, 1) : ABSENT;
+  if (stored !== ABSENT) keyspace.keepUntilDue(stored);
 }
 
 function setWithTtl(opcode: number, name: string, unit: ExpireUnit, word: string): WriteSpec {
@@ -166,12 +194,14 @@ export const setCommands: readonly WriteSpec[] = [
     -3,
     {
       keys: setKeys,
+      levelOf: levelOfSet,
       flags: denyoom,
       summary: 'Sets the string value of a key, ignoring its type.',
       syntax:
         'key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | ' +
-        'IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | ' +
-        'EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]',
+        'IFDNE ifdne-digest | IFUNCHANGED position] [GET] [EX seconds | PX milliseconds | ' +
+        'EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] ' +
+        '[GUARD guard-key guard-value] [WITHPOSITION] [NOEVICT]',
     },
     checkSet,
     applySet,

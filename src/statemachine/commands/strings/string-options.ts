@@ -9,6 +9,11 @@ export interface StringOptions {
   get: boolean;
   keepTtl: boolean;
   persist: boolean;
+  noEvict: boolean;
+  withPosition: boolean;
+  /** The arguments with the position of IFUNCHANGED and the key of GUARD, or 0 without them. */
+  positionAt: number;
+  guardAt: number;
   /** Null if no condition was given. It cannot be combined with NX or XX. */
   condition: ValueCondition | null;
   /** The unit of the time in argument `expireAt`, or null if no time was given. */
@@ -46,6 +51,10 @@ export function stringOptions(
     get: false,
     keepTtl: false,
     persist: false,
+    noEvict: false,
+    withPosition: false,
+    positionAt: 0,
+    guardAt: 0,
     condition: null,
     unit: null,
     expireAt: 0,
@@ -63,11 +72,35 @@ export function stringOptions(
       continue;
     }
     const unit = unitAt(args, at);
-    if (unit === null || (found.unit ?? unit) !== unit || at + 1 >= args.count) return null;
+    if (unit === null) {
+      const count = command === 'set' ? takeOwnOption(args, at, found) : 0;
+      if (count === 0 || at + count > args.count) return null;
+      at += count - 1;
+      continue;
+    }
+    if ((found.unit ?? unit) !== unit || at + 1 >= args.count) return null;
     found.unit = unit;
     found.expireAt = ++at;
   }
   const conditions = [found.nx, found.xx, found.condition !== null].filter(Boolean).length;
   const clash = conditions > 1 || ((found.keepTtl || found.persist) && found.unit !== null);
-  return clash ? null : found;
+  if (clash || (found.noEvict && found.unit === null)) return null;
+  if (found.positionAt === 0) return found.guardAt !== 0 || found.withPosition ? null : found;
+  return conditions > 0 || found.get ? null : found;
+}
+
+/** Takes an option of SET that Redis lacks. Returns the number of its words, or 0 if it is none. */
+function takeOwnOption(args: Args, at: number, found: StringOptions): number {
+  if (args.is(at, 'IFUNCHANGED') && found.positionAt === 0) {
+    found.positionAt = at + 1;
+    return 2;
+  }
+  if (args.is(at, 'GUARD') && found.guardAt === 0) {
+    found.guardAt = at + 1;
+    return 3;
+  }
+  if (args.is(at, 'WITHPOSITION')) found.withPosition = true;
+  else if (args.is(at, 'NOEVICT')) found.noEvict = true;
+  else return 0;
+  return 1;
 }

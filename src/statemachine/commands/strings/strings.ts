@@ -4,7 +4,7 @@ import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
-import { removeKey } from '../../specs/key-access.js';
+import { invalidateAbsent, removeKey } from '../../specs/key-access.js';
 import { limitedRead } from '../../specs/reply-limit.js';
 import {
   allKeys,
@@ -124,8 +124,9 @@ function getDel(context: ApplyContext, args: Args, reply: ReplySink): void {
   const slot = peekString(context, args, 1, reply);
   if (slot === null) return;
   replyString(context.keyspace, slot, reply);
-  if (slot === ABSENT) context.missed(args, 1);
-  else removeKey(context, args, 1, slot);
+  if (slot !== ABSENT) return removeKey(context, args, 1, slot);
+  context.missed(args, 1);
+  invalidateAbsent(context, args, 1);
 }
 
 function checkGetEx(args: Args): string | null {

@@ -1,7 +1,7 @@
 /**
  * Keeps some keys out of the queues of any other policy, so that they are never evicted: queues of
- * jobs, and what the setting `keep-prefixes` names. Eviction never visits them, however many there
- * are. The record of a key says why it is kept (Kept).
+ * jobs, keys of SET ... NOEVICT, and what the setting `keep-prefixes` names. Eviction never visits
+ * them, however many there are. The record of a key says why it is kept (Kept).
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Int, Num } from '../memory/header.js';
@@ -30,7 +30,9 @@ export class KeepingPolicy implements EvictionPolicy {
   }
 
   dueChanged(slot: number, had: boolean): void {
-    if (!this.isKept(slot)) this.policy.dueChanged(slot, had);
+    const kept = this.state.records.kept(slot);
+    if (kept === Kept.no) this.policy.dueChanged(slot, had);
+    else if (kept === Kept.untilDue) this.adopt(slot);
   }
 
   leaving(slot: number): void {
@@ -45,6 +47,8 @@ export class KeepingPolicy implements EvictionPolicy {
     if (before === Kept.waitedFor) return;
     const reason = this.reasonFor(slot);
     if (reason === Kept.no) {
+      const { records } = state;
+      if (before === Kept.untilDue && records.hasDue(slot) && !records.isDueImposed(slot)) return;
       if (before !== Kept.no) state.detach(slot);
       this.policy.adopt(slot);
     } else if (reason !== before) state.keep(slot, reason);

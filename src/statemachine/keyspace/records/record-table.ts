@@ -69,7 +69,7 @@ export const Queue = { none: 0, probation: 1, main: 2, heap: 3 } as const;
 const KEPT = -2;
 
 /** Why a key is never evicted (keyspace/eviction/keeping-policy.ts). */
-export const Kept = { no: 0, waitedFor: 1, byPrefix: 2, byValue: 3 } as const;
+export const Kept = { no: 0, waitedFor: 1, byPrefix: 2, byValue: 3, untilDue: 4 } as const;
 
 const PAGE_SHIFT = RECORD_PAGE_SHIFT;
 const GRANULE_SHIFT = 6;

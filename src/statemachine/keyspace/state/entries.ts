@@ -23,6 +23,7 @@ import {
 import { type Collection, chargeIn, HANDLE_BYTES } from '../trees/collection.js';
 import { chargeFor, type KeyspaceState } from './keyspace-state.js';
 import { TIMED_HANDLE_BYTES, TIMER_CHARGE } from './member-timers.js';
+import type { RemovalHistory } from './removal-history.js';
 import type { ServedSlots } from './served-slots.js';
 import type { SharedPrefixes } from './shared-prefixes.js';
 
@@ -45,6 +46,7 @@ export class Entries {
     private readonly listener: KeyListener | null,
     private readonly shared: SharedPrefixes,
     private readonly slots: ServedSlots,
+    private readonly history: RemovalHistory,
   ) {}
 
   /** Returns true if the key belongs to another shard. */
@@ -216,7 +218,8 @@ export class Entries {
    * key in its home does, whether it is kept here or not.
    */
   isExempt(slot: number): boolean {
-    if (this.records.kept(slot) === Kept.no) return false;
+    const kept = this.records.kept(slot);
+    if (kept === Kept.no || kept === Kept.untilDue) return false;
     const start = this.keyStart(slot);
     return !this.shared.isCopy(this.buffer(slot), start, start + this.records.keyLength(slot));
   }
@@ -271,6 +274,7 @@ export class Entries {
   drop(slot: number, why: Removal): void {
     if (this.listener !== null) this.reportRemoval(slot, why);
     const { state, records, blocks } = this;
+    if (!this.isHidden(slot)) this.history.removed(records.get(slot, Field.hash));
     if (state.late.active) {
       state.late.valueChanges(slot);
       state.late.keyGoes(slot);
@@ -304,6 +308,7 @@ export class Entries {
     const { records, state } = this;
     const { databases, index, late, timers } = state;
     if (late.active) late.keyGoes(slot);
+    this.history.removed(records.get(slot, Field.hash));
     const before = records.database(slot);
     const ttl = records.hasDue(slot) ? 1 : 0;
     const timed = timers.has(slot) ? 1 : 0;

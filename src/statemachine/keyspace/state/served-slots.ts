@@ -15,6 +15,10 @@ export interface SlotUses {
   readonly isMoving: boolean;
   /** Returns the error for a slot that is not served, which is usually MOVED. */
   refusalFor(slot: number): string;
+  /**
+   * Returns what follows the index in a position: `@SHARD@EPOCH`, or nothing for the only shard.
+   */
+  positionSuffix(slot: number): string;
 }
 
 export class ServedSlots {

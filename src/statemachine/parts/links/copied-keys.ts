@@ -23,7 +23,7 @@ import { byWall, deadlineAtWall, imposed, isImposed } from '../../keyspace/recor
 import { isTree } from '../../keyspace/trees/collection.js';
 import { openDump } from '../../payloads/dump-format.js';
 import { type ApplyContext, neededLevel } from '../../specs/command-spec.js';
-import { removeKey } from '../../specs/key-access.js';
+import { invalidateAbsent, removeKey } from '../../specs/key-access.js';
 import { stringBytesMax } from '../../specs/spec-helpers.js';
 import { unpackWords } from './packed-words.js';
 
@@ -96,7 +96,8 @@ function deadlineOf({ keyspace }: ApplyContext, wallMs: number, marks: readonly 
 function removeCopy(context: ApplyContext, args: Args, key: number): void {
   // Clusters that copy from here may still have a key that was evicted, and peek() tells them.
   const slot = context.peek(args, key);
-  if (slot !== ABSENT) removeKey(context, args, key, slot);
+  if (slot === ABSENT) invalidateAbsent(context, args, key);
+  else removeKey(context, args, key, slot);
 }
 
 function restoreCopy(context: ApplyContext, args: Args, key: number, due: number): void {

@@ -97,6 +97,8 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (next === null || !isStorable(setting, '')) return reply.error(noPosition);
   const hasLines = context.level >= linesLevel && next.version !== undefined;
   if (hasLines && next.version !== links.get(versionSetting)) return reply.error(changedError);
+  // A whole copy does not name the absent keys that the other cluster has deleted.
+  if (next.copies !== null && next.copies !== 'keep') keyspace.history.fence();
   const since = keyspace.changes;
   const missing: number[] = [];
   for (let key = firstKey; key < args.count; key += argumentsOfKey) {

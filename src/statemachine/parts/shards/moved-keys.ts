@@ -42,6 +42,8 @@ export const KeyMark = {
   counted: 16,
   proven: 32,
 } as const;
+/** No bit is left for Kept.untilDue, so it has two that otherwise exclude each other. */
+export const untilDueMarks = KeyMark.kept | KeyMark.evictable;
 export const USES_SHIFT = 6;
 
 /** Maximum length of the numbers and facts that follow a text in a record. */
@@ -183,6 +185,7 @@ export class MovedKeys {
     this.bytes[this.length++] =
       (deadline === 0 ? 0 : KeyMark.due) |
       (keyspace.kept(record) === Kept.waitedFor ? KeyMark.kept : 0) |
+      (keyspace.kept(record) === Kept.untilDue ? untilDueMarks : 0) |
       (keyspace.isEdited(record) ? KeyMark.edited : 0) |
       (keyspace.level < reclaimLevel ? 0 : this.evictionMarks(record));
     if (deadline !== 0) {

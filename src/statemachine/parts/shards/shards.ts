@@ -1,5 +1,7 @@
 /** Holds the state of a shard, and tells the keyspace which slots it serves. */
+
 import { HASH_SLOTS } from '../../bytes/hash-slot.js';
+import { sha1Hex } from '../../bytes/sha1.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import { SlotUse } from '../../keyspace/state/served-slots.js';
 import { servedSlots } from './giving.js';
@@ -11,6 +13,7 @@ import {
   type RuleFacts,
   type ShardState,
   shardOf,
+  tokenEpoch,
 } from './shard-state.js';
 import { hasSlot, type SlotRanges, subtract } from './slot-ranges.js';
 
@@ -22,6 +25,8 @@ export function slotTable(slots: SlotRanges): Uint8Array {
   for (const [first, last] of slots) table.fill(1, first, last + 1);
   return table;
 }
+
+const isAlone = (state: ShardState | null) => state === null || state.shards.length === 1;
 
 export class Shards {
   /** Null unless the cluster is a shard. */
@@ -48,6 +53,8 @@ export class Shards {
   use(state: ShardState | null): void {
     if (state === this.state) return;
     const { keyspace, served: before } = this;
+    // Positions name no shard from now on, like those from before there were others.
+    if (isAlone(state) && !isAlone(this.state)) keyspace.history.fence();
     this.state = state;
     this.version++;
     this.served = state === null ? allSlots : servedSlots(state);
@@ -57,11 +64,13 @@ export class Shards {
       for (const [first, last] of heldSlots(state)) uses.fill(SlotUse.paused, first, last + 1);
       for (const [first, last] of this.served) uses.fill(SlotUse.served, first, last + 1);
       const isTaking = openTakings(state).length > 0;
+      const shownId = sha1Hex(`shard ${state.id}`);
       keyspace.slots.use({
         uses,
         hasForeignKeys: isTaking || state.leftovers.length > 0,
         isMoving: isTaking || state.giving !== null || state.moves.some(({ outcome }) => !outcome),
         refusalFor: (slot) => refusalFor(state, slot),
+        positionSuffix: (slot) => (isAlone(state) ? '' : `@${shownId}@${tokenEpoch(state, slot)}`),
       });
     }
     const [left, arrived] = [subtract(before, this.served), subtract(this.served, before)];

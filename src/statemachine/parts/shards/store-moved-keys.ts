@@ -8,7 +8,7 @@ import { Collection, HANDLE_BYTES, isTree, setRootIn } from '../../keyspace/tree
 import type { ItemTree } from '../../keyspace/trees/item-tree.js';
 import { lengthBytes, readLength } from '../../keyspace/trees/lengths.js';
 import { handleOf } from '../../values/tree-access.js';
-import { KeyMark, RecordKind, USES_SHIFT } from './moved-keys.js';
+import { KeyMark, RecordKind, USES_SHIFT, untilDueMarks } from './moved-keys.js';
 import { reclaimLevel } from './shard-state.js';
 
 /** The items of a value of any type, without their meaning. */
@@ -78,7 +78,7 @@ class BatchReader {
       const type = this.byte();
       this.deadline();
       if (isTree(type)) this.text(this.value);
-      return (this.marks & KeyMark.evictable) !== 0;
+      return (this.marks & untilDueMarks) === KeyMark.evictable;
     }
     this.number();
     this.number();
@@ -206,7 +206,8 @@ class BatchReader {
   }
 
   private mark(record: number): void {
-    if (this.marks & KeyMark.kept) this.keyspace.keepKey(record);
+    if ((this.marks & untilDueMarks) === untilDueMarks) this.keyspace.keepUntilDue(record);
+    else if (this.marks & KeyMark.kept) this.keyspace.keepKey(record);
     if (this.marks & KeyMark.edited) this.keyspace.markEdited(record);
     if (this.marks & KeyMark.counted && this.keyspace.level >= reclaimLevel) {
       this.keyspace.setUses(record, this.marks >>> USES_SHIFT, (this.marks & KeyMark.proven) !== 0);

@@ -1,0 +1,130 @@
+/**
+ * Remembers enough of the newest entries to tell whether a key was written or invalidated after one
+ * of them. A write leaves its version in the key, so it costs nothing here. A removal leaves the
+ * hash of the key, and a fence its prefix. Whatever is forgotten or ambiguous counts as a change.
+ *
+ * While an entry is applied, things are only appended, so undoing a script cuts them off.
+ */
+import { agreedLimits } from '../../../agreed-limits.js';
+import type { Budget } from '../../bytes/budget.js';
+import type { ByteRange } from '../../bytes/byte-ranges.js';
+import { startsWith } from '../../bytes/prefixes.js';
+import { IntRing } from '../memory/int-ring.js';
+
+/** Members below this level keep no history, and know no guarded fills (levels.ts). */
+export const guardedFillsLevel = 10;
+
+/** The entry `index` has invalidated all keys with this prefix, in all databases. */
+export interface Fence {
+  readonly index: number;
+  readonly prefix: Uint8Array;
+}
+
+type HistoryLimits = Readonly<
+  Record<'historyEntriesMax' | 'historyRemovalsMax' | 'historyFencesMax', number>
+>;
+
+const allKeys = new Uint8Array(0);
+/** The number of hashes that are compared in one step of a budget. */
+const hashesPerStep = 64;
+
+export class RemovalHistory {
+  /** The newest entry that has ended. */
+  index = 0;
+  /** For each entry: the newest version of a key at its end, and the number of removals so far. */
+  readonly versions: IntRing;
+  readonly removalCounts: IntRing;
+  /** The hashes of the keys that these entries have removed. */
+  readonly removals: IntRing;
+  readonly fences: Fence[] = [];
+  /** The hashes of the current entry. One more than `removals` holds stands for any number. */
+  private readonly pending: number[] = [];
+  private readonly savepoints: (readonly [pending: number, fences: number])[] = [];
+
+  constructor(private readonly limits: HistoryLimits = agreedLimits) {
+    this.versions = new IntRing(limits.historyEntriesMax);
+    this.removalCounts = new IntRing(limits.historyEntriesMax);
+    this.removals = new IntRing(limits.historyRemovalsMax);
+  }
+
+  /** False until an entry has ended at the level of guarded fills. */
+  get hasBegun(): boolean {
+    return this.versions.length > 0;
+  }
+
+  removed(hash: number): void {
+    const { pending } = this;
+    if (this.hasBegun && pending.length <= this.limits.historyRemovalsMax) pending.push(hash);
+  }
+
+  /** Invalidates all keys with this prefix, by default all. */
+  fence(prefix: Uint8Array = allKeys): void {
+    if (!this.hasBegun) return;
+    const isFull = this.fences.length >= 2 * this.limits.historyFencesMax;
+    if (isFull && this.fences.at(-1)!.prefix.length === 0) return;
+    const length = isFull ? 0 : Math.min(prefix.length, agreedLimits.fenceBytesMax);
+    const kept = length === 0 ? allKeys : new Uint8Array(prefix.subarray(0, length));
+    this.fences.push({ index: this.index + 1, prefix: kept });
+  }
+
+  /** `version` is the newest version of a key. */
+  endEntry(index: number, version: number): void {
+    const { pending, fences, versions, removalCounts } = this;
+    const before = this.hasBegun ? removalCounts.at(0) : 0;
+    const count = before + pending.length;
+    // Both numbers wrap at 32 bits, so no two that are compared may be that far apart.
+    if (this.hasBegun && ((version ^ versions.at(0)) | (count ^ before)) >>> 30 !== 0) this.fence();
+    for (const hash of pending) this.removals.push(hash);
+    pending.length = 0;
+    versions.push(version);
+    removalCounts.push(count);
+    this.index = index;
+    const surplus = fences.length - this.limits.historyFencesMax;
+    // The oldest fence that stays covers those that are forgotten.
+    if (surplus > 0)
+      fences.splice(0, surplus + 1, { index: fences[surplus]!.index, prefix: allKeys });
+  }
+
+  /** Forgets everything, because another log begins. */
+  clear(): void {
+    for (const ring of [this.versions, this.removalCounts, this.removals]) ring.clear();
+    this.fences.length = 0;
+    this.pending.length = 0;
+  }
+
+  /**
+   * Returns the newest version at the end of the entry `index`, if the key was certainly neither
+   * removed nor fenced since then. Returns null otherwise.
+   */
+  versionIfValid(
+    index: number,
+    key: ByteRange,
+    hash: number,
+    budget: Pick<Budget, 'visited'>,
+  ): number | null {
+    const { pending, fences, removals, removalCounts } = this;
+    const age = this.index - index;
+    if (age < 0 || age >= this.versions.length) return null;
+    const count = (removalCounts.at(0) - removalCounts.at(age)) >>> 0;
+    if (count > removals.length || pending.length > this.limits.historyRemovalsMax) return null;
+    budget.visited((count + pending.length) / hashesPerStep);
+    if (pending.includes(hash) || removals.includes(hash, count)) return null;
+    for (let at = fences.length - 1; at >= 0 && fences[at]!.index > index; at--) {
+      budget.visited(1);
+      if (startsWith(key.bytes, key.start, key.end, fences[at]!.prefix)) return null;
+    }
+    return this.versions.at(age);
+  }
+
+  beginUndoable(): void {
+    this.savepoints.push([this.pending.length, this.fences.length]);
+  }
+
+  keepChanges(): void {
+    this.savepoints.pop();
+  }
+
+  undoChanges(): void {
+    [this.pending.length, this.fences.length] = this.savepoints.pop()!;
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * The history of removals as a part of the state, and TGCACHE FENCE. A snapshot has a line of JSON
+ * with the fences and the lengths of the rings, followed by the bytes of the rings.
+ */
+import { latin1Bytes, latin1Text, textOfBytes } from '../../bytes/latin1.js';
+import { corrupt } from '../../keyspace/snapshots/snapshot-format.js';
+import { guardedFillsLevel, type RemovalHistory } from '../../keyspace/state/removal-history.js';
+import type { WriteSpec } from '../../specs/command-spec.js';
+import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
+import type { Part, PartHost, PartView } from '../part.js';
+import { ChunkedText, tableView } from '../text-chunks.js';
+
+const chunkKind = 104;
+
+interface Head {
+  readonly index: number;
+  readonly lengths: readonly number[];
+  readonly fences: readonly (readonly [index: number, prefix: string])[];
+}
+
+const ringsOf = ({ versions, removalCounts, removals }: RemovalHistory) => [
+  versions,
+  removalCounts,
+  removals,
+];
+
+function openView(history: RemovalHistory): PartView {
+  if (!history.hasBegun) return tableView(chunkKind, 0, []);
+  const rings = ringsOf(history).map((ring) => new Uint8Array(ring.copy().buffer));
+  const head: Head = {
+    index: history.index,
+    lengths: rings.map(({ length }) => length),
+    fences: history.fences.map(({ index, prefix }) => [index, latin1Text(prefix)]),
+  };
+  const line = `${JSON.stringify(head)}\n`;
+  function* texts() {
+    yield line;
+    for (const bytes of rings) yield textOfBytes(bytes, 0, bytes.length);
+  }
+  return tableView(
+    chunkKind,
+    head.lengths.reduce((sum, each) => sum + each, line.length),
+    texts(),
+  );
+}
+
+class HistoryRestorer extends ChunkedText {
+  finish(length: string | null, { keyspace: { history } }: PartHost): RemovalHistory {
+    const { text } = this;
+    if (text.length !== Number(length ?? 0)) throw corrupt('history of removals');
+    if (text === '') return history;
+    let at = text.indexOf('\n') + 1;
+    const head = JSON.parse(text.slice(0, at)) as Head;
+    history.index = head.index;
+    for (const [index, prefix] of head.fences)
+      history.fences.push({ index, prefix: latin1Bytes(prefix) });
+    for (const [nth, ring] of ringsOf(history).entries()) {
+      const bytes = latin1Bytes(text.slice(at, at + head.lengths[nth]!));
+      for (const value of new Int32Array(bytes.buffer)) ring.push(value);
+      at += bytes.length;
+    }
+    return history;
+  }
+}
+
+export const fenceSpec: WriteSpec = {
+  ...writeSpec(
+    473,
+    'fence',
+    3,
+    {
+      keys: { ...noKeys, prefixAt: 2 },
+      group: 'generic',
+      flags: ['fast', 'noscript', 'no_multi'],
+      since: '7.2.4',
+      level: guardedFillsLevel,
+      summary:
+        'Refuses all guarded fills under a prefix whose positions are older than this command.',
+      syntax: 'prefix',
+    },
+    noCheck,
+    ({ keyspace }, args, reply) => {
+      keyspace.history.fence(args.view(2));
+      reply.ok();
+    },
+  ),
+  container: 'tgcache',
+};
+
+export const historyPart: Part<RemovalHistory> = {
+  commands: [fenceSpec],
+  create: ({ keyspace }) => keyspace.history,
+  stored: {
+    name: 'removal-history',
+    chunkKind,
+    openView,
+    restorer: () => new HistoryRestorer(chunkKind),
+  },
+  beginLog: (history) => history.clear(),
+};
