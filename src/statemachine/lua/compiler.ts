@@ -61,6 +61,12 @@ const depthMax = 150;
 const parserBytesMax = 350_000;
 /** The steps and the stack space of an operation include a list of up to this many values. */
 export const shortListMax = 32;
+/**
+ * Steps count neither assignments and constants nor the conditions of loops. So this many tokens of
+ * code count as work where they run.
+ */
+const chargedTokensMin = 256;
+const tokensPerStep = 16;
 /** Number of registers that the next call of a function overwrites in any case. */
 const callRegisters = 3;
 /** Maximum number of slots that are emptied one by one. */
@@ -151,6 +157,8 @@ class Compiler {
   /** For each function, one that creates it from the variables that it captures. */
   private readonly makers: string[] = [];
   private level = 0;
+  /** Number of tokens that have not been charged. */
+  private tokens = 0;
   private scope: FunctionScope;
 
   constructor(
@@ -177,6 +185,7 @@ class Compiler {
 
   private advance(): Token {
     const { token } = this;
+    this.tokens++;
     this.lineBefore = token.line;
     this.token = this.ahead ?? this.lexer.next();
     this.ahead = null;
@@ -353,15 +362,25 @@ class Compiler {
   // Statements
 
   private block(): string {
+    const before = this.tokens;
     let js = '';
-    for (;;) {
+    for (let isLast = false; !isLast; ) {
       const { kind, text } = this.token;
-      if (kind === 'end' || (kind === 'keyword' && blockEnds.has(text))) return js;
-      const isLast = this.is('return') || this.is('break');
-      js += this.deeper(() => this.statement());
+      if (kind === 'end' || (kind === 'keyword' && blockEnds.has(text))) break;
+      isLast = this.is('return') || this.is('break');
+      const statement = this.deeper(() => this.statement());
+      js += this.charging(before, ';') + statement;
       this.take(';');
-      if (isLast) return js;
     }
+    return js;
+  }
+
+  /** Returns code that counts the tokens after the first `before` as work, if they are many. */
+  private charging(before: number, separator: string): string {
+    const tokens = this.tokens - before;
+    if (tokens < chargedTokensMin || !this.options.isBounded) return '';
+    this.tokens = before;
+    return `V.budget.work(${tokens / tokensPerStep})${separator}`;
   }
 
   /** Compiles a block with its own variables. */
@@ -402,9 +421,10 @@ class Compiler {
 
   /** The slots from `from` on are free after the condition. */
   private condition(from = this.scope.top): string {
+    const before = this.tokens;
     const test = testOf(this.expression());
     const clearing = this.clearing(test, from);
-    return clearing === '' ? test : `K=${test},${clearing},K`;
+    return this.charging(before, ',') + (clearing === '' ? test : `K=${test},${clearing},K`);
   }
 
   /** The branches follow each other, because V8 parses a chain of `else if` recursively. */

@@ -134,6 +134,7 @@ export const holders = [
 export const droppers = [
   inList('#big()'),
   inList('big():sub(1, 20)'),
+  inList('table.concat({1e12 + i, pad}):sub(1, 13)'),
   inList("big():match('^....................')"),
   inList('cjson.decode(\'["a string that stays","\' .. big() .. \'"]\')[1]'),
   inList("table.concat({'equal', pad})"),
@@ -182,6 +183,9 @@ const programs: readonly ((draw: Draw) => string)[] = [
     `end while true do end`,
   (d) => `return #loadstring('return {' .. ('{x=1},'):rep(${d.upTo(80_000)}) .. '}')()`,
   (d) => `local x = 0 ${'x = x + #s '.repeat(d.upTo(1e6))}`,
+  (d) =>
+    `local c, f = coroutine, function() end ` +
+    d.of(['f(f()) ', 'f = function() end ']).repeat(d.upTo(20_000)),
   (d) => `return #'${'text'.repeat(d.upTo(5e6))}'`,
 ];
 

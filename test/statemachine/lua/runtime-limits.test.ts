@@ -41,6 +41,13 @@ it.each([
 });
 
 it.each([
+  ['assignments', `while true do ${'do a, b = b, a end '.repeat(100)} end`],
+  ['a condition', `while type(${'a + b,'.repeat(30)}${'a + '.repeat(99)}b) do end`],
+])('long code with %s is work', (_, loop) => {
+  expect(evaluate(`local a, b = 1, 2 ${loop}`, limitedMachine(0, 10_000))).toMatch(/more work/);
+});
+
+it.each([
   ['many blocks', 'do local a = n n = a end '.repeat(500)],
   ['many assignments', 'n, n = n, n '.repeat(500)],
   ['many loops', 'for i = 1, 0 do end '.repeat(200)],
@@ -81,8 +88,10 @@ itLong('the deepest source that is accepted can be called at the end of the stac
         'local f f = setmetatable({}, {__call = function(_, n, ...) ' +
         'if n > 0 then f(n - 1, ...) else deep() end end}) ' +
         'for n = 20, 1, -1 do if pcall(function() f(n, many(1000)) end) then return 1 end end';
-      let depth = 150;
-      while (/syntax levels/.test(evaluate(source(depth)))) depth--;
+      let depth = 0;
+      for (let more = 128; more >= 1; more /= 2) {
+        if (!/syntax levels/.test(evaluate(source(depth + more)))) depth += more;
+      }
       expect(depth).toBeGreaterThan(5);
       expect(evaluate(`${source(depth)} `)).toBe(':1\r\n');
     }
