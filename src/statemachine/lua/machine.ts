@@ -11,7 +11,7 @@ import { isQuickPower, pow } from './elementary.js';
 import { Filling } from './filling.js';
 import type { LibraryMemory } from './library-memory.js';
 import { numberOfText, textOfNumber } from './numbers.js';
-import { Reachable } from './reachable.js';
+import { isImmediate, Reachable } from './reachable.js';
 import { sizeOfString, sizes } from './sizes.js';
 import { Table } from './table.js';
 import {
@@ -98,6 +98,8 @@ export class Machine {
   private keptBytes = 0;
   /** Number of times that the memory was counted. */
   private counts = 0;
+  /** True after a count in this script, which has left no spare memory for the values of places. */
+  private isCounted = false;
   private stepsMax = 0;
   /** Number of steps that were available so far. */
   private stepsGiven = 0;
@@ -125,6 +127,7 @@ export class Machine {
     this.running = null;
     this.hasCoroutines = false;
     this.keptBytes = 0;
+    this.isCounted = false;
   }
 
   /** Counts memory that stays until the end of the script. */
@@ -149,6 +152,7 @@ export class Machine {
   countMemory(roots: readonly Held[]): Reachable {
     const { budget, library } = this;
     const found = new Reachable(++this.counts, library, budget.bytesMax, budget.stepsLeft);
+    this.isCounted = true;
     found.bytes = this.keptBytes;
     found.count([this.frame, roots, library?.changed]);
     return found;
@@ -453,7 +457,10 @@ export class Machine {
     if (Number.isNaN(key)) throw this.fault('table index is NaN', site);
     this.comparing(key);
     const grown = table.set(key, value);
-    if (grown === 0) return;
+    if (grown === 0) {
+      if (this.isCounted && !isImmediate(value)) this.budget.allocate(sizes.string);
+      return;
+    }
     this.budget.allocate(grown);
     const { length } = table.list;
     const isFull = length > elementsMax || table.placeCount - length > fieldsMax;

@@ -4,16 +4,17 @@ import { Coroutine } from './coroutine.js';
 import type { LibraryMemory } from './library-memory.js';
 import { sizeOfString, sizes } from './sizes.js';
 import { Table } from './table.js';
-import { Cell, type Held, type Holder, type LuaFunction } from './value.js';
+import { Cell, type Held, type Holder, type LuaFunction, type Value } from './value.js';
 
 const objectSteps = 4;
+const lookupSteps = 2;
 const stringSteps = 12;
 /** V8 hashes only the length of longer strings, and so compares all that have the same one. */
 const hashedLengthMax = 16_383;
 const collisionBytesPerStep = 1024;
 /**
  * A string counts once if it is remembered, and otherwise in each place. Beyond the first number,
- * only long ones are worth that memory. The second is half of what a Set holds.
+ * only long ones are worth that memory. The second is half of what a Map holds.
  */
 const rememberedMax = { short: 2 ** 16, long: 2 ** 23 };
 const longStringMin = 256;
@@ -28,11 +29,17 @@ export function intern(text: string): string {
   return text;
 }
 
+/** Returns true if the value takes no memory beside its place. */
+export function isImmediate(value: Value): boolean {
+  if (typeof value === 'number') return value === (value | 0);
+  return value === undefined || typeof value === 'boolean';
+}
+
 export class Reachable {
   bytes = 0;
   steps = 0;
   private readonly pending: Exclude<Held, undefined | boolean | number | string>[] = [];
-  private readonly strings = new Set<string>();
+  private readonly strings = new Map<string, string>();
   /** Number of different strings of each length above `hashedLengthMax`. */
   private readonly collisions = new Map<number, number>();
 
@@ -92,7 +99,23 @@ export class Reachable {
     this.steps += length / copiedBytesPerStep;
     if (length > hashedLengthMax) this.collisions.set(length, others + 1);
     const most = length < longStringMin ? rememberedMax.short : rememberedMax.long;
-    if (this.strings.size < most) this.strings.add(text);
+    if (this.strings.size < most) this.strings.set(text, text);
+  }
+
+  /** Counts the value of an element, and returns it or an equal one that has been counted. */
+  private addElement(value: Value): Value {
+    if (typeof value !== 'string' || sizeOfString(value.length) > 0) {
+      if (!isImmediate(value)) this.bytes += sizes.slot;
+      this.add(value);
+      return value;
+    }
+    // The replies for many hashes repeat the same few names.
+    this.steps += lookupSteps;
+    const known = this.strings.get(value);
+    if (known !== undefined) return known;
+    this.bytes += sizes.string;
+    if (this.strings.size < rememberedMax.short) this.strings.set(value, value);
+    return value;
   }
 
   private visitList(values: readonly Held[]): void {
@@ -118,7 +141,7 @@ export class Reachable {
     if (table.isFixed) return;
     if (table.meta !== null) this.add(table.meta);
     const { list, placeCount } = table;
-    for (const value of list) this.add(value);
+    for (let at = 0; at < list.length; at++) list[at] = this.addElement(list[at]);
     for (let place = list.length; place < placeCount; place++) {
       this.add(table.keyAt(place));
       this.add(table.valueAt(place));

@@ -9,7 +9,7 @@ export const sizes = {
   table: 112,
   /** An element of a list, a variable that a function captures, or a field of a constructor. */
   place: 48,
-  /** An element of a frame or of a list of results, unless it is a string. */
+  /** A place without its value. */
   slot: 16,
   /** The spare places that V8 reserves when a short list first grows. */
   shortList: 128,

@@ -62,13 +62,13 @@ export class Table {
     return this.list.length + (this.pairs?.length ?? 0) / 2;
   }
 
-  /** The memory of the table, without the objects and long strings in it. */
+  /** The memory of the table, without the values of its list, objects and long strings. */
   get ownBytes(): number {
     const { length } = this.list;
     const fields = this.placeCount - length;
-    if (!this.hasGrown) return sizes.table + (length + fields) * sizes.place;
-    const spare = length > 0 ? sizes.shortList : 0;
-    return sizes.table + spare + length * sizes.place + fields * sizes.field;
+    if (!this.hasGrown) return sizes.table + length * sizes.slot + fields * sizes.place;
+    const least = length > 0 ? sizes.slot + sizes.shortList : 0;
+    return sizes.table + Math.max(least, length * sizes.slot) + fields * sizes.field;
   }
 
   /**

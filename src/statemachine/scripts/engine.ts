@@ -3,6 +3,7 @@
  * undone before the next one. Otherwise a node that starts from a snapshot, which does not contain
  * them, would get other results.
  */
+
 import { agreedLimits } from '../../agreed-limits.js';
 import { isFailedAllocation } from '../../errors.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -21,6 +22,7 @@ import {
   type Value,
 } from '../lua/value.js';
 import { redis8Level } from '../specs/newer-options.js';
+import { borrowedBytes } from '../specs/reply-limit.js';
 import {
   type FindCommand,
   revisedLevel,
@@ -153,11 +155,15 @@ export class Engine {
     const database = running?.context.database ?? 0;
     let replyBytes = 0;
     const { frame } = machine;
+    // A transaction borrows for all its replies together.
+    const borrows = this.level >= realCostLevel && budget.isCommandAlone;
+    const spareBytes = () => (borrows ? borrowedBytes(running!.context.keyspace) : 0);
     // While a library is loaded, LibraryMemory keeps all its tables.
     budget.beginScript(running !== null && this.level >= realCostLevel ? this.countMemory : null);
     try {
       const value = work();
-      if (running !== null && budget.isLimited) replyBytes = measureResult(value, machine);
+      if (running !== null && budget.isLimited)
+        replyBytes = measureResult(value, machine, spareBytes);
       redis.end(value);
       this.keep(running);
       return value;

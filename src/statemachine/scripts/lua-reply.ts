@@ -146,7 +146,7 @@ export class LuaSink implements ReplySink {
 
   array(length: number): void {
     const table = new Table();
-    this.begin(length, table, (value) => table.list.push(value));
+    this.begin(length, table, (value) => table.append(value));
   }
 
   map(length: number): void {

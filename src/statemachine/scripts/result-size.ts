@@ -15,15 +15,29 @@ const replyCopies = 2;
 /** The fields whose strings replyValue() may send. */
 const textFields = ['err', 'ok', 'big_number'];
 
-/** Returns the memory of the reply. @throws CapacityError if it does not fit. */
-export function measureResult(value: Value, machine: Machine): number {
+type ReplyBudget = Pick<Budget, 'allocate' | 'work'>;
+
+/**
+ * Returns the memory of the reply beyond `spareBytes`, which do not count.
+ * @throws CapacityError if it does not fit.
+ */
+export function measureResult(value: Value, machine: Machine, spareBytes: () => number): number {
+  const { budget } = machine;
   machine.hold(value);
   const reply = machine.holdAllocations();
-  count(value, machine.budget, 0);
+  let spare: number | undefined;
+  const allocate = (bytes: number) => {
+    if (bytes <= budget.bytesLeft) return budget.allocate(bytes);
+    spare ??= spareBytes();
+    const borrowed = Math.min(spare, bytes);
+    spare -= borrowed;
+    budget.allocate(bytes - borrowed);
+  };
+  count(value, { allocate, work: (steps) => budget.work(steps) }, 0);
   return reply.ownBytes;
 }
 
-function count(value: Value, budget: Budget, depth: number): void {
+function count(value: Value, budget: ReplyBudget, depth: number): void {
   budget.allocate(replyCopies * (elementBytes + (typeof value === 'string' ? value.length : 0)));
   if (!(value instanceof Table) || depth >= depthMax) return;
   budget.work(1 + value.list.length);
@@ -34,7 +48,7 @@ function count(value: Value, budget: Budget, depth: number): void {
   }
 }
 
-function countFields(table: Table, budget: Budget, depth: number): void {
+function countFields(table: Table, budget: ReplyBudget, depth: number): void {
   for (const name of textFields) {
     const text = table.get(name);
     if (typeof text === 'string') count(text, budget, depth);

@@ -162,6 +162,9 @@ const programs: readonly ((draw: Draw) => string)[] = [
   (d) =>
     `local t for i = 1, ${d.upTo(2e6)} do local u = t t = ` +
     `${d.of(['function() return u end', 'function() u = i end', 'setmetatable({}, u)'])} end`,
+  (d) =>
+    `local t = {} for i = 1, ${d.upTo(2000)} do t[i] = {s:byte(1, -1)} end ` +
+    `for _, u in ipairs(t) do for i = 1, #u do u[i] = ${d.of(['i / 7', 's:sub(i)'])} end end`,
   (d) => `local t = {1} for i = 1, ${d.upTo(60)} do t = {t, t} end return t`,
   (d) =>
     `local t = {} for i = 1, ${d.upTo(1e6)} do t[i] = s end return ` +

@@ -84,7 +84,13 @@ const jobs = 150_000;
 
 export const ordinaryCases: readonly OrdinaryCase[] = [
   { title: 'BullMQ addBulk', count: jobs, prepare: nothing, run: bullmq('addBulk') },
-  { title: 'BullMQ getJobs', count: 100_000, run: bullmq('getJobs') },
+  { title: 'BullMQ getJobs', count: 70_000, run: bullmq('getJobs') },
+  {
+    title: 'BullMQ getJobs of more than fit',
+    count: 120_000,
+    run: bullmq('getJobs'),
+    isRefused: true,
+  },
   { title: 'BullMQ drain', count: jobs, run: bullmq('drain') },
   { title: 'BullMQ clean', count: jobs, prepare: bullmq('addBulk'), run: bullmq('clean') },
   {

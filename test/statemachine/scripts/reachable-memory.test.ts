@@ -67,15 +67,22 @@ it.each(['KEYS *', 'SORT list ALPHA GET #', 'SUNION set none set', 'JSON.GET jso
     at.run('RPUSH', 'list', ...numbers);
     at.run('SADD', 'set', ...numbers);
     at.run('JSON.SET', 'json', '$', `[${numbers}]`);
-    for (let garbage = 298_000; garbage > 240_000; garbage -= 4000) {
+    for (let garbage = 298_000; garbage > 240_000; garbage -= quickOr(20_000, 4000)) {
       const source = `string.rep('x', ${garbage}) redis.call(unpack(ARGV))`;
       expect(at.run('EVAL', source, '0', ...text.split(' '))).toBe(nil);
     }
   },
 );
 
+it('small integers and equal names take little, until they are replaced', () => {
+  const list = (value: string) => `local t = {} for i = 1, 12000 do t[i] = ${value} end `;
+  expect(evaluate(list('i'))).toBe(nil);
+  expect(evaluate(list("'name' .. i % 9"))).toBe(nil);
+  expect(evaluate(`${list('i')}for i = 1, #t do t[i] = 'name' .. i end`)).toMatch(noMemory);
+});
+
 it('each count is work', () => {
-  const source = programOf(`local t = {} for i = 1, N do t[i] = i end ${churn}`, 4000, 10_000);
+  const source = programOf(`local t = {} for i = 1, N do t[i] = i end ${churn}`, 9000, 10_000);
   expect(evaluate(source, limitedMachine(3_000_000, 20_000))).toBe(nil);
   expect(evaluate(source, limitedMachine(300_000, 20_000))).toMatch(/^-ERR .* more work/);
 });
@@ -120,7 +127,7 @@ describe('a function', () => {
     const found = commands.map((words) => counted(warm, words));
     expect(commands.map((words) => counted(restored(warm), words))).toEqual(found);
     // These figures must not change within a level.
-    expect(found.slice(0, 2).join(' ')).toMatchInlineSnapshot(`"999990232,136226 999987840,35563"`);
+    expect(found.slice(0, 2).join(' ')).toMatchInlineSnapshot(`"999990232,136546 999987808,35787"`);
   });
 });
 
