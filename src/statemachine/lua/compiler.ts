@@ -57,8 +57,11 @@ export interface Site {
 /** Maximum depth of nested statements and expressions. */
 const levelsMax = 200;
 const depthMax = 150;
-/** Maximum stack space for parsing one statement, in addition to that of the running functions. */
+/** Maximum stack space for parsing a function, and the part that is always free in V8. */
 const parserBytesMax = 350_000;
+const freeParserBytesMax = 100_000;
+/** Stack space of the parser for each enclosing statement. */
+const blockBytes = 800;
 /** The steps and the stack space of an operation include a list of up to this many values. */
 export const shortListMax = 32;
 /**
@@ -177,7 +180,9 @@ class Compiler {
     this.scope.takeSlot();
     const body = this.block();
     if (this.token.kind !== 'end') this.expected('<eof>');
-    const js = `${this.makers.join('')}return ${this.functionAround(['...A'], ['A'], body)};`;
+    const main = this.functionAround(['...A'], ['A'], body);
+    const made = this.isDeep ? `${this.maker(main)}(null)` : main;
+    const js = `${this.makers.join('')}return ${made};`;
     return { js, sites: this.sites };
   }
 
@@ -259,7 +264,9 @@ class Compiler {
 
   /** Checks the stack space of a statement, and returns the number of its registers. */
   private measure(js: string): number {
-    const { registers, parserBytes } = stackUseOf(js);
+    const { registers, parserBytes: ownBytes } = stackUseOf(js);
+    const parserBytes = ownBytes + this.level * blockBytes;
+    this.scope.parserBytes = Math.max(this.scope.parserBytes, parserBytes);
     if (parserBytes > parserBytesMax && this.options.isBounded) {
       throw new SyntaxFault('chunk has too many syntax levels', this.lineBefore, null);
     }
@@ -293,6 +300,17 @@ class Compiler {
   }
 
   // Functions
+
+  private get isDeep(): boolean {
+    return this.options.isBounded && this.scope.parserBytes > freeParserBytesMax;
+  }
+
+  /** Returns code for a function that creates the current one from what it captures. */
+  private maker(js: string): string {
+    const name = `M${this.makers.length}`;
+    this.makers.push(`function ${name}(U){return ${js}}`);
+    return this.isDeep ? `deep(${name},${this.scope.parserBytes - freeParserBytesMax})` : name;
+  }
 
   /** `first` has the values of the first slots of the frame. */
   private functionAround(parameters: readonly string[], first: readonly string[], body: string) {
@@ -341,9 +359,7 @@ class Compiler {
     const body = this.block();
     this.needEnd('end', 'function', line);
     const all = hasVarargs ? [...parameters, '...A'] : parameters;
-    const maker = `M${this.makers.length}`;
-    const js = this.functionAround(all, first, this.argument(arg) + body);
-    this.makers.push(`function ${maker}(U){return ${js}}`);
+    const maker = this.maker(this.functionAround(all, first, this.argument(arg) + body));
     const captured = this.scope.upvalues.map((each) => each.js).join();
     this.scope = outer;
     const list = captured === '' ? 'none' : `[${captured}]`;

@@ -651,19 +651,45 @@ function modulo(a: number, b: number): number {
   return a - Math.floor(a / b) * b;
 }
 
+/** Creates a function from what it captures, which is null for the function of a chunk. */
+type Maker = (captured: readonly Held[] | null) => LuaFunction;
+
+/** Checks the stack space wherever V8 may have to parse a deeply nested function. */
+function deepMaker(V: Machine, make: Maker, parserBytes: number): Maker {
+  const checked =
+    <Result>(run: (...given: Value[]) => Result) =>
+    (...given: Value[]) => {
+      const { stackLeft } = V;
+      V.takeRoom(metamethodBytes + 3 * passedBytes * given.length);
+      if (V.stackLeft < parserBytes) V.end();
+      const results = run(...given);
+      V.stackLeft = stackLeft;
+      return results;
+    };
+  return (captured) => {
+    // A chunk has just been parsed, perhaps outside of any script.
+    if (captured !== null && V.stackLeft < parserBytes) V.end();
+    const made = make(captured);
+    const run: LuaFunction = checked(made);
+    if (made.pausing !== undefined) run.pausing = checked(made.pausing);
+    return run;
+  };
+}
+
 /** The operations with which scripts call functions. */
 function callsOf(V: Machine): Operations {
   return {
     callee: (value: Value, site: number) => V.callee(value, site),
     isPaused,
     pausing: (value: Value, site: number) => V.pausing(value, site),
-    closure: (make: (captured: readonly Held[]) => LuaFunction, captured: readonly Held[]) => {
+    closure: (make: Maker, captured: readonly Held[]) => {
       const run = make(captured);
       const size = run.pausing === undefined ? sizes.function : sizes.routine;
       V.budget.allocate(size + captured.length * sizes.place);
       if (captured.length > 0) run.held = captured;
       return run;
     },
+    deep: (make: Maker, parserBytes: number) => deepMaker(V, make, parserBytes),
     cell: (value: Value) => new Cell(value, V.library?.isLoaded === false),
     assigning: (cell: Cell) => V.library?.assigning(cell),
     listed: (values: readonly Held[]) => V.listed(values),

@@ -45,8 +45,9 @@ export class FunctionScope {
   loops = 0;
   /** The variables of JavaScript with which numeric loops count. */
   readonly counters = new Set<string>();
-  /** The most registers that a statement needs (stack-use.ts). */
+  /** The most that one statement needs (stack-use.ts). */
   registers = 0;
+  parserBytes = 0;
   /** Number of table constructors around the current expression. */
   constructors = 0;
   private temporaries = 0;

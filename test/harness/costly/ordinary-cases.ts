@@ -31,7 +31,6 @@ const bullmq =
 const many =
   (make: (at: number) => string[], as: 'pipeline' | 'multi' = 'pipeline'): Act =>
   async (client, count) => {
-    // The pipelines of ioredis itself are too slow for so many commands.
     const send = ([name, ...words]: string[]) => client.call(name!, words);
     const commands = times(count, make);
     if (as === 'pipeline') return (await Promise.all(commands.map(send))).length;
