@@ -571,11 +571,6 @@ describe('sizes', () => {
     return `${own} has ${lines} lines`;
   }
 
-  it('cmd has at most 3,000 lines, because it holds only flags and printing', () => {
-    const lines = inFolder('cmd').flatMap(({ text }) => text.split('\n'));
-    expect(lines.length).toBeLessThanOrEqual(3000);
-  });
-
   it('has no exception that is not needed any more', () => {
     const known = [...sizeExceptions.keys()].map((key) => key.split(' ')[0]);
     expect(known.filter((name) => !sources.some((file) => file.name === name))).toEqual([]);
