@@ -56,7 +56,8 @@ export function addClusterCommands(program: Command): void {
     .action(showStatus);
   withNodes(cluster.command('verify'))
     .description('compare the data of the nodes; exit code 1 unless all are found equal')
-    .action((options) => verifyCluster(nodesOf(options).find(), print));
+    .option('--clear', 'accept the data after a dispute has ended, and delete the copies of it')
+    .action((options) => verifyCluster(nodesOf(options).find(), print, options.clear));
   withDir(cluster.command('stop').description('stop all nodes'))
     .option('--wipe', 'then delete the cluster and its data')
     .action(stop);

@@ -153,6 +153,9 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   const settings = config.settings.describe();
   if (Object.keys(settings).length > 0)
     logger.info({ settings }, 'settings that are not the default');
+  const shared = config.settings.describe(true);
+  if (Object.keys(shared).length > 0)
+    logger.info({ settings: shared }, 'shared settings, which apply only to a new cluster');
   const fault = await Promise.race([node.failed, stop.promise]);
   // A removed node can still answer its pending requests.
   if (fault === undefined || fault.code === 'REMOVED') await stopInTime(node);

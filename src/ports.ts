@@ -132,6 +132,8 @@ export interface UndoSpan {
   readonly through: LogMoment;
   /** The most keys that one of its entries has removed. */
   readonly lostKeys: number;
+  /** Present if a snapshot of another node replaced the state instead, directly after `through`. */
+  readonly replaced?: 'disputed' | 'outvoted';
 }
 
 /** Keeps the data from before a flush, after newer snapshots have replaced it. */

@@ -2,10 +2,12 @@
  * The checks of a cluster with their remedies, and the list of findings for all nodes together. The
  * console, `cluster status`, the log and the alerts all show these (server/diagnosis).
  */
-import type { Finding } from './node-reports.js';
+import type { Finding, Notice } from './node-reports.js';
 
 /** The most urgent check comes first. The names are public, as labels of a metric. */
 export const remedies = {
+  'lost-majority':
+    'Put their disks back, or stop all nodes and run tgcache-node recover at one with data.',
   'no-leader':
     'Start nodes until a majority of the voters runs, and check the network between them.',
   'hung-disk': 'Check the volume and the system log, and repair or replace the disk.',
@@ -60,12 +62,12 @@ export function duration(ms: number): string {
 
 /** Joins what several nodes have found. If they say the same about a node, the first one counts. */
 export function mergeFindings(found: readonly Finding[], hasLeader: boolean): Finding[] {
+  const isLost = ({ check }: Finding) => check === 'lost-majority';
+  const general = finding('no-leader', null, 'No leader: writes fail.');
+  const noLeader = found.some(isLost) ? { ...general, remedy: remedies['lost-majority'] } : general;
   const all = hasLeader
-    ? found
-    : [
-        finding('no-leader', null, 'No leader: writes fail.'),
-        ...found.filter(({ check }) => check !== 'no-leader'),
-      ];
+    ? found.filter((each) => !isLost(each))
+    : [noLeader, ...found.filter(({ check }) => check !== 'no-leader')];
   const merged = new Map<string, Finding>();
   for (const each of all) {
     const key = `${each.check} ${each.node ?? each.cause}`;
@@ -73,4 +75,14 @@ export function mergeFindings(found: readonly Finding[], hasLeader: boolean): Fi
   }
   const rank = ({ check }: Finding) => checkNames.indexOf(check);
   return [...merged.values()].sort((a, b) => rank(a) - rank(b));
+}
+
+/** Joins the equal notices of several nodes. */
+export function mergeNotices(all: readonly Notice[]): Notice[] {
+  const merged = new Map<string, Notice>();
+  for (const each of all) {
+    const nodes = new Set([...(merged.get(each.cause)?.nodes ?? []), ...each.nodes]);
+    merged.set(each.cause, { ...each, nodes: [...nodes].sort() });
+  }
+  return [...merged.values()];
 }

@@ -194,6 +194,8 @@ export interface SnapshotInfo {
   /** Number of writes since the last snapshot that changed a key. */
   readonly changes: number;
   readonly failed: boolean;
+  /** The last entries of the disputed states of which this node keeps a copy. */
+  readonly disputedIndexes: readonly number[];
   /** The last entry of the oldest state that can be extracted, or null without a log. */
   readonly earliest: { readonly index: number; readonly unixMs: number } | null;
 }
@@ -518,6 +520,8 @@ export interface GroupReport {
   readonly clusterId: string | null;
   /** Null until the node has a log. */
   memberStatus(): MemberStatus | null;
+  /** Returns the voters that run without their data, if the rest is no majority, or else none. */
+  emptiedMajority(): readonly string[];
   uncertainWrites(): UncertainWrites;
   /** Null until the node has a log. */
   readonly raftTimes: RaftTimes | null;

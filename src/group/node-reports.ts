@@ -180,6 +180,16 @@ export interface Finding {
   readonly remedy: string;
 }
 
+/** A setting that may not do what an operator expects. It changes no exit code and no alert. */
+export interface Notice {
+  /** The name of the check, such as `ignored-setting`. */
+  readonly check: string;
+  /** Empty if the notice concerns the whole cluster. */
+  readonly nodes: readonly string[];
+  readonly cause: string;
+  readonly remedy: string;
+}
+
 /** The state that a node reports. */
 export interface NodeFacts {
   /** Null if the node does not belong to a cluster yet. */
@@ -234,6 +244,8 @@ export interface NodeFacts {
   /** Nodes up to 0.7 do not report this field and the next one. */
   readonly health?: NodeHealth;
   readonly findings?: readonly Finding[];
+  /** Nodes up to 0.8 do not report this field. */
+  readonly notices?: readonly Notice[];
   /** The last comparison of the data of all nodes. It is absent before the first one. */
   readonly verification?: { readonly result: string; readonly ageMs: number };
 }

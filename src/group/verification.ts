@@ -24,6 +24,8 @@ export interface NodeVerdict {
   readonly differedAtMs: number;
   /** The last check that proved it right, or 0. A copy that equals only its source is no proof. */
   readonly provenIndex: number;
+  /** The last check that found a dispute. Leaders up to 0.8.0 do not set this field. */
+  readonly disputedIndex?: number;
   /** Number of differences in a row, each of a state that was new or repaired. */
   readonly differences: number;
 }
@@ -34,6 +36,10 @@ export interface Verification {
   readonly index: number;
   readonly atMs: number;
   readonly nodes: readonly NodeVerdict[];
+  /** The nodes that lost their data during a dispute, until an operator clears it. */
+  readonly overwritten?: readonly string[];
+  /** The last check with which an operator has done that. */
+  readonly clearedIndex?: number;
 }
 
 export interface CheckRequest {
@@ -41,6 +47,8 @@ export interface CheckRequest {
   readonly after: number | null;
   /** If false, the leader keeps a distance to the last check. */
   readonly isUrgent: boolean;
+  /** If true, the check clears a dispute that has ended. */
+  readonly clears?: boolean;
 }
 
 /** `result` is null until there is such a check. */
@@ -71,13 +79,20 @@ export function isNodeOut(
   return own?.isOut === true || wrongIndex > (last?.index ?? 0);
 }
 
+/** Returns the check that found the node in a dispute, or 0 if none has or it is decided. */
+export function openDisputeOf({ index }: Pick<Verification, 'index'>, node: NodeVerdict): number {
+  const disputedIndex = node.result === 'disputed' ? index : (node.disputedIndex ?? 0);
+  return disputedIndex > Math.max(node.provenIndex, node.differedIndex) ? disputedIndex : 0;
+}
+
 export function staysOut({ differences }: NodeVerdict): boolean {
   return differences > repairsMax;
 }
 
 /** Returns the worst result of any node. */
-export function overallResult({ nodes }: Verification): CheckResult {
+export function overallResult({ nodes, overwritten }: Verification): CheckResult {
   if (nodes.some(({ isOut }) => isOut)) return 'different';
+  if (overwritten !== undefined) return 'disputed';
   const worst = ['disputed', 'not checked'] as const;
   return worst.find((each) => nodes.some(({ result }) => result === each)) ?? 'equal';
 }

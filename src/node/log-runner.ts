@@ -131,12 +131,9 @@ export class LogRunner {
       onFatal: options.onFatal,
     });
     this.snapshotter = this.makeSnapshotter();
-    this.verifier = new Verifier({ ...parts, ...options, snapshotter: this.snapshotter });
-    this.scrubber = new Scrubber({
-      ...options,
-      driver: this.driver,
-      snapshotter: this.snapshotter,
-    });
+    const { driver, snapshotter, undo } = this;
+    this.verifier = new Verifier({ ...parts, ...options, snapshotter, undo });
+    this.scrubber = new Scrubber({ ...options, driver, snapshotter });
     parts.scrubber = this.scrubber;
     this.capacity = new CapacityRecorder({ ...parts, level: options.level });
     this.installer = this.makeInstaller();

@@ -128,7 +128,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       electionTicks,
     });
     this.ticker = this.makeTicker();
-    this.view = new ClusterView(config, adapters.level, () => clusterId() !== null);
+    this.view = new ClusterView(config, adapters.level, () => clusterId() !== null, incarnation);
     this.removalDetector = new RemovalDetector({ id, incarnation }, 2 * electionTicks, () =>
       this.view.connectedPeers(),
     );

@@ -303,6 +303,7 @@ export class NodeParts {
       state,
       consensus,
       logWatch,
+      view: this.options.view,
       memory: this.memory,
       damage: () => this.scrubber?.damage ?? null,
       snapshotter: () => this.snapshotter,

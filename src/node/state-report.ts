@@ -27,6 +27,7 @@ import type { AppliedState } from './consensus/applied-state.js';
 import type { Consensus } from './consensus/consensus.js';
 import type { LogWatch } from './consensus/log-watch.js';
 import { memberStatusOf } from './member-status.js';
+import type { ClusterView } from './members/cluster-view.js';
 import type { Holds } from './members/hold.js';
 import type { Freshness } from './operations/freshness.js';
 import type { UncertainCounts } from './operations/lost-operations.js';
@@ -48,6 +49,7 @@ export interface StateReportOptions {
   readonly state: AppliedState;
   readonly consensus: Consensus;
   readonly level: ClusterLevel;
+  readonly view: Pick<ClusterView, 'emptiedMajority'>;
   readonly logWatch: LogWatch;
   readonly memory: MemoryReport;
   /** Returns null until the node has a log. */
@@ -209,6 +211,10 @@ export class StateReport implements GroupReport {
 
   restoredBytes(): number {
     return this.options.state.loadingProgress.restoredBytes;
+  }
+
+  emptiedMajority(): readonly string[] {
+    return this.options.view.emptiedMajority();
   }
 
   damage(): DamageReport | null {

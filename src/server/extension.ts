@@ -4,7 +4,7 @@
  */
 
 import type { SessionReadSpec } from '../group/group.js';
-import type { Finding } from '../group/node-reports.js';
+import type { Finding, Notice } from '../group/node-reports.js';
 import type { Args } from '../resp/args.js';
 import type { KeySpec, WriteSpec } from '../statemachine/api/specs.js';
 import type { Client } from './clients/client.js';
@@ -83,6 +83,7 @@ export interface Extension {
   readonly checks?: readonly (() => void)[];
   /** Returns what is wrong now. It is called every second, so it must be cheap. */
   findings?(): readonly Finding[];
+  notices?(): readonly Notice[];
   /** Returns the size of what it derives from the keys, which is a part of `used_memory`. */
   usedBytes?(): number;
   /** Returns the parts of that size that move to another shard with a hash slot. */

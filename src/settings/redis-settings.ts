@@ -138,6 +138,10 @@ export class RedisSettings implements SettingsAccess {
     return refusal;
   }
 
+  get configured(): ReadonlyMap<string, string> {
+    return this.own.configured;
+  }
+
   conflict(): string | null {
     return this.own.conflict();
   }

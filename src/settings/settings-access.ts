@@ -5,6 +5,8 @@
 export interface SettingsAccess {
   /** Returns the value in the format of CONFIG GET, or null if there is no such setting. */
   redisValue(name: string): string | null;
+  /** The values of flags, environment and file. */
+  readonly configured: ReadonlyMap<string, string>;
   list(): readonly string[];
   /** Sets the value. Returns an error text, or null if it is in effect. */
   set(name: string, value: string): string | null;

@@ -38,7 +38,8 @@ function shown(name: string, value: string): string {
 
 export class Settings {
   private readonly values = new Map<string, string>();
-  private readonly givenNames: ReadonlySet<string>;
+  /** The values of flags, environment and file, which CONFIG SET does not change. */
+  readonly configured: ReadonlyMap<string, string>;
   private readonly setWhileRunning = new Set<string>();
   private readonly ceilings = new Map<string, number>();
   private readonly watchers = new Map<string, ((value: string) => void)[]>();
@@ -61,7 +62,7 @@ export class Settings {
       if ('error' in parsed) throw badConfig(from, `${name} ${parsed.error}${shown(name, value)}`);
       this.values.set(name, parsed.value);
     }
-    this.givenNames = new Set(given.map(({ name }) => name));
+    this.configured = new Map(given.map(({ name }) => [name, this.values.get(name)!]));
     this.checkRelations(given);
     const inForce = new Map([...given].reverse().map((each) => [each.name, each]));
     for (const { name, value, from } of inForce.values()) this.remark(name, value, `${from}: `);
@@ -88,9 +89,12 @@ export class Settings {
     return isHidden ? '' : (this.values.get(name) ?? null);
   }
 
-  /** Returns the settings that differ from their default for the log, without secrets. */
-  describe(): Readonly<Record<string, string>> {
-    const changed = [...this.values].filter(([name, value]) => value !== byName.get(name)!.default);
+  /** Returns the own or the shared settings that differ from their default, without secrets. */
+  describe(areShared = false): Readonly<Record<string, string>> {
+    const changed = [...this.values].filter(
+      ([name, value]) =>
+        value !== byName.get(name)!.default && this.isClusterWide(name) === areShared,
+    );
     const hide = (name: string, value: string) => (isSecret(name) ? '(hidden)' : value);
     return Object.fromEntries(changed.map(([name, value]) => [name, hide(name, value)]));
   }
@@ -132,7 +136,7 @@ export class Settings {
 
   /** Returns whether a flag, the environment or the file has the setting. */
   isGiven(name: string): boolean {
-    return this.givenNames.has(name);
+    return this.configured.has(name);
   }
 
   /** Replaces the default of a setting by a valid value that the node has found at its start. */

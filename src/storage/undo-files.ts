@@ -15,8 +15,21 @@ import { writeBackupFile } from './backup-file.js';
 import { BackupReader, partOf } from './backup-format.js';
 import { exists, freeBytes, syncDirectory } from './files.js';
 
-const nameOf = ({ from, through, lostKeys }: UndoSpan) =>
-  [from.index, through.index, from.unixMs, through.unixMs, lostKeys].join('-');
+function nameOf({ from, through, lostKeys, replaced }: UndoSpan): string {
+  const numbers = [from.index, through.index, from.unixMs, through.unixMs, lostKeys].join('-');
+  return replaced === undefined ? numbers : `${numbers}.${replaced}`;
+}
+
+function spanOf(name: string): UndoSpan {
+  const [numbers, replaced] = name.split('.') as [string, UndoSpan['replaced']];
+  const [from, through, fromMs, throughMs, lostKeys] = numbers.split('-').map(Number);
+  return {
+    from: { index: from!, unixMs: fromMs! },
+    through: { index: through!, unixMs: throughMs! },
+    lostKeys: lostKeys!,
+    ...(replaced && { replaced }),
+  };
+}
 
 export class UndoFiles implements UndoStore {
   private readonly folder: string;
@@ -27,13 +40,8 @@ export class UndoFiles implements UndoStore {
 
   async list(): Promise<UndoSpan[]> {
     return (await this.names())
-      .filter((name) => /^\d+(-\d+){4}$/.test(name))
-      .map((name) => name.split('-').map(Number))
-      .map(([from, through, fromMs, throughMs, lostKeys]) => ({
-        from: { index: from!, unixMs: fromMs! },
-        through: { index: through!, unixMs: throughMs! },
-        lostKeys: lostKeys!,
-      }))
+      .filter((name) => !name.endsWith('.part'))
+      .map(spanOf)
       .sort((a, b) => a.through.index - b.through.index);
   }
 
@@ -61,7 +69,7 @@ export class UndoFiles implements UndoStore {
   /** Leaves out what users have put into the folder. */
   private async names(): Promise<string[]> {
     const all = (await exists(this.folder)) ? await readdir(this.folder) : [];
-    return all.filter((name) => /^\d+(-\d+){4}(\.\d+\.part)?$/.test(name));
+    return all.filter((name) => /^\d+(-\d+){4}(\.disputed|\.outvoted)?(\.\d+\.part)?$/.test(name));
   }
 }
 

@@ -23,6 +23,7 @@ import { Links } from './nodes/links.js';
 import { useTimeLeft } from './nodes/log-share.js';
 import { MemoryPlan } from './nodes/memory-plan.js';
 import { type NodeDialog, NodeTable } from './nodes/node-table.js';
+import { Notices } from './nodes/notices.js';
 import { sentenceOf } from './nodes/sentence.js';
 import { ThisCluster } from './nodes/this-cluster.js';
 
@@ -95,6 +96,7 @@ export function Nodes() {
         timeLeft={timeLeft}
         onAsk={(what, id) => setQuestion({ what, id })}
       />
+      <Notices cluster={cluster} />
       <Links links={links} />
       <div class="split">
         <section class="panel" aria-labelledby="history">

@@ -4,7 +4,7 @@
  */
 
 import { finding, mergeFindings, unreachable } from '../../group/findings.js';
-import type { Finding } from '../../group/node-reports.js';
+import type { Finding, Notice } from '../../group/node-reports.js';
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
 import { CommandError } from '../command-error.js';
 import { ask } from './ask.js';
@@ -53,6 +53,8 @@ export interface NodeStatus {
   readonly memoryWarning?: string;
   /** Present if the node finds something wrong. */
   readonly findings?: readonly Finding[];
+  /** Present if a setting needs attention. */
+  readonly notices?: readonly Notice[];
   /** The last comparison of the data of all nodes, if there was one. */
   readonly verification?: { readonly result: string; readonly ageMs: number };
   readonly clients: number | null;
@@ -75,6 +77,7 @@ const sections = [
   'persistence',
   'replication',
   'findings',
+  'notices',
 ];
 const questions = sections.map((section) => ['INFO', section]);
 
@@ -141,9 +144,10 @@ function roleIn(info: ReadonlyMap<string, string>): NodeStatus['role'] {
 function fromInfo(endpoint: Endpoint, info: ReadonlyMap<string, string>): NodeStatus {
   const number = (name: string) => Number(info.get(name) ?? 0);
   const ageMs = 1000 * Number(info.get('verify_age_seconds') ?? -1);
-  const findings = [...info]
-    .filter(([name]) => /^finding\d+$/.test(name))
-    .map(([, text]) => JSON.parse(text) as Finding);
+  const listed = <Item>(field: RegExp) =>
+    [...info].filter(([name]) => field.test(name)).map(([, text]) => JSON.parse(text) as Item);
+  const findings = listed<Finding>(/^finding\d+$/);
+  const notices = listed<Notice>(/^notice\d+$/);
   return {
     node: info.get('node_id') || endpoint.id,
     address: formatHostPort(endpoint.address),
@@ -158,6 +162,7 @@ function fromInfo(endpoint: Endpoint, info: ReadonlyMap<string, string>): NodeSt
     memory: number('used_memory'),
     ...(info.get('memory_warning') ? { memoryWarning: info.get('memory_warning')! } : {}),
     ...(findings.length > 0 ? { findings } : {}),
+    ...(notices.length > 0 ? { notices } : {}),
     ...(ageMs >= 0 ? { verification: { result: info.get('verify_result')!, ageMs } } : {}),
     clients: number('connected_clients'),
     loading: info.get('loading') === '1' ? number('loading_loaded_perc') : null,
@@ -307,8 +312,12 @@ export async function rankedNodes(
   return sorted.map(({ address }) => readHostPort(address)!);
 }
 
-/** Followers first, then the leader, then those that did not say what they are. */
+/** A node with one of these findings may be unable to confirm a login. */
+const sickChecks = ['hung-disk', 'wrong-data', 'unrepaired-data', 'lagging'];
+
+/** Followers first, then the leader, then those that are sick or did not say what they are. */
 export function followersFirst(node: NodeStatus, leader: NodeStatus | null): number {
   if (node === leader) return 1;
+  if (node.findings?.some(({ check }) => sickChecks.includes(check))) return 2;
   return leader !== null && isCaughtUp(node, leader) ? 0 : 2;
 }

@@ -1,6 +1,6 @@
 /** What `cluster status` says of a cluster, and when it fails. */
-import { duration } from '../../group/findings.js';
-import type { Finding } from '../../group/node-reports.js';
+import { duration, mergeNotices } from '../../group/findings.js';
+import type { Finding, Notice } from '../../group/node-reports.js';
 import { CommandError } from '../command-error.js';
 import { findingsIn, leaderOf, type NodeStatus, refusalIn } from './status.js';
 
@@ -10,10 +10,19 @@ interface Summary {
   readonly leader: string | null;
   readonly nodes: readonly NodeStatus[];
   readonly findings: readonly Finding[];
+  readonly notices: readonly Notice[];
 }
 
+const noticesIn = (nodes: readonly NodeStatus[]) =>
+  mergeNotices(nodes.flatMap(({ notices = [] }) => notices));
+
 export function summaryOf(nodes: readonly NodeStatus[]): Summary {
-  return { leader: leaderOf(nodes)?.node ?? null, nodes, findings: findingsIn(nodes) };
+  return {
+    leader: leaderOf(nodes)?.node ?? null,
+    nodes,
+    findings: findingsIn(nodes),
+    notices: noticesIn(nodes),
+  };
 }
 
 /** Returns the table of the nodes, and below it what is wrong and what to do about it. */
@@ -23,7 +32,11 @@ export function withProblems(table: string, nodes: readonly NodeStatus[]): strin
   const checked = last
     ? [`Last check of the data: ${last.result}, ${duration(last.ageMs)} ago.`]
     : [];
-  return [table, ...checked, ...problems].join('\n');
+  const notices = noticesIn(nodes).map(({ nodes: ids, cause, remedy }) => {
+    const about = ids.length === 0 ? '' : ` for ${ids.join(', ')}`;
+    return `Notice${about}: ${cause} ${remedy}`;
+  });
+  return [table, ...checked, ...problems, ...notices].join('\n');
 }
 
 /** @throws CommandError if a cluster has no leader or, with `isStrict`, any finding. */

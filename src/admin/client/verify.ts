@@ -12,9 +12,10 @@ const checkMsMax = 3_600_000;
 export async function verifyCluster(
   { addresses, ...login }: Nodes,
   print: (line: string) => void,
+  clears = false,
 ): Promise<void> {
   const [address] = await rankedNodes(addresses, login, followersFirst);
-  const commands = [['TGCACHE', 'VERIFY']];
+  const commands = [['TGCACHE', 'VERIFY', ...(clears ? ['CLEAR'] : [])]];
   const request = {
     ...login,
     address: address!,

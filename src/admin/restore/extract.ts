@@ -37,7 +37,13 @@ export function parseBefore(given = ''): Before {
 /** @throws TgError BAD_CONFIG if the directory does not have that moment, EntryError */
 export async function extractBackup(history: History, { by, value }: Before): Promise<Extracted> {
   const spans = await history.undo.list();
-  const span = spans.find(({ from, through }) => from[by] < value && value <= through[by]);
+  const span =
+    spans.find(
+      ({ replaced, through }) => replaced && by === 'index' && value === through.index + 1,
+    ) ??
+    spans.find(
+      ({ replaced, from, through }) => !replaced && from[by] < value && value <= through[by],
+    );
   const replay = await (span === undefined ? openCurrent(history) : openKept(history, span));
   const { machine, commit } = replay;
   const base = momentOf(machine);
@@ -67,6 +73,7 @@ export async function extractBackup(history: History, { by, value }: Before): Pr
         'committed. Their writes may have been acknowledged, or may have failed',
     );
   }
+  if (span?.replaced) notes.push(`It has the ${span.replaced} data that a transfer has replaced`);
   const warning = outWarning(machine, history);
   if (warning !== null) notes.push(warning);
   let bytes = 0;
@@ -83,8 +90,10 @@ function momentOf({ appliedIndex, keyspace }: StateMachine): LogMoment {
 function describeReach(spans: readonly UndoSpan[], base: LogMoment): string {
   const after = ({ index, unixMs }: LogMoment) =>
     index === 0 ? 'from the beginning' : `from ${index + 1} (after ${timeText(unixMs)})`;
-  const kept = spans.map(
-    ({ from, through }) => `${after(from)} to ${through.index} (${timeText(through.unixMs)})`,
+  const kept = spans.map(({ from, through, replaced }) =>
+    replaced
+      ? `before ${through.index + 1} (its ${replaced} data)`
+      : `${after(from)} to ${through.index} (${timeText(through.unixMs)})`,
   );
   const ranges = [...kept, `${after(base)} on`].join(', and ');
   return `the log no longer reaches that moment. This node has those ${ranges}. Try another node`;

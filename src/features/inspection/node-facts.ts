@@ -58,6 +58,7 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     lease: report.leases(),
     memory: report.memory.facts(),
     health: parts.group.health.own,
+    notices: parts.diagnosis.notices(),
     findings: parts.diagnosis.findings(),
     ...(verification && { verification }),
   };

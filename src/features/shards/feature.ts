@@ -110,12 +110,11 @@ function create(host: FeatureHost): ShardParts {
     },
     info: [{ section: 'raft', fields: () => (log.state === null ? [] : peers.infoFields()) }],
     checks: [check, () => checks.endAbandoned(), forwarding.check],
+    notices: () => shardName.notices(server.nodeId),
     findings: () => shardFindings(log, news),
     forget: forwarding.forget,
     stop() {
-      log.stop();
-      peers.stop();
-      forwarding.stop();
+      for (const part of [log, peers, forwarding]) part.stop();
     },
   };
 }

@@ -2,14 +2,16 @@
  * The setting `shard-name` tells a node that it belongs to a shard, also if its disk does not. Its
  * cluster is then unassigned: it cannot know its slots, so it serves none and hands out no map.
  */
+
 import { blockedUsersSetting } from '../../group/group.js';
+import type { Notice } from '../../group/node-reports.js';
 import { changeRefusal, refusalText } from '../../group/refusals.js';
 import { Args } from '../../resp/args.js';
 import type { Client } from '../../server/clients/client.js';
 import type { ClientCommand } from '../../server/clients/session.js';
 import type { ShardRouter } from '../../server/extension.js';
 import type { Server } from '../../server/server.js';
-import { disableError, NO_SLOT, shardEndSpec } from '../../statemachine/api/shards.js';
+import { disableError, NO_SLOT, ownShard, shardEndSpec } from '../../statemachine/api/shards.js';
 import { slotOfCommand } from './router.js';
 import { ShardError, type ShardLog } from './shard-log.js';
 import { unsupported } from './unsupported.js';
@@ -45,6 +47,14 @@ export class ShardName implements ShardRouter {
       "if it has lost its data, run 'tgcache-node shard repair' at another shard, and if it " +
       "is new, 'shard add' or 'shard enable'"
     );
+  }
+
+  notices(nodeId: string): Notice[] {
+    const { state } = this.log;
+    if (state === null || this.parts.live.shardName !== '') return [];
+    const cause = 'shard-name is not set, so this shard claims all slots if it loses its disks.';
+    const remedy = `Send CONFIG SET shard-name ${ownShard(state).name}, and add it to the file.`;
+    return [{ check: 'unnamed-shard', nodes: [nodeId], cause, remedy }];
   }
 
   unassignedError(): ShardError {

@@ -5,6 +5,7 @@ import {
   type CheckAnswer,
   type CheckRequest,
   checkRequest,
+  openDisputeOf,
   overallResult,
   parseVerification,
   repairsMax,
@@ -27,18 +28,28 @@ const leaderlessMsMax = 30_000;
 /** A difference is reported for this time, although the node was repaired within seconds. */
 const reportedMs = 3_600_000;
 
+const notCleared =
+  'ERR nothing was cleared: all nodes must run release 0.9.0 or later, and have equal data';
+
 const described = {
   acl: ['admin', 'slow', 'dangerous'],
   flags: ['admin', 'noscript', 'no_multi'],
   outlastsWrongData: true,
+  syntax: '[CLEAR]',
   summary: 'Compares the data of all nodes, and returns the id, result and detail of each.',
 } as const;
 
 export const verify: HttpFeature<Extension> = {
   create: ({ server }) => ({
-    subcommands: [local('verify', 2, described, (client) => runCheck(server, client))],
+    subcommands: [
+      local('verify', -2, described, (client, args, reply) => {
+        const clears = args.count === 3 && args.is(2, 'CLEAR');
+        if (args.count > 2 && !clears) return reply.error('ERR syntax error. Try TGCACHE HELP.');
+        return runCheck(server, client, clears);
+      }),
+    ],
     info: [{ section: 'Persistence', fields: () => info(server) }],
-    findings: () => [...findings(server), ...fileFindings(server)],
+    findings: () => [...findings(server), ...disputeFindings(server), ...fileFindings(server)],
   }),
   metrics: ({ server }) => {
     const last = lastCheck(server);
@@ -62,17 +73,25 @@ function ageMsOf({ clock }: Server, { atMs }: Verification): number {
   return Math.max(0, clock.wallMs() - atMs);
 }
 
-async function runCheck({ others, clock, group }: Server, client: Client): Promise<void> {
+async function runCheck(
+  { others, clock, group }: Server,
+  client: Client,
+  clears: boolean,
+): Promise<void> {
   if (group.level < verificationLevel) {
     return client.reply.error(
       `ERR checks need level ${verificationLevel}: upgrade all nodes, and send TGCACHE RAISE-LEVEL`,
     );
   }
-  let request: CheckRequest = { after: null, isUrgent: true };
+  let request: CheckRequest = { after: null, isUrgent: true, clears };
   let answeredMs = clock.monotonicMs();
   while (!client.closed && clock.monotonicMs() - answeredMs < leaderlessMsMax) {
     const answer = (await others.askLeader(checkRequest, request)) as CheckAnswer | undefined;
-    if (answer?.result) return writeValue(client.reply, rowsOf(answer.result, answer.after));
+    if (answer?.result) {
+      const { result, after } = answer;
+      if (clears && (result.clearedIndex ?? 0) <= after) return client.reply.error(notCleared);
+      return writeValue(client.reply, rowsOf(result, after));
+    }
     if (answer !== undefined) {
       request = { ...request, after: answer.after };
       answeredMs = clock.monotonicMs();
@@ -82,12 +101,14 @@ async function runCheck({ others, clock, group }: Server, client: Client): Promi
   client.reply.error('ERR no leader answers, so the result of the check is not known');
 }
 
-function rowsOf({ nodes }: Verification, after: number): string[][] {
+function rowsOf({ nodes, overwritten }: Verification, after: number): string[][] {
   return nodes.map((node) => {
     const { id, isOut, differedIndex, result, detail } = node;
     if (staysOut(node)) return [id, 'different', `it stays out after ${repairsMax} repairs`];
     if (isOut) return [id, 'different', 'it serves no clients until it is repaired'];
-    return differedIndex > after ? [id, 'different', 'it was repaired'] : [id, result, detail];
+    if (differedIndex > after) return [id, 'different', 'it was repaired'];
+    if (result !== 'equal' || overwritten === undefined) return [id, result, detail];
+    return [id, 'disputed', `equal since the data of ${overwritten.join(', ')} was replaced`];
   });
 }
 
@@ -105,7 +126,7 @@ function findings(server: Server): Finding[] {
   const all = lastCheck(server)?.nodes ?? [];
   const members = new Set(all.length === 0 ? [] : group.nodes().map(({ id }) => id));
   const nodes = all.filter(({ id }) => (group.isLeader ? members.has(id) : id === nodeId));
-  const found = nodes.flatMap((node) => {
+  return nodes.flatMap((node) => {
     const { id, isOut, differedAtMs } = node;
     const ageMs = Math.max(0, clock.wallMs() - differedAtMs);
     const again = `The data of ${id} differs again after ${repairsMax} repairs, so it stays out.`;
@@ -116,9 +137,29 @@ function findings(server: Server): Finding[] {
       : `The data of ${id} differed ${duration(ageMs)} ago, and was repaired.`;
     return finding('wrong-data', id, cause);
   });
-  if (!group.isLeader || nodes.every(({ result }) => result !== 'disputed')) return found;
-  const cause = 'The data of the nodes differs, and no independent majority agrees.';
-  return [...found, finding('disputed-data', null, cause)];
+}
+
+/** The leader reports the dispute, and each node the copies that it keeps. */
+function* disputeFindings(server: Server): Iterable<Finding> {
+  const { group, report, nodeId } = server;
+  const last = group.isLeader ? lastCheck(server) : null;
+  if (last?.nodes.some((node) => openDisputeOf(last, node) > 0)) {
+    const cause = 'The data of the nodes differs, and no independent majority agrees.';
+    yield finding('disputed-data', null, cause);
+  } else if (last?.overwritten !== undefined) {
+    const cause =
+      `A dispute has ended because the data of ${last.overwritten.join(', ')} was replaced, so ` +
+      'all nodes may have wrong values.';
+    const remedy = 'When you trust the data, run cluster verify --clear.';
+    yield { ...finding('disputed-data', null, cause), remedy };
+  }
+  const moments = report.snapshotInfo().disputedIndexes.map((index) => index + 1);
+  if (moments.length === 0) return;
+  const cause = `${nodeId} keeps a copy of its disputed data, which a transfer has replaced.`;
+  const remedy =
+    `To read it, stop the node and run backup extract --before ${moments.join(' or ')}. To ` +
+    'delete it, run cluster verify --clear.';
+  yield { ...finding('disputed-data', nodeId, cause), remedy };
 }
 
 function fileFindings({ report, nodeId, clock }: Server): Finding[] {

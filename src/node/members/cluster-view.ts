@@ -9,7 +9,7 @@ import type { MemoryLimit, PeerHello } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, NodeId } from '../../raft/types.js';
 import { type NodeConfig, parseHostPort } from '../../settings/node-config.js';
-import { reachable } from './configuration-changes.js';
+import { memberOf, reachable } from './configuration-changes.js';
 
 interface Known {
   readonly hello: PeerHello;
@@ -27,6 +27,7 @@ export class ClusterView {
     private readonly ownLevel = newestLevel(),
     /** Returns false until this node has formed or joined a cluster. */
     private readonly hasCluster = () => true,
+    private readonly incarnation = '',
   ) {}
 
   peerUp(hello: PeerHello): void {
@@ -50,6 +51,22 @@ export class ClusterView {
   /** Returns the nodes with which this leader has contact; see configuration-changes.ts. */
   reachable(core: RaftCore): ReadonlySet<NodeId> {
     return reachable(core, (peer) => this.isConnected(peer));
+  }
+
+  /** See GroupReport. A node that is empty itself knows the members from its peers. */
+  emptiedMajority(): readonly NodeId[] {
+    const peers = this.connectedPeers();
+    const all = [this.configuration, ...peers.map(({ configuration }) => configuration)];
+    const known = all.find((each) => each !== null && each.voters.length > 0);
+    if (!known) return [];
+    const running = [...peers, { nodeId: this.config.id, incarnation: this.incarnation }];
+    // A peer may know of a later change, which has accepted the new directory.
+    const isAccepted = (id: NodeId, incarnation: string) =>
+      all.some((each) => each !== null && memberOf(each, id)?.incarnation === incarnation);
+    const emptied = known.voters.filter((id) =>
+      running.some(({ nodeId, incarnation }) => nodeId === id && !isAccepted(id, incarnation)),
+    );
+    return 2 * emptied.length >= known.voters.length ? emptied : [];
   }
 
   /** Returns the hellos of the connected peers. */

@@ -27,6 +27,7 @@ export interface SnapshotInstallerOptions {
   readonly clock: Pick<Clock, 'nextIteration' | 'monotonicMs'>;
   readonly undo: Pick<UndoKeeper, 'stage' | 'snapshotLoaded'>;
   readonly verifier: {
+    keepIfDifferent(received: StateMachine): Promise<void>;
     willCopy(index: number): Promise<void>;
     copied(index: number, incarnation: string | null): void;
   };
@@ -68,7 +69,7 @@ export class SnapshotInstaller {
         checker.chunk(chunk);
         await disk.during(writer.write(chunk));
       }
-      finishRestore(checker, meta);
+      await this.options.verifier.keepIfDifferent(finishRestore(checker, meta));
       await disk.during(this.options.verifier.willCopy(meta.lastIncludedIndex));
       await disk.during(writer.commit());
     } catch (error) {

@@ -23,7 +23,10 @@ export interface SnapshotterOptions {
   readonly driver: RaftDriver;
   readonly logStore: LogStore;
   readonly snapshotStore: SnapshotStore;
-  readonly undo: Pick<UndoKeeper, 'stage' | 'copiedBytes' | 'earliest' | 'drop'>;
+  readonly undo: Pick<
+    UndoKeeper,
+    'stage' | 'copiedBytes' | 'earliest' | 'disputedIndexes' | 'drop'
+  >;
   /** Returns the time that slow entries have taken, which never decreases. */
   readonly slowMs: () => number;
   readonly transport: Transport;
@@ -67,6 +70,7 @@ export const noSnapshots: SnapshotInfo = {
   failed: false,
   isOvertaken: false,
   earliest: null,
+  disputedIndexes: [],
 };
 
 /** A snapshot that stays on the disk while it is read. */
@@ -157,6 +161,7 @@ export class Snapshotter {
       taken: this.snapshotsTaken,
       changes: this.options.changes() - this.changesAtSnapshot,
       failed: this.lastFailed,
+      disputedIndexes: this.options.undo.disputedIndexes,
       earliest: this.options.undo.earliest,
       isOvertaken: this.saving && this.appliedBytes - this.bytesAtSnapshot > this.leadBytesMax,
     };

@@ -2,6 +2,7 @@
  * Keeps what `backup extract` needs to undo an entry that has removed most keys. Until the next
  * snapshot, the last one and the log have all of it, and a restart finds the entry again. So they
  * are copied only when a snapshot is about to replace them. No failure here stops the node.
+ * The same copy keeps a state that differs from that of other nodes, before theirs replaces it.
  */
 
 import { isCorruption } from '../../errors.js';
@@ -48,6 +49,8 @@ function join(earlier: Loss | null, later: Loss | null): Loss | null {
   return { ...later, lostKeys: Math.max(earlier.lostKeys, later.lostKeys) };
 }
 
+const isDisputed = ({ replaced }: Loss) => replaced === 'disputed';
+
 export class UndoKeeper {
   /** Size of all copies since this process started. */
   copiedBytes = 0;
@@ -70,7 +73,7 @@ export class UndoKeeper {
 
   /** The oldest state that can be extracted is the one after this entry. */
   get earliest(): LogMoment {
-    return this.spans[0]?.from ?? this.base;
+    return this.spans.find(({ replaced }) => replaced === undefined)?.from ?? this.base;
   }
 
   /** Call when the state has been replaced by that of the stored snapshot. */
@@ -108,12 +111,39 @@ export class UndoKeeper {
     return { write, commit, abort: () => writer.abort() };
   }
 
-  /** Deletes all copies. Resolves to false if that has failed. */
+  /** The last entries of the copies of disputed states. */
+  get disputedIndexes(): readonly LogIndex[] {
+    return this.spans.filter(isDisputed).map(({ through }) => through.index);
+  }
+
+  /** Copies the present state, which that of another node will replace. It never rejects. */
+  keepReplaced(replaced: NonNullable<UndoSpan['replaced']>): Promise<void> {
+    const loss = (): Loss => ({
+      through: { index: this.present.index, unixMs: Math.floor(this.options.clock.wallMs()) },
+      lostKeys: 0,
+      replaced,
+    });
+    return this.enqueue(async () => {
+      if (replaced === 'disputed' && this.disputedIndexes.length >= nodeLimits.undoSpansMax)
+        throw new Error('the maximum number of such copies is reached');
+      if (this.isWanted(loss())) await this.copyWithRetries(loss);
+    }, `the ${replaced} data of this node is replaced without a copy`);
+  }
+
+  /** Deletes the copies of the disputed states before this index. */
+  disputeCleared(index: LogIndex): void {
+    void this.enqueue(async () => {
+      const kept = this.spans.filter((span) => !isDisputed(span) || span.through.index >= index);
+      if (kept.length < this.spans.length) await this.keep(kept);
+    });
+  }
+
+  /** Deletes all copies but those of disputes. Resolves to false if that has failed. */
   async drop(): Promise<boolean> {
     this.loss = null;
-    await this.enqueue(() => this.keep([]));
+    await this.enqueue(() => this.keep(this.spans.filter(isDisputed)));
     this.uncopied = null;
-    return this.spans.length === 0;
+    return this.spans.every(isDisputed);
   }
 
   stop(): Promise<void> {
@@ -127,13 +157,15 @@ export class UndoKeeper {
     return { index, unixMs: Math.floor(keyspace.unixMs), wallAheadMs: keyspace.wallAheadMs };
   }
 
-  private enqueue(step: () => Promise<void>): Promise<void> {
+  private enqueue(
+    step: () => Promise<void>,
+    failure = 'the data for undoing a flush could not be kept or deleted',
+  ): Promise<void> {
     this.steps++;
     this.work = this.work
       .then(step)
       .catch((error: unknown) => {
-        const text = 'the data for undoing a flush could not be kept or deleted';
-        if (!this.isStopped) this.options.logger.warn({ error: String(error) }, text);
+        if (!this.isStopped) this.options.logger.warn({ error: String(error) }, failure);
       })
       .finally(() => this.steps--);
     return this.work;
@@ -144,38 +176,48 @@ export class UndoKeeper {
     const { loss } = this;
     if (loss === null || loss.through.index > index) return;
     this.loss = null;
-    if (this.isRecent(loss.through)) void this.enqueue(() => this.copyWithRetries(loss));
+    if (!this.isWanted(loss)) return;
+    void this.enqueue(() =>
+      this.copyWithRetries(() => loss).catch((error: unknown) => {
+        this.uncopied = loss;
+        throw error;
+      }),
+    );
   }
 
-  private async copyWithRetries(loss: Loss): Promise<void> {
+  private async copyWithRetries(loss: () => Loss): Promise<void> {
     const { clock, logger } = this.options;
     for (let attempt = 1; !this.isStopped; attempt++) {
       try {
-        return await this.copy(loss);
+        return await this.copy(loss());
       } catch (error) {
         const isLasting = this.isStopped || error instanceof LastingFailure || isCorruption(error);
-        if (isLasting || attempt === nodeLimits.undoAttemptsMax) {
-          this.uncopied = loss;
-          throw error;
-        }
+        if (isLasting || attempt === nodeLimits.undoAttemptsMax) throw error;
         logger.warn({ error: String(error) }, 'the copy for undoing a flush failed: trying again');
       }
       await new Promise<void>((resolve) => clock.after(nodeLimits.undoRetryMs, resolve));
     }
   }
 
-  private isRecent({ unixMs }: LogMoment): boolean {
-    return Math.max(0, this.options.clock.wallMs() - unixMs) < this.options.undoWindowMs();
+  private isWanted(loss: Loss): boolean {
+    const { clock, undoWindowMs } = this.options;
+    return isDisputed(loss) || Math.max(0, clock.wallMs() - loss.through.unixMs) < undoWindowMs();
   }
 
-  private async copy({ through, lostKeys }: Loss): Promise<void> {
+  private async copy(loss: Loss): Promise<void> {
+    const { through, replaced } = loss;
     const { undoStore, snapshotStore, logStore, logger, id: node } = this.options;
     // The last process may have died between the copy and its snapshot.
-    if (this.spans.some((span) => span.through.index === through.index)) return;
+    if (
+      this.spans.some((span) => span.through.index === through.index && span.replaced === replaced)
+    )
+      return;
     const meta = await snapshotStore.latest();
     const { index, unixMs, wallAheadMs } = this.base;
-    if ((meta?.lastIncludedIndex ?? 0) !== index)
-      throw new LastingFailure('its snapshot was replaced');
+    if ((meta?.lastIncludedIndex ?? 0) !== index || index > through.index) {
+      // The present state can also be copied from a snapshot that this node has just written.
+      throw new (replaced === undefined ? LastingFailure : Error)('its snapshot was replaced');
+    }
     const bytes = meta === null ? 0 : await snapshotStore.byteLength(meta);
     await this.checkSpace(bytes);
     const about = { node, version, clusterId: this.options.clusterId()!, takenAtMs: unixMs };
@@ -185,18 +227,32 @@ export class UndoKeeper {
         { ...about, index, term: meta.lastIncludedTerm, bytes },
         snapshotStore.read(meta, true),
       );
-    const span = { from: { index, unixMs }, through, lostKeys };
+    const span = { from: { index, unixMs }, ...loss };
     const entries = readLog(logStore, index + 1, through.index);
     await undoStore.write(span, this.watch(encodeUndo(wallAheadMs, entries, backup)));
-    const isFull = this.spans.length >= nodeLimits.undoSpansMax;
+    const isFull =
+      !isDisputed(loss) &&
+      this.spans.length - this.disputedIndexes.length >= nodeLimits.undoSpansMax;
     const dropped = isFull ? this.leastNeeded : null;
     await this.keep([...this.spans.filter((each) => each !== dropped), span]);
-    logger.info({ index: through.index }, 'keeps the data from before this entry for undo-window');
+    if (replaced === undefined) {
+      logger.info(
+        { index: through.index },
+        'keeps the data from before this entry for undo-window',
+      );
+    } else {
+      const text = `keeps its ${replaced} data for backup extract --before ${through.index + 1}`;
+      logger.warn({ index: through.index }, text);
+    }
   }
 
-  /** Among equal flushes this is the newest, as the first removed the keys that are missed. */
+  /**
+   * Among equal flushes this is the newest, as the first removed the keys that are missed. A
+   * disputed state goes last.
+   */
   private get leastNeeded(): UndoSpan {
-    return this.spans.reduce((least, each) => (each.lostKeys <= least.lostKeys ? each : least));
+    const need = (span: UndoSpan) => (isDisputed(span) ? Number.POSITIVE_INFINITY : span.lostKeys);
+    return this.spans.reduce((least, each) => (need(each) <= need(least) ? each : least));
   }
 
   private async *watch(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -222,7 +278,7 @@ export class UndoKeeper {
   }
 
   private async prune(): Promise<void> {
-    const recent = this.spans.filter(({ through }) => this.isRecent(through));
+    const recent = this.spans.filter((span) => this.isWanted(span));
     if (recent.length < this.spans.length) await this.keep(recent);
     while (this.spans.length > 0 && !(await this.hasSpace(0))) {
       const dropped = this.leastNeeded;

@@ -1,4 +1,5 @@
 /** Starts checks at the leader, and lets each node act on their results. */
+
 import { storageFault } from '../../errors.js';
 import type { OtherNodes } from '../../group/membership.js';
 import {
@@ -7,6 +8,7 @@ import {
   checkRequest,
   isNodeOut,
   type NodeVerdict,
+  openDisputeOf,
   parseVerification,
   staysOut,
   type Verification,
@@ -16,6 +18,7 @@ import {
 import type { Logger } from '../../log.js';
 import type { Clock, Trust } from '../../ports.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
+import type { StateMachine } from '../../statemachine/state-machine.js';
 import { version } from '../../version.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
@@ -23,6 +26,7 @@ import type { Health } from '../health/health.js';
 import { nodeLimits } from '../limits.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import type { Snapshotter } from '../snapshots/snapshotter.js';
+import type { UndoKeeper } from '../snapshots/undo-keeper.js';
 import {
   CheckRound,
   type DigestAnswer,
@@ -30,6 +34,7 @@ import {
   patienceTimeouts,
   prepareRequest,
 } from './check-round.js';
+import { trackDispute } from './disputes.js';
 import { OwnDigest } from './own-digest.js';
 import { Repair, type RepairRequest, repairRequest } from './repair.js';
 import { judge, mayRepair } from './verdict.js';
@@ -56,6 +61,7 @@ export interface VerifierOptions extends VerifierHost {
   readonly health: Pick<Health, 'verdictChanged' | 'ailment'>;
   readonly memory: { readonly copiesBytesMax: number };
   readonly snapshotter: Snapshotter;
+  readonly undo: Pick<UndoKeeper, 'keepReplaced' | 'disputeCleared'>;
 }
 
 export class Verifier {
@@ -72,7 +78,7 @@ export class Verifier {
   /** This node wants a check after this index, and asks for it from this time on. */
   private suspected = { index: 0, askAtMs: Number.NEGATIVE_INFINITY };
   /** The indexes after which this leader was asked for a check. */
-  private readonly requested = { urgent: -1, other: -1 };
+  private readonly requested = { urgent: -1, other: -1, clearing: -1 };
   private faultLoggedMs = Number.NEGATIVE_INFINITY;
   private isChecking = false;
   private restsUntilMs = Number.NEGATIVE_INFINITY;
@@ -110,6 +116,24 @@ export class Verifier {
     this.digest.begin(this.trust);
   }
 
+  /**
+   * Keeps a copy of a state that may be the last right one. The received state may have a result
+   * that this node has missed.
+   */
+  async keepIfDifferent(received: Pick<StateMachine, 'clusterSetting'>): Promise<void> {
+    const { undo, state, clusterId, incarnation } = this.options;
+    const newest = parseVerification(received.clusterSetting(verificationSetting), clusterId());
+    const { copiedIndex, wrongIndex } = this.trust;
+    const isDisputed = (result: Verification | null) => {
+      const own = result?.nodes.find((each) => each.incarnation === incarnation);
+      return own !== undefined && openDisputeOf(result!, own) > copiedIndex;
+    };
+    if (!state.machine.settingsInitialised) return;
+    if (isDisputed(this.result) || isDisputed(newest)) await undo.keepReplaced('disputed');
+    else if (state.isWrong || isNodeOut(newest, incarnation, wrongIndex))
+      await undo.keepReplaced('outvoted');
+  }
+
   /** Call it before a snapshot of another node becomes the newest one on the disk. */
   willCopy(index: LogIndex): Promise<void> {
     const { copiedIndex } = this.trust;
@@ -139,7 +163,7 @@ export class Verifier {
       this.request(checkedIndex, false);
     else if (this.suspected.index > checkedIndex) this.request(this.suspected.index, false);
     // A former leader may lose the entries that these indexes name. Requests are repeated anyway.
-    if (!consensus.isLeader) Object.assign(this.requested, { urgent: -1, other: -1 });
+    if (!consensus.isLeader) Object.assign(this.requested, { urgent: -1, other: -1, clearing: -1 });
     const mayCheck = consensus.isLeader && consensus.driver!.hasAppliedOwn && !this.isChecking;
     if (mayCheck && this.isDue(checkedIndex)) void this.runRound();
   }
@@ -200,6 +224,7 @@ export class Verifier {
     const before = this.result;
     this.result = parseVerification(state.machine.clusterSetting(verificationSetting), clusterId());
     const { own, result } = this;
+    if (result?.clearedIndex !== undefined) this.options.undo.disputeCleared(result.clearedIndex);
     if (own?.isOut && own.differedIndex > this.trust.wrongIndex) {
       const text = 'the data of this node differs from that of the majority: it stops serving';
       if (!state.isWrong) logger.error({ index: own.differedIndex }, text);
@@ -228,6 +253,7 @@ export class Verifier {
     const after = Math.min(request.after ?? lastLogIndex, lastLogIndex);
     const kind = request.isUrgent ? 'urgent' : 'other';
     this.requested[kind] = Math.max(this.requested[kind], after);
+    if (request.clears) this.requested.clearing = Math.max(this.requested.clearing, after);
     return { after, result: (this.result?.index ?? 0) > after ? this.result : null };
   }
 
@@ -256,7 +282,10 @@ export class Verifier {
     if (collected !== null) {
       const { configuration } = consensus.core!;
       const about = { clusterId: this.options.clusterId()!, atMs: Math.floor(clock.wallMs()) };
-      const result = judge({ ...collected, ...about, configuration }, this.result);
+      const judged = judge({ ...collected, ...about, configuration }, this.result);
+      const { clearing } = this.requested;
+      const clears = (this.result?.index ?? 0) <= clearing && clearing < judged.index;
+      const result = trackDispute(judged, this.result, collected.reports, clears);
       const results = Object.fromEntries(result.nodes.map((node) => [node.id, node.result]));
       if ((await sharedSettings.propose([[verificationSetting, JSON.stringify(result)]])) === null)
         logger.info({ index: result.index, results }, 'compared the data of the nodes');

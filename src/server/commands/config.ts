@@ -5,6 +5,7 @@ import type { Group, GroupReport, SettingPairs, SharedSettings } from '../../gro
 import { LogWriter } from '../../group/log-writer.js';
 import { seenBy } from '../../group/nodes.js';
 import { changeRefusal, olderNodes, refusalText } from '../../group/refusals.js';
+import { commandLimits, keepPrefixes, sharedValue } from '../../group/shared-values.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { mapOf, writeValue } from '../../resp/reply-fields.js';
@@ -14,11 +15,7 @@ import {
   type SettingsAccess,
   settingOfBytes,
 } from '../../settings/settings-access.js';
-import {
-  budgetLevel,
-  memoryLimitSetting,
-  workLimitSetting,
-} from '../../statemachine/api/admission.js';
+import { budgetLevel } from '../../statemachine/api/admission.js';
 import { raiseLevelSpec } from '../../statemachine/api/commands.js';
 import { noKeys } from '../../statemachine/api/specs.js';
 import { keepSpec } from '../../statemachine/api/waiting.js';
@@ -135,22 +132,14 @@ function rewrite({ configFile, rewriteConfig }: ConfigCommandParts, reply: Reply
   else reply.error(`ERR Rewriting config file: ${error}`);
 }
 
-/** The only shared setting that may be empty, and that only newer members know. */
-const keepPrefixes = 'keep-prefixes';
 /** Members below this level look like a cluster, whatever the setting says. */
 const standaloneLevel = 6;
-/** A cluster from an older release has none of these limits until they are set. */
-const commandLimits = [memoryLimitSetting, workLimitSetting];
 
 /** Returns the current value. A shared setting has the same value at all nodes. */
 function inForce(parts: ConfigCommandParts, name: string): string | null {
   const { settings, sharedSettings } = parts;
   if (name === 'maxmemory') return String(parts.report.memory.maxmemory);
-  const isFormed = sharedSettings.clusterSetting('maxmemory-policy') !== null;
-  if (isFormed && commandLimits.includes(name)) return sharedSettings.clusterSetting(name) ?? '0';
-  // Empty settings are not stored.
-  if (name === keepPrefixes) return sharedSettings.clusterSetting(name) ?? '';
-  const shares = settings.isClusterWide(name) ? sharedSettings.clusterSetting(name) : null;
+  const shares = settings.isClusterWide(name) ? sharedValue(sharedSettings, name) : null;
   return shares ?? settings.redisValue(name) ?? factsOf(parts).get(name) ?? null;
 }
 

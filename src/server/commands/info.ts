@@ -92,6 +92,12 @@ const ownSections: readonly Section[] = [
       diagnosis.findings().map((each, at) => [`finding${at}`, JSON.stringify(each)]),
     false,
   ),
+  section(
+    'Notices',
+    ({ diagnosis }) =>
+      diagnosis.notices().map((each, at) => [`notice${at}`, bytesOfSetting(JSON.stringify(each))]),
+    false,
+  ),
 ];
 
 export function infoCommands(parts: InfoCommandParts): LocalSpec[] {

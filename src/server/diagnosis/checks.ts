@@ -47,9 +47,14 @@ function service({ nodeId, group }: CheckedParts): Finding[] {
   return [];
 }
 
-function leadership({ nodeId, group }: CheckedParts): Finding[] {
+function leadership({ nodeId, group, report }: CheckedParts): Finding[] {
   if (group.status.failedChecks[0] !== 'leader-known') return [];
-  return [finding('no-leader', nodeId, `${nodeId} has no contact to a leader.`)];
+  const noLeader = finding('no-leader', nodeId, `${nodeId} has no contact to a leader.`);
+  const emptied = report.emptiedMajority().join(', ');
+  if (emptied === '') return [noLeader];
+  const cause = `No leader can be elected, because these voters have lost their data: ${emptied}.`;
+  const lost = finding('lost-majority', null, cause);
+  return [lost, { ...noLeader, remedy: lost.remedy }];
 }
 
 function followers({ group, report, clock }: CheckedParts): Finding[] {

@@ -2,12 +2,14 @@
  * What is wrong at this node now. It needs neither the disk nor another node. Findings that last
  * are written to the log once, and again when they end.
  */
+
 import { finding } from '../../group/findings.js';
-import type { Finding } from '../../group/node-reports.js';
+import type { Finding, Notice } from '../../group/node-reports.js';
 import type { Extensions } from '../extensions.js';
 import { type CheckedParts, runChecks } from './checks.js';
+import { findNotices, type NoticeParts } from './notices.js';
 
-interface DiagnosisParts extends CheckedParts {
+interface DiagnosisParts extends CheckedParts, NoticeParts {
   readonly extensions: Pick<Extensions, 'all'>;
   readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
 }
@@ -36,6 +38,7 @@ export class Diagnosis {
   private readonly refusedWrites = new Rise();
   private readonly rejectedClients = new Rise();
   private readonly open = new Map<string, { readonly sinceMs: number; logged: Finding | null }>();
+  private hasCheckedSettings = false;
   private dueMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly parts: DiagnosisParts) {}
@@ -43,6 +46,20 @@ export class Diagnosis {
   findings(): readonly Finding[] {
     const added = this.parts.extensions.all.flatMap((extension) => extension.findings?.() ?? []);
     return [...runChecks(this.parts), ...this.refusals(), ...added];
+  }
+
+  notices(): readonly Notice[] {
+    const added = this.parts.extensions.all.flatMap((extension) => extension.notices?.() ?? []);
+    return [...findNotices(this.parts), ...added];
+  }
+
+  /** Warns once after the start. A later CONFIG SET is no surprise, and has its own line. */
+  private logIgnoredSettings(): void {
+    const { sharedSettings, onWarning } = this.parts;
+    if (this.hasCheckedSettings || sharedSettings.settingsKnown !== 'current') return;
+    this.hasCheckedSettings = true;
+    for (const { check, cause, remedy } of findNotices(this.parts))
+      if (check === 'ignored-setting') onWarning({ check }, `${cause} ${remedy}`);
   }
 
   private *refusals(): Iterable<Finding> {
@@ -70,6 +87,7 @@ export class Diagnosis {
     const nowMs = clock.monotonicMs();
     if (nowMs < this.dueMs || report.clusterId === null || report.loadingInfo() !== null) return;
     this.dueMs = nowMs + intervalMs;
+    this.logIgnoredSettings();
     const present = new Map(this.findings().map((each) => [`${each.check} ${each.node}`, each]));
     for (const [key, { logged }] of this.open) {
       if (present.has(key)) continue;

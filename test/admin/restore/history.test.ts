@@ -1,22 +1,15 @@
 /** What a node keeps of its past, and what `log list` and `backup extract` make of it. */
+
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { extractBackup, parseBefore } from '../../../src/admin/restore/extract.js';
-import type { History } from '../../../src/admin/restore/history.js';
 import { formatRow, type LogFilter, listLog } from '../../../src/admin/restore/log-list.js';
 import { readBackup } from '../../../src/admin/restore/restore.js';
 import { nodeLimits } from '../../../src/node/limits.js';
-import { MemoryLogStore } from '../../harness/in-memory/memory-log-store.js';
-import { MemorySnapshotStore } from '../../harness/in-memory/memory-snapshot-store.js';
 import { pass, startCluster, startNode, until } from '../../harness/scenario/index.js';
+import { historyOf } from './history-of.js';
 
 type Node = Awaited<ReturnType<typeof startNode>>;
-
-function historyOf({ id, disk }: Node): History {
-  const { memory, trust, incarnation, clusterId } = disk;
-  const stores = { log: new MemoryLogStore(memory), snapshots: new MemorySnapshotStore(memory) };
-  return { ...stores, undo: memory.undo, node: id, clusterId: clusterId!, incarnation, trust };
-}
 
 async function extract(node: Node, before: unknown) {
   const { pieces, notes } = await extractBackup(historyOf(node), parseBefore(String(before)));

@@ -47,6 +47,7 @@ class World extends DriverWorld {
       undo: {
         stage: (meta) => this.store.stage(meta),
         copiedBytes: 0,
+        disputedIndexes: [],
         earliest: { index: 0, unixMs: 0 },
         drop: async () => true,
       },

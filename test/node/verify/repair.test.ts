@@ -1,11 +1,14 @@
 /** One byte of a value changes in the memory of a node. */
+
 import { expect, it, onTestFinished } from 'vitest';
+import { extractBackup } from '../../../src/admin/restore/extract.js';
 import { nodeLimits } from '../../../src/node/limits.js';
 import { nullSink } from '../../../src/resp/reply-sink.js';
 import { specByName } from '../../../src/statemachine/api/commands.js';
 import { BatchWriter } from '../../../src/statemachine/api/entries.js';
+import { historyOf } from '../../admin/restore/history-of.js';
 import { itLong } from '../../harness/quick.js';
-import { pass, startCluster, type startNode, until } from '../../harness/scenario/index.js';
+import { pass, startCluster, startNode, until } from '../../harness/scenario/index.js';
 import { useLimits } from '../../harness/sim/profile.js';
 import { argsOf } from '../../statemachine/words.js';
 
@@ -60,6 +63,7 @@ it.each([0, 1])('node %i is named and repaired, while the others take writes', a
   expect(await node.command('MGET', 'account', 'count')).toEqual(['1000', String(count)]);
   expect(await verify(node)).toEqual(['equal', 'equal', 'equal']);
   expect(await node.command('INFO', 'findings')).toContain('was repaired');
+  expect(await node.disk.memory.undo.list()).toMatchObject([{ replaced: 'outvoted' }]);
 });
 
 it('a regular check finds it, and it stays out across a restart without the others', async () => {
@@ -121,6 +125,99 @@ it.each([
   await cluster.ready();
   if (when === 'after') damage(n1);
   expect(await verify(n3)).toEqual(results);
+});
+
+/** Restarts the node so that it needs a snapshot of the leader. */
+async function overwrite(node: Node, leader: Node): Promise<void> {
+  node.crash();
+  await leader.command('INCR', 'missed');
+  await leader.sim.parts!.snapshotter!.replaceFiles();
+  await node.start();
+  await until(() => node.disk.trust.copiedFrom === leader.disk.incarnation);
+  await pass(500);
+}
+
+/** Only n3 has the right value. */
+async function startDispute(set = {}) {
+  onTestFinished(useLimits({ logWindowBytesMax: 1 }));
+  const nodes = await start(set);
+  damage(nodes.n1);
+  await overwrite(nodes.n2, nodes.n1);
+  expect(await verify(nodes.n1)).toContain('disputed');
+  await pass(200);
+  return nodes;
+}
+
+const findingsAt = async (node: Node) => String(await node.command('INFO', 'findings'));
+const clear = (node: Node) => node.command('TGCACHE', 'VERIFY', 'CLEAR');
+
+it('a dispute that a transfer ends stays, with its copy, until it is cleared', async () => {
+  const { n1, n2, n3 } = await startDispute({ 'undo-window': '1' });
+  await expect(clear(n2)).rejects.toThrow('nothing was cleared');
+  n3.crash();
+  await expect(clear(n2)).rejects.toThrow('nothing was cleared');
+  expect(await findingsAt(n1)).toContain('disputed-data');
+  await overwrite(n3, n1);
+  expect(await read(n3)).toBe('9000');
+  await pass(1500);
+  await n3.command('SAVE');
+  n3.crash();
+  await n3.start();
+  await pass(1000);
+  expect(await verify(n1)).toEqual(['disputed', 'disputed', 'disputed']);
+  expect(await findingsAt(n1)).toContain('the data of n3 was replaced');
+  const value = Number(/--before (\d+)/.exec(await findingsAt(n3))![1]);
+  const { pieces } = await extractBackup(historyOf(n3), { by: 'index', value });
+  let backup = '';
+  for await (const piece of pieces) backup += Buffer.from(piece).toString('latin1');
+  expect(backup).toMatch(/account.{0,8}1000/s);
+  await clear(n2);
+  expect(await verify(n1)).toEqual(['equal', 'equal', 'equal']);
+  for (const node of [n1, n3]) expect(await findingsAt(node)).not.toContain('disputed');
+  expect(await n3.disk.memory.undo.list()).toEqual([]);
+});
+
+it('a disputed node without space for a copy says so, and catches up', async () => {
+  const { n1, n3 } = await startDispute();
+  n3.disk.memory.undo.free = 0;
+  await overwrite(n3, n1);
+  expect(JSON.stringify(n3.log)).toContain('disputed data of this node is replaced without a copy');
+  expect(await read(n3)).toBe('9000');
+  await verify(n1);
+  expect(await findingsAt(n1)).toContain('the data of n3 was replaced');
+});
+
+itLong('a node that was down during the dispute keeps a copy too', async () => {
+  onTestFinished(useLimits({ logWindowBytesMax: 1 }));
+  const { n1, n3 } = await start();
+  n3.crash();
+  damage(n1);
+  expect(await verify(n1)).toEqual(['disputed', 'disputed', 'not checked']);
+  await overwrite(n3, n1);
+  expect(await findingsAt(n3)).toContain('keeps a copy');
+});
+
+itLong('a dispute stays if the node loses its disk', async () => {
+  const { cluster, n1, n3 } = await startDispute();
+  n3.wipe();
+  await n3.start();
+  await cluster.ready();
+  await pass(3000);
+  await verify(n1);
+  expect(await findingsAt(n1)).toContain('the data of n3 was replaced');
+});
+
+itLong('a dispute ends by itself if the nodes become equal without a transfer', async () => {
+  const { n1, n3 } = await startDispute();
+  damage(n3);
+  expect(await verify(n1)).toEqual(['equal', 'equal', 'equal']);
+  await pass(200);
+  await overwrite(n3, n1);
+  for (const node of [n1, n3]) expect(await findingsAt(node)).not.toContain('disputed');
+});
+
+it('a single node is not checked', async () => {
+  expect(await verify(await startNode())).toEqual(['not checked']);
 });
 
 it('nothing is replaced if all differ', async () => {

@@ -52,6 +52,22 @@ it('names a wrong clock, lost nodes and a lost leader', async () => {
   expect(await checksAt(leader)).toEqual(['no-leader null', 'unreachable n2', 'unreachable n3']);
 });
 
+it('names recover only if the voters with data can be no majority', async () => {
+  const cluster = await startCluster();
+  const [n1, n2, n3] = cluster.nodes as [ScenarioNode, ScenarioNode, ScenarioNode];
+  n3.crash();
+  n2.wipe();
+  await n2.start();
+  await pass(3000);
+  expect(await checksAt(n1)).toEqual(['no-leader null', 'unreachable n3']);
+  n3.wipe();
+  await n3.start();
+  await pass(3000);
+  expect(await checksAt(n1)).toEqual(['lost-majority null', 'no-leader null']);
+  const all = [...(await findingsAt(n1)), ...n2.server.diagnosis.findings()];
+  for (const { remedy } of all) expect(remedy).toContain('tgcache-node recover');
+});
+
 it('reports refused writes for a minute', async () => {
   const node = await startNode({ maxkeys: '1', 'maxmemory-policy': 'noeviction' });
   await node.command('SET', 'a', 1);

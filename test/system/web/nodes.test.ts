@@ -116,8 +116,13 @@ describe('the page Nodes', () => {
           : node,
       );
       const findings = [finding('certificate', 'n2', cause)];
-      await route.fulfill({ response, json: { ...shape, nodes: rows, findings } });
+      const notices = [{ check: 'any', nodes: ['n1', 'n3'], cause: 'A trap.', remedy: 'Fix it.' }];
+      await route.fulfill({ response, json: { ...shape, nodes: rows, findings, notices } });
     });
+    await page
+      .getByRole('region', { name: 'Notices' })
+      .getByText('n1, n3: A trap. Fix it.')
+      .waitFor();
     await page.getByRole('heading', { name: cause }).waitFor();
     await page.getByText(/^valid until \d+ [A-Z][a-z]+ \d{4}, [\d:]+, at n2$/).waitFor();
     await end(opened);

@@ -66,7 +66,9 @@ function readsOld({ says }: NodeRow): boolean {
 }
 
 /** Returns why there is no leader, and what still works. */
-export function whyNoLeader({ nodes, voters }: ClusterNodes): string {
+export function whyNoLeader({ nodes, voters, findings }: ClusterNodes): string {
+  const lost = findings?.find(({ check }) => check === 'lost-majority');
+  if (lost !== undefined) return `${lost.cause} ${lost.remedy}`;
   if (voters.length === 0) return 'This node is in no cluster yet. Its log says how to add it.';
   const answering = nodes.filter(({ says }) => says !== null).map(({ id }) => id);
   const silent = voters.filter((id) => !answering.includes(id));

@@ -1,5 +1,5 @@
 /** Shows each node in detail and the leadership history, for people who operate a cluster. */
-import { mergeFindings, unreachable } from '../../../group/findings.js';
+import { mergeFindings, mergeNotices, unreachable } from '../../../group/findings.js';
 import type { ClusterNode } from '../../../group/group.js';
 import {
   countUncertainWrites,
@@ -47,7 +47,8 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
     backupAt: lastBackup(server.sharedSettings)?.takenAtMs ?? null,
   };
   const findings = mergeFindings(findingsOf(shape.nodes, now), shape.leader !== null);
-  sendJson(response, 200, { ...shape, findings });
+  const notices = mergeNotices(shape.nodes.flatMap(({ says }) => says?.notices ?? []));
+  sendJson(response, 200, { ...shape, findings, notices });
 }
 
 function findingsOf(nodes: readonly NodeRow[], now: number): Finding[] {

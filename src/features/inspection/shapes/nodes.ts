@@ -2,7 +2,13 @@
  * The JSON of /v1/cluster/nodes: the state that each node reports, and what the leader knows about
  * it.
  */
-import type { Finding, Follower, NodeFacts, ReplacedMember } from '../../../group/node-reports.js';
+import type {
+  Finding,
+  Follower,
+  NodeFacts,
+  Notice,
+  ReplacedMember,
+} from '../../../group/node-reports.js';
 
 export type {
   Candidacy,
@@ -56,4 +62,6 @@ export interface ClusterNodes {
   readonly backupAt: number | null;
   /** What is wrong now, the most urgent first. Nodes up to 0.7 do not report this field. */
   readonly findings?: readonly Finding[];
+  /** Settings that need attention. Nodes up to 0.8 do not report this field. */
+  readonly notices?: readonly Notice[];
 }
