@@ -1,4 +1,5 @@
 /** The errors that clients receive when the node or the cluster cannot accept a command. */
+
 import type { Args } from '../resp/args.js';
 import {
   capacityLevel,
@@ -11,6 +12,7 @@ import type { StreamedView } from '../statemachine/api/keys.js';
 import { slotOf } from '../statemachine/api/shards.js';
 import { neededLevel, noKeys, type SpecBase } from '../statemachine/api/specs.js';
 import type { Refusal, SettingOutcome } from './group.js';
+import type { NodeStatus } from './node-status.js';
 import type { GroupView } from './nodes.js';
 
 export const noAuth = 'NOAUTH Authentication required.';
@@ -47,6 +49,15 @@ const transientRefusals: ReadonlySet<string> = new Set<string>([
   'unknown-member',
   'unconfirmed-login',
 ]);
+
+/** Returns why a node begins no reader of changes now. Readers try again whatever the cause is. */
+export function feedRefusalCause({ feeds }: Pick<NodeStatus, 'feeds'>): string {
+  if (feeds === null) return 'no leader confirmed in time that this node has all changes';
+  if (feeds === 'loading') return 'this node is loading, and does not know all changes yet';
+  return feeds === 'wrong-data'
+    ? 'the data of this node needs repair'
+    : 'the disk of this node does not keep up';
+}
 
 /** Returns whether the refusal usually ends by itself, so that the command can be tried again. */
 export function isTransient(refusal: Refusal): boolean {

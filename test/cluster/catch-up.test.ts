@@ -40,7 +40,7 @@ itLong(
     await cluster.leader.command('SET', 'key', 'value');
     const after = cluster.leader.group.appliedIndex;
     const { status, body } = await node.http('GET', `/v1/changes?after=${after}`);
-    expect([status, String(body)]).toEqual([503, expect.stringContaining('not know all changes')]);
+    expect([status, String(body)]).toEqual([503, expect.stringContaining('no leader confirmed')]);
   },
 );
 

@@ -24,7 +24,7 @@ function create({ server }: FeatureHost): Changes {
     feed,
     feedReaders,
     subcommands: [placedGet({ group }), unchangedCommand({ group }), nearCommand({ feedReaders })],
-    variants: [feedXread({ clock, table, acl, feed, feedReaders })],
+    variants: [feedXread({ group, clock, table, acl, feed, feedReaders })],
     answers: { [holdChanges]: (details) => feed.holdForOthers(details) },
     checks: [() => feed.tick()],
     forget: (client) => feedReaders.forget(client),

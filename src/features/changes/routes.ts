@@ -5,6 +5,8 @@
  */
 
 import type { ServerResponse } from 'node:http';
+import type { NodeStatus } from '../../group/node-status.js';
+import { feedRefusalCause } from '../../group/refusals.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import { internalError } from '../../server/faults.js';
@@ -144,9 +146,9 @@ class EventStream implements ChangeConsumer {
   }
 }
 
-function refusalOf(why: NoReader): HttpError {
+function refusalOf(why: NoReader, status: NodeStatus): HttpError {
   if (why === 'full') return busy('too many others follow changes');
-  if (why === 'not-now') return busy('this node does not know all changes yet');
+  if (why === 'not-now') return busy(feedRefusalCause(status));
   return new HttpError(410, `too old: ${endings['too-old']}`);
 }
 
@@ -193,7 +195,7 @@ async function giveChanges(exchange: Exchange<Parts>): Promise<void> {
     stream.onEnd = resolve;
   });
   const reader = await changes.follow(wanted, caller.client.session.user, after, stream);
-  if (typeof reader === 'string') throw refusalOf(reader);
+  if (typeof reader === 'string') throw refusalOf(reader, server.group.status);
   request.resume();
   caller.client.session.follows = true;
   try {

@@ -2,6 +2,9 @@
  * XREAD of feeds, which each node creates from the changes to keys: `tgcache:changes:PREFIX`, and
  * `tgcache:changed-keys:PREFIX` without values.
  */
+
+import type { Group } from '../../group/group.js';
+import { feedRefusalCause, noAuth } from '../../group/refusals.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -28,6 +31,7 @@ import type { FeedReaders } from './feed-readers.js';
 const feedWaitMsMax = 15_000;
 
 interface XreadParts {
+  readonly group: Pick<Group, 'status'>;
   readonly clock: Clock;
   readonly table: CommandTable;
   readonly acl: Acl;
@@ -38,11 +42,10 @@ interface XreadParts {
 const tooOld =
   'TOOOLD the changes after this ID are no longer available: start again with ID 0, which ' +
   'returns the existing keys first';
-const refusals: Readonly<Record<NoReader | Ending, string>> = {
+const refusals: Readonly<Record<Exclude<NoReader, 'not-now'> | Ending, string>> = {
   'too-old': tooOld,
   denied: tooOld,
   failed: `ERR ${internalError}`,
-  'not-now': 'TRYAGAIN no leader confirmed in time that this node has all changes',
   full: 'TRYAGAIN too many clients read changes at this node',
 };
 const onlyOneFeed =
@@ -111,7 +114,8 @@ async function readFeed(parts: XreadParts, client: Client, asked: Asked): Promis
   const read = await feed.read(wanted, client.session.user, from);
   if (typeof read === 'string') {
     reader?.answered(null);
-    return client.reply.error(refusals[read]);
+    if (read !== 'not-now') return client.reply.error(refusals[read]);
+    return client.reply.error(`TRYAGAIN ${feedRefusalCause(parts.group.status)}`);
   }
   const endRead = () => {
     read.endSoon();
@@ -126,7 +130,12 @@ async function readFeed(parts: XreadParts, client: Client, asked: Asked): Promis
     reader?.answered(why === null ? read : null);
     if (wait.hasFailed(client.reply)) read.entries.drop();
     else if (why !== null) client.reply.error(refusals[why]);
-    else give(client, asked, read);
+    else if (client.isAuthenticated) give(client, asked, read);
+    else {
+      // The login was provisional, and has ended while this node caught up.
+      read.entries.drop();
+      client.reply.error(noAuth);
+    }
   });
 }
 

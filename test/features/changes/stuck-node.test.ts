@@ -14,6 +14,9 @@ it('a stuck node ends its streams of changes, and begins none until it has caugh
   await until(() => source.isOver);
   for (const path of ['/v1/changes', resumed])
     expect((await node.http('GET', path)).status).toBe(503);
+  await expect(node.command('XREAD', 'STREAMS', 'tgcache:changes:', 0)).rejects.toThrow(
+    'TRYAGAIN the disk',
+  );
   heal();
   await until(() => !node.group.health.own.isStuck);
   const { events } = await listen(node, resumed);

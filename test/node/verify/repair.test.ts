@@ -208,8 +208,11 @@ itLong('a dispute stays if the node loses its disk', async () => {
 });
 
 itLong('a dispute ends by itself if the nodes become equal without a transfer', async () => {
-  const { n1, n3 } = await startDispute();
-  damage(n3);
+  onTestFinished(useLimits({ logWindowBytesMax: 1 }));
+  const { n1, n2, n3 } = await start();
+  for (const [at, node] of [n1, n2, n3].entries()) damage(node, String(at + 2));
+  expect(await verify(n1)).toContain('disputed');
+  await n1.command('SET', 'account', '1000');
   expect(await verify(n1)).toEqual(['equal', 'equal', 'equal']);
   await pass(200);
   await overwrite(n3, n1);

@@ -214,3 +214,20 @@ it('lets an operator remove the hung member that stalls a leader', async () => {
   expect(await (await logIn(n1)).call('TGCACHE', 'MEMBER', 'REMOVE', 'n2')).toContain('OK');
   expect(await write).toBe('OK');
 });
+
+itLong('answers no read that has waited until the node learned of the revocation', async () => {
+  const { cluster, n1, n2 } = await start();
+  await n1.command('FT.CREATE', 'all', 'SCHEMA', 'name', 'TAG');
+  await n2.command('HSET', 'secret-hash', 'name', 'value');
+  cluster.isolate(n2);
+  await n1.command('ACL', 'SETUSER', 'ops', '<old');
+  await until(() => n2.group.leader() === null);
+  const reads = ['GET secret', 'XREAD STREAMS tgcache:changes: 0', 'FT.SEARCH all *'];
+  const clients = await Promise.all(reads.map(() => logIn(n2)));
+  const replies = reads.map((line, at) =>
+    clients[at]!.call(...line.split(' ')).then(String, String),
+  );
+  await pass(100);
+  cluster.heal();
+  for (const reply of await Promise.all(replies)) expect(reply).toMatch(/NOAUTH|closed after ""/);
+});
