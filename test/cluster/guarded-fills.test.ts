@@ -80,7 +80,7 @@ it('users must be allowed to read a guard, and to write the prefix of a fence', 
   ];
   const denied = [
     ...['p', 'one', 'r:'].map((prefix) => `TGCACHE FENCE ${prefix}`),
-    'SET p:k 1 IFUNCHANGED 1 GUARD w:g 1',
+    'SET p:k 1 IFUNCHANGED 1 GUARD r:g 1 GUARD w:g 1',
     'TGCACHE UNCHANGED w:k 1',
     "EVAL redis.call('SET','p:k',1,'IFUNCHANGED',1,'GUARD','w:g',1) 0",
   ];

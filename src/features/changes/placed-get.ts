@@ -4,12 +4,14 @@
  * include. TGCACHE UNCHANGED renews such a position for a guarded fill.
  */
 
+import { agreedLimits } from '../../agreed-limits.js';
 import type { Group, SessionReadSpec } from '../../group/group.js';
 import {
   checkPosition,
   giveStrings,
   guardedFillsLevel,
   isUnchangedSince,
+  replyLimited,
 } from '../../statemachine/api/typed-reads.js';
 import { positionText } from './change.js';
 import { ShardLabel } from './shard-label.js';
@@ -36,12 +38,15 @@ export function placedGet({ group }: PlacedGetParts): SessionReadSpec {
     complexity: 'O(N) with N keys.',
     syntax: 'key [key ...]',
     run(origin, context, args, reply) {
-      reply.array(args.count - 1);
       // The position is the end of this entry. The next entry may be partially applied, so its
       // changes must still be sent.
       const position = positionText({ index: group.appliedIndex, place: Number.POSITIVE_INFINITY });
-      reply.text(position + label.suffixFor(args, 2));
-      giveStrings(context, args, 2, reply);
+      const bytesMax = args.count * agreedLimits.streamedValueBytesMin;
+      replyLimited(context.keyspace, bytesMax, reply, (sink) => {
+        sink.array(args.count - 1);
+        sink.text(position + label.suffixFor(args, 2));
+        giveStrings(context, args, 2, sink);
+      });
       origin.tracker?.read(this, args);
     },
   };

@@ -126,9 +126,8 @@ export class Selector {
       const { read, write } = rightsFor[useOfKey(spec, args, nth)];
       if (!this.keys.allow(args, index, read, write)) return { reason: 'key', index };
     }
-    const guardAt = spec.keys.guardAt?.(args) ?? 0;
-    if (guardAt !== 0 && !this.keys.allow(args, guardAt, true, false)) {
-      return { reason: 'key', index: guardAt };
+    for (const index of spec.keys.guardsAt?.(args) ?? []) {
+      if (!this.keys.allow(args, index, true, false)) return { reason: 'key', index };
     }
     const index = spec.keys.patternAt?.(args) ?? 0;
     if (index === 0 || this.keys.allowsReadingAll) return null;

@@ -22,3 +22,4 @@ export { checkPosition, isUnchangedSince } from '../commands/strings/guarded-fil
 export { giveStrings } from '../commands/strings/strings.js';
 export { guardedFillsLevel } from '../keyspace/state/removal-history.js';
 export { HashItems } from '../keyspace/trees/hash-items.js';
+export { replyLimited } from '../specs/reply-limit.js';

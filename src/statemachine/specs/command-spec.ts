@@ -129,10 +129,10 @@ export interface KeySpec {
    */
   readonly patternAt?: (args: Args) => number;
   /**
-   * Returns the position of a key that the command only compares, or 0 if there is none (SET ...
-   * GUARD). It needs the permission to read, and may be in another slot.
+   * Returns the positions of keys that the command only compares, or null without any (SET ...
+   * GUARD). They need the permission to read, and may be in other slots.
    */
-  readonly guardAt?: (args: Args) => number;
+  readonly guardsAt?: (args: Args) => readonly number[] | null;
   /** Position of a prefix. It needs the permission to write all keys that begin with it. */
   readonly prefixAt?: number;
   /** Returns true if the argument is at the position of a key but needs no permission. */

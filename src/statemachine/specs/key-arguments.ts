@@ -49,8 +49,8 @@ export function withKeysOfLevel<Spec extends Pick<SpecBase, 'keys'>>(
   spec: Spec,
   level: number,
 ): Spec {
-  if (level < guardedFillsLevel && spec.keys.guardAt !== undefined) {
-    const { guardAt: _guardAt, ...keys } = spec.keys;
+  if (level < guardedFillsLevel && spec.keys.guardsAt !== undefined) {
+    const { guardsAt: _guardsAt, ...keys } = spec.keys;
     return { ...spec, keys };
   }
   if (level >= exactOptionsLevel || spec.keys.skipped === undefined) return spec;

@@ -42,11 +42,15 @@ export function isUnchangedSince(
   return context.keyspace.isUnchangedSince(Number(index), name, context.database);
 }
 
+export function guardsHold(context: ApplyContext, args: Args, keys: readonly number[]): boolean {
+  return keys.every((at) => guardHolds(context, args, at));
+}
+
 /**
  * Returns true if this shard serves the key in argument `at`, in any slot, and it has the value in
  * the next argument. That counts as a use of the key.
  */
-export function guardHolds(context: ApplyContext, args: Args, at: number): boolean {
+function guardHolds(context: ApplyContext, args: Args, at: number): boolean {
   const { keyspace, database } = context;
   const [start, end] = [args.start(at), args.end(at)];
   if (!keyspace.slots.serves(args.bytes, start, end)) return false;

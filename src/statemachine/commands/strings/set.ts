@@ -16,7 +16,7 @@ import {
   writeSpec,
 } from '../../specs/spec-helpers.js';
 import { checkExpire, dueOf, type ExpireUnit } from '../../values/expire-time.js';
-import { checkPosition, guardHolds, isUnchangedSince, positionOfFill } from './guarded-fills.js';
+import { checkPosition, guardsHold, isUnchangedSince, positionOfFill } from './guarded-fills.js';
 import { type StringOptions, stringOptions } from './string-options.js';
 import { isString, peekString, replyString } from './string-values.js';
 import { conditionAt, valueConditionHolds } from './value-condition.js';
@@ -24,7 +24,7 @@ import { conditionAt, valueConditionHolds } from './value-condition.js';
 const setKeys: KeySpec = {
   ...withKeyUses(oneKey, 'RW access update'),
   useOf: (args) => (returnsOldValue(args) ? 'RW access update' : 'OW update'),
-  guardAt: (args) => (args.count < 8 ? 0 : (stringOptions(args, 3, 'set')?.guardAt ?? 0)),
+  guardsAt: (args) => (args.count < 8 ? null : (stringOptions(args, 3, 'set')?.guardsAt ?? null)),
   shownUseOf: (args) => {
     for (let at = 3; at < args.count; at++) if (args.is(at, 'GET')) return 'RW access update';
     return returnsOldValue(args) ? 'RW update' : 'OW update';
@@ -137,10 +137,10 @@ function applySet(context: ApplyContext, args: Args, reply: ReplySink): void {
 function allowsSet(
   context: ApplyContext,
   args: Args,
-  { nx, xx, condition, positionAt, guardAt }: StringOptions,
+  { nx, xx, condition, positionAt, guardsAt }: StringOptions,
   slot: number,
 ): boolean | string {
-  if (guardAt !== 0 && !guardHolds(context, args, guardAt)) return false;
+  if (guardsAt !== null && !guardsHold(context, args, guardsAt)) return false;
   if (positionAt !== 0) return isUnchangedSince(context, args, 1, positionAt);
   if (nx) return slot === ABSENT;
   if (xx) return slot !== ABSENT;
@@ -201,7 +201,7 @@ export const setCommands: readonly WriteSpec[] = [
         'key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | ' +
         'IFDNE ifdne-digest | IFUNCHANGED position] [GET] [EX seconds | PX milliseconds | ' +
         'EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] ' +
-        '[GUARD guard-key guard-value] [WITHPOSITION] [NOEVICT]',
+        '[GUARD guard-key guard-value [GUARD guard-key guard-value ...]] [WITHPOSITION] [NOEVICT]',
     },
     checkSet,
     applySet,

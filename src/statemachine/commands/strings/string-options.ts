@@ -11,9 +11,10 @@ export interface StringOptions {
   persist: boolean;
   noEvict: boolean;
   withPosition: boolean;
-  /** The arguments with the position of IFUNCHANGED and the key of GUARD, or 0 without them. */
+  /** The argument with the position of IFUNCHANGED, or 0 without it. */
   positionAt: number;
-  guardAt: number;
+  /** The arguments with the keys of GUARD, or null without any. */
+  guardsAt: number[] | null;
   /** Null if no condition was given. It cannot be combined with NX or XX. */
   condition: ValueCondition | null;
   /** The unit of the time in argument `expireAt`, or null if no time was given. */
@@ -54,7 +55,7 @@ export function stringOptions(
     noEvict: false,
     withPosition: false,
     positionAt: 0,
-    guardAt: 0,
+    guardsAt: null,
     condition: null,
     unit: null,
     expireAt: 0,
@@ -85,7 +86,7 @@ export function stringOptions(
   const conditions = [found.nx, found.xx, found.condition !== null].filter(Boolean).length;
   const clash = conditions > 1 || ((found.keepTtl || found.persist) && found.unit !== null);
   if (clash || (found.noEvict && found.unit === null)) return null;
-  if (found.positionAt === 0) return found.guardAt !== 0 || found.withPosition ? null : found;
+  if (found.positionAt === 0) return found.guardsAt !== null || found.withPosition ? null : found;
   return conditions > 0 || found.get ? null : found;
 }
 
@@ -95,8 +96,9 @@ function takeOwnOption(args: Args, at: number, found: StringOptions): number {
     found.positionAt = at + 1;
     return 2;
   }
-  if (args.is(at, 'GUARD') && found.guardAt === 0) {
-    found.guardAt = at + 1;
+  if (args.is(at, 'GUARD')) {
+    found.guardsAt ??= [];
+    found.guardsAt.push(at + 1);
     return 3;
   }
   if (args.is(at, 'WITHPOSITION')) found.withPosition = true;

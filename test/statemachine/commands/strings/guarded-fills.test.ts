@@ -73,7 +73,9 @@ describe.each(['DEL k', 'SET k old'])('a fill of what was read after %s', (first
 });
 
 it('a restored replica decides the same after any commands', () => {
-  const lines = fc.array(fc.constantFrom(...invalidating, ...harmless), { maxLength: 4 });
+  // A deletion whose condition fails on another value is no invalidation.
+  const certain = invalidating.filter((each) => !each.includes('IFEQ'));
+  const lines = fc.array(fc.constantFrom(...certain, ...harmless), { maxLength: 4 });
   fc.assert(
     fc.property(lines, lines, (before, after) => {
       const node = start();
@@ -142,11 +144,11 @@ it('a refresh deletes only what it has seen, and a fill tells its position', () 
   expect(fill(node, positionOf(node))).toMatch(/^-WRONGTYPE/);
 });
 
-it('a guard must have its value', () => {
+it('each guard must have its value', () => {
   const node = start();
   run(node, 'SET right 1; SET wrong 2; SADD set 1');
   const replies = ['absent', 'wrong', 'set', 'right'].map((key) =>
-    fill(node, '1', 'GUARD', key, '1'),
+    fill(node, '1', 'GUARD', 'right', '1', 'GUARD', key, '1'),
   );
   expect(replies).toEqual([nil, nil, nil, ok]);
 });
