@@ -38,6 +38,11 @@ export class CommandSender {
     this.directory = this.router?.directory ?? new ShardDirectory(ask);
   }
 
+  /** The time limit of one command in ms. */
+  get timeoutMs(): number {
+    return timeoutMsOf(this.driver);
+  }
+
   close(): void {
     this.router?.destroy(new TgcacheError('CLOSED', 'the cache, replica or lock was closed'));
   }

@@ -3,13 +3,17 @@
 import type { CommandSender } from './command-sender.js';
 import { type Argument, type Command, codeOf, type Reply } from './driver/driver.js';
 import { TgcacheError } from './errors.js';
+import { FillSupport } from './fill-support.js';
 import { checkName } from './names.js';
 import { hashTagFor, hashTagOf, slotOf } from './shards/hash-slots.js';
 import type { ShardDirectory } from './shards/shard-directory.js';
-import { isOwnKey, loadedKeyOf } from './tagged.js';
+import { guardKeys, isOwnKey, loadedKeyOf } from './tagged.js';
 
 export class Keyspace {
   readonly directory: ShardDirectory;
+  readonly fills: FillSupport;
+  /** The time limit of one command in ms. */
+  readonly timeoutMs: number;
   private readonly prefixBytes: number;
 
   constructor(
@@ -18,6 +22,8 @@ export class Keyspace {
     readonly prefix: string,
   ) {
     this.directory = sender.directory;
+    this.fills = new FillSupport(sender);
+    this.timeoutMs = sender.timeoutMs;
     this.prefixBytes = Buffer.byteLength(prefix);
   }
 
@@ -39,6 +45,18 @@ export class Keyspace {
     const tag = `\0${hashTagFor(slotOf(prefix + key))}`;
     // Only the first brace counts.
     return own.includes('{') ? prefix + tag + own : prefix + own + tag;
+  }
+
+  /** Returns the key that guards the fills of `key`. Each shard has one. */
+  guardKeyOf(key: string): string {
+    const { prefix, directory } = this;
+    if (!directory.isSharded) return guardKeys;
+    const fault = this.prefixFault(undefined);
+    if (fault !== null) throw fault;
+    const slot = slotOf(prefix + key);
+    return (
+      guardKeys + hashTagFor(directory.find(directory.ownerOf(slot) ?? null)?.slots[0] ?? slot)
+    );
   }
 
   /** Reverses fullKey(). */

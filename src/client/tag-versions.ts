@@ -1,6 +1,7 @@
 /**
  * Manages the versions of tags in the cluster (see tagged.ts). The tags of a value need versions
  * before it is written. Cached versions are used at once and checked in parallel with the write.
+ * The guards of fills are versions too, so some methods take the key of a version.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -24,12 +25,14 @@ interface Known {
 const knownMax = 10_000;
 
 export class TagVersions {
+  /** Both are by the key of the version. */
   private readonly known = new Map<string, Known>();
+  private readonly creating = new Map<string, Promise<string>>();
 
   constructor(private readonly keyspace: Keyspace) {}
 
   forget(tag: string): void {
-    this.known.delete(tag);
+    this.known.delete(tagKey(tag));
   }
 
   forgetAll(): void {
@@ -45,14 +48,16 @@ export class TagVersions {
     ttlMs: number | null,
   ): Promise<{ versions: Versions; isSure: boolean }> {
     const dueMs = ttlMs === null ? Number.POSITIVE_INFINITY : elapsedMs() + ttlMs;
-    const missing = tags.filter((tag) => !((this.known.get(tag)?.dueMs ?? 0) >= dueMs));
+    const missing = tags.filter((tag) => !((this.known.get(tagKey(tag))?.dueMs ?? 0) >= dueMs));
     const fetched = new Map(
       await Promise.all(
-        missing.map(async (tag) => [tag, await this.readOrCreate(tag, ttlMs)] as [string, string]),
+        missing.map(
+          async (tag) => [tag, await this.readOrCreate(tagKey(tag), ttlMs)] as [string, string],
+        ),
       ),
     );
     const versions = new Map(
-      tags.map((tag) => [tag, fetched.get(tag) ?? this.known.get(tag)?.version ?? '']),
+      tags.map((tag) => [tag, fetched.get(tag) ?? this.known.get(tagKey(tag))?.version ?? '']),
     );
     return { versions, isSure: missing.length === tags.length };
   }
@@ -66,29 +71,66 @@ export class TagVersions {
       return tags.filter((tag, at) => String(found[at]) !== versions.get(tag));
     });
     const wrong = groups.flat();
-    for (const tag of wrong) this.known.delete(tag);
+    for (const tag of wrong) this.forget(tag);
     return wrong.length === 0;
   }
 
-  /**
-   * Reads the version of a tag, and creates one if there is none. Its key outlives the value, so
-   * that the next value with the tag can use the cached version.
-   */
-  private async readOrCreate(tag: string, ttlMs: number | null): Promise<string> {
-    const key = this.keyspace.fullKey(tagKey(tag));
+  /** Creates a version that was found absent, once for all loads that need it at the same time. */
+  create(key: string, ttlMs: number): Promise<string> {
+    const created =
+      this.creating.get(key) ??
+      this.readOrCreate(key, ttlMs).finally(() => this.creating.delete(key));
+    this.creating.set(key, created);
+    return created;
+  }
+
+  /** Makes the versions of these tags exist for at least `ttlMs`, unless they are invalidated. */
+  async extendAll(versions: Versions, ttlMs: number | null): Promise<void> {
+    await Promise.all(
+      [...versions].map(([tag, version]) => this.extend(tagKey(tag), version, ttlMs)),
+    );
+  }
+
+  /** Does the same for one version. Most calls send nothing, as the key gets twice that time. */
+  async extend(key: string, version: string, ttlMs: number | null): Promise<void> {
+    const known = this.known.get(key);
+    const neededMs = elapsedMs() + (ttlMs ?? Number.POSITIVE_INFINITY);
+    if (known?.version === version && known.dueMs >= neededMs) return;
+    const fullKey = this.keyspace.fullKey(key);
+    this.remember(key, version, elapsedMs(), ttlMs);
+    try {
+      await this.keyspace.write(
+        ttlMs === null ? ['PERSIST', fullKey] : ['PEXPIRE', fullKey, String(2 * ttlMs), 'GT'],
+      );
+    } catch (error) {
+      this.known.delete(key);
+      throw error;
+    }
+  }
+
+  /** Reads a version, and creates one if there is none. */
+  private async readOrCreate(key: string, ttlMs: number | null): Promise<string> {
+    const { keyspace } = this;
     const made = randomBytes(9).toString('base64url');
-    const keyTtlMs = ttlMs === null ? Number.POSITIVE_INFINITY : 2 * ttlMs;
-    const expiry = ttlMs === null ? [] : ['PX', String(keyTtlMs)];
-    const dueMs = elapsedMs() + keyTtlMs;
-    const [found] = await Promise.all([
-      this.keyspace.write(['SET', key, made, ...expiry, 'NX', 'GET']),
-      this.keyspace.write(
-        ttlMs === null ? ['PERSIST', key] : ['PEXPIRE', key, String(keyTtlMs), 'GT'],
-      ),
+    const expiry = ttlMs === null ? [] : ['PX', String(2 * ttlMs)];
+    const sentAtMs = elapsedMs();
+    const found = await keyspace.write([
+      'SET',
+      keyspace.fullKey(key),
+      made,
+      ...expiry,
+      'NX',
+      'GET',
     ]);
     const version = found === null ? made : String(found);
-    if (this.known.size >= knownMax) this.known.clear();
-    this.known.set(tag, { version, dueMs });
+    // A new key without a TTL may have got that of `default-ttl`.
+    if (found === null && ttlMs !== null) this.remember(key, version, sentAtMs, ttlMs);
+    else await this.extend(key, version, ttlMs);
     return version;
+  }
+
+  private remember(key: string, version: string, sentAtMs: number, ttlMs: number | null): void {
+    if (this.known.size >= knownMax) this.known.clear();
+    this.known.set(key, { version, dueMs: sentAtMs + 2 * (ttlMs ?? Number.POSITIVE_INFINITY) });
   }
 }

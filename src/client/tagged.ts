@@ -29,6 +29,15 @@ export const noTags: Versions = new Map();
 
 const tagKeys = `${ownKeys}tag:`;
 const loadKeys = `${ownKeys}load:`;
+const missKeys = `${ownKeys}miss:`;
+/**
+ * Keys that begin with this hold a random version, as those of tags do. A loaded value is stored
+ * only while that is the same, so deleting all keys under the prefix stops the running loads.
+ */
+export const guardKeys = `${ownKeys}fills`;
+
+/** Stored instead of a lease when the loader returned no value. */
+export const noValueMarker = '-';
 
 export function tagKey(tag: string): string {
   checkName(tag, 'tag');
@@ -48,8 +57,22 @@ export function loadKey(key: string): string {
   return loadKeys + key;
 }
 
-/** Reverses loadKey(). Returns null for other keys. */
+/**
+ * Returns the name of the key that holds the tags of such a note. Older libraries would take a note
+ * with tags for a lease.
+ */
+export function missKey(key: string): string {
+  return missKeys + key;
+}
+
+/** Returns true for the keys of tags and of guards. */
+export function isVersionKey(key: string): boolean {
+  return key.startsWith(tagKeys) || key.startsWith(guardKeys);
+}
+
+/** Reverses loadKey() and missKey(). Returns null for other keys. */
 export function loadedKeyOf(key: string): string | null {
+  if (key.startsWith(missKeys)) return key.slice(missKeys.length);
   return key.startsWith(loadKeys) ? key.slice(loadKeys.length) : null;
 }
 

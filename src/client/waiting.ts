@@ -19,8 +19,9 @@ export function orAborted<T>(value: Promise<T>, signal: AbortSignal | null): Pro
   if (signal === null) return value;
   return new Promise((resolve, reject) => {
     const abort = () => reject(signal.reason);
-    if (signal.aborted) return abort();
-    signal.addEventListener('abort', abort, { once: true });
+    // In both cases a later rejection of the value is handled below.
+    if (signal.aborted) abort();
+    else signal.addEventListener('abort', abort, { once: true });
     const end = () => signal.removeEventListener('abort', abort);
     value.then(resolve, reject).finally(end);
   });
@@ -34,9 +35,14 @@ const stepsMin = 5;
 
 /**
  * Resolves as `value` does, or with `other` after `ms` milliseconds in which the process could have
- * received the value. The timer does not keep the process alive.
+ * received the value. By default the timer does not keep the process alive.
  */
-export function orAfter<T, U>(value: Promise<T>, ms: number, other: U): Promise<T | U> {
+export function orAfter<T, U>(
+  value: Promise<T>,
+  ms: number,
+  other: U,
+  keepsProcess = false,
+): Promise<T | U> {
   return new Promise((resolve, reject) => {
     const steps = Math.max(stepsMin, Math.ceil(ms / timerMsMax));
     let step = 0;
@@ -45,7 +51,7 @@ export function orAfter<T, U>(value: Promise<T>, ms: number, other: U): Promise<
       clearInterval(timer);
       resolve(other);
     }, ms / steps);
-    timer.unref();
+    if (!keepsProcess) timer.unref();
     value.then(resolve, reject).finally(() => clearInterval(timer));
   });
 }

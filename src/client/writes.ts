@@ -1,13 +1,15 @@
 /** Writes the values of near caches and replicas to the cluster, together with their tags. */
 
 import type { Codec } from './codecs.js';
+import { isRefused, isTooNew } from './connect/outcome.js';
 import type { Reply } from './driver/driver.js';
 import { type Duration, milliseconds } from './duration.js';
 import type { Keyspace } from './keyspace.js';
 import { checkName } from './names.js';
 import { refuseUnknown } from './option-checks.js';
 import type { TagVersions } from './tag-versions.js';
-import { loadKey, tagKey, withTags } from './tagged.js';
+import { guardKeys, loadKey, noTags, tagKey, type Versions, withTags } from './tagged.js';
+import { WriteOrder } from './write-order.js';
 
 /** Options of one value that is written to the cluster. */
 export interface EntryOptions<T = unknown> {
@@ -37,33 +39,64 @@ export interface Expiry {
 }
 
 export class Writes<T> {
+  readonly order: WriteOrder;
+
   constructor(
     private readonly keyspace: Keyspace,
     private readonly tags: TagVersions,
     private readonly codec: Codec<T>,
-  ) {}
+  ) {
+    this.order = new WriteOrder(keyspace.timeoutMs);
+  }
 
-  /** Writes a value with its tags and returns the bytes of the value. */
-  async set(key: string, value: T, expiry: Expiry): Promise<Buffer> {
-    const { keyspace, tags } = this;
-    const bytes = this.encode(value);
-    const ttlMs = ttlMsFor(expiry.ttl, value);
-    for (;;) {
-      const { versions, isSure } = await tags.of(expiry.tags, ttlMs);
-      const stored = withTags(bytes, versions);
-      const set = keyspace.write(['SET', keyspace.fullKey(key), stored, ...expiryArguments(ttlMs)]);
-      // Cached versions of tags are checked in parallel with the write.
-      const [, areCurrent] = await Promise.all([set, isSure || tags.areCurrent(versions)]);
-      if (areCurrent) return bytes;
-    }
+  /** Writes the result of encode() with its tags. */
+  set(key: string, bytes: Buffer, ttlMs: number | null, tags: readonly string[]): Promise<void> {
+    const { keyspace } = this;
+    const fullKey = keyspace.fullKey(key);
+    const send = (versions: Versions) =>
+      Promise.all([
+        this.forgetMiss(key),
+        keyspace.write(['SET', fullKey, withTags(bytes, versions), ...expiryArguments(ttlMs)]),
+      ]);
+    return this.order.run({ keys: [key], tags }, async (pass) => {
+      if (tags.length === 0) {
+        const sent = send(noTags);
+        pass();
+        await sent;
+        return;
+      }
+      for (;;) {
+        const { versions, isSure } = await this.tags.of(tags, ttlMs);
+        // Cached versions of tags are checked in parallel with the write.
+        const [, areCurrent] = await Promise.all([
+          send(versions),
+          isSure || this.tags.areCurrent(versions),
+        ]);
+        if (areCurrent) return;
+      }
+    });
   }
 
   /** Deletes keys and returns how many of them existed. */
-  async delete(keys: readonly string[]): Promise<number> {
-    const { keyspace } = this;
+  delete(keys: readonly string[]): Promise<number> {
     for (const key of keys) checkName(key, 'key');
-    const [count] = await Promise.all([keyspace.delete(keys), this.forgetLoads(keys)]);
-    return count;
+    return this.order.run({ keys, tags: [] }, async (pass) => {
+      // The leases end first, or a value could be stored between the two commands.
+      const sent = Promise.all([this.forgetLoads(keys), this.keyspace.delete(keys)]);
+      // Several keys are sent again if the cluster turns out to have shards.
+      if (keys.length === 1) pass();
+      return (await sent)[1];
+    });
+  }
+
+  /** Call with each write of a value: a note that there is nothing to load must not outlive it. */
+  async forgetMiss(key: string): Promise<void> {
+    try {
+      await this.forgetLoads([key]);
+    } catch (error) {
+      // Users that only write values need no permission for the keys of the library.
+      if (!isRefused(error)) throw error;
+    }
   }
 
   /**
@@ -80,28 +113,61 @@ export class Writes<T> {
   }
 
   /**
-   * Deletes all keys that begin with this text, and ends the leases for loading them. `deleted` is
+   * Deletes all keys that begin with this text, and stops the loads of such keys. `deleted` is
    * called with the keys of each step.
    */
   async clear(start: string, deleted: (keys: readonly string[]) => void): Promise<void> {
+    await this.order.runAfter(
+      ({ keys }) => keys.some((key) => key.startsWith(start)),
+      () => this.clearShards(start, deleted),
+    );
+  }
+
+  private async clearShards(
+    start: string,
+    deleted: (keys: readonly string[]) => void,
+  ): Promise<void> {
     const { directory } = this.keyspace;
-    checkName(start, 'key');
     await directory.known();
     // Keys that move meanwhile may escape the scans of both shards.
     for (let version = -1; version !== directory.version; ) {
       version = directory.version;
-      await this.deleteMatching(this.patternsFor(start), deleted);
+      const isFenced = await this.fence(start);
+      await this.deleteMatching(this.patternsFor(start, isFenced), deleted);
       if (directory.isSharded) await directory.refresh();
     }
   }
 
-  private patternsFor(start: string): readonly string[] {
+  /**
+   * Makes all shards refuse older fills. Returns false if the level or the user does not allow it.
+   */
+  private async fence(start: string): Promise<boolean> {
+    const { prefix, directory, fills, write } = this.keyspace;
+    if (!(await fills.isAvailableFor(prefix + guardKeys))) return false;
+    const notes = start === '' ? [] : [loadKey(start), ...(directory.isSharded ? ['\0{'] : [])];
+    try {
+      await Promise.all(
+        [start, ...notes].map((each) => write(['TGCACHE', 'FENCE', prefix + each])),
+      );
+      return true;
+    } catch (error) {
+      if (isRefused(error) || isTooNew(error)) return false;
+      throw error;
+    }
+  }
+
+  /** What stops loads comes first, so that none can store its value behind the scan for values. */
+  private patternsFor(start: string, isFenced: boolean): readonly string[] {
     const { prefix, directory } = this.keyspace;
     const literal = (text: string) => text.replace(/[\\*?[\]]/g, '\\$&');
     const leases = literal(loadKey(start));
-    // Without a start the first pattern includes the leases.
-    const own = start === '' ? [] : [leases, ...(directory.isSharded ? [`\0{*}${leases}`] : [])];
-    return [literal(start), ...own].map((each) => `${literal(prefix)}${each}*`);
+    const own = [
+      ...(isFenced ? [] : [guardKeys]),
+      leases,
+      ...(directory.isSharded ? [`\0{*}${leases}`] : []),
+    ];
+    const starts = start === '' ? ['\0', ''] : [...own, literal(start)];
+    return starts.map((each) => `${literal(prefix)}${each}*`);
   }
 
   private async deleteMatching(
@@ -122,14 +188,18 @@ export class Writes<T> {
   }
 
   async invalidateTags(tags: readonly string[]): Promise<void> {
-    await this.keyspace.delete(tags.map(tagKey));
+    const keys = tags.map(tagKey);
+    await this.order.runAfter(
+      (write) => write.tags.some((tag) => tags.includes(tag)),
+      () => this.keyspace.delete(keys),
+    );
   }
 
   encode(value: T): Buffer {
     if (value === undefined)
       throw new TypeError('undefined cannot be stored: delete the key instead');
-    const bytes = this.codec.encode(value);
-    return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes);
+    // The bytes are copied, because the caller or the codec may use them again.
+    return Buffer.from(this.codec.encode(value));
   }
 }
 
@@ -166,6 +236,12 @@ function ttlOf<T>(ttl: EntryOptions<T>['ttl'], usual: Ttl): Ttl {
 
 export function ttlMsFor(ttl: Ttl, value: unknown): number | null {
   return typeof ttl === 'function' ? ttl(value) : ttl;
+}
+
+/** Returns the TTL in the cluster of a value that may be returned for `staleMs` after its `ttl`. */
+export function storedMsFor(ttl: Ttl, staleMs: number, value: unknown): number | null {
+  const ttlMs = ttlMsFor(ttl, value);
+  return ttlMs === null ? null : ttlMs + staleMs;
 }
 
 export function expiryArguments(ttlMs: number | null): string[] {

@@ -8,6 +8,7 @@
 
 import { isSafe } from '../driver/driver.js';
 import { TgcacheError, withCode } from '../errors.js';
+import { notifySafely } from '../listeners.js';
 import { discard, type redis } from '../node-redis.js';
 import { firstKeyIn } from '../shards/command-keys.js';
 import { slotOf } from '../shards/hash-slots.js';
@@ -211,7 +212,7 @@ class SafeClient {
     // node-redis counts its open clients, and this is one of them.
     const { destroy } = Object.getPrototypeOf(this.facade) as AnyClient;
     discard({ destroy: () => destroy.call(this.facade) });
-    this.facade.emit('end');
+    notifySafely(() => this.facade.emit('end'));
   }
 
   private keepProcess(isKept: boolean): void {

@@ -2,8 +2,10 @@
  * The public function `connect`, which creates a client with the commands of node-redis and
  * settings that suit a cluster.
  */
+
 import type { Address } from '../driver/driver.js';
 import { TgcacheError, withCode } from '../errors.js';
+import { notifySafely } from '../listeners.js';
 import { discard, loadNodeRedis, type redis } from '../node-redis.js';
 import { refuseMisspelt } from '../option-checks.js';
 import { Router } from '../shards/router.js';
@@ -155,8 +157,10 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
       const route: Omit<RouteParts, 'traffic' | 'map'> = {
         makeClient: (address) => connectionTo(address, newClient, settings),
         database: settings.database ?? 0,
-        notify: (event, reason) => void client.emit(event, reason),
+        notify: (event, reason) => notifySafely(() => client.emit(event, reason)),
       };
+      const timeoutError = (text: string) =>
+        withCode(new nodeRedis.TimeoutError(text), 'TimeoutError', 'TIMEOUT');
       const router = new Router({
         ...route,
         newMap: () => new ClusterMap(() => servers.addresses, preference, usesTls(settings.socket)),
@@ -164,12 +168,15 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
         queueMax: settings.commandsQueueMaxLength ?? null,
         timeoutMs: timeout,
         isErrorReply: (error) => error instanceof nodeRedis.ErrorReply,
-        timeoutError: (text) =>
-          withCode(new nodeRedis.TimeoutError(text), 'TimeoutError', 'TIMEOUT'),
+        timeoutError,
       });
       return start(router, exactlyOnce, () => {
         const { map } = router.pipelines.home.route;
-        const subscriptions = new Subscriptions({ ...route, map, notify: () => {} });
+        const subscriptions = new Subscriptions(
+          { ...route, map, notify: () => {} },
+          timeout,
+          timeoutError,
+        );
         router.pipelines.subscriber = subscriptions.route;
         return subscriptions;
       });

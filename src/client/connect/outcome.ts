@@ -70,6 +70,14 @@ export function isRefusal(error: Error): boolean {
   return /^(EXECABORT|NOAUTH) |^ERR '[^']+' is for clusters whose nodes/.test(error.message);
 }
 
+/**
+ * Returns true if the nodes, or the level of their cluster, are too old for a command or option.
+ */
+export function isTooNew(error: unknown): boolean {
+  const texts = /^ERR (syntax error|guarded fills need level|'[^']+' is for clusters whose nodes)/;
+  return isUnknownCommand(error) || (error instanceof Error && texts.test(error.message));
+}
+
 /** Returns true if a node rejects the login. All other nodes would do the same. */
 export function refusesLogin(reason: unknown): boolean {
   if (reason instanceof AggregateError) return reason.errors.some(refusesLogin);

@@ -3,7 +3,9 @@
  * commands. When the connection is lost, all subscriptions are repeated at the next node. Messages
  * that were sent in between are lost, as with any Redis client.
  */
+
 import type { redis } from '../node-redis.js';
+import { orAfter } from '../waiting.js';
 import type { Connection } from './connection.js';
 import { Route, type RouteParts, type Traffic } from './route.js';
 
@@ -38,21 +40,38 @@ export class Subscriptions implements Traffic {
   private pingedBy: Connection | null = null;
   /** The last connection on which all subscriptions were made. */
   private subscribed: Connection | null = null;
-  private waiting: ((connection: Connection) => void)[] = [];
+  /** Wakes the calls that wait for a connection. */
+  private readonly waiting = new Set<() => void>();
+  private closedBy: Error | null = null;
 
-  constructor(parts: Omit<RouteParts, 'traffic'>) {
+  constructor(
+    parts: Omit<RouteParts, 'traffic'>,
+    private readonly timeoutMs: number,
+    private readonly timeoutError: (text: string) => Error,
+  ) {
     this.route = new Route({ ...parts, traffic: this });
     this.pinger = setInterval(() => this.ping(), pingEveryMs).unref();
     void this.route.connect();
   }
 
   async change(method: SubscriptionMethod, args: unknown[]): Promise<void> {
+    const endMs = performance.now() + this.timeoutMs;
     for (;;) {
-      const connection = await this.connected();
+      if (this.closedBy !== null) throw this.closedBy;
+      const leftMs = endMs - performance.now();
+      if (leftMs <= 0)
+        throw this.timeoutError(`${method.toUpperCase()} was not executed: no answer in time`);
+      const connection = this.subscribed;
+      if (connection === null || connection.isLost) {
+        await this.nextConnection(leftMs);
+        continue;
+      }
       const client = clientOf(connection);
       const call = client[method] as (...args: unknown[]) => Promise<void>;
       try {
-        return await call.apply(client, args);
+        if ((await orAfter(call.apply(client, args), leftMs, 'late')) !== 'late') return;
+        // The change must not take effect after its call has failed.
+        connection.close(new Error('the node does not answer'));
       } catch (error) {
         if (!connection.isLost) throw error;
       }
@@ -60,14 +79,20 @@ export class Subscriptions implements Traffic {
   }
 
   close(reason: Error): void {
+    this.closedBy = reason;
     clearInterval(this.pinger);
     this.route.close(reason);
+    for (const wake of this.waiting) wake();
   }
 
-  private connected(): Promise<Connection> {
-    const { subscribed } = this;
-    if (subscribed !== null && !subscribed.isLost) return Promise.resolve(subscribed);
-    return new Promise((resolve) => this.waiting.push(resolve));
+  private async nextConnection(withinMs: number): Promise<void> {
+    let wake = () => {};
+    const woken = new Promise<void>((resolve) => {
+      wake = resolve;
+    });
+    this.waiting.add(wake);
+    await orAfter(woken, withinMs, undefined);
+    this.waiting.delete(wake);
   }
 
   /** Called by the route when there is a new connection. */
@@ -90,7 +115,7 @@ export class Subscriptions implements Traffic {
       return connection.close(error as Error);
     }
     this.subscribed = connection;
-    for (const resolve of this.waiting.splice(0)) resolve(connection);
+    for (const wake of this.waiting) wake();
   }
 
   private ping(): void {

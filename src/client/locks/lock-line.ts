@@ -30,6 +30,12 @@ const takeMs = 2000;
  */
 const shared = `#!lua flags=allow-oom
 local lock, line, waits, own = KEYS[1], KEYS[2], KEYS[3], ARGV[1]
+-- Older clusters have no NOEVICT.
+local function hold(id, ms)
+  if redis.pcall('SET', lock, id, 'PX', ms, 'NOEVICT').err then
+    redis.call('SET', lock, id, 'PX', ms)
+  end
+end
 local function leave(id)
   redis.call('ZREM', line, id)
   redis.call('DEL', waits .. id)
@@ -42,7 +48,7 @@ local function pass()
     local left = redis.call('PTTL', waits .. id)
     leave(id)
     if left > 0 then
-      redis.call('SET', lock, id, 'PX', math.min(left, ${takeMs}))
+      hold(id, math.min(left, ${takeMs}))
       return id
     end
   end
@@ -56,7 +62,7 @@ end
 const takeScript = new Script(`${shared}
 local holder = redis.call('GET', lock) or pass() or own
 if holder == own then
-  redis.call('SET', lock, own, 'PX', ARGV[2])
+  hold(own, ARGV[2])
   leave(own)
   return 1
 end
@@ -72,6 +78,8 @@ return 0`);
 
 const renewScript = new Script(`${shared}
 if redis.call('GET', lock) ~= own then return 0 end
+-- The cluster may have been upgraded since the lock was taken.
+if redis.pcall('SET', lock, own, 'PX', ARGV[2], 'NOEVICT').ok then return 1 end
 return redis.call('PEXPIRE', lock, ARGV[2])`);
 
 const releaseScript = new Script(`${shared}
@@ -147,8 +155,9 @@ export class LockLine {
       return Number(await script.run(this.keyspace, keys, [this.id, ...args])) === 1;
     } catch (error) {
       if (!isRefused(error) && !isRefusedInScript(error)) throw error;
+      const protects = alone[0] === 'SET' && (await this.keyspace.fills.isAvailableFor(this.key));
       // SET replies null and DELEX replies 0 if the condition is not met.
-      const reply = await this.keyspace.write(alone);
+      const reply = await this.keyspace.write(protects ? [...alone, 'NOEVICT'] : alone);
       return reply !== null && Number(reply) !== 0;
     }
   }

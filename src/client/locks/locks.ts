@@ -58,6 +58,9 @@ const acquireOptions: ReadonlySet<string> = new Set([
 /** The longest time in ms in which `close` lets those that wait leave the line. */
 const closeMsMax = 1000;
 
+/** The time in ms after the end of `wait` in which the answer to the last attempt still counts. */
+const lastAnswerMs = 1000;
+
 /**
  * The lower bits of a token are a log index, which fits also after a restore. The higher ones count
  * moves between shards, because the log of the new shard may be shorter.
@@ -70,9 +73,11 @@ export class Locks implements AsyncDisposable {
   private readonly keyspace: Keyspace;
   private readonly changes: LockChanges;
   private readonly ttlMs: number;
-  /** The places in line of all calls that wait. */
-  private readonly waiting = new Set<LockLine>();
-  private isClosed = false;
+  /** The calls that wait, each with a promise that resolves when it has left the line. */
+  private readonly waiting = new Map<AbortController, Promise<unknown>>();
+  /** The locks that still need the connections. */
+  private readonly held = new Set<LockLine>();
+  private closedBy: Error | null = null;
 
   constructor(driver: Driver, options: LocksOptions) {
     refuseUnknown(options, locksOptions, 'locks');
@@ -93,22 +98,26 @@ export class Locks implements AsyncDisposable {
   async acquire(name: string, options: AcquireOptions = {}): Promise<Lock> {
     refuseUnknown(options, acquireOptions, 'acquire');
     const { wait, signal = null } = options;
-    const endMs = performance.now() + waitMsOf(wait);
+    const waitMs = waitMsOf(wait);
     signal?.throwIfAborted();
+    if (this.closedBy !== null) throw this.closedBy;
     const waiter = new Waiter(this.keyspace.fullKey(name), randomUUID());
     const line = new LockLine(this.keyspace, name, waiter.id, this.ttlMs);
-    let lock: Lock | null = null;
-    try {
-      lock = await this.take(name, line, waiter.id, false);
-      if (lock === null && performance.now() < endMs) {
-        lock = await this.wait(name, line, waiter, endMs, signal);
-      }
-    } finally {
-      // If the cluster does not answer, the place in line expires.
-      if (lock === null) line.giveUp().catch(() => {});
-    }
-    if (lock !== null) return lock;
-    throw new TgcacheError('LOCKED', `another process holds the lock ${name}`);
+    const call = new AbortController();
+    const taken = this.takeInTurn(name, line, waiter, performance.now() + waitMs, call.signal);
+    const given = this.whileWanted(name, orAborted(orAborted(taken, call.signal), signal), waitMs);
+    const left = given
+      .catch(async (reason: unknown) => {
+        call.abort(reason);
+        // A command that is in flight may still take the lock.
+        const lock = await taken.catch(() => null);
+        await (lock === null ? line.giveUp() : lock.release());
+      })
+      // If the cluster does not answer, the lock or the place in line expires.
+      .catch(() => {})
+      .finally(() => this.waiting.delete(call));
+    this.waiting.set(call, left);
+    return given;
   }
 
   /**
@@ -122,6 +131,7 @@ export class Locks implements AsyncDisposable {
   ): Promise<R> {
     const lock = await this.acquire(name, options);
     try {
+      options.signal?.throwIfAborted();
       return await work(lock);
     } finally {
       // If the cluster does not answer, the lock expires. The work is done all the same.
@@ -130,19 +140,47 @@ export class Locks implements AsyncDisposable {
   }
 
   /**
-   * Closes the connections, and ends the calls that wait with the code `CLOSED`. Locks that are
-   * held are not released. The client stays open.
+   * Ends the calls that wait with the code `CLOSED`. Locks that are held are renewed until they are
+   * released, and the connections are closed after the last one. The client stays open.
    */
   async close(): Promise<void> {
-    this.isClosed = true;
-    const left = Promise.allSettled([...this.waiting].map((line) => line.giveUp()));
+    this.closedBy = new TgcacheError('CLOSED', 'the lock manager was closed');
+    for (const call of this.waiting.keys()) call.abort(this.closedBy);
     this.changes.close();
-    await orAfter(left, closeMsMax, null);
-    this.sender.close();
+    await orAfter(Promise.all(this.waiting.values()), closeMsMax, null);
+    this.waiting.clear();
+    this.closeUnused();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /**
+   * Limits the wait also while the cluster hangs. A single attempt has the limit of its commands.
+   */
+  private async whileWanted(
+    name: string,
+    taken: Promise<Lock | null>,
+    waitMs: number,
+  ): Promise<Lock> {
+    const isLimited = waitMs > 0 && Number.isFinite(waitMs);
+    const lock = await (isLimited ? orAfter(taken, waitMs + lastAnswerMs, undefined) : taken);
+    if (lock === null) throw new TgcacheError('LOCKED', `another process holds the lock ${name}`);
+    if (lock !== undefined) return lock;
+    throw new TgcacheError('TIMEOUT', `the lock ${name} was not taken: no answer in time`);
+  }
+
+  private async takeInTurn(
+    name: string,
+    line: LockLine,
+    waiter: Waiter,
+    endMs: number,
+    signal: AbortSignal,
+  ): Promise<Lock | null> {
+    const lock = await this.take(name, line, waiter.id, false);
+    if (lock !== null || performance.now() >= endMs) return lock;
+    return this.wait(name, line, waiter, endMs, signal);
   }
 
   /** Waits in line for the lock. Returns null when the time is over. */
@@ -151,12 +189,13 @@ export class Locks implements AsyncDisposable {
     line: LockLine,
     waiter: Waiter,
     endMs: number,
-    signal: AbortSignal | null,
+    signal: AbortSignal,
   ): Promise<Lock | null> {
-    this.waiting.add(line);
+    signal.throwIfAborted();
     this.changes.add(waiter);
     try {
       for (;;) {
+        signal.throwIfAborted();
         const lock = await this.take(name, line, waiter.id, true);
         if (lock !== null) return lock;
         let isTurn = false;
@@ -171,7 +210,6 @@ export class Locks implements AsyncDisposable {
       }
     } finally {
       this.changes.remove(waiter);
-      this.waiting.delete(line);
     }
   }
 
@@ -182,14 +220,26 @@ export class Locks implements AsyncDisposable {
     id: string,
     waits: boolean,
   ): Promise<Lock | null> {
-    if (this.isClosed) throw new TgcacheError('CLOSED', 'the lock manager was closed');
     const sentAtMs = elapsedMs();
     if (!(await line.take(waits))) return null;
     // The lock may have expired since. If not, its position is higher than those of all holders
     // before, as the log position of the cluster only grows.
     const { holder, token } = await this.read(name);
-    if (holder !== id || this.isClosed) return null;
-    return new Lock(name, token, sentAtMs, this.ttlMs, line);
+    if (holder !== id) return null;
+    const end = () => {
+      this.held.delete(line);
+      if (this.waiting.size === 0) this.closeUnused();
+    };
+    const commands = { renew: () => line.renew(), release: () => line.release().finally(end) };
+    const lock = new Lock(name, token, sentAtMs, this.ttlMs, commands);
+    if (lock.signal.aborted) return lock;
+    this.held.add(line);
+    lock.signal.addEventListener('abort', end);
+    return lock;
+  }
+
+  private closeUnused(): void {
+    if (this.closedBy !== null && this.held.size === 0) this.sender.close();
   }
 
   private async read(

@@ -14,6 +14,10 @@ export class Entry {
    * it was not requested.
    */
   dueMs = Number.NaN;
+  /** True if the key is absent, and the cluster has a note that there is nothing to load. */
+  isMissing = false;
+  /** The last round of Touches in which the entry was used. */
+  touchRound = 0;
   isMain = false;
   /** The next newer and the next older entry of the queue. */
   newer: Entry | null = null;
@@ -24,7 +28,7 @@ export class Entry {
     readonly key: string,
     /** The decoded value. `undefined` means that the key is known to be absent. */
     readonly value: unknown,
-    /** The log position at which the value was read. */
+    /** The log position at which the value was read or stored. */
     public position: LogPosition,
     /** The time at which the read was sent. */
     readonly readAtMs: number,

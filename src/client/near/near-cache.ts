@@ -8,10 +8,12 @@ import type { Driver } from '../driver/driver.js';
 import { driverOf, type RedisClient } from '../driver/driver-of.js';
 import { TgcacheError } from '../errors.js';
 import { notifySafely } from '../listeners.js';
-import { loadKey } from '../tagged.js';
-import { type EntryOptions, parseEntryOptions, Writes } from '../writes.js';
+import { checkName } from '../names.js';
+import { orAfter } from '../waiting.js';
+import { type EntryOptions, parseEntryOptions, storedMsFor, Writes } from '../writes.js';
 import type { Entry } from './entry.js';
-import { isYoung, type Loader, Loads } from './loads.js';
+import { isAnswer, type Loader } from './load.js';
+import { Loads } from './loads.js';
 import { checksPerPromise, NearStore } from './near-store.js';
 import {
   type LoadOptions,
@@ -73,6 +75,8 @@ export interface NearCacheEvents {
 
 /** Maximum time in ms between two checks of the age of the cached values. */
 const checkMsMax = 10_000;
+/** Maximum time in ms for which `close` waits for writes and for the release of leases. */
+const closeMsMax = 1000;
 
 /** Keeps values of the cluster in memory. Create it with `nearCache()`. */
 export class NearCache<T> extends EventEmitter<NearCacheEvents> implements AsyncDisposable {
@@ -89,6 +93,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     invalidations: 0,
     evictions: 0,
   };
+  private closedBy: Error | null = null;
   private isConnected = false;
   private readonly checkTimer: NodeJS.Timeout;
 
@@ -101,7 +106,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
       driver,
       listener: {
         counts: this.counts,
-        changed: (key, wasHeld) => this.emitChange(key, wasHeld),
+        invalidated: (key) => this.emitInvalidation(key),
         evicted: (key) => this.emitEviction(key),
         trouble,
       },
@@ -206,28 +211,23 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   getOrLoad(key: string, load: Loader<T>, options: LoadOptions<T> = {}): Promise<T | undefined> {
     const entry = this.store.fresh(key);
     const isUsual = options.staleFor === undefined && entry?.value !== undefined;
-    if (!isUsual || !isYoung(entry, this.plan.loads)) return this.load(key, load, options, entry);
+    if (!isUsual || !isAnswer(entry, this.plan.loads)) return this.load(key, load, options, entry);
     this.counts.hits++;
     return entry.promised as Promise<T>;
   }
 
   /** Stores a value in the cluster. Resolves when the write is acknowledged. */
   async set(key: string, value: T, options: EntryOptions<T> = {}): Promise<void> {
-    const expiry = parseEntryOptions(options, 'set', this.plan.loads);
-    const write = async () => {
-      const [bytes] = await Promise.all([
-        this.writes.set(key, value, expiry),
-        // A note that there is nothing to load must not outlive the value.
-        this.plan.loads.missMs === null ? null : this.writes.forgetLoads([key]),
-      ]);
-      return bytes;
-    };
+    this.checkOpen();
+    const { ttl, tags } = parseEntryOptions(options, 'set', this.plan.loads);
+    const bytes = this.writes.encode(value);
+    const ttlMs = storedMsFor(ttl, this.plan.loads.staleMs, value);
+    const write = () => this.writes.set(key, bytes, ttlMs, tags);
+    if (tags.length === 0) return this.store.writeOwn(key, bytes, ttlMs, write);
     try {
-      await (expiry.tags.length === 0 ? this.store.writeOwn(key, write) : write());
+      await write();
     } finally {
-      if (expiry.tags.length > 0) this.store.written([key]);
-      this.store.written([loadKey(key)]);
-      this.loads.changed(key);
+      this.store.written([key]);
     }
   }
 
@@ -241,6 +241,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     change: Change<T>,
     options: EntryOptions<T> = {},
   ): Promise<T | undefined> {
+    this.checkOpen();
     const { loads: usual } = this.plan;
     const given = parseEntryOptions(options, 'update', usual);
     const ttl = options.ttl === undefined ? null : given.ttl;
@@ -248,17 +249,18 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     try {
       return await this.updates.update(key, change, { ttl, tags, usual });
     } finally {
-      this.written([key]);
+      this.store.written([key]);
     }
   }
 
   /** Deletes keys in the cluster and returns how many of them existed. */
   async delete(...keys: readonly string[]): Promise<number> {
+    this.checkOpen();
     if (keys.length === 0) return 0;
     try {
       return await this.writes.delete(keys);
     } finally {
-      this.written(keys);
+      this.store.written(keys);
     }
   }
 
@@ -267,9 +269,13 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
    * `start` after it. Without both it deletes all keys of the database.
    */
   async clear(start = ''): Promise<void> {
-    await this.writes.clear(start, (keys) => this.written(keys));
-    this.store.cleared(start);
-    this.loads.cleared(start);
+    this.checkOpen();
+    checkName(start, 'key');
+    try {
+      await this.writes.clear(start, (keys) => this.store.written(keys));
+    } finally {
+      this.store.cleared(start);
+    }
   }
 
   /**
@@ -277,20 +283,24 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
    * process stored them.
    */
   async invalidateTags(...tags: readonly string[]): Promise<void> {
+    this.checkOpen();
     if (tags.length === 0) return;
     try {
       await this.writes.invalidateTags(tags);
     } finally {
       this.store.tagsWritten(tags);
-      this.loads.tagsChanged(tags);
     }
   }
 
-  /** Closes the cache and frees its memory. The client stays open. */
+  /**
+   * Closes the cache and frees its memory. Calls that wait for a loader, and all later calls, fail
+   * with the code `CLOSED`. Writes in flight get a second to end. The client stays open.
+   */
   async close(): Promise<void> {
     clearInterval(this.checkTimer);
-    this.loads.close();
-    this.store.close();
+    this.closedBy = new TgcacheError('CLOSED', 'the cache was closed');
+    const lastWork = Promise.all([this.loads.close(this.closedBy), this.writes.order.ended()]);
+    await this.store.close(orAfter(lastWork, closeMsMax, null, true));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -298,6 +308,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   }
 
   private async readThrough(key: string): Promise<T | undefined> {
+    this.checkOpen();
     if (this.plan.whenDisconnected === 'fail' && this.store.isLost) {
       throw new TgcacheError(
         'UNREACHABLE',
@@ -307,7 +318,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const old = this.staleWhileDisconnected(key);
     if (old !== null) return old.value as T | undefined;
     this.counts.misses++;
-    return (await this.store.read(key, this.plan.loads.tags)).value;
+    return (await this.store.read(key, this.plan.loads)).value;
   }
 
   private async load(
@@ -316,16 +327,16 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     options: LoadOptions<T>,
     entry: Entry | undefined,
   ): Promise<T | undefined> {
+    this.checkOpen();
     const plan = loadPlanOf(options, this.plan.loads);
-    const isMissing = entry !== undefined && plan.missMs !== null && this.loads.isMissing(key);
-    if (isMissing || (entry !== undefined && isYoung(entry, plan))) {
+    if (entry !== undefined && isAnswer(entry, plan)) {
       this.counts.hits++;
       return entry.value as T | undefined;
     }
     const old = this.staleWhileDisconnected(key);
     if (old !== null && old.value !== undefined) return old.value as T;
     this.counts.misses++;
-    return this.loads.get(key, load, plan);
+    return this.loads.get(key, load, plan, entry);
   }
 
   /**
@@ -341,16 +352,13 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     return old.entry;
   }
 
-  private written(keys: readonly string[]): void {
-    this.store.written([...keys, ...keys.map(loadKey)]);
-    for (const key of keys) this.loads.changed(key);
+  private checkOpen(): void {
+    if (this.closedBy !== null) throw this.closedBy;
   }
 
   // Events
 
-  private emitChange(key: string, wasHeld: boolean): void {
-    this.loads.changed(key);
-    if (!wasHeld) return;
+  private emitInvalidation(key: string): void {
     this.counts.invalidations++;
     notifySafely(() => this.emit('invalidate', key));
   }

@@ -16,14 +16,29 @@ import type { FeedEntry } from '../feed-entries.js';
 import { frozen } from '../frozen.js';
 import { Keyspace } from '../keyspace.js';
 import { isAfter, type LogPosition, logStart } from '../log-position.js';
+import { checkName } from '../names.js';
 import { type FeedsUser, ShardFeeds, type ShardId } from '../shards/shard-feeds.js';
 import { TagVersions } from '../tag-versions.js';
-import { isOwnKey, noTags, parseStored, tagKey, tagOf, type Versions } from '../tagged.js';
+import {
+  isOwnKey,
+  isVersionKey,
+  loadedKeyOf,
+  loadKey,
+  missKey,
+  noTags,
+  noValueMarker,
+  parseStored,
+  tagKey,
+  tagOf,
+  type Versions,
+} from '../tagged.js';
 import { Entries } from './entries.js';
 import { Entry } from './entry.js';
 import { OwnWrites } from './own-writes.js';
 import { type Answer, Reads } from './reads.js';
 import { TagIndex } from './tag-index.js';
+import { Touches } from './touches.js';
+import { type Watch, Watches } from './watches.js';
 
 /** The answer of the cluster for a key. */
 export interface ReadValue<T> {
@@ -33,6 +48,28 @@ export interface ReadValue<T> {
   readonly raw: Buffer | null;
   readonly versions: Versions;
   readonly dueMs: number;
+  /** True if the cluster has a valid note that there is nothing to load, and it was asked for. */
+  readonly isMissing: boolean;
+  /** The error of the codec if it cannot read the value, which is `undefined` then. */
+  readonly unreadable: Error | null;
+  readonly answer: Answer;
+}
+
+/** What is read together with a key. */
+export interface Wanted {
+  /** The tags that the value probably has. */
+  readonly tags: readonly string[];
+  /** Asks for the time at which the key expires. */
+  readonly withExpiry?: boolean;
+  /** Asks for the note that there is nothing to load. */
+  readonly withMiss?: boolean;
+  readonly ownKeys?: readonly string[];
+}
+
+/** A value with all that it depends on. The tags are as of `answer`. */
+interface Kept<T>
+  extends Pick<ReadValue<T>, 'value' | 'raw' | 'versions' | 'dueMs' | 'isMissing' | 'answer'> {
+  readonly position: LogPosition;
 }
 
 export interface NearStoreParts<T> {
@@ -47,11 +84,8 @@ export interface NearStoreParts<T> {
 
 export interface NearStoreListener {
   readonly counts: { readonly hits: number; readonly misses: number };
-  /**
-   * Called for each change that the cluster reports. `wasHeld` is true if the change removed an
-   * entry.
-   */
-  changed(key: string, wasHeld: boolean): void;
+  /** Called when a change in the cluster has removed an entry. */
+  invalidated(key: string): void;
   evicted(key: string): void;
   trouble(error: Error): void;
 }
@@ -79,28 +113,19 @@ const feedPaceMsMax = 10_000;
 /** How often the feed is checked within `maxStaleness`. */
 export const checksPerPromise = 4;
 
-/** The codec cannot read the value of a key. */
-export class UnreadableError extends TgcacheError {
-  constructor(
-    message: string,
-    cause: unknown,
-    /** The stored bytes, with the tags. */
-    readonly raw: Buffer,
-  ) {
-    super('UNREADABLE', message, cause);
-  }
-}
-
 export class NearStore<T> implements FeedsUser {
   readonly keyspace: Keyspace;
   readonly tags: TagVersions;
+  readonly watches = new Watches();
+  readonly reads: Reads;
+  private readonly touches: Touches;
+  private isClosed = false;
   private readonly sender: CommandSender;
   private readonly tagged = new TagIndex();
   private readonly own = new OwnWrites();
   private readonly entries: Entries;
-  private readonly reads: Reads;
   private readonly feeds: ShardFeeds;
-  private readonly promiseMs: number;
+  readonly promiseMs: number;
   /** The number of consecutive checks in which the feed has proven nothing new. */
   private silentChecks = 0;
   private checkedProofMs = Number.NEGATIVE_INFINITY;
@@ -135,6 +160,7 @@ export class NearStore<T> implements FeedsUser {
     this.keyspace = new Keyspace(this.sender, fullPrefix);
     this.tags = new TagVersions(this.keyspace);
     this.reads = new Reads(this.keyspace);
+    this.touches = new Touches(this.keyspace, this.trouble);
     this.entries = new Entries(parts, (entry, isEvicted) => {
       this.tagged.delete(entry);
       if (isEvicted) listener.evicted(entry.key);
@@ -177,10 +203,15 @@ export class NearStore<T> implements FeedsUser {
     return this.silentChecks > checksPerPromise && this.stalenessMs > this.promiseMs;
   }
 
-  close(): void {
+  /** Forgets all values at once. Commands can be sent until `lastWork` resolves. */
+  async close(lastWork: Promise<unknown>): Promise<void> {
+    this.isClosed = true;
     this.feeds.close();
-    this.sender.close();
+    this.touches.close();
+    this.own.forgetAll();
     this.entries.clear();
+    await lastWork;
+    this.sender.close();
   }
 
   /**
@@ -192,6 +223,7 @@ export class NearStore<T> implements FeedsUser {
     const since = elapsedMs(this.clock) - this.promiseMs;
     if (this.feeds.provenAtMs < since && this.asOfMs(entry) < since) return undefined;
     this.entries.use(entry);
+    this.touches.used(entry);
     return entry;
   }
 
@@ -208,90 +240,122 @@ export class NearStore<T> implements FeedsUser {
     return Math.max(Math.min(...proofs), readAtMs);
   }
 
+  /** Reads and caches the present value of a key. Rejects if the codec cannot read it. */
+  async read(key: string, wanted: Wanted): Promise<ReadValue<T>> {
+    const watch = this.watches.open();
+    try {
+      const found = await this.readWatched(key, wanted, watch);
+      if (found.unreadable !== null) throw found.unreadable;
+      return found;
+    } finally {
+      watch.close();
+    }
+  }
+
   /**
-   * Reads the present value of a key. `tags` are the tags that it probably has. If it has others,
-   * it is read again with them, because the value and its tags must be of one log position.
-   * `withExpiry` also requests the time at which the key expires.
+   * Reads and caches a key, and adds all that it reads to the watch. If the value has other tags
+   * than expected, it is read again with them, because both must be of one log position.
    */
-  async read(key: string, tags: readonly string[], withExpiry = false): Promise<ReadValue<T>> {
-    const known = this.entries.get(key)?.tags ?? [];
-    const asked = new Set([...tags, ...known]);
+  async readWatched(key: string, wanted: Wanted, watch: Watch): Promise<ReadValue<T>> {
+    checkName(key, 'key');
+    const asked = new Set([...wanted.tags, ...(this.entries.get(key)?.tags ?? [])]);
+    const notes = wanted.withMiss ? [loadKey(key), missKey(key)] : [];
     let doubted: Buffer | null = null;
     for (;;) {
-      const reading = this.reads.read([key, ...Array.from(asked, tagKey)]);
-      const expiry = withExpiry ? this.dueMs(key) : Promise.resolve(Number.NaN);
-      // Avoids an unhandled rejection if the read fails or is repeated.
-      expiry.catch(() => {});
-      const answer = await reading;
+      const keys = [key, ...Array.from(asked, tagKey), ...notes, ...(wanted.ownKeys ?? [])];
+      watch.add(keys);
+      const reading = this.reads.read(keys);
+      const [answer, dueMs] = await Promise.all([
+        reading,
+        wanted.withExpiry ? this.dueMs(key) : Number.NaN,
+      ]);
       const raw = answer.value(key);
-      const { value, tags: versions } = raw === null ? absent : parseStored(raw);
-      const others = [...versions.keys()].filter((tag) => !asked.has(tag));
+      const hasNote = wanted.withMiss && String(answer.value(loadKey(key))) === noValueMarker;
+      const stored = raw ?? (hasNote ? answer.value(missKey(key)) : null);
+      const { value: bytes, tags } = stored === null ? absent : parseStored(stored);
+      const others = [...tags.keys()].filter((tag) => !asked.has(tag));
       if (others.length > 0) {
         for (const tag of others) asked.add(tag);
         continue;
       }
-      const isThere = raw !== null && haveTagsOf(answer, versions);
-      if (raw !== null && !isThere && this.keyspace.directory.isSharded && !doubted?.equals(raw)) {
+      const isValid = stored !== null && haveTagsOf(answer, tags);
+      if (
+        stored !== null &&
+        !isValid &&
+        this.keyspace.directory.isSharded &&
+        !doubted?.equals(stored)
+      ) {
         // A tag in another slot may have been read before the value was written.
-        doubted = raw;
+        doubted = stored;
         continue;
       }
-      const decoded = isThere ? this.decode(key, value, raw) : undefined;
-      // The entry is stored before the next await, as changes that are reported in between would be
-      // missed.
-      const entry = this.keep(key, decoded, raw, versions, answer);
-      const dueMs = await expiry;
-      if (entry !== null) entry.dueMs = dueMs;
-      return { value: decoded, raw, versions, dueMs };
+      const { value, unreadable } = isValid && raw !== null ? this.tryDecode(key, bytes) : noValue;
+      // An invalid value stays so, whatever happens to its tags.
+      const versions = isValid ? tags : noTags;
+      const isMissing = isValid && raw === null;
+      const position = answer.positionOf(key);
+      const found = { value, raw, versions, dueMs, isMissing, unreadable, answer, position };
+      if (unreadable === null) this.keep(key, found, watch);
+      return found;
     }
   }
 
-  /** Reads and caches the text under one of the library's own keys. */
-  async readNote(key: string): Promise<void> {
-    const answer = await this.reads.read([key]);
-    const raw = answer.value(key);
-    this.keep(key, raw?.toString(), raw, noTags, answer);
+  /**
+   * Caches a value that a guarded fill has stored. Its position is the start of the entry in which
+   * the fill is the first change of the key.
+   */
+  filled(key: string, fill: Kept<T>, watch: Watch): void {
+    const change = watch.onlyChangeAfter(key, fill.position);
+    const position = change !== null && isFillAt(fill.position, change) ? change : fill.position;
+    if (!this.keep(key, { ...fill, position }, watch)) this.forget(key);
   }
 
-  /**
-   * Runs the write of a value without tags and caches the value. `write` returns the bytes that it
-   * has written.
-   */
-  async writeOwn(key: string, write: () => Promise<Buffer>): Promise<void> {
+  /** Runs the write of a value without tags, and caches the value. */
+  async writeOwn(
+    key: string,
+    bytes: Buffer,
+    ttlMs: number | null,
+    write: () => Promise<void>,
+  ): Promise<void> {
     // The reply to a write does not say which shard's feed will report it.
     const own = this.keyspace.directory.isSharded ? null : this.own.begin(key);
-    let bytes: Buffer;
     try {
-      bytes = await write();
+      await write();
     } catch (error) {
       this.written([key]);
       throw error;
     }
-    this.reads.written(key);
-    const before = this.entries.get(key);
-    if (before !== undefined) this.entries.delete(before);
+    this.watches.written(key);
+    this.forget(key);
     if (own === null || bytes.length > ownBytesMax) return this.own.forget(key);
     const charge = key.length + bytes.length + entryBytes;
-    const value = this.decode(key, bytes);
+    // The write has succeeded even if the codec cannot read it. The next read reports that.
+    const { value, unreadable } = this.tryDecode(key, bytes);
     const entry = new Entry(key, value, logStart, own.sentAtMs, charge, []);
-    if (this.own.done(own, entry)) this.entries.put(entry);
+    entry.dueMs = own.sentAtMs + (ttlMs ?? Number.POSITIVE_INFINITY);
+    if (unreadable === null && this.own.done(own, entry)) this.entries.put(entry);
     else this.own.forget(key);
+  }
+
+  /** Removes the entry of a key, so that the next call asks the cluster. */
+  forget(key: string): void {
+    const entry = this.entries.get(key);
+    if (entry !== undefined) this.entries.delete(entry);
   }
 
   /** Called after this process has written keys. Later reads must see these writes. */
   written(keys: readonly string[]): void {
     for (const key of keys) {
       this.own.forget(key);
-      this.reads.written(key);
-      const entry = this.entries.get(key);
-      if (entry !== undefined) this.entries.delete(entry);
+      this.watches.written(key);
+      this.forget(key);
     }
   }
 
   /** Called after this process has invalidated tags. Removes all entries with these tags. */
   tagsWritten(tags: readonly string[]): void {
     for (const tag of tags) {
-      this.reads.written(tagKey(tag));
+      this.watches.written(tagKey(tag));
       this.tags.forget(tag);
       for (const entry of this.tagged.with(tag)) this.entries.delete(entry);
     }
@@ -300,60 +364,71 @@ export class NearStore<T> implements FeedsUser {
   /** Called after this process has deleted all keys that begin with this text. */
   cleared(start: string): void {
     this.own.forgetAll();
-    this.reads.allWritten();
-    this.tags.forgetAll();
+    this.watches.cleared(start);
+    if (start === '') this.tags.forgetAll();
     for (const entry of this.entries.values()) {
-      if (entry.key.startsWith(start) || isOwnKey(entry.key)) this.entries.delete(entry);
+      if (entry.key.startsWith(start)) this.entries.delete(entry);
     }
   }
 
+  /**
+   * Asks right after the value, which Reads sends on the next tick. A value that is written between
+   * the two then looks fresh, and the feed removes the older one.
+   */
   private async dueMs(key: string): Promise<number> {
+    await new Promise<void>((resolve) => process.nextTick(resolve));
     const nowMs = elapsedMs();
     const leftMs = Number(await this.keyspace.read(['PTTL', this.keyspace.fullKey(key)]));
-    return leftMs < 0 ? Number.POSITIVE_INFINITY : nowMs + leftMs;
+    return leftMs === -1 ? Number.POSITIVE_INFINITY : nowMs + leftMs;
   }
 
-  /** Decodes a value that all callers share, and freezes it. `raw` includes the tags. */
-  decode(key: string, bytes: Buffer, raw = bytes): T {
-    return frozen(this.decodeOwn(key, bytes, raw));
+  /** Decodes a value that all callers share, and freezes it. */
+  decode(key: string, bytes: Buffer): T {
+    return frozen(this.decodeOwn(key, bytes));
   }
 
-  /** Decodes a value for a single caller, which may change it. `bytes` includes the tags. */
-  decodeAgain(key: string, bytes: Buffer): T {
-    return this.decodeOwn(key, parseStored(bytes).value, bytes);
+  /** Decodes a value for a single caller, which may change it. `raw` includes the tags. */
+  decodeAgain(key: string, raw: Buffer): T {
+    return this.decodeOwn(key, Buffer.from(parseStored(raw).value));
   }
 
-  private decodeOwn(key: string, bytes: Buffer, raw: Buffer): T {
+  private tryDecode(key: string, bytes: Buffer): Pick<ReadValue<T>, 'value' | 'unreadable'> {
+    try {
+      return { value: this.decode(key, bytes), unreadable: null };
+    } catch (error) {
+      return { value: undefined, unreadable: error as Error };
+    }
+  }
+
+  private decodeOwn(key: string, bytes: Buffer): T {
     try {
       return this.parts.codec.decode(bytes);
     } catch (cause) {
       const name = this.keyspace.fullKey(key);
       const text = `${name} has a value that the codec cannot read: ${String(cause)}`;
-      throw new UnreadableError(text, cause, raw);
+      throw new TgcacheError('UNREADABLE', text, cause);
     }
   }
 
-  /** Caches a value. Returns null if it is outdated or too large. */
-  private keep(
-    key: string,
-    value: T | string | undefined,
-    raw: Buffer | null,
-    versions: Versions,
-    answer: Answer,
-  ): Entry | null {
+  /** Caches a value. Returns false if it is outdated or too large, and no newer one is cached. */
+  private keep(key: string, kept: Kept<T>, watch: Watch): boolean {
+    const { value, raw, versions, answer, position, isMissing } = kept;
+    if (this.isClosed || watch.isWritten || watch.hasChanged(key, position)) return false;
     const tags = [...versions.keys()];
-    if (![key, ...tags.map(tagKey)].every((each) => answer.isNewest(each))) return null;
-    const position = answer.positionOf(key);
+    const needed = [...tags.map(tagKey), ...(isMissing ? [loadKey(key), missKey(key)] : [])];
+    if (needed.some((each) => watch.hasChanged(each, answer.positionOf(each)))) return false;
     const ofTags =
       tags.length === 0 ? undefined : tags.map((tag) => answer.positionOf(tagKey(tag)));
     const before = this.entries.get(key);
-    if (this.isUnfollowed(position) || ofTags?.some(this.isUnfollowed)) return null;
-    if (before !== undefined && isAfter(before.position, position)) return null;
+    if (this.isUnfollowed(position) || ofTags?.some(this.isUnfollowed)) return false;
+    if (before !== undefined && isAfter(before.position, position)) return true;
     const charge = key.length + (raw?.length ?? 0) + entryBytes;
     const entry = new Entry(key, value, position, answer.sentAtMs, charge, tags, ofTags);
-    if (!this.entries.put(entry)) return null;
+    entry.dueMs = kept.dueMs;
+    entry.isMissing = isMissing;
+    if (!this.entries.put(entry)) return false;
     this.tagged.add(entry);
-    return entry;
+    return true;
   }
 
   /** Returns true if changes after this position may never be reported. */
@@ -370,7 +445,7 @@ export class NearStore<T> implements FeedsUser {
     for (const each of received) {
       const { event, key, position } = each;
       if (event === 'mark') this.settle(position, sentAtMs);
-      else if (key !== null) this.takeChange(this.keyspace.keyOf(key), position);
+      else if (key !== null) this.takeChange(this.keyspace.keyOf(key), event, position);
       else if (event !== 'place') this.takeFlush(position);
     }
   }
@@ -382,7 +457,9 @@ export class NearStore<T> implements FeedsUser {
     this.takeFlush({ index: Number.POSITIVE_INFINITY, nth: 0, shard });
   }
 
-  readonly trouble = (error: Error): void => this.errors.report(error);
+  readonly trouble = (error: Error): void => {
+    if (!this.isClosed) this.errors.report(error);
+  };
 
   stats(): Readonly<Record<string, string | number>> {
     const { hits, misses } = this.parts.listener.counts;
@@ -411,36 +488,42 @@ export class NearStore<T> implements FeedsUser {
     this.tags.forgetAll();
   }
 
-  private takeChange(key: string, position: LogPosition): void {
-    this.reads.changed(key, position);
-    const tag = isOwnKey(key) ? tagOf(key) : null;
-    if (tag === null) {
-      const entry = this.entries.get(key);
-      const isOwn = this.own.changed(key, position, entry);
-      const wasRemoved = entry !== undefined && !isOwn && this.removeIfOlder(entry, position);
-      this.parts.listener.changed(key, wasRemoved);
-      return;
-    }
-    this.tags.forget(tag);
+  private takeChange(key: string, event: string, position: LogPosition): void {
+    if (isOwnKey(key)) return this.takeOwnChange(key, event, position);
+    this.watches.changed(key, position);
+    const entry = this.entries.get(key);
+    if (this.own.changed(key, position, entry) || entry === undefined) return;
+    if (isFillAt(entry.position, position)) entry.position = position;
+    else this.removeIfOlder(entry, position);
+  }
+
+  private takeOwnChange(key: string, event: string, position: LogPosition): void {
+    // A version that gets another TTL is still the same.
+    if (isVersionKey(key) && (event === 'expire' || event === 'persist')) return;
+    this.watches.changed(key, position);
+    const loaded = loadedKeyOf(key);
+    const noted = loaded === null ? undefined : this.entries.get(loaded);
+    if (noted?.isMissing) this.removeIfOlder(noted, position);
+    const tag = tagOf(key);
+    if (tag === null) return;
+    // A version is set only where there was none, often by this process.
+    if (event !== 'set') this.tags.forget(tag);
     for (const entry of this.tagged.with(tag)) {
-      const readAt = entry.tagPositions[entry.tags.indexOf(tag)];
-      if (this.removeIfOlder(entry, position, readAt)) this.parts.listener.changed(entry.key, true);
+      this.removeIfOlder(entry, position, entry.tagPositions[entry.tags.indexOf(tag)]);
     }
   }
 
-  /**
-   * Removes an entry that was read before a change. Returns false if the entry already includes the
-   * change.
-   */
-  private removeIfOlder(entry: Entry, position: LogPosition, readAt = entry.position): boolean {
-    if (!isAfter(position, readAt)) return false;
+  /** Removes an entry unless it already includes the change. */
+  private removeIfOlder(entry: Entry, position: LogPosition, readAt = entry.position): void {
+    // A listener may have closed the cache since the entry was found.
+    if (this.isClosed || !isAfter(position, readAt)) return;
     this.entries.delete(entry);
-    return true;
+    this.parts.listener.invalidated(entry.key);
   }
 
   private takeFlush(position: LogPosition): void {
     this.own.forgetAll();
-    this.reads.allChanged(position);
+    this.watches.flushed(position);
     this.tags.forgetAll();
     this.deleteBefore(position);
   }
@@ -450,12 +533,18 @@ export class NearStore<T> implements FeedsUser {
     for (const entry of this.entries.values()) {
       if (!entry.positions.some(isOlder)) continue;
       this.entries.delete(entry);
-      this.parts.listener.changed(entry.key, true);
+      this.parts.listener.invalidated(entry.key);
     }
   }
 }
 
 const absent = { value: Buffer.alloc(0), tags: noTags };
+const noValue = { value: undefined, unreadable: null };
+
+/** Returns true if `start` is that of a fill, and the next change of its key is that fill. */
+function isFillAt(start: LogPosition, change: LogPosition): boolean {
+  return start.nth === 0 && start.index === change.index && start.shard === change.shard;
+}
 
 /** Returns true if all tags still have the versions that the value names. */
 function haveTagsOf(answer: Answer, versions: Versions): boolean {

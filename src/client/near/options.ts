@@ -23,8 +23,8 @@ export interface LoadOptions<T = unknown> extends EntryOptions<T> {
   readonly timeout?: Duration;
   /**
    * The time after which a loader is given up: its signal is aborted, and callers get the old value
-   * if `staleFor` allows it, or an error with the code `LOAD_TIMEOUT`. By default there is no
-   * limit.
+   * if `staleFor` allows it, or an error with the code `LOAD_TIMEOUT`. Waiting for the loader of
+   * another process counts too. By default there is no limit.
    */
   readonly hardTimeout?: Duration;
   /**
@@ -66,6 +66,12 @@ export interface NearCacheOptions<T> extends Omit<LoadOptions<T>, 'signal'> {
    * default is `'read-through'`.
    */
   readonly whenDisconnected?: WhenDisconnected;
+  /**
+   * Takes a lease for each load, which costs two more writes. Set it while processes with version
+   * 0.8 or older of this library call `clear(start)` or delete with `update` under the same prefix.
+   * The default is false.
+   */
+  readonly leases?: boolean;
 }
 
 /** The parsed options for loading, with durations in milliseconds. */
@@ -76,6 +82,7 @@ export interface LoadPlan extends Expiry {
   /** Null if loaders may take any time. */
   readonly hardTimeoutMs: number | null;
   readonly isShared: boolean;
+  readonly keepsLeases: boolean;
   readonly signal: AbortSignal | null;
 }
 
@@ -109,6 +116,7 @@ const cacheOptions: ReadonlySet<string> = new Set([
   'maxBytes',
   'maxStaleness',
   'whenDisconnected',
+  'leases',
 ] satisfies (keyof NearCacheOptions<unknown>)[]);
 
 /** Minimum of `maxStaleness`. A shorter time would be used up by the network alone. */
@@ -118,7 +126,8 @@ export function planOf<T>(options: NearCacheOptions<T>): Plan<T> {
   refuseUnknown(options, cacheOptions, 'nearCache');
   const { prefix = '', codec = codecs.json as Codec<T>, maxStaleness = '1s' } = options;
   const { maxEntries = 100_000, maxBytes = 64 * 1024 * 1024 } = options;
-  const { whenDisconnected = 'read-through' } = options;
+  const { whenDisconnected = 'read-through', leases = false } = options;
+  if (typeof leases !== 'boolean') throw new TypeError(`leases must be true or false: ${leases}`);
   checkCodec(codec);
   if (typeof whenDisconnected !== 'object') {
     refuseOther(whenDisconnected, ['read-through', 'fail'], 'whenDisconnected');
@@ -144,6 +153,7 @@ export function planOf<T>(options: NearCacheOptions<T>): Plan<T> {
       timeoutMs: 0,
       hardTimeoutMs: null,
       isShared: false,
+      keepsLeases: leases,
       signal: null,
     }),
   };
@@ -168,6 +178,7 @@ function planWith<T>(options: LoadOptions<T>, usual: LoadPlan): LoadPlan {
     hardTimeoutMs:
       hardTimeout === undefined ? usual.hardTimeoutMs : milliseconds(hardTimeout, 'hardTimeout'),
     isShared: singleFlight === undefined ? usual.isShared : singleFlight === 'cluster',
+    keepsLeases: usual.keepsLeases,
     signal: signal ?? null,
   };
 }

@@ -1,14 +1,13 @@
 /**
  * Reads keys from the cluster. Keys that are requested in one event loop iteration are sent in one
- * command. While an answer is in flight, the feed may report changes. A value that is older than
- * such a change is a correct answer for the caller, but it must not be cached.
+ * command.
  */
 import { elapsedMs } from '../clock.js';
 import { isRefused, isUnknownCommand } from '../connect/outcome.js';
 import type { Reply } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 import type { Keyspace } from '../keyspace.js';
-import { isAfter, type LogPosition, parseReadPosition } from '../log-position.js';
+import { type LogPosition, parseReadPosition } from '../log-position.js';
 
 export interface Answer {
   readonly sentAtMs: number;
@@ -16,18 +15,16 @@ export interface Answer {
   positionOf(key: string): LogPosition;
   /** Returns the stored bytes, or null if the key does not exist. */
   value(key: string): Buffer | null;
-  /** Returns true if no later change of the key was reported in the meantime. */
-  isNewest(key: string): boolean;
+  /** Returns the position as the cluster has written it, for a guarded fill. */
+  positionTextOf(key: string): string;
 }
 
 /** Maximum number of keys in one command. */
 const keysMax = 500;
-const logEnd: LogPosition = { index: Number.POSITIVE_INFINITY, nth: 0 };
 
 export class Reads {
   /** The batches that are not sent yet: one, or with shards one for each first key. */
   private readonly nextBatches = new Map<string, Batch>();
-  private readonly inFlight = new Set<Batch>();
 
   constructor(private readonly keyspace: Keyspace) {}
 
@@ -56,36 +53,8 @@ export class Reads {
     }
   }
 
-  /** Called when the feed reports a change of the key. */
-  changed(key: string, position: LogPosition): void {
-    for (const batch of this.inFlight) batch.changed(key, position);
-  }
-
-  /** Called when all keys were deleted. */
-  allChanged(position: LogPosition): void {
-    for (const batch of this.inFlight) {
-      for (const key of batch.keys.keys()) batch.changed(key, position);
-    }
-  }
-
-  /** Called after a write by this process. All values in flight may be older than it. */
-  written(key: string): void {
-    this.changed(key, logEnd);
-  }
-
-  /** Called after this process has deleted many keys. */
-  allWritten(): void {
-    this.allChanged(logEnd);
-  }
-
   private startBatch(): Batch {
-    const batch = new Batch(this.keyspace, () => this.nextBatches.clear());
-    this.inFlight.add(batch);
-    // This runs after the callers have continued. Until they have cached the value, the batch must
-    // still receive its changes.
-    const end = () => setImmediate(() => this.inFlight.delete(batch));
-    batch.answer.then(end, end);
-    return batch;
+    return new Batch(this.keyspace, () => this.nextBatches.clear());
   }
 }
 
@@ -94,7 +63,7 @@ class Batch implements Answer {
   readonly keys = new Map<string, number>();
   readonly answer: Promise<Answer>;
   sentAtMs = 0;
-  private readonly changes = new Map<string, LogPosition>();
+  private readonly positionTexts: string[] = [];
   private readonly values: Reply[] = [];
   private readonly positions: LogPosition[] = [];
 
@@ -109,12 +78,6 @@ class Batch implements Answer {
     if (!this.keys.has(key)) this.keys.set(key, this.keys.size);
   }
 
-  changed(key: string, position: LogPosition): void {
-    if (!this.keys.has(key)) return;
-    const before = this.changes.get(key);
-    if (before === undefined || isAfter(position, before)) this.changes.set(key, position);
-  }
-
   value(key: string): Buffer | null {
     return this.values[this.keys.get(key)!] as Buffer | null;
   }
@@ -123,9 +86,8 @@ class Batch implements Answer {
     return this.positions[this.keys.get(key)!]!;
   }
 
-  isNewest(key: string): boolean {
-    const change = this.changes.get(key);
-    return change === undefined || !isAfter(change, this.positionOf(key));
+  positionTextOf(key: string): string {
+    return this.positionTexts[this.keys.get(key)!]!;
   }
 
   private async run(onSend: () => void): Promise<Answer> {
@@ -144,7 +106,8 @@ class Batch implements Answer {
       throw new Error(`invalid answer to TGCACHE GET: ${String(reply)}`);
     }
     const { directory } = this.keyspace;
-    let { position } = parseReadPosition(String(reply[0]));
+    const text = String(reply[0]);
+    let { position } = parseReadPosition(text);
     if (position.shard === undefined) {
       // The first shard names itself only when it knows another one.
       if (directory.shards.length === 1) position = { ...position, shard: directory.shards[0]!.id };
@@ -153,6 +116,7 @@ class Batch implements Answer {
       const at = this.keys.get(key)!;
       this.values[at] = reply[nth + 1];
       this.positions[at] = position;
+      this.positionTexts[at] = text;
     }
   }
 }

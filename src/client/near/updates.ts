@@ -1,10 +1,14 @@
 /** Implements `update`: compare and set with the bytes that were read. */
+
+import { randomBytes } from 'node:crypto';
+import { elapsedMs } from '../clock.js';
 import { TgcacheError } from '../errors.js';
+import { checkName } from '../names.js';
 import type { TagVersions } from '../tag-versions.js';
 import { type Versions, withTags } from '../tagged.js';
-import { orAfter } from '../waiting.js';
-import { type Expiry, expiryArguments, type Ttl, ttlMsFor, type Writes } from '../writes.js';
+import { expiryArguments, storedMsFor, type Ttl, type Writes } from '../writes.js';
 import type { NearStore, ReadValue } from './near-store.js';
+import type { LoadPlan } from './options.js';
 
 export type Change<T> = (old: T | undefined) => Promise<T | undefined> | T | undefined;
 
@@ -14,53 +18,49 @@ export interface UpdatePlan {
   /** The new tags. Null keeps the tags of an existing value. */
   readonly tags: readonly string[] | null;
   /** The TTL and tags of a key that did not exist, where none are given. */
-  readonly usual: Expiry;
+  readonly usual: LoadPlan;
 }
 
 /** Maximum number of attempts. Each failed one means that another client has changed the key. */
 const attemptsMax = 1000;
 /**
- * The time in ms after which the next update of a key starts, even if the `change` before it is
- * still running.
+ * The time in ms after which the next write of a key starts, even if the `change` before it is
+ * still running. That function may be waiting for the write.
  */
 const queueMsMax = 1000;
 
 export class Updates<T> {
-  /**
-   * When the next update of each key may start. Updates of one process would otherwise make each
-   * other fail.
-   */
-  private readonly queues = new Map<string, Promise<unknown>>();
-
   constructor(
     private readonly store: NearStore<T>,
     private readonly tags: TagVersions,
     private readonly writes: Writes<T>,
   ) {}
 
-  async update(key: string, change: Change<T>, plan: UpdatePlan): Promise<T | undefined> {
-    const previous = this.queues.get(key) ?? Promise.resolve();
-    const updated = previous.then(() => this.tryUntilDone(key, change, plan));
-    const ended = updated.catch(() => {});
-    const next = previous.then(() => orAfter(ended, queueMsMax, undefined));
-    this.queues.set(key, next);
-    try {
-      return await updated;
-    } finally {
-      if (this.queues.get(key) === next) this.queues.delete(key);
-    }
+  update(key: string, change: Change<T>, plan: UpdatePlan): Promise<T | undefined> {
+    checkName(key, 'key');
+    const written = { keys: [key], tags: plan.tags ?? plan.usual.tags };
+    return this.writes.order.run(written, (pass) => this.tryUntilDone(key, change, plan, pass));
   }
 
   private async tryUntilDone(
     key: string,
     change: Change<T>,
     plan: UpdatePlan,
+    pass: () => void,
   ): Promise<T | undefined> {
+    // New tags must last as long as the TTL that the value keeps.
+    const withExpiry = typeof plan.ttl !== 'number' && (plan.tags?.length ?? 0) > 0;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const found = await this.store.read(key, plan.usual.tags);
+      const found = await this.store.read(key, { tags: plan.usual.tags, withExpiry });
       // `change` gets its own copy of the value, which it may modify and return.
       const old = found.value === undefined ? undefined : this.store.decodeAgain(key, found.raw!);
-      const value = await change(old);
+      const timer = setTimeout(pass, queueMsMax).unref();
+      let value: T | undefined;
+      try {
+        value = await change(old);
+      } finally {
+        clearTimeout(timer);
+      }
       const isDone =
         value === undefined
           ? await this.deleteFound(key, found)
@@ -79,33 +79,43 @@ export class Updates<T> {
    */
   private async deleteFound(key: string, { raw }: ReadValue<T>): Promise<boolean> {
     const { keyspace } = this.store;
-    if (raw !== null) {
-      const count = await keyspace.write(['DELEX', keyspace.fullKey(key), 'IFEQ', raw]);
-      if (Number(count) !== 1) return false;
-    }
-    await this.writes.forgetLoads([key]);
-    return true;
+    // For an absent key the command deletes nothing, but older fills are refused after it.
+    const [, count] = await Promise.all([
+      this.writes.forgetLoads([key]),
+      keyspace.write(['DELEX', keyspace.fullKey(key), 'IFEQ', raw ?? randomBytes(16)]),
+    ]);
+    if (raw !== null) return Number(count) === 1;
+    return (await this.store.reads.read([key])).value(key) === null;
   }
 
   private async replace(
     key: string,
-    { value: old, raw, versions }: ReadValue<T>,
+    { value: old, raw, versions, dueMs }: ReadValue<T>,
     value: T,
     { ttl, tags, usual }: UpdatePlan,
   ): Promise<boolean> {
     const isThere = old !== undefined;
-    const newTtlMs = ttlMsFor(ttl ?? (isThere ? null : usual.ttl), value);
+    const { keyspace } = this.store;
+    const newTtlMs = storedMsFor(ttl ?? (isThere ? null : usual.ttl), usual.staleMs, value);
+    const keepsTtl = isThere && newTtlMs === null;
+    const leftMs = Number.isFinite(dueMs) ? Math.max(1, Math.ceil(dueMs - elapsedMs())) : null;
     const newTags = tags ?? (isThere ? null : usual.tags);
     const stored = withTags(
       this.writes.encode(value),
-      newTags === null ? versions : await this.currentVersions(newTags, newTtlMs),
+      newTags === null
+        ? versions
+        : await this.currentVersions(newTags, keepsTtl ? leftMs : newTtlMs),
     );
-    const reply = await this.store.keyspace.write([
-      'SET',
-      this.store.keyspace.fullKey(key),
-      stored,
-      ...(raw === null ? ['NX'] : ['IFEQ', raw]),
-      ...(isThere && newTtlMs === null ? ['KEEPTTL'] : expiryArguments(newTtlMs)),
+    const [, , reply] = await Promise.all([
+      this.writes.forgetMiss(key),
+      newTags === null && !keepsTtl ? this.tags.extendAll(versions, newTtlMs) : null,
+      keyspace.write([
+        'SET',
+        keyspace.fullKey(key),
+        stored,
+        ...(raw === null ? ['NX'] : ['IFEQ', raw]),
+        ...(keepsTtl ? ['KEEPTTL'] : expiryArguments(newTtlMs)),
+      ]),
     ]);
     return reply !== null;
   }

@@ -20,7 +20,7 @@ import { Keyspace } from '../keyspace.js';
 import { notifySafely } from '../listeners.js';
 import { atLeast1, refuseUnknown } from '../option-checks.js';
 import { TagVersions } from '../tag-versions.js';
-import { type EntryOptions, parseEntryOptions, Writes } from '../writes.js';
+import { type EntryOptions, parseEntryOptions, ttlMsFor, Writes } from '../writes.js';
 import { CatchUp } from './catch-up.js';
 import { type ReplicaChange, ReplicaState } from './state.js';
 
@@ -80,6 +80,7 @@ export class Replica<T>
   private readonly writes: Writes<T>;
   private readonly sender: CommandSender;
   private readonly errors = new ErrorReporter((error) => this.reportError(error));
+  private closedBy: Error | null = null;
   private isConnected = false;
   /** Number of reads. All of them are answered from memory. */
   private reads = 0;
@@ -99,6 +100,7 @@ export class Replica<T>
         this.reader.close();
         this.reportError(error);
       },
+      unreadable: (error) => this.errors.report(error),
       changed: (change) => notifySafely(() => this.emit('change', change)),
     });
     this.ready = this.state.whole();
@@ -186,7 +188,9 @@ export class Replica<T>
 
   /** Stores a value in the cluster. Resolves when the value is visible here. */
   async set(key: string, value: T, options: EntryOptions<T> = {}): Promise<void> {
-    await this.writes.set(key, value, parseEntryOptions(options, 'set'));
+    if (this.closedBy !== null) throw this.closedBy;
+    const { ttl, tags } = parseEntryOptions(options, 'set');
+    await this.writes.set(key, this.writes.encode(value), ttlMsFor(ttl, value), tags);
     await this.untilVisible();
   }
 
@@ -195,6 +199,7 @@ export class Replica<T>
    * visible here.
    */
   async delete(...keys: readonly string[]): Promise<number> {
+    if (this.closedBy !== null) throw this.closedBy;
     if (keys.length === 0) return 0;
     const count = await this.writes.delete(keys);
     await this.untilVisible();
@@ -205,7 +210,8 @@ export class Replica<T>
   async close(): Promise<void> {
     this.reader.close();
     this.sender.close();
-    this.state.fail(new TgcacheError('CLOSED', 'the replica was closed'));
+    this.closedBy = new TgcacheError('CLOSED', 'the replica was closed');
+    this.state.fail(this.closedBy);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -12,7 +12,10 @@ import { isOwnKey, tagOf } from '../tagged.js';
 import { Copy } from './copy.js';
 import { TaggedKeys } from './tagged-keys.js';
 
-/** A change of a key in a replica. The values are decoded when they are accessed. */
+/**
+ * A change of a key in a replica. The values are decoded when they are accessed. One that the codec
+ * cannot read is `undefined`, and the replica emits an `error`.
+ */
 export interface ReplicaChange<T> {
   /** The key without the prefix. */
   readonly key: string;
@@ -41,6 +44,8 @@ export interface StateParts<T> {
   readonly bytesMax: number;
   /** Called for each change, but not while the first state is received. */
   readonly changed: (change: ReplicaChange<T>) => void;
+  /** Called when the codec cannot read a value of a change. */
+  readonly unreadable: (error: Error) => void;
   /** Called when the replica is too large. It can no longer be read then. */
   readonly failed: (error: Error) => void;
 }
@@ -226,8 +231,14 @@ export class ReplicaState<T> {
     old: string | undefined,
     now: string | undefined,
   ): ReplicaChange<T> {
-    const decode = (raw: string | undefined) =>
-      raw === undefined ? undefined : this.copy.decode(key, raw);
+    const decode = (raw: string | undefined) => {
+      try {
+        return raw === undefined ? undefined : this.copy.decode(key, raw);
+      } catch (error) {
+        this.parts.unreadable(error as Error);
+        return undefined;
+      }
+    };
     return {
       key,
       reason,

@@ -10,7 +10,7 @@ const combiners: ReadonlyMap<string, Combine> = new Map<string, Combine>([
   ['keys', (lists) => lists.flat()],
   ['script exists', inAll],
   ...[
-    ...['flushall', 'flushdb', 'script load', 'script flush'],
+    ...['flushall', 'flushdb', 'script load', 'script flush', 'tgcache fence'],
     ...['function load', 'function delete', 'function flush', 'function restore'],
   ].map((name) => [name, first] as const),
 ]);
@@ -26,7 +26,7 @@ export function forAllShards(
 ): ((shards: readonly SendToShard[]) => Promise<unknown>) | null {
   const name = String(command[0]).toLowerCase();
   if (name === 'scan' && /^\d+$/.test(String(command[1]))) return (shards) => scan(command, shards);
-  const hasVerb = name === 'script' || name === 'function';
+  const hasVerb = name === 'script' || name === 'function' || name === 'tgcache';
   const combine = combiners.get(hasVerb ? `${name} ${String(command[1]).toLowerCase()}` : name);
   if (combine === undefined) return null;
   return (shards) => Promise.all(shards.map((send) => send(command))).then(combine);

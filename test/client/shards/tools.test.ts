@@ -85,7 +85,7 @@ describe.each(firstInQuick(1, ['connect', 'ioredis']))('with a client of %s', (k
         .clear('c')
         .then(() => 1),
     );
-    expect(await a.leader.command('DBSIZE')).toBe(0);
+    expect(await a.leader.command('KEYS', '*')).toEqual([expect.stringContaining('\0fills')]);
   });
 
   it('a near cache is never stale while its cluster gets shards and a key moves', async () => {

@@ -1,0 +1,46 @@
+/**
+ * Finds out whether a shard has guarded fills and NOEVICT, and whether this user may use them. It
+ * asks with a read, because a write would raise the level and end the way back from an upgrade.
+ */
+import { elapsedMs } from './clock.js';
+import type { CommandSender } from './command-sender.js';
+import { isRefused, isTooNew } from './connect/outcome.js';
+import { slotOf } from './shards/hash-slots.js';
+
+/** The time in ms after which a refusal is checked again. A denial is an entry in the ACL log. */
+const askAgainMs = { tooOld: 5000, denied: 600_000 };
+
+interface Known {
+  readonly answer: Promise<boolean>;
+  untilMs: number;
+}
+
+export class FillSupport {
+  private readonly byShard = new Map<string | undefined, Known>();
+
+  constructor(private readonly sender: CommandSender) {}
+
+  isAvailableFor(fullKey: string): Promise<boolean> {
+    const { directory } = this.sender;
+    const shard = directory.isSharded ? directory.ownerOf(slotOf(fullKey)) : undefined;
+    const before = this.byShard.get(shard);
+    if (before !== undefined && elapsedMs() < before.untilMs) return before.answer;
+    const answer = this.sender.read(['TGCACHE', 'UNCHANGED', fullKey, '0']).then(
+      () => true,
+      (error: unknown) => {
+        known.untilMs = 0;
+        if (!isRefused(error) && !isTooNew(error)) throw error;
+        known.untilMs = elapsedMs() + (isRefused(error) ? askAgainMs.denied : askAgainMs.tooOld);
+        return false;
+      },
+    );
+    const known: Known = { answer, untilMs: Number.POSITIVE_INFINITY };
+    this.byShard.set(shard, known);
+    return answer;
+  }
+
+  /** Call with the error of a command that relied on an answer. The user or cluster may be new. */
+  failed(error: unknown): void {
+    if (isRefused(error) || isTooNew(error)) this.byShard.clear();
+  }
+}

@@ -1,0 +1,253 @@
+/**
+ * One read of a key for a load, and the commands that depend on it. The result of the loader is
+ * stored only if the key is unchanged since that read, and its guard still has the same value. The
+ * guard is the lease of the load, or else one key for all loads under the prefix (tagged.ts).
+ */
+
+import { elapsedMs } from '../clock.js';
+import { isRefused } from '../connect/outcome.js';
+import { type Argument, codeOf, type Reply } from '../driver/driver.js';
+import { TgcacheError } from '../errors.js';
+import { parseReadPosition } from '../log-position.js';
+import { slotOf } from '../shards/hash-slots.js';
+import { loadKey, missKey, noValueMarker, tagKey, type Versions, withTags } from '../tagged.js';
+import { expiryArguments } from '../writes.js';
+import type { Lease } from './lease.js';
+import type { NearStore, ReadValue } from './near-store.js';
+import type { LoadPlan } from './options.js';
+import type { Watch } from './watches.js';
+
+/** While a load runs, the versions that it needs have at least this TTL in ms. */
+const versionMsMin = 30_000;
+
+export class Fill<T> {
+  /** The position of the read, or of the last one that has confirmed it. */
+  private position: string;
+  /** The same for the note that there is nothing to load. Null if its key has changed. */
+  private notePosition: string | null;
+
+  private constructor(
+    private readonly store: NearStore<T>,
+    private readonly key: string,
+    private readonly plan: LoadPlan,
+    private readonly watch: Watch,
+    readonly found: ReadValue<T>,
+    /** False if the level of the cluster or the permissions allow only leases. */
+    private readonly isGuarded: boolean,
+    /** Null if the user may not read the keys of the library, so that nothing can be stored. */
+    readonly guardKey: string | null,
+  ) {
+    this.position = found.answer.positionTextOf(key);
+    this.notePosition = this.position;
+  }
+
+  static async read<T>(
+    store: NearStore<T>,
+    key: string,
+    plan: LoadPlan,
+    watch: Watch,
+  ): Promise<Fill<T>> {
+    const { keyspace } = store;
+    await keyspace.directory.known();
+    const common = keyspace.guardKeyOf(key);
+    const isGuarded = await keyspace.fills.isAvailableFor(keyspace.fullKey(common));
+    const guardKey = isGuarded && !plan.isShared && !plan.keepsLeases ? common : loadKey(key);
+    const wanted = { tags: plan.tags, withExpiry: plan.staleMs > 0 };
+    try {
+      const all = { ...wanted, withMiss: plan.missMs !== null, ownKeys: [guardKey] };
+      const found = await store.readWatched(key, all, watch);
+      return new Fill(store, key, plan, watch, found, isGuarded, guardKey);
+    } catch (error) {
+      if (!isRefused(error)) throw error;
+      const found = await store.readWatched(key, wanted, watch);
+      if (found.value === undefined) store.trouble(error as Error);
+      return new Fill(store, key, plan, watch, found, false, null);
+    }
+  }
+
+  get needsLease(): boolean {
+    return this.guardKey === loadKey(this.key);
+  }
+
+  /** The value of the guard, or null if it was absent. */
+  get guard(): string | null {
+    return this.textOf(this.guardKey!);
+  }
+
+  /** True if the feed has reported a change that outdates the read. */
+  get hasChanged(): boolean {
+    return [this.key, ...this.versionKeys].some((key) => this.hasKeyChanged(key));
+  }
+
+  hasKeyChanged(key: string): boolean {
+    return this.watch.hasChanged(key, this.found.answer.positionOf(key));
+  }
+
+  /** True if a version must be created. It must exist before the loader is called. */
+  get lacksVersions(): boolean {
+    return this.versionKeys.some((key) => this.textOf(key) === null);
+  }
+
+  createVersions(): Promise<unknown> {
+    const absent = this.versionKeys.filter((key) => this.textOf(key) === null);
+    return Promise.all(absent.map((key) => this.store.tags.create(key, this.versionMs)));
+  }
+
+  /** Keeps the versions from expiring during the load. It rarely sends a command. */
+  extendVersions(): Promise<unknown> {
+    const { tags } = this.store;
+    return Promise.all(
+      this.versionKeys.map((key) => tags.extend(key, this.textOf(key)!, this.versionMs)),
+    );
+  }
+
+  /**
+   * Returns true if nothing has invalidated the read so far. It also renews the positions, because
+   * the cluster refuses old ones.
+   */
+  async confirm(): Promise<boolean> {
+    const { key, isGuarded, notePosition } = this;
+    const compared = [this.guardKey!, ...this.plan.tags.map(tagKey), ...(isGuarded ? [] : [key])];
+    const mayNote = this.plan.missMs !== null && !this.needsLease && notePosition !== null;
+    const [answer, position, ofNote] = await Promise.all([
+      this.store.reads.read(compared),
+      isGuarded ? this.renew(key, this.position) : this.position,
+      mayNote ? this.renew(loadKey(key), notePosition) : notePosition,
+    ]);
+    if (position === null) return false;
+    this.position = position;
+    this.notePosition = ofNote;
+    return compared.every((each) => areEqual(answer.value(each), this.found.answer.value(each)));
+  }
+
+  /** Stores a value, and caches it if the cluster has certainly accepted it. */
+  async storeValue(
+    value: T,
+    bytes: Buffer,
+    ttlMs: number | null,
+    lease: Lease | null,
+  ): Promise<void> {
+    const { store, key, versions, found } = this;
+    const raw = withTags(bytes, versions);
+    const dueMs = elapsedMs() + (ttlMs ?? Number.POSITIVE_INFINITY);
+    store.forget(key);
+    const stored = this.isGuarded
+      ? this.set(key, raw, ttlMs, [...this.condition(this.position), 'WITHPOSITION'])
+      : lease!.store(this.guard!, raw, ttlMs, found.raw);
+    const [reply] = await Promise.all([
+      stored.catch((error) => this.explain(error)),
+      store.tags.extendAll(versions, ttlMs),
+    ]);
+    if (reply === null) return;
+    const { answer } = found;
+    if (this.isGuarded) {
+      const { shard } = answer.positionOf(key);
+      const position = { ...parseReadPosition(String(reply)).position, shard };
+      store.filled(
+        key,
+        { value, raw, versions, dueMs, isMissing: false, answer, position },
+        this.watch,
+      );
+    } else {
+      // A script does not know its position.
+      store
+        .read(key, { tags: this.plan.tags, withExpiry: this.plan.staleMs > 0 })
+        .catch(store.trouble);
+    }
+  }
+
+  /** Deletes the value that was read, and with `missTtl` notes that there is nothing to load. */
+  async storeNothing(): Promise<void> {
+    const { store, key, versions, notePosition } = this;
+    const { raw } = this.found;
+    const { missMs } = this.plan;
+    const writes: Promise<unknown>[] = [];
+    if (raw !== null) {
+      const condition = this.isGuarded ? ['IFUNCHANGED', this.position] : ['IFEQ', raw];
+      writes.push(store.keyspace.write(['DELEX', store.keyspace.fullKey(key), ...condition]));
+    }
+    if (missMs !== null && notePosition !== null) {
+      const condition = this.needsLease ? ['IFEQ', this.guard!] : this.condition(notePosition);
+      writes.push(
+        store.tags.extendAll(versions, missMs),
+        this.set(missKey(key), withTags(Buffer.from(noValueMarker), versions), missMs, []),
+        this.set(loadKey(key), noValueMarker, missMs, condition),
+      );
+    }
+    await Promise.all(writes);
+    if (raw !== null) store.forget(key);
+  }
+
+  private get versionKeys(): readonly string[] {
+    const ofTags = this.plan.tags.map(tagKey);
+    return this.guardKey === null || this.needsLease ? ofTags : [this.guardKey, ...ofTags];
+  }
+
+  private get versions(): Versions {
+    return new Map(this.plan.tags.map((tag) => [tag, this.textOf(tagKey(tag))!]));
+  }
+
+  /** A TTL that depends on the value, or has no end, is given to the tags when it is stored. */
+  private get versionMs(): number {
+    const { ttl, staleMs } = this.plan;
+    return Math.max(versionMsMin, typeof ttl === 'number' ? ttl + staleMs : 0);
+  }
+
+  private textOf(key: string): string | null {
+    return this.found.answer.value(key)?.toString() ?? null;
+  }
+
+  /**
+   * A tag in another shard cannot be a guard. The value then names an old version, and is invalid.
+   */
+  private condition(position: string): readonly string[] {
+    const { fullKey, directory } = this.store.keyspace;
+    const ownerOf = (key: string) => directory.ownerOf(slotOf(fullKey(key)));
+    const ofTags = this.plan.tags
+      .map(tagKey)
+      .filter((key) => !directory.isSharded || ownerOf(key) === ownerOf(this.key));
+    const guards = [this.guardKey!, ...ofTags].flatMap((key) => [
+      'GUARD',
+      fullKey(key),
+      this.textOf(key)!,
+    ]);
+    return ['IFUNCHANGED', position, ...guards];
+  }
+
+  private set(
+    key: string,
+    value: Argument,
+    ttlMs: number | null,
+    options: readonly string[],
+  ): Promise<Reply> {
+    const { keyspace } = this.store;
+    return keyspace.write([
+      'SET',
+      keyspace.fullKey(key),
+      value,
+      ...expiryArguments(ttlMs),
+      ...options,
+    ]);
+  }
+
+  private async renew(key: string, position: string): Promise<string | null> {
+    const { keyspace } = this.store;
+    const reply = await keyspace
+      .read(['TGCACHE', 'UNCHANGED', keyspace.fullKey(key), position])
+      .catch((error) => this.explain(error));
+    return reply === null ? null : String(reply);
+  }
+
+  private explain(error: unknown): never {
+    const { keyspace } = this.store;
+    keyspace.fills.failed(error);
+    if (codeOf(error) !== 'WRONGTYPE') throw error;
+    const name = keyspace.fullKey(this.key);
+    const text = `${name} is not a string, so the loaded value cannot be stored there`;
+    throw new TgcacheError('UNREADABLE', text, error);
+  }
+}
+
+function areEqual(one: Buffer | null, other: Buffer | null): boolean {
+  return one === null || other === null ? one === other : one.equals(other);
+}

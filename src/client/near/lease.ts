@@ -1,0 +1,92 @@
+/**
+ * The lease in the cluster for one load. It keeps other processes from loading the same key, and
+ * stands in for guarded fills where there are none: the library ends it with each invalidation, and
+ * the value is then not stored.
+ */
+import { randomBytes } from 'node:crypto';
+import type { Reply } from '../driver/driver.js';
+import type { Keyspace } from '../keyspace.js';
+import { Script } from '../script.js';
+import { loadKey, noValueMarker } from '../tagged.js';
+
+/**
+ * TTL of a lease in ms. If a process ends while it loads, others that share its load wait at most
+ * this long. If none waits, there is more time: a value is not stored after its lease has expired,
+ * and thousands of loads at once take a while.
+ */
+const leaseMs = { shared: 5000, own: 60_000 };
+/** A lease is renewed this many times within its TTL. */
+const renewalsPerTtl = 3;
+
+/**
+ * Stores a loaded value if the lease still exists, and the key is as it was read. KEYS are the keys
+ * of the value and of the lease. ARGV are the lease, the value, its TTL in ms or 0, and the old
+ * value if there was one.
+ */
+const storeScript = new Script(`
+if redis.call('GET', KEYS[2]) ~= ARGV[1] then return 0 end
+if redis.call('GET', KEYS[1]) ~= (ARGV[4] or false) then return 0 end
+if ARGV[3] == '0' then redis.call('SET', KEYS[1], ARGV[2])
+else redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3]) end
+return 1`);
+
+export class Lease {
+  readonly token = randomBytes(9).toString('base64url');
+  private readonly ttlMs: number;
+  /** The last attempt to take it. Null if the cluster certainly does not have this token. */
+  private attempt: Promise<unknown> | null = null;
+  private renewing: NodeJS.Timeout | undefined;
+
+  constructor(
+    private readonly keyspace: Keyspace,
+    private readonly key: string,
+    isShared: boolean,
+  ) {
+    this.ttlMs = isShared ? leaseMs.shared : leaseMs.own;
+  }
+
+  private get fullKey(): string {
+    return this.keyspace.fullKey(loadKey(this.key));
+  }
+
+  /** Takes the lease if it is free, or in place of a note. Returns false if another was first. */
+  async take(replacesNote: boolean): Promise<boolean> {
+    this.attempt = this.set(this.token, replacesNote ? ['IFEQ', noValueMarker] : ['NX']);
+    if ((await this.attempt) !== null) return true;
+    this.attempt = null;
+    return false;
+  }
+
+  /** Extends the lease until release(). `holder` may be the token of another process. */
+  keep(holder: string, failed: (error: Error) => void): void {
+    const renew = () => this.set(holder, ['IFEQ', holder]).catch(failed);
+    this.renewing = setInterval(renew, this.ttlMs / renewalsPerTtl).unref();
+  }
+
+  /** Ends the lease if it has this token, also if the answer to take() is late or lost. */
+  async release(): Promise<void> {
+    const { attempt } = this;
+    clearInterval(this.renewing);
+    this.attempt = null;
+    if (attempt === null) return;
+    await Promise.allSettled([attempt]);
+    await this.keyspace.write(['DELEX', this.fullKey, 'IFEQ', this.token]);
+  }
+
+  /** Stores a value without a guarded fill, in place of `old`, which is null if there was none. */
+  store(holder: string, value: Buffer, ttlMs: number | null, old: Buffer | null): Promise<Reply> {
+    const args = [holder, value, String(ttlMs ?? 0), ...(old === null ? [] : [old])];
+    return storeScript.run(this.keyspace, [this.key, loadKey(this.key)], args);
+  }
+
+  private set(token: string, condition: readonly string[]): Promise<Reply> {
+    return this.keyspace.write([
+      'SET',
+      this.fullKey,
+      token,
+      ...condition,
+      'PX',
+      String(this.ttlMs),
+    ]);
+  }
+}

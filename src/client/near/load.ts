@@ -1,0 +1,304 @@
+/**
+ * One load of a key, which the callers of a process share. It goes through these states:
+ *
+ * - `reading`: it reads the key, and ends if that answers the call. If a version or its lease is
+ *   missing, it writes that and reads again.
+ * - `waiting`: another process has the lease. After each change it is `reading` again.
+ * - `loading`: the loader runs. Reads confirm regularly that nothing has invalidated the key.
+ * - `storing`: the result is on its way to the cluster, which may refuse it.
+ * - `ended`: it has a result, has failed or was aborted. Its lease is released in any case.
+ *
+ * Without the cluster it goes from `reading` to `loading`, and stores nothing.
+ */
+import { elapsedMs } from '../clock.js';
+import { TgcacheError } from '../errors.js';
+import { loadKey, noValueMarker, tagKey } from '../tagged.js';
+import { orAborted, orAfter } from '../waiting.js';
+import { storedMsFor } from '../writes.js';
+import { Fill } from './fill.js';
+import { Lease } from './lease.js';
+import type { NearStore, ReadValue } from './near-store.js';
+import type { LoadPlan } from './options.js';
+import type { Patience } from './patience.js';
+import type { Watch } from './watches.js';
+
+type State = 'reading' | 'waiting' | 'loading' | 'storing' | 'ended';
+
+/**
+ * A function that loads the value of a key. Its signal is aborted when no caller waits any more.
+ */
+export type Loader<T> = (signal: AbortSignal) => Promise<T> | T;
+
+export interface LoadParts<T> {
+  readonly store: NearStore<T>;
+  readonly patience: Patience;
+  readonly encode: (value: T) => Buffer;
+  readonly onLoad: () => void;
+  /** Returns true if the loader of this key has just failed, so that a stale value will do. */
+  readonly isSpared: (key: string) => boolean;
+}
+
+/** The time after which a waiting load reads the lease by itself. Usually the feed is earlier. */
+const retryMs = 500;
+const confirmEveryMs = 1000;
+/** Maximum number of times that versions or the lease are written. A full cache may evict them. */
+const preparationsMax = 4;
+
+export class Load<T> {
+  /** Its result, and `found`, include all invalidations that were acknowledged by this time. */
+  provenAtMs = elapsedMs();
+  /** True once a caller has got a stale value. The load then continues for later callers. */
+  isRefresh = false;
+  /** The result as soon as it is known, which is before it is stored. */
+  loaded: { readonly value: T | undefined } | null = null;
+  readonly result: Promise<T | undefined>;
+  /** Resolves after the first read. */
+  readonly read = new Milestone();
+  /** Resolves when a loader runs, here or in another process. `hardTimeout` counts from then. */
+  readonly begun = new Milestone();
+  /** Resolves when the load has left nothing behind in the cluster. */
+  readonly released: Promise<void>;
+  private state: State = 'reading';
+  private readonly controller = new AbortController();
+  private callers = 0;
+  private watch: Watch;
+  /** The newest read. Null before the first one, and if the cluster has not answered. */
+  private fill: Fill<T> | null = null;
+  private mayStore = false;
+  private lease: Lease | null = null;
+  private isInvalidated = false;
+  private confirming: Promise<boolean> | null = null;
+  private confirmTimer: NodeJS.Timeout | undefined;
+
+  constructor(
+    private readonly parts: LoadParts<T>,
+    private readonly key: string,
+    private readonly loader: Loader<T | undefined>,
+    private readonly plan: LoadPlan,
+  ) {
+    this.watch = this.newWatch();
+    this.result = this.run();
+    const release = () => this.releaseLease();
+    this.released = this.result.then(release, release);
+  }
+
+  get found(): ReadValue<T> | null {
+    return this.fill?.found ?? null;
+  }
+
+  /** Returns false if new callers need another load, as far as this process knows. */
+  takesCallers(): boolean {
+    if (this.state === 'ended' || this.controller.signal.aborted) return false;
+    const { isWritten } = this.watch;
+    if (this.state === 'loading' && (isWritten || this.fill?.hasChanged)) this.invalidate();
+    return !isWritten && !this.isInvalidated;
+  }
+
+  enter(): void {
+    this.callers++;
+  }
+
+  leave(): void {
+    if (--this.callers === 0 && this.loaded === null) this.abort(undefined);
+  }
+
+  abort(reason: unknown): void {
+    if (this.state !== 'ended') this.controller.abort(reason);
+  }
+
+  /** Returns false if the loader runs, and may lack an invalidation from before this time. */
+  async confirmSince(sinceMs: number): Promise<boolean> {
+    while (this.state === 'loading' && this.provenAtMs < sinceMs) {
+      if (!(await orAborted(this.confirm(), this.controller.signal))) return false;
+    }
+    return true;
+  }
+
+  private async run(): Promise<T | undefined> {
+    try {
+      const found = await this.prepare();
+      return found === null ? await this.store(await this.callLoader()) : found.value;
+    } finally {
+      this.state = 'ended';
+      clearInterval(this.confirmTimer);
+      this.watch.close();
+      this.read.reach();
+      this.begun.reach();
+    }
+  }
+
+  /** Returns what the cluster has if that answers the call, and null if the loader is needed. */
+  private async prepare(): Promise<ReadValue<T> | null> {
+    const { key, plan, parts } = this;
+    for (let preparations = 0; ; this.watch = this.newWatch()) {
+      this.state = 'reading';
+      const fill = await this.ask(() => Fill.read(parts.store, key, plan, this.watch));
+      this.fill = fill;
+      this.provenAtMs = fill?.found.answer.sentAtMs ?? elapsedMs();
+      this.read.reach();
+      if (fill === null) return null;
+      const { found } = fill;
+      if (isAnswer(found, plan) || (found.value !== undefined && parts.isSpared(key))) {
+        this.loaded = found;
+        return found;
+      }
+      if (fill.guardKey === null) return null;
+      const step = await this.nextStep(fill, preparations < preparationsMax);
+      this.mayStore = step === 'ready';
+      if (step === 'ready' || step === 'failed') return null;
+      if (step === 'written') preparations++;
+      // The old value may be one that this process has invalidated meanwhile.
+      if (this.watch.isWritten) this.fill = null;
+      this.watch.close();
+    }
+  }
+
+  /** Writes or waits for what the read lacks. After `written` and `waited`, another must follow. */
+  private async nextStep(
+    fill: Fill<T>,
+    mayWrite: boolean,
+  ): Promise<'ready' | 'written' | 'waited' | 'failed'> {
+    if (fill.lacksVersions) {
+      return mayWrite && (await this.ask(() => fill.createVersions())) ? 'written' : 'failed';
+    }
+    if (!fill.needsLease) return 'ready';
+    this.lease ??= new Lease(this.parts.store.keyspace, this.key, this.plan.isShared);
+    const { lease } = this;
+    const { guard } = fill;
+    if (guard === null || guard === noValueMarker) {
+      const isTaken = mayWrite ? await this.ask(() => lease.take(guard !== null)) : null;
+      if (isTaken === null) return 'failed';
+      return isTaken ? 'written' : 'waited';
+    }
+    if (guard === lease.token || !this.plan.isShared) return 'ready';
+    this.begin('waiting');
+    const change = new Milestone();
+    this.watch.onChange = change.reach;
+    if (fill.hasChanged || fill.hasKeyChanged(loadKey(this.key))) change.reach();
+    await orAborted(orAfter(change.reached, retryMs, undefined), this.controller.signal);
+    return 'waited';
+  }
+
+  private callLoader(): Promise<T | undefined> {
+    const { fill, loader } = this;
+    const { signal } = this.controller;
+    const { trouble } = this.parts.store;
+    signal.throwIfAborted();
+    this.begin('loading');
+    if (fill !== null && this.mayStore) {
+      if (fill.needsLease) this.lease!.keep(fill.guard!, trouble);
+      fill.extendVersions().catch(trouble);
+      this.confirmTimer = setInterval(() => void this.confirm(), confirmEveryMs).unref();
+    }
+    this.parts.onLoad();
+    // A loader that ignores the signal would otherwise keep its lease forever.
+    return orAborted(Promise.resolve(loader(signal)), signal);
+  }
+
+  /**
+   * Returns the value as the codec decodes it, so that the first caller gets what later ones do.
+   */
+  private async store(given: T | undefined): Promise<T | undefined> {
+    const { key, plan, parts } = this;
+    const fill = this.mayStore && !this.fill!.hasChanged ? this.fill : null;
+    this.state = 'storing';
+    clearInterval(this.confirmTimer);
+    if (given === undefined) {
+      this.loaded = { value: undefined };
+      if (fill !== null) await this.ask(() => fill.storeNothing());
+      return undefined;
+    }
+    const bytes = parts.encode(given);
+    const value = parts.store.decode(key, bytes);
+    const ttlMs = isMiss(given, plan) ? plan.missMs : storedMsFor(plan.ttl, plan.staleMs, given);
+    this.loaded = { value };
+    if (fill !== null) await this.ask(() => fill.storeValue(value, bytes, ttlMs, this.lease));
+    return value;
+  }
+
+  private begin(state: 'waiting' | 'loading'): void {
+    const { hardTimeoutMs } = this.plan;
+    this.state = state;
+    if (!this.begun.isReached && hardTimeoutMs !== null) {
+      void orAfter(this.released, hardTimeoutMs, undefined).then(() => {
+        const isLate = this.state !== 'storing' && this.state !== 'ended';
+        if (isLate) this.abort(loadTimeout(this.key, hardTimeoutMs));
+      });
+    }
+    this.begun.reach();
+  }
+
+  private confirm(): Promise<boolean> {
+    this.confirming ??= this.askToConfirm().finally(() => {
+      this.confirming = null;
+    });
+    return this.confirming;
+  }
+
+  private async askToConfirm(): Promise<boolean> {
+    const { fill, parts } = this;
+    if (fill === null || !this.mayStore) return false;
+    const sentAtMs = elapsedMs();
+    const isCurrent = await parts.patience.ask(() => fill.confirm());
+    if (isCurrent === true) {
+      this.provenAtMs = sentAtMs;
+      fill.extendVersions().catch(parts.store.trouble);
+    } else if (isCurrent === false && this.state === 'loading') this.invalidate();
+    return isCurrent === true;
+  }
+
+  /** The loader continues for its callers, but no other load has to wait for it. */
+  private invalidate(): void {
+    this.isInvalidated = true;
+    this.mayStore = false;
+    clearInterval(this.confirmTimer);
+    void this.releaseLease();
+  }
+
+  private async releaseLease(): Promise<void> {
+    await this.lease?.release().catch(this.parts.store.trouble);
+  }
+
+  private ask<Result>(send: () => Promise<Result>): Promise<Result | null> {
+    const { signal } = this.controller;
+    signal.throwIfAborted();
+    return orAborted(this.parts.patience.ask(send), signal);
+  }
+
+  private newWatch(): Watch {
+    const watch = this.parts.store.watches.open();
+    watch.add([this.key, ...this.plan.tags.map(tagKey)]);
+    return watch;
+  }
+}
+
+class Milestone {
+  isReached = false;
+  private resolve = () => {};
+  readonly reached = new Promise<void>((resolve) => {
+    this.resolve = resolve;
+  });
+
+  readonly reach = (): void => {
+    this.isReached = true;
+    this.resolve();
+  };
+}
+
+export function loadTimeout(key: string, ms: number): TgcacheError {
+  return new TgcacheError('LOAD_TIMEOUT', `the loader of ${key} took longer than ${ms} ms`);
+}
+
+/** Returns true if this is a value, or a cached miss, that need not be loaded again yet. */
+export function isAnswer(
+  { value, dueMs, isMissing }: Pick<ReadValue<unknown>, 'value' | 'dueMs' | 'isMissing'>,
+  plan: Pick<LoadPlan, 'staleMs' | 'missMs'>,
+): boolean {
+  if (value === undefined) return isMissing && plan.missMs !== null;
+  return plan.staleMs === 0 || isMiss(value, plan) || elapsedMs() < dueMs - plan.staleMs;
+}
+
+/** Returns true if the value stands for a missing one and is cached for `missTtl`. */
+function isMiss(value: unknown, { missMs }: Pick<LoadPlan, 'missMs'>): boolean {
+  return value === null && missMs !== null;
+}

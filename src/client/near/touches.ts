@@ -1,0 +1,59 @@
+/**
+ * Reports near hits to the cluster, which would otherwise evict the keys that are used most. Each
+ * round reports the first keys that are used in it, and frequent keys are likely among these.
+ */
+import { isRefused } from '../connect/outcome.js';
+import type { Keyspace } from '../keyspace.js';
+import { loadKey, missKey, tagKey } from '../tagged.js';
+import type { Entry } from './entry.js';
+
+const roundMs = 2000;
+/** Maximum number of keys in a round. With shards, most need a command of their own. */
+const keysMax = { alone: 1000, sharded: 200 };
+
+export class Touches {
+  private round = 1;
+  private readonly keys = new Set<string>();
+  private isSending = false;
+  private readonly timer = setInterval(() => void this.send(), roundMs).unref();
+
+  constructor(
+    private readonly keyspace: Keyspace,
+    private readonly trouble: (error: Error) => void,
+  ) {}
+
+  used(entry: Entry): void {
+    if (entry.touchRound !== this.round) this.add(entry);
+  }
+
+  close(): void {
+    clearInterval(this.timer);
+  }
+
+  private add(entry: Entry): void {
+    const { keys } = this;
+    entry.touchRound = this.round;
+    if (keys.size >= (this.keyspace.directory.isSharded ? keysMax.sharded : keysMax.alone)) return;
+    if (entry.isMissing) keys.add(loadKey(entry.key)).add(missKey(entry.key));
+    else if (entry.value !== undefined) keys.add(entry.key);
+    for (const tag of entry.tags) keys.add(tagKey(tag));
+  }
+
+  private async send(): Promise<void> {
+    if (this.isSending || this.keys.size === 0) return;
+    const { keyspace } = this;
+    const keys = [...this.keys];
+    this.keys.clear();
+    this.round++;
+    this.isSending = true;
+    try {
+      await keyspace.bySlot(keys, (fullKeys) => keyspace.read(['TOUCH', ...fullKeys]));
+    } catch (error) {
+      // The permission for TOUCH is optional.
+      if (isRefused(error)) this.close();
+      else this.trouble(error as Error);
+    } finally {
+      this.isSending = false;
+    }
+  }
+}

@@ -1,0 +1,197 @@
+/** What a seed chooses for one run: the nodes, the processes with their options, and the faults. */
+import { Redis } from 'ioredis';
+import type * as library from '../../../src/client/index.js';
+import { guardedFillsLevel } from '../../../src/statemachine/api/typed-reads.js';
+import { hostApplications } from '../scenario/applications.js';
+import { type Cluster, now, pass, scenario, startCluster } from '../scenario/index.js';
+import { moveSlots, ownerOf, rangeOfKey, startShards } from '../scenario/shards.js';
+import { stream } from '../sim/profile.js';
+import type { Row } from './database.js';
+
+export type Library = Pick<typeof library, 'connect' | 'nearCache'>;
+export type Options = library.LoadOptions<Row | null> & { readonly hardTimeout?: number };
+export type Rule = 1 | 2 | 3 | 4;
+
+export interface Process {
+  readonly name: string;
+  readonly cache: library.NearCache<Row | null>;
+  readonly options: Options & { readonly maxStaleness: number };
+  /** How much older its values may be in an outage, by the choice of the application. */
+  readonly outageMs: number;
+  isClosed: boolean;
+}
+
+export const prefix = 'p:';
+export const keys = ['a0', 'a1', 'b0', 'b{'];
+/** What loaders, codecs, listeners and signals throw on purpose. */
+export const intended = new Error('thrown on purpose');
+
+const codec: library.Codec<Row | null> = {
+  encode(row) {
+    if (row?.poison === 'encode') throw intended;
+    return Buffer.from(JSON.stringify(row));
+  },
+  decode(bytes) {
+    const row = JSON.parse(Buffer.from(bytes).toString()) as Row | null;
+    if (row?.poison === 'decode') throw intended;
+    return row;
+  },
+};
+
+export class World {
+  readonly violations: { readonly rule: Rule; readonly text: string }[] = [];
+  readonly processes: Process[] = [];
+  readonly below: (count: number) => number;
+  readonly hasFaults: boolean;
+  readonly hasGuardedFills: boolean;
+  readonly cachesMisses: boolean;
+  clusters: readonly Cluster[] = [];
+  /** A client for plain commands, as a service in another language sends them. */
+  plain!: Awaited<ReturnType<World['connect']>>;
+  private readonly tagCount: number;
+  private readonly endings: (() => unknown)[] = [];
+
+  constructor(
+    private readonly seed: number,
+    private readonly library: Library,
+    /** False for a library that lacks the option `leases`. */
+    private readonly knowsLeases: boolean,
+  ) {
+    this.below = stream(seed, 1);
+    this.hasFaults = this.oneIn(2);
+    this.hasGuardedFills = !this.oneIn(6);
+    this.cachesMisses = this.oneIn(2);
+    this.tagCount = this.below(3);
+  }
+
+  oneIn(count: number): boolean {
+    return this.below(count) === 0;
+  }
+
+  pick<Item>(...items: readonly Item[]): Item {
+    return items[this.below(items.length)]!;
+  }
+
+  tell(text: string): void {
+    scenario().story.tell(text);
+  }
+
+  violate(rule: Rule, text: string): void {
+    this.violations.push({ rule, text: `at ${Math.round(now())} ms: ${text}` });
+  }
+
+  tagsOf(key: string): string[] {
+    return ['all', key[0]!].slice(0, this.tagCount);
+  }
+
+  async start(): Promise<void> {
+    hostApplications();
+    const options = {
+      seed: this.seed,
+      set: { maxkeys: this.pick('0', '0', '4', '10') },
+      ...(!this.hasGuardedFills && { level: guardedFillsLevel - 1 }),
+    };
+    this.clusters = this.oneIn(4)
+      ? await startShards(2, { ...options, nodes: this.pick(1, 1, 3), isSpread: true })
+      : [await startCluster({ ...options, nodes: this.pick(1, 3) })];
+    for (const node of this.clusters.flatMap(({ nodes }) => nodes)) {
+      scenario().setDistance('test', node.region, this.pick(0.125, 1, 3));
+    }
+    this.plain = await this.connect();
+    for (let count = 2 + this.below(2); count > 0; count--) await this.addProcess();
+  }
+
+  drawOptions(): Options {
+    const ttlMs = this.pick(200, 1500, 10_000);
+    return {
+      ...(this.oneIn(2) && { ttl: this.oneIn(3) ? () => ttlMs : ttlMs }),
+      ...(this.cachesMisses && this.oneIn(2) && { missTtl: this.pick(300, 10_000) }),
+      ...(this.oneIn(4) && { staleFor: this.pick(500, 10_000) }),
+      ...(this.oneIn(4) && { timeout: this.pick(20, 400) }),
+      ...(this.oneIn(4) && { hardTimeout: this.pick(100, 1000) }),
+      ...(this.oneIn(3) && { singleFlight: this.pick('process', 'cluster', 'cluster') }),
+    };
+  }
+
+  async addProcess(
+    given: Options = this.drawOptions(),
+    maxEntries = this.pick(2, 1000, 1000),
+  ): Promise<Process> {
+    const outageMs = this.hasFaults && this.oneIn(5) ? 2000 : 0;
+    const options = {
+      prefix,
+      codec,
+      ttl: 10_000,
+      maxEntries,
+      maxStaleness: this.pick(100, 300, 1000),
+      whenDisconnected: outageMs > 0 ? { staleFor: outageMs } : this.pick('read-through', 'fail'),
+      ...(this.oneIn(6) && this.knowsLeases && { leases: true }),
+      ...given,
+    } as const;
+    const cache = this.library.nearCache(
+      this.oneIn(2) ? await this.connect() : this.ioredis(),
+      options,
+    );
+    const process = {
+      name: `cache ${this.processes.length}`,
+      cache,
+      options,
+      outageMs,
+      isClosed: false,
+    };
+    const throws = this.oneIn(4);
+    for (const event of ['invalidate', 'evict', 'connected', 'disconnected', 'error'] as const) {
+      cache.on(event, (key?: unknown) => {
+        if (typeof key === 'string' && key.includes('\0'))
+          this.violate(4, `${event} names a key of the library`);
+        if (throws) throw intended;
+      });
+    }
+    this.tell(`${process.name} starts with ${JSON.stringify(options)}`);
+    this.processes.push(process);
+    return process;
+  }
+
+  /** Causes one fault, and resolves when it is over. */
+  async disturb(): Promise<void> {
+    const { clusters } = this;
+    if (clusters.length > 1 && this.oneIn(2)) {
+      const key = prefix + this.pick(...keys, '\0tag:all');
+      const from = ownerOf(clusters, key);
+      return moveSlots(from, clusters.find((each) => each !== from)!, rangeOfKey(key));
+    }
+    const cluster = this.pick(...clusters);
+    const node = this.pick(cluster.leader, ...cluster.nodes);
+    const [begin, end] = this.pick<readonly [() => void, () => unknown]>(
+      [() => node.crash(), () => node.start()],
+      [() => node.pause(), () => node.resume()],
+      [() => cluster.isolate(node), () => cluster.heal()],
+      [() => cluster.cutClients(node), () => cluster.heal()],
+    );
+    begin();
+    await pass(this.pick(50, 700, 3000));
+    await end();
+    await cluster.ready();
+  }
+
+  async end(): Promise<void> {
+    await Promise.all(this.processes.map(({ cache }) => cache.close()));
+    for (const end of this.endings) end();
+    await pass(10);
+    for (const cluster of this.clusters) cluster.end();
+  }
+
+  private async connect() {
+    const { urls } = this.pick(...this.clusters);
+    const client = await this.library.connect({ servers: urls, preferred: [this.pick(...urls)] });
+    this.endings.push(() => client.destroy());
+    return client;
+  }
+
+  private ioredis(): Redis {
+    // The faults of the run cause errors, which the calls report too.
+    const client = new Redis(this.pick(...this.pick(...this.clusters).urls)).on('error', () => {});
+    this.endings.push(() => client.disconnect());
+    return client;
+  }
+}

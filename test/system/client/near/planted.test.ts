@@ -1,0 +1,67 @@
+/** The seeded check of caching finds bugs against each of its rules. */
+import { expect, it, onTestFinished } from 'vitest';
+import { Fill } from '../../../../src/client/near/fill.js';
+import { Lease } from '../../../../src/client/near/lease.js';
+import { Loads } from '../../../../src/client/near/loads.js';
+import { NearStore } from '../../../../src/client/near/near-store.js';
+import { TagVersions } from '../../../../src/client/tag-versions.js';
+import { WriteOrder } from '../../../../src/client/write-order.js';
+import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
+import { RemovalHistory } from '../../../../src/statemachine/keyspace/state/removal-history.js';
+import { checkCaching } from '../../../harness/caching/check.js';
+import { type Inside, type Plant, replace } from '../../../harness/sim/planted/plant.js';
+
+const doNothing = () => async () => {};
+
+/** Changes one argument of a method. */
+const withArgument = (at: number, change: (given: Inside) => unknown) => (original: Inside) =>
+  function (this: unknown, ...args: unknown[]) {
+    return original.apply(
+      this,
+      args.map((each, nth) => (nth === at ? change(each) : each)),
+    );
+  };
+
+const bugs: readonly (readonly [rule: number, name: string, Plant])[] = [
+  [1, 'the deletion of an absent key does not count', replace(Keyspace, 'invalidate', doNothing)],
+  [1, 'a fence does nothing', replace(RemovalHistory, 'fence', doNothing)],
+  [1, 'each load is confirmed', replace(Fill, 'confirm', () => async () => true)],
+  [
+    2,
+    'signals are ignored',
+    replace(
+      Loads,
+      'get',
+      withArgument(2, (plan) => ({ ...plan, signal: null })),
+    ),
+  ],
+  [2, 'writes do not wait for their turn', replace(WriteOrder, 'waitFor', doNothing)],
+  [
+    3,
+    'a new TTL invalidates a tag',
+    replace(
+      NearStore,
+      'takeOwnChange',
+      withArgument(1, () => 'del'),
+    ),
+  ],
+  [4, 'leases are not released', replace(Lease, 'release', doNothing)],
+  [
+    4,
+    'tags never expire',
+    replace(
+      TagVersions,
+      'extend',
+      withArgument(2, () => null),
+    ),
+  ],
+];
+
+it.each(bugs)('rule %i: %s', async (rule, _, plant) => {
+  onTestFinished(plant());
+  let isFound = false;
+  for (let seed = 1; seed <= 200 && !isFound; seed++) {
+    isFound = (await checkCaching(seed)).some((each) => each.rule === rule);
+  }
+  expect(isFound).toBe(true);
+});
