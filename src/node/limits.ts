@@ -89,7 +89,9 @@ export const nodeLimits = {
   slowLogMsMin: 1000,
   slowLogBytesPerMs: 10 * KiB,
   /** Entries are slow below this speed. The scripts of job queues are several times as fast. */
-  usualEntryBytesPerMs: 1 * KiB,
+  usualEntryBytesPerMs: 128,
+  /** The share of the time of faster entries that counts. */
+  usualTimeWeight: 1 / 64,
   /** Maximum number of copies from before flushes. */
   undoSpansMax: 4,
   /** They leave this much disk space besides that for a snapshot, as checked at this interval. */

@@ -20,8 +20,8 @@ export interface SlowEntriesOptions {
 
 export class SlowEntries {
   /**
-   * The time that such entries have taken since this process started, beyond what is usual for
-   * their size. The size of the log makes a snapshot due anyway.
+   * The time that such entries have taken since this process started. What is usual for their
+   * size counts little, because the size of the log makes a snapshot due anyway.
    */
   totalMs = 0;
   /** The part of the usual time that recent entries have left. It covers pauses of the process. */
@@ -62,7 +62,8 @@ export class SlowEntries {
     if (this.begunMs === null) return;
     const tookMs = this.options.clock.monotonicMs() - this.begunMs;
     const leftMs = this.spareMs + this.entryBytes / nodeLimits.usualEntryBytesPerMs - tookMs;
-    this.totalMs += Math.max(0, -leftMs);
+    const slowMs = Math.max(0, -leftMs);
+    this.totalMs += slowMs + (tookMs - slowMs) * nodeLimits.usualTimeWeight;
     this.spareMs = Math.min(Math.max(0, leftMs), nodeLimits.slowLogMsMin);
     this.begunMs = null;
     this.record(0);
