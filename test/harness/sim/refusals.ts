@@ -7,6 +7,8 @@ const refusals = [
   /^(TRYAGAIN|MOVED|CLUSTERDOWN|LOADING|OOM) /,
   // Scripts cannot call a new command before the level of the cluster is raised.
   /^ERR Unknown Redis command /,
+  // From level 10 on, an endless script undoes its whole transaction.
+  /^ERR the script takes too many steps$/,
 ];
 
 /** Returns true if the error names only nodes that have run an older version. */

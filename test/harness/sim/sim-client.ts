@@ -194,7 +194,9 @@ export class SimClient implements Recorder, Workload {
     if (this.watched !== null) return this.goOn(this.watched);
     if (random(3) > 0) return [this.onAccounts()];
     const isAfterScript = Math.floor(this.now) % 3 === 0;
-    return [(isAfterScript ? auditAfterScript : audit)(this, accounts)];
+    return (isAfterScript ? [auditAfterScript, audit] : [audit]).map((make) =>
+      make(this, accounts),
+    );
   }
 
   private fresh(): string {
