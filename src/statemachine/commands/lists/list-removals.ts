@@ -161,7 +161,9 @@ function removeEqual(
     if (step > 0) tree.next();
     else tree.previous();
   }
-  context.keyspace.budget.visited(stepsOfSearch(list, element, compared) + removalSteps * removed);
+  context.keyspace.budget.visited(
+    stepsOfSearch(context.keyspace.budget, list, element, compared) + removalSteps * removed,
+  );
   if (equal > 0) removeRange(context, list, step > 0 ? index - equal : index + 1, equal);
   return removed + equal;
 }

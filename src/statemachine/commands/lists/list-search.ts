@@ -78,7 +78,7 @@ export function lpos(context: ReadContext, args: Args, reply: ReplySink): void {
     isReversed ? count - 1 : 0,
   );
   sendStreamed(search, tree.charge > agreedLimits.streamedPieceBytes, reply);
-  budget.visitedForReply(stepsOfSearch(list, element, search.compared));
+  budget.visitedForReply(stepsOfSearch(budget, list, element, search.compared));
 }
 
 /** Approximate memory of a waiting reply in addition to the data that it holds. */

@@ -1,7 +1,7 @@
 /** Helpers with which the commands for lists find, read and change them. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { comparedBytesPerStep } from '../../bytes/budget.js';
+import { type Budget, comparedBytesPerStep, copiedBytesPerStep } from '../../bytes/budget.js';
 import { equalBytes } from '../../bytes/byte-ranges.js';
 import { ListItems } from '../../keyspace/trees/list-items.js';
 import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
@@ -111,6 +111,12 @@ export function rangeOf(first: number, last: number, length: number): ElementRan
 }
 
 /** Returns the most work of comparing an element with `count` of those in a list. */
-export function stepsOfSearch(list: ListItems, element: Uint8Array, count: number): number {
-  return count + Math.min(count * element.length, list.tree.charge) / comparedBytesPerStep;
+export function stepsOfSearch(
+  budget: Budget,
+  list: ListItems,
+  element: Uint8Array,
+  count: number,
+): number {
+  const bytes = Math.min(count * element.length, list.tree.charge);
+  return count + bytes / (budget.countsRealCost ? copiedBytesPerStep : comparedBytesPerStep);
 }

@@ -58,7 +58,7 @@ function linsert(context: ApplyContext, args: Args, reply: ReplySink): void {
   changeList(context, args, reply, (list) => {
     const pivot = indexOf(list, args.view(3));
     context.keyspace.budget.visited(
-      stepsOfSearch(list, args.view(3), pivot < 0 ? list.count : pivot),
+      stepsOfSearch(context.keyspace.budget, list, args.view(3), pivot < 0 ? list.count : pivot),
     );
     if (pivot < 0) {
       reply.integer(-1);
