@@ -10,12 +10,6 @@ export const commonSettings: readonly string[] = [
   'notify-keyspace-events',
 ];
 
-/**
- * A new shard copies these too, and the tools compare them. But a change stays in its shard. If the
- * log has none of them, as after an upgrade, they are 0.
- */
-export const commandLimits: readonly string[] = ['command-memory-limit', 'command-work-limit'];
-
 /** Returns a text that is equal for values with the same effect. */
 export function comparable(name: string, value: string): string {
   return name === 'keep-prefixes' ? value.split(' ').sort().join(' ') : value;

@@ -1,7 +1,9 @@
 /** Gives all shards the functions and settings of one. It uses only the commands of Redis. */
+
+import { commandLimits } from '../../group/shared-values.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
-import { commandLimits, commonSettings, comparable } from '../../settings/shard-settings.js';
+import { commonSettings, comparable } from '../../settings/shard-settings.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { errorForPeople } from '../client/refusals.js';
 import { RespSession } from '../client/resp-session.js';

@@ -1,8 +1,9 @@
 /** The functions and settings of this shard, in a form in which shards compare them. */
 import { createHash } from 'node:crypto';
 import type { SettingPairs } from '../../../group/group.js';
+import { commandLimits } from '../../../group/shared-values.js';
 import type { Server } from '../../../server/server.js';
-import { commandLimits, commonSettings, comparable } from '../../../settings/shard-settings.js';
+import { commonSettings, comparable } from '../../../settings/shard-settings.js';
 
 /** Shards send it to each other, so its fields keep their names. */
 export interface Setup {
@@ -36,6 +37,7 @@ export function ownSetup({ group, sharedSettings, settings }: SetupParts): Setup
   };
 }
 
+/** A new shard copies these, and the tools compare them. But a change stays in its shard. */
 export function ownLimits({ sharedSettings }: Pick<Server, 'sharedSettings'>): SettingPairs {
   return commandLimits.map((name) => [name, sharedSettings.clusterSetting(name) ?? '0']);
 }
