@@ -13,12 +13,14 @@ RUN apt-get update \
   && install -d -o node -g node -m 700 /data
 COPY --from=build /installed /usr/local
 COPY examples/rclone/tgcache-backup /usr/local/bin/
-USER node
+# This is the user node. Kubernetes can check runAsNonRoot only by its number.
+USER 1000:1000
 VOLUME /data
+# [::] stands for all addresses of IPv4, and of IPv6 if the system has it.
 ENV TGCACHE_DATA_DIR=/data \
-  TGCACHE_CLIENT_LISTEN=0.0.0.0:7001 \
-  TGCACHE_PEER_LISTEN=0.0.0.0:17001 \
-  TGCACHE_HTTP_LISTEN=0.0.0.0:8001
+  TGCACHE_CLIENT_LISTEN=[::]:7001 \
+  TGCACHE_PEER_LISTEN=[::]:17001 \
+  TGCACHE_HTTP_LISTEN=[::]:8001
 EXPOSE 7001 8001 17001
 HEALTHCHECK --interval=5s --timeout=3s --start-period=60s \
   CMD ["node", "-e", "process.env.NODE_TLS_REJECT_UNAUTHORIZED = '0'; fetch((process.env.TGCACHE_HTTP_TLS === 'yes' ? 'https' : 'http') + '://127.0.0.1:8001/livez').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]

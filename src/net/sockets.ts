@@ -117,17 +117,25 @@ export class Listener {
 
   /**
    * Port 0 means any free port. Resolves when clients can connect, and rejects if the port is not
-   * available.
+   * available. The host `::` stands for all addresses, also on a system without IPv6.
    */
   async start(host: string, port: number): Promise<void> {
-    await new Promise<void>((resolve, reject) => {
+    await this.listen(host, port).catch((error: NodeJS.ErrnoException) => {
+      const lacksIpv6 = error.code === 'EAFNOSUPPORT' || error.code === 'EADDRNOTAVAIL';
+      if (host !== '::' || !lacksIpv6) throw error;
+      return this.listen('0.0.0.0', port);
+    });
+    this.server.on('error', this.options.onError);
+  }
+
+  private listen(host: string, port: number): Promise<void> {
+    return new Promise<void>((resolve, reject) => {
       this.server.once('error', reject);
       this.server.listen(port, host, () => {
         this.server.off('error', reject);
         resolve();
       });
     });
-    this.server.on('error', this.options.onError);
   }
 
   /** Accepts no more connections. Resolves when the last one is closed. */

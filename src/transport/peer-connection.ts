@@ -8,7 +8,7 @@
 import type { Socket } from 'node:net';
 import { decodeHello, encodeHello, type HelloPurpose, type ReceivedHello } from '../codec/hello.js';
 import { TgError } from '../errors.js';
-import { readHostPort } from '../net/host-port.js';
+import { readHostPort, withoutMapping } from '../net/host-port.js';
 import { PeerProof } from '../net/peer-proof.js';
 import { nameLookups } from '../net/sockets.js';
 import { isEncrypted } from '../net/tls/is-encrypted.js';
@@ -148,7 +148,8 @@ export class PeerConnection {
 
   /** The IP address of the other side, or undefined if it was never connected. */
   get address(): string | undefined {
-    return this.#options.socket.remoteAddress;
+    const { remoteAddress } = this.#options.socket;
+    return remoteAddress && withoutMapping(remoteAddress);
   }
 
   /** Sends the current hello again if one was sent before. */

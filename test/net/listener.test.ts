@@ -1,7 +1,7 @@
 /** Accepting connections: bytes in one shared buffer, ends and pauses as with any socket. */
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { connect, Server, type Socket } from 'node:net';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ReadBuffer } from '../../src/net/read-into.js';
 import { Listener } from '../../src/net/sockets.js';
 
@@ -190,4 +190,19 @@ describe('Listener', () => {
     await listener.close();
     await expect(open()).rejects.toThrow('ECONNREFUSED');
   });
+});
+
+it.each([
+  ['::', 'EAFNOSUPPORT', ['::', '0.0.0.0']],
+  ['::', 'EADDRINUSE', ['::']],
+  ['::1', 'EAFNOSUPPORT', ['::1']],
+])('after listening on %s fails with %s, it has tried %j', async (host, code, tried) => {
+  const listen = vi.spyOn(Server.prototype, 'listen').mockImplementation(function (this: Server) {
+    this.emit('error', Object.assign(new Error(code), { code }));
+    return this;
+  });
+  const failure = await listener.start(host, 0).catch(String);
+  const hosts = listen.mock.calls.map((call) => call[1]);
+  listen.mockRestore();
+  expect([failure, hosts]).toEqual([`Error: ${code}`, tried]);
 });

@@ -723,6 +723,7 @@ export class Client implements Origin, Subscriber {
   }
 }
 
-function shown(host: string | undefined, port: number | undefined): string {
-  return host?.includes(':') === true ? `[${host}]:${port}` : `${host ?? '?'}:${port ?? 0}`;
+function shown(given: string | undefined, port: number | undefined): string {
+  const host = withoutMapping(given ?? '?');
+  return `${host.includes(':') ? `[${host}]` : host}:${port ?? 0}`;
 }
