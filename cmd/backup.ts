@@ -8,7 +8,7 @@ import { takeBackup } from '../src/admin/backup/take-backup.js';
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
 import { sizeText } from '../src/admin/operator.js';
 import { readBackup } from '../src/admin/restore/restore.js';
-import { isFolder } from '../src/admin/shard-backup/backup-folder.js';
+import { backupAt, isFolder } from '../src/admin/shard-backup/backup-folder.js';
 import { shardNameAt } from '../src/admin/shards/one-shard.js';
 import { nodesOf } from './connection-options.js';
 import { checkOutputFile, inputOf, outputOf } from './data-files.js';
@@ -16,7 +16,8 @@ import { describeState } from './describe-state.js';
 import { checkShardBackup } from './shard-backup.js';
 import { say, terminal } from './terminal.js';
 
-export async function check(file: string): Promise<void> {
+export async function check(name: string): Promise<void> {
+  const file = backupAt(name);
   if (isFolder(file)) return checkShardBackup(file);
   const input = inputOf(file);
   const { head, digest, machine } = await readBackup(

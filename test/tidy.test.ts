@@ -140,6 +140,8 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/admin/restore/': [
     ...['src/admin/restore/', 'src/node/', 'src/group/', 'src/statemachine/', 'src/storage/'],
     ...['src/transport/', 'src/net/', 'src/resp/', 'src/settings/', 'node:crypto', 'zod'],
+    'node:stream',
+    'node:zlib',
     ...shared,
   ],
   'src/move/': [
@@ -156,7 +158,16 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/codec/': ['src/codec/', 'src/raft/types', 'msgpackr', 'node:module', 'node:zlib', ...shared],
   'src/resp/': ['src/resp/', 'redis-parser', ...shared],
-  'src/storage/': ['src/storage/', 'src/codec/', 'classic-level', 'snappyjs', ...disk, ...shared],
+  'src/storage/': [
+    'src/storage/',
+    'src/codec/',
+    'classic-level',
+    'snappyjs',
+    'node:module',
+    'node:os',
+    ...disk,
+    ...shared,
+  ],
   // crypto for the proof of the cluster's secret.
   'src/transport/': ['src/transport/', 'src/codec/', 'node:crypto', ...sockets, ...shared],
   // Which feature may import another one is said in its tsconfig.json, and the compiler checks it.

@@ -3,7 +3,7 @@ import { createReadStream, existsSync } from 'node:fs';
 import path from 'node:path';
 import { CommandError } from '../admin/command-error.js';
 import { type ReadBackup, readBackup } from '../admin/restore/restore.js';
-import { isFolder, partFor } from '../admin/shard-backup/backup-folder.js';
+import { backupAt, isFolder, partFor } from '../admin/shard-backup/backup-folder.js';
 import { checkEntry } from '../admin/shard-backup/manifest.js';
 import { TgError } from '../errors.js';
 import type { Settings } from '../settings/settings.js';
@@ -16,7 +16,11 @@ export async function loadBackup(
   onProgress?: OnProgress,
 ): Promise<ReadBackup> {
   try {
-    return await read(settings.get('restore-from'), settings.get('shard-name'), onProgress);
+    return await read(
+      backupAt(settings.get('restore-from')),
+      settings.get('shard-name'),
+      onProgress,
+    );
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     const advice = 'Nothing was restored: correct this, and start the node again';

@@ -123,7 +123,7 @@ export class DataDirectory {
     await mkdir(dir, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
       throw writeFailed(dir, error);
     });
-    const isPrivate = await makePrivate(dir);
+    const isPrivate = await makePrivate(dir, options.rebuilds);
     if (options.rebuilds !== true) await refuseUnfinished(dir);
     for (const folder of databaseFolders(dir))
       if (await isLocked(folder)) throw usedByAnother(folder);

@@ -98,7 +98,7 @@ export class LevelDb {
 
   /** The database is created only if `mayCreate` is true and the folder has no data. */
   static async open(path: string, mayCreate = false, onChecked?: OnChecked): Promise<LevelDb> {
-    if ((await isLocked(path)) || openHere.has(resolve(path))) throw usedByAnother(path);
+    if ((await isLocked(path)) || isOpenHere(path)) throw usedByAnother(path);
     openHere.add(resolve(path));
     let database: LevelDb | null = null;
     try {
@@ -424,9 +424,13 @@ async function create(path: string, isRepeated = false): Promise<Binding> {
   return create(path, true);
 }
 
+export function isOpenHere(path: string): boolean {
+  return openHere.has(resolve(path));
+}
+
 /** Returns whether a process uses the database. Its data is neither read nor changed. */
 export async function isLocked(path: string): Promise<boolean> {
-  if (openHere.has(resolve(path))) return true;
+  if (isOpenHere(path)) return true;
   if (!(await exists(join(path, 'LOCK')))) return false;
   const refusal = openError(path, await openBinding(path, 'lock').catch((error: unknown) => error));
   if (diskTrouble(refusal) !== null) throw refusal;

@@ -8,7 +8,7 @@ import path from 'node:path';
 import { readFailed, TgError, writeFailed } from '../errors.js';
 import type { Member } from '../raft/types.js';
 import { missingSpace } from './disk-space.js';
-import { lengthOf, syncDirectory } from './files.js';
+import { exists, lengthOf, syncDirectory } from './files.js';
 import { isLocked } from './leveldb-database.js';
 import { readSealedFile, writeSealedFile } from './sealed-file.js';
 
@@ -25,6 +25,8 @@ const markOf = (dir: string) => path.join(dir, 'unfinished');
 /** The names of all files and databases of a node, without those that users add. */
 const ownFiles = /(identity|lease|trust|(durable|journal|outline)-\d+)(\.new)?|snapshot-\d+-\d+/;
 const ownNames = new RegExp(`^(${ownFiles.source}|log|snapshots|changes|undo)$`);
+
+export const databaseNames: readonly string[] = ['log', 'snapshots'];
 
 /** Returns the rebuild that was begun and not completed, or null. */
 export async function unfinishedRebuild(dir: string): Promise<Rebuild | null> {
@@ -107,21 +109,34 @@ export async function ownContents(dir: string): Promise<readonly string[]> {
 export async function refuseRunning(dir: string): Promise<void> {
   const names = await ownContents(dir);
   // A node sometimes closes one of its databases for a moment.
-  for (const name of ['log', 'snapshots'].filter((each) => names.includes(each))) {
-    if (await isLocked(path.join(dir, name))) {
-      throw new TgError('DIRECTORY_LOCKED', `another process uses ${dir}: stop the node first`);
-    }
+  for (const name of databaseNames.filter((each) => names.includes(each))) {
+    if (await isLocked(path.join(dir, name))) throw nodeRuns(dir);
   }
 }
 
+export function nodeRuns(dir: string): TgError {
+  return new TgError('DIRECTORY_LOCKED', `another process uses ${dir}: stop the node first`);
+}
+
+export interface Owner {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** Returns the user of the node. A volume may belong to root, and let it write as a group. */
+export async function ownerOf(dir: string): Promise<Owner> {
+  const [own, log] = [await stat(dir), path.join(dir, 'log')];
+  return own.uid === 0 && (await exists(log)) ? stat(log) : own;
+}
+
 /**
- * Gives the files of the node to the owner of the directory. Operators run these commands as root,
- * and the node could not use what root has written.
+ * Gives the files of the node to its user. Operators run these commands as root, and the node could
+ * not use what root has written.
  */
-export async function giveToOwner(dir: string): Promise<void> {
+export async function giveToOwner(dir: string, known?: Owner): Promise<void> {
   if (process.getuid?.() !== 0) return;
   try {
-    const { uid, gid } = await stat(dir);
+    const { uid, gid } = known ?? (await ownerOf(dir));
     if (uid === 0) return;
     for (const name of await ownContents(dir)) {
       const found = path.join(dir, name);

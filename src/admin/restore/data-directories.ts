@@ -11,12 +11,15 @@ import {
   deleteContents,
   endRebuild,
   giveToOwner,
+  type Owner,
   ownContents,
+  ownerOf,
   type Rebuild,
   refuseRunning,
   refuseUnfinished,
   unfinishedRebuild,
 } from '../../storage/rebuild.js';
+import { withShadow } from '../../storage/shadow-directory.js';
 import type { History } from './history.js';
 import { type LoneTransport, livingMembers } from './living-members.js';
 import { outWarning } from './out-warning.js';
@@ -43,6 +46,7 @@ export function directoryToRestore(
   config: Pick<NodeConfig, 'id' | 'dataDir' | 'settings'>,
 ): RestoredDirectory {
   const { id: nodeId, dataDir } = config;
+  let owner: Owner | undefined;
   let layout = wantedLayout(config.settings);
   return {
     begin: async (rebuild, stateBytes) => {
@@ -59,12 +63,13 @@ export function directoryToRestore(
     deleteContents: async () => {
       // A directory whose identity is damaged counts as a new one.
       layout ??= (await readLayout(dataDir).catch(() => null)) ?? undefined;
+      owner = await ownerOf(dataDir);
       await deleteContents(dataDir);
     },
     open: () =>
       DataDirectory.open(dataDir, { nodeId, durability: 'fsync', layout, rebuilds: true }),
     end: async () => {
-      await giveToOwner(dataDir);
+      await giveToOwner(dataDir, owner);
       await endRebuild(dataDir);
     },
   };
@@ -125,29 +130,30 @@ function noData(dataDir: string): TgError {
   return new TgError('BAD_CONFIG', `${dataDir} never belonged to a cluster: there is no data`);
 }
 
-/** Locks the directory while `read` runs. @throws TgError DIRECTORY_LOCKED if its node runs. */
-export async function withHistory(
+/** Changes nothing in the directory. @throws TgError DIRECTORY_LOCKED if its node runs. */
+export function withHistory(
   { id: node, dataDir }: Pick<NodeConfig, 'id' | 'dataDir'>,
   read: (history: History) => Promise<void>,
 ): Promise<void> {
-  await refuseRunning(dataDir);
-  const directory = await DataDirectory.open(dataDir, { nodeId: node, durability: 'fsync' });
-  try {
-    const { clusterId, incarnation } = directory.identity;
-    if (clusterId === null) throw noData(dataDir);
-    const log = directory.logStore(groupId);
-    const snapshots = await directory.snapshotStore(groupId);
-    const trust = await directory.readTrust();
-    await read({
-      node,
-      clusterId,
-      incarnation,
-      trust,
-      log,
-      snapshots,
-      undo: directory.undoStore(),
-    });
-  } finally {
-    await directory.close();
-  }
+  return withShadow(dataDir, async (shadow) => {
+    const directory = await DataDirectory.open(shadow, { nodeId: node, durability: 'fsync' });
+    try {
+      const { clusterId, incarnation } = directory.identity;
+      if (clusterId === null) throw noData(dataDir);
+      const log = directory.logStore(groupId);
+      const snapshots = await directory.snapshotStore(groupId);
+      const trust = await directory.readTrust();
+      await read({
+        node,
+        clusterId,
+        incarnation,
+        trust,
+        log,
+        snapshots,
+        undo: directory.undoStore(),
+      });
+    } finally {
+      await directory.close();
+    }
+  });
 }

@@ -7,6 +7,7 @@ import { StateMachineRestorer } from '../../statemachine/state-machine.js';
 import { type BackupHead, BackupReader } from '../../storage/backup-format.js';
 import type { DataDirectory } from '../../storage/data-directory.js';
 import type { Rebuild } from '../../storage/rebuild.js';
+import { gunzipped } from './gunzipped.js';
 import { type FirstState, writeNewCluster } from './new-cluster.js';
 
 export interface ReadBackup {
@@ -38,7 +39,7 @@ export async function readBackup(
   source: AsyncIterable<Uint8Array>,
   onProgress: (head: BackupHead, readBytes: number) => void = () => {},
 ): Promise<ReadBackup> {
-  const reader = new BackupReader(name, source);
+  const reader = new BackupReader(name, gunzipped(name, source));
   const head = await reader.head();
   const restorer = new StateMachineRestorer();
   for await (const chunk of reader.chunks()) {

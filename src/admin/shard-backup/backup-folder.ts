@@ -14,6 +14,13 @@ export function isFolder(name: string): boolean {
   return name !== '-' && existsSync(name) && statSync(name).isDirectory();
 }
 
+/** Returns the file in a folder that tgcache-backup has made of one cluster, or else the name. */
+export function backupAt(name: string): string {
+  if (!isFolder(name) || existsSync(path.join(name, 'manifest.json'))) return name;
+  const files = ['tgcache.backup', 'tgcache.backup.gz'].map((file) => path.join(name, file));
+  return files.find(existsSync) ?? name;
+}
+
 /** Creates the directory, unless it exists and is empty. Returns whether it is new. */
 export async function prepareFolder(dir: string): Promise<boolean> {
   if (!existsSync(dir)) {

@@ -1,9 +1,10 @@
 /** `restore-from` with real processes and files. Each test begins where the last one has ended. */
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
+import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { loadBackup } from '../../../src/assembly/restore-from.js';
 import { program, TestCluster, waitFor } from '../../harness/processes/clusters.js';
@@ -93,6 +94,19 @@ it('shards take their parts of a folder, and serve after one repair', async () =
   const reads = [a, b].map((shard, at) => shard.command(leaders[at]!, 'GET', 'k1'));
   expect(await Promise.any(reads)).toBe('newer');
   await waitFor('all keys', async () => (await sizeOf(a)) + (await sizeOf(b)) === keys || null);
+});
+
+it('reads a backup in gzip, and in the folder that rclone downloads', async () => {
+  const load = (name: string) =>
+    loadBackup({ get: (each) => (each === 'restore-from' ? fileOf(name) : '') });
+  const zipped = gzipSync(readFileSync(fileOf('whole')));
+  writeFileSync(fileOf('whole.gz'), zipped);
+  writeFileSync(fileOf('cut.gz'), zipped.subarray(0, -3));
+  mkdirSync(fileOf('downloaded'));
+  cpSync(fileOf('whole'), fileOf('downloaded/tgcache.backup'));
+  const { digest } = await load('whole');
+  for (const name of ['whole.gz', 'downloaded']) expect((await load(name)).digest).toBe(digest);
+  await expect(load('cut.gz')).rejects.toThrow('cut.gz is a damaged gzip file');
 });
 
 it('a backup that cannot be used is refused with the cause', async () => {

@@ -112,3 +112,15 @@ it('keeps the backups of a shard that has lost its disks, and fails until its re
   const newest = await upload();
   expect(await list()).toEqual([whole, newest]);
 });
+
+it('deletes old backups beside a folder that it may not read', async () => {
+  await box.run(`mkdir -p disk/lost+found disk/${ofYear(2002)}; chmod 0 disk/lost+found`);
+  const env = {
+    RCLONE_CONFIG_DISK_TYPE: 'local',
+    BACKUP_REMOTE: `disk:${box.dir}/disk`,
+    BACKUP_KEEP: '1',
+  };
+  const output = await box.run('setpriv --bounding-set -all tgcache-backup $CONNECT', env);
+  await box.run('rmdir disk/lost+found');
+  expect(output).toContain(`Deleted disk:${box.dir}/disk/${ofYear(2002)}`);
+});

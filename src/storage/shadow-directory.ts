@@ -1,0 +1,119 @@
+/**
+ * A temporary stand-in for a data directory, for the tools that only read. LevelDB and the stores
+ * create files even then, and open others for writing. Here that touches only links and copies, so
+ * the directory itself needs neither write access nor free space.
+ */
+import { constants } from 'node:fs';
+import {
+  access,
+  chmod,
+  copyFile,
+  mkdir,
+  mkdtemp,
+  open,
+  readdir,
+  rm,
+  symlink,
+} from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { readFailed, TgError } from '../errors.js';
+import { exists } from './files.js';
+import { isLocked, isOpenHere } from './leveldb-database.js';
+import { databaseNames, nodeRuns, ownContents, refuseUnfinished } from './rebuild.js';
+
+/** The files of LevelDB that hold data. It never writes to one that it has found. */
+const databaseFiles = /^(MANIFEST-\d+|\d+\.(ldb|sst|log))$/;
+/** The command of lockf(3) that only tests a lock. */
+const F_TEST = 3;
+
+/**
+ * Runs `read` with the path of the stand-in. With write access, its databases lock the real ones.
+ * @throws TgError DIRECTORY_LOCKED if the node runs, or has started meanwhile.
+ */
+export async function withShadow(
+  dir: string,
+  read: (shadow: string) => Promise<void>,
+): Promise<void> {
+  await refuseUnfinished(dir);
+  const shadow = await mkdtemp(path.join(tmpdir(), 'tgcache-read-')).catch((cause: Error) => {
+    const text = `no temporary folder could be created (${cause.message}): set TMPDIR to one`;
+    throw new TgError('STORAGE_FAILED', text, { cause });
+  });
+  try {
+    await fill(path.resolve(dir), shadow).catch(async (error: unknown) => {
+      // A running node replaces its files all the time.
+      await refuseRunning(dir, shadow);
+      throw readFailed(dir, error);
+    });
+    await refuseRunning(dir, shadow);
+    await read(shadow).finally(() => refuseRunning(dir, shadow));
+  } catch (error) {
+    if (error instanceof Error) error.message = error.message.replaceAll(shadow, dir);
+    throw error;
+  } finally {
+    await rm(shadow, { recursive: true, force: true });
+  }
+}
+
+async function fill(dir: string, shadow: string): Promise<void> {
+  const link = (name: string) => symlink(path.join(dir, name), path.join(shadow, name));
+  const copy = async (name: string) => {
+    await copyFile(path.join(dir, name), path.join(shadow, name));
+    await chmod(path.join(shadow, name), 0o600);
+  };
+  for (const name of await ownContents(dir)) {
+    if (databaseNames.includes(name)) {
+      await mkdir(path.join(shadow, name));
+      if (await isWritable(path.join(dir, name, 'LOCK'))) await link(path.join(name, 'LOCK'));
+      for (const file of await readdir(path.join(dir, name))) {
+        // On macOS this file is opened for writing.
+        if (file === 'CURRENT') await copy(path.join(name, file));
+        else if (databaseFiles.test(file)) await link(path.join(name, file));
+      }
+    } else await ((await needsCopy(dir, name)) ? copy(name) : link(name));
+  }
+}
+
+/** Both files are opened for writing. The journal is large, and does not change by being read. */
+async function needsCopy(dir: string, name: string): Promise<boolean> {
+  if (name.startsWith('journal-')) return !(await isWritable(path.join(dir, name)));
+  return name.startsWith('durable-');
+}
+
+function isWritable(file: string): Promise<boolean> {
+  return access(file, constants.W_OK).then(
+    () => true,
+    () => false,
+  );
+}
+
+async function refuseRunning(dir: string, shadow: string): Promise<void> {
+  for (const name of databaseNames) {
+    const lock = path.join(dir, name, 'LOCK');
+    if (isOpenHere(path.join(dir, name))) throw nodeRuns(dir);
+    if (!(await exists(lock))) continue;
+    const isUsed = (await isWritable(lock)) ? isLocked(path.join(shadow, name)) : testLock(lock);
+    if (await isUsed) throw nodeRuns(dir);
+  }
+}
+
+/** LevelDB finds a lock only by taking it, which needs write access. Node.js has no other way. */
+async function testLock(file: string): Promise<boolean> {
+  let lockf: (fd: number, command: number, length: number) => number;
+  try {
+    lockf = createRequire(import.meta.url)('koffi')
+      .load(null)
+      .func('int lockf(int, int, long)');
+  } catch (cause) {
+    const text = `without the package koffi, only a user who may write ${file} can read the node`;
+    throw new TgError('STORAGE_FAILED', text, { cause });
+  }
+  const handle = await open(file, 'r').catch((error: unknown) => {
+    throw readFailed(file, error);
+  });
+  const isHeld = lockf(handle.fd, F_TEST, 0) !== 0;
+  await handle.close();
+  return isHeld;
+}
