@@ -3,22 +3,22 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: tgcache
+  name: "tgcache"
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: { app: tgcache }
+    matchLabels: { app: "tgcache" }
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  name: tgcache-peers
-  labels: { app: tgcache }
+  name: "tgcache-peers"
+  labels: {"app":"tgcache"}
 spec:
   clusterIP: None
   # The nodes find each other before they are ready.
   publishNotReadyAddresses: true
-  selector: { app: tgcache }
+  selector: { app: "tgcache" }
   ports:
     - { name: peers, port: 17001 }
     - { name: clients, port: 7001 }
@@ -28,10 +28,10 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: tgcache
-  labels: { app: tgcache }
+  name: "tgcache"
+  labels: {"app":"tgcache"}
 spec:
-  selector: { app: tgcache }
+  selector: { app: "tgcache" }
   ports:
     - { name: clients, port: 7001 }
     - { name: http, port: 8001 }
@@ -39,51 +39,57 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: tgcache
-  labels: { app: tgcache }
+  name: "tgcache"
+  labels: {"app":"tgcache"}
+  annotations: {"tgcache/chart":"tgcache"}
 spec:
   serviceName: tgcache-peers
   replicas: 3
   # A new cluster forms when all first nodes have connected to each other.
   podManagementPolicy: Parallel
   selector:
-    matchLabels: { app: tgcache }
+    matchLabels: { app: "tgcache" }
   template:
     metadata:
-      labels: { app: tgcache }
+      labels: {"app":"tgcache"}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
+        fsGroup: 1000
+        runAsGroup: 1000
         runAsNonRoot: true
         runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
-        seccompProfile: { type: RuntimeDefault }
+        seccompProfile:
+          type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app: tgcache
+              topologyKey: topology.kubernetes.io/zone
+            weight: 100
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app: tgcache
+            topologyKey: kubernetes.io/hostname
       volumes:
         - { name: scratch, emptyDir: {} }
       # The node ends itself after at most 30 seconds.
       terminationGracePeriodSeconds: 40
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: { app: tgcache }
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: topology.kubernetes.io/zone
-                labelSelector:
-                  matchLabels: { app: tgcache }
       containers:
         - name: node
           image: "tgcache:local"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: scratch, mountPath: /scratch }
             - { name: data, mountPath: /data }
@@ -91,6 +97,7 @@ spec:
             - sh
             - -c
             - |
+              [ -z "$STOPPED" ] || exec node --eval "$PLACEHOLDER"
               if [ "${TGCACHE_ID##*-}" -lt 3 ]; then
                 export TGCACHE_INITIAL_CLUSTER="$FIRST_NODES"
               else
@@ -117,6 +124,22 @@ spec:
             - name: TGCACHE_ID
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
+            # While this ConfigMap exists, new pods run no node, so that tools can use their disks.
+            - name: STOPPED
+              valueFrom:
+                configMapKeyRef: { name: tgcache-maintenance, key: stopped, optional: true }
+            - name: PLACEHOLDER
+              value: |
+                // Answers the probes in place of a stopped node: the pod is alive, and not ready.
+                const { TLS, TGCACHE_HTTP_LISTEN } = process.env;
+                const read = (name) => (TLS ? require('node:fs').readFileSync(`/tls/tls.${name}`) : undefined);
+                const answer = ({ url }, response) => response.writeHead(url === '/livez' ? 200 : 503).end();
+                const host = TGCACHE_HTTP_LISTEN.replace(/\[::]|\[|]|:8001/g, '') || undefined;
+                require(TLS ? 'node:https' : 'node:http')
+                  .createServer({ cert: read('crt'), key: read('key') }, answer)
+                  .listen(8001, host, () => console.log('The node is stopped for maintenance'));
+                process.on('SIGTERM', () => process.exit());
+            - { name: TMPDIR, value: /scratch }
             - name: FIRST_NODES
               value: tgcache-0=tgcache-0.tgcache-peers:17001,tgcache-1=tgcache-1.tgcache-peers:17001,tgcache-2=tgcache-2.tgcache-peers:17001
             - name: SEEDS
@@ -157,12 +180,12 @@ spec:
               exec: { command: [sleep, "3"] }
           # The node stays below this limit, and `maxmemory auto` gives the keys what fits.
           resources:
-            requests: { cpu: "2", memory: 2Gi }
-            limits: { memory: 2Gi }
+            requests: {"cpu":"2","memory":"2Gi"}
+            limits: {"memory":"2Gi"}
   volumeClaimTemplates:
     - metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          requests: { storage: 10Gi }
+          requests: { storage: "10Gi" }

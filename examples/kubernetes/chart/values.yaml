@@ -1,3 +1,11 @@
+# As a dependency, the chart accepts this for its `condition`.
+enabled: true
+# The name of the objects in place of that of the release. It cannot change later.
+fullnameOverride: ""
+# The name of the Service for clients, if it is not that name. A dependency without fullnameOverride
+# uses RELEASE-tgcache.
+serviceName: ""
+
 # The image of examples/docker/Dockerfile, and the names of secrets for its registry.
 image: tgcache:local
 imagePullSecrets: []
@@ -13,16 +21,50 @@ cpu: 2
 memory: 2Gi
 disk: 10Gi
 storageClass: ""
-nodeSelector: {}
-tolerations: []
-# Allows an upgrade to lower `memory` or memory-limit, which evicts the keys that no longer fit.
+# Allows a disk that is smaller than the keys that the memory holds. Five times their size is right.
+allowSmallDisk: false
+# Allows an upgrade that may evict keys: less memory, a lower limit, or less protection.
 allowLessMemory: false
 # Allows an upgrade while a pod is down, although the restart of another then stops the service.
 allowDowntime: false
 
 # Further settings of the nodes. A full cache evicts any key by default: for locks and jobs, set
-# keep-prefixes or maxmemory-policy. After the installation, shared settings need CONFIG SET.
+# keep-prefixes or maxmemory-policy. An upgrade also applies the shared settings that it changes.
 settings: {}
+
+# Further requests and limits, which win over `cpu` and `memory`. Jobs get them too, but keep their
+# own memory and request of CPU unless jobResources has others.
+resources: {}
+jobResources: {}
+# The next values apply to the pods of nodes and of jobs. Remove a default with null: OpenShift needs
+# that for runAsUser, runAsGroup and fsGroup.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  seccompProfile: { type: RuntimeDefault }
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+# A podAntiAffinity is only for the nodes, and replaces the rule that each needs its own machine.
+affinity: {}
+# A constraint without a labelSelector spreads the nodes of each shard.
+topologySpreadConstraints: []
+priorityClassName: ""
+serviceAccount:
+  create: false
+  name: ""
+  annotations: {}
+  automount: false
+# These are added to all objects, and the labels to the pods too.
+commonAnnotations: {}
+commonLabels: {}
 
 # A secret with `password`, `cluster-secret` and, for monitoring, `monitoring-password`.
 # Without one, the chart creates random ones.

@@ -52,7 +52,7 @@ export async function startControlPlane(box: Sandbox): Promise<void> {
   await box.start('controllers', [
     'kube-controller-manager --kubeconfig kubeconfig --bind-address 127.0.0.1 --secure-port 0',
     '--leader-elect=false',
-    '--controllers statefulset,job,garbagecollector,pvc-protection,serviceaccount',
+    '--controllers statefulset,job,garbagecollector,pvc-protection,serviceaccount,resourcequota',
   ]);
 }
 

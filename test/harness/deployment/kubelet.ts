@@ -1,7 +1,9 @@
 /**
  * A program that stands in for scheduler, kubelet, DNS and kube-proxy in a sandbox. It runs the
- * pods of a real API server as processes, each with a loopback address of its own.
+ * pods of a real API server as processes, each with a loopback address of its own. In the namespace
+ * `ipv6` these are of IPv6.
  */
+import { execFileSync } from 'node:child_process';
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -33,7 +35,9 @@ const services = new Set<string>();
 function addressOf(name: string, namespace: string): string {
   const full = `${name}.${namespace}.svc.cluster.local`;
   if (!addresses.has(full)) {
-    const address = `127.1.0.${addresses.size + 1}`;
+    const isIpv6 = namespace === 'ipv6';
+    const address = `${isIpv6 ? 'fd00::' : '127.1.0.'}${addresses.size + 1}`;
+    if (isIpv6) execFileSync('ip', ['address', 'add', address, 'dev', 'lo', 'nodad']);
     addresses.set(full, address);
     appendFileSync('hosts', `${address} ${full}\n`);
     appendFileSync(`hosts-${namespace}`, `${address} ${full} ${name}\n`);

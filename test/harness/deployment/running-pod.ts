@@ -9,7 +9,7 @@ import http from 'node:http';
 import https from 'node:https';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Container, Pod, Probe, Secret, Volume } from 'kubernetes-types/core/v1.js';
+import type { ConfigMap, Container, Pod, Probe, Secret, Volume } from 'kubernetes-types/core/v1.js';
 import { imageVariables } from './image.js';
 import { root, type Variables } from './sandbox.js';
 
@@ -78,11 +78,14 @@ export class RunningPod {
     const exit = once(child, 'exit');
     const { startupProbe, livenessProbe, readinessProbe, lifecycle } = container;
     const probes = [startupProbe, livenessProbe, readinessProbe].filter((probe) => !!probe);
+    let isRunning = false;
     while (child.exitCode === null && child.signalCode === null && !this.isStopping) {
       // The pod becomes ready only if all its probes pass, so a wrong one fails the test.
       if (!this.isReady && probes.length > 0) {
         const results = await Promise.all(probes.map((probe) => this.passes(container, probe)));
         if (results.every(Boolean)) await this.report('Running', true);
+        else if (results[0] && !isRunning) await this.report('Running', false);
+        isRunning ||= results[0]!;
       }
       await sleep(300);
     }
@@ -132,7 +135,10 @@ export class RunningPod {
   private async variablesOf(container: Container): Promise<Variables> {
     const env: Variables = { PATH: process.env.PATH!, HOME: '/' };
     for (const [name, value] of Object.entries(imageVariables())) {
-      env[name] = value.replace('0.0.0.0', this.address);
+      env[name] = value.replace(
+        '[::]',
+        this.address.includes(':') ? `[${this.address}]` : this.address,
+      );
     }
     // A node would read this from its cgroup.
     env.TGCACHE_MEMORY_LIMIT = container.resources!.limits!.memory!;
@@ -140,14 +146,22 @@ export class RunningPod {
       Object.assign(env, await this.secret(secretRef!.name!));
     }
     for (const { name, value = '', valueFrom } of container.env!) {
-      const { fieldRef, secretKeyRef } = valueFrom ?? {};
+      const { fieldRef, secretKeyRef, configMapKeyRef } = valueFrom ?? {};
       let text: string | undefined = expand(value, env);
       if (fieldRef) text = this.pod.metadata![fieldRef.fieldPath.split('.')[1] as 'name'];
       if (secretKeyRef) text = (await this.secret(secretKeyRef.name!))[secretKeyRef.key];
+      if (configMapKeyRef)
+        text = (await this.configMap(configMapKeyRef.name!))[configMapKeyRef.key];
       if (text !== undefined) env[name] = text;
-      else if (!secretKeyRef?.optional) throw new Error(`${name} has no value`);
+      else if (!(secretKeyRef ?? configMapKeyRef)?.optional)
+        throw new Error(`${name} has no value`);
     }
     return env;
+  }
+
+  private async configMap(name: string): Promise<Variables> {
+    const { items } = await this.api<{ items: ConfigMap[] }>(`${this.namespace}/configmaps`);
+    return items.find(({ metadata }) => metadata!.name === name)?.data ?? {};
   }
 
   private async secret(name: string): Promise<Variables> {

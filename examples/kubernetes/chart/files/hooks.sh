@@ -11,6 +11,19 @@ addresses() { echo "$1"-{0,1,2}."$1-peers.$DOMAIN:7001" | tr ' ' ,; }
 
 run_at() { tgcache-node "${@:2}" --connect "$(addresses "$1")" "${tls[@]}"; }
 
+# Sends a command of Redis to any node that answers, and tries again during a rollout. The last
+# argument may be a password, so it does not appear among those of a process.
+send() {
+  local attempt
+  wait_for_leader "$1" >/dev/null
+  for attempt in {0..29}; do
+    printf %s "${!#}" | REDISCLI_AUTH=$TGCACHE_REQUIREPASS timeout 30 \
+      redis-cli -e -x -h "$1-$((attempt % 3)).$1-peers.$DOMAIN" -p 7001 "${tls[@]}" "${@:2:$#-2}" && return
+    sleep 1
+  done
+  fail "$1 did not accept '$2 $3 $4'"
+}
+
 wait_for_leader() {
   until run_at "$1" cluster status; do
     ((SECONDS < 3600)) || fail "$1 has no leader after an hour: read the logs of its pods"
@@ -30,12 +43,39 @@ check_removed() {
     fail "$1 has fewer than $3 voters. Run 'tgcache-node member promote', and upgrade again"
 }
 
+# CONFIG SET may have changed a setting, so only the cluster knows whether a new value evicts keys.
+check_evictions() {
+  local now old new olds news evicts=''
+  now=$(send "$1" config get "$2" | sed -n 2p)
+  case $2 in
+    maxmemory | maxkeys) (($3 == 0 || (now > 0 && $3 >= now))) || evicts=yes ;;
+    maxmemory-policy)
+      case $now,${3,,} in
+        *,noeviction | volatile-*,volatile-*) ;;
+        noeviction,* | volatile-*) evicts=yes ;;
+      esac
+      ;;
+    keep-prefixes)
+      read -ra olds <<<"$now"
+      read -ra news <<<"$3"
+      for old in "${olds[@]}"; do
+        for new in "${news[@]}"; do [[ $old != "$new"* ]] || continue 2; done
+        evicts=yes
+      done
+      ;;
+  esac
+  [[ -z $evicts ]] ||
+    fail "$2 is '$now' in $1, so '$3' may evict keys. To accept that, set allowLessMemory"
+}
+
+set_shared() { send "$1" config set "${@:2}"; }
+
 add_voter() { run_at "$1" member add "$1-$2=$1-$2.$1-peers:17001"; }
 
 enable_shards() { run_at "$1" shard enable a --shared; }
 
+# Leaves the report in `status`.
 is_shard() {
-  local status
   # The exit code is also 1 for a shard that only reports a problem.
   status=$(run_at "$1" shard status --json 2>&1) || true
   case $status in
@@ -49,41 +89,31 @@ disable_shards() {
   if is_shard "$1"; then run_at "$1" shard disable; fi
 }
 
+# Repairs the shards that were restored, and adds those that are new.
 join_shards() {
-  local name new=()
+  local name new=() restored=() via=()
   for name; do
     wait_for_leader "$name"
-    is_shard "$name" || new+=("$name")
+    if ! is_shard "$name"; then
+      new+=("$name")
+    else
+      via+=("$name-0.$name-peers.$DOMAIN:7001")
+      [[ ! $status =~ \"isRestored\":\ ?true ]] || restored+=("$name")
+    fi
   done
+  if [[ ${new[0]:-} == "$1" ]] && ((${#new[@]} < $#)); then
+    fail "The shard a has lost its data. Restore it, or run 'tgcache-node shard repair' at another"
+  fi
+  if ((${#restored[@]} > 0)); then run_at "$1" shard repair --via "${via[@]}"; fi
   ((${#new[@]} > 0)) || return 0
   for name in "${new[@]}"; do
-    if [[ $name != "$1" ]]; then
-      run_at "$1" shard add "$(addresses "$name")"
-    elif ((${#new[@]} == $#)); then
+    if [[ $name == "$1" ]]; then
       enable_shards "$1"
     else
-      fail "The shard a has lost its data. Restore it, or run 'tgcache-node shard repair' at another"
+      run_at "$1" shard add "$(addresses "$name")"
     fi
   done
   run_at "$1" shard rebalance || fail "The shards are added. Run 'tgcache-node shard rebalance'"
 }
 
-repair_shards() {
-  local name via=()
-  for name; do
-    wait_for_leader "$name"
-    via+=("$name-0.$name-peers.$DOMAIN:7001")
-  done
-  run_at "$1" shard repair --via "${via[@]:1}"
-}
-
-create_monitoring_user() {
-  local attempts=0
-  wait_for_leader "$1"
-  # The service may have no ready pod yet, or a rollout may end the connection.
-  until printf '>%s' "$MONITORING_PASSWORD" | REDISCLI_AUTH=$TGCACHE_REQUIREPASS \
-    redis-cli -e -x -h "$1.$DOMAIN" -p 7001 "${tls[@]}" acl setuser monitoring on +info resetpass; do
-    ((++attempts < 30)) || fail 'The user for monitoring could not be created'
-    sleep 2
-  done
-}
+create_monitoring_user() { send "$1" acl setuser monitoring on +info resetpass ">$MONITORING_PASSWORD"; }

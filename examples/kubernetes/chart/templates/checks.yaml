@@ -1,14 +1,25 @@
 {{- /* Refuses values that cannot work, and changes that would lose data or the majority. */}}
 {{- $values := .Values }}
 {{- $namespace := .Release.Namespace }}
-{{- $memory := include "tgcache.bytes" $values.memory | int64 }}
+{{- $first := include "tgcache.name" . }}
+{{- $settings := include "tgcache.settings" . | fromJson }}
+{{- $memory := include "tgcache.memory" . | include "tgcache.bytes" | int64 }}
+{{- $usable := include "tgcache.usable" (list $memory $settings) | int64 }}
 {{- $replicas := add $values.voters $values.spares }}
 
-{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" .Release.Name) }}
-  {{- fail "The name of the release must begin with a letter, and have at most 40 of a-z 0-9 -" }}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" $first) }}
+  {{- fail "The name of the release, or fullnameOverride, must begin with a letter, and have at most 40 of a-z 0-9 -" }}
 {{- end }}
 {{- if lt $memory 536870912 }}
   {{- fail "memory must be at least 512Mi" }}
+{{- end }}
+{{- $held := include "tgcache.held" $usable }}
+{{- $held = include "tgcache.number" $settings.maxmemory | int64 | default $held | min $held }}
+{{- if and (lt (include "tgcache.bytes" $values.disk | int64) $held) (not $values.allowSmallDisk) }}
+  {{- fail (printf "disk: %v is less than the %d MiB of keys that a node holds, and a node stops when its disk is full. Use %dGi, or set allowSmallDisk" $values.disk (div $held 1048576) (div (mul $held 5) 1073741824 | add 3)) }}
+{{- end }}
+{{- range list $values.podLabels $values.commonLabels }}
+  {{- if hasKey (default dict .) "app" }}{{ fail "The label app is managed by the chart: remove it" }}{{ end }}
 {{- end }}
 {{- if and $values.backup.remote (not $values.backup.secret) }}
   {{- fail "backup.remote needs backup.secret, with the variables that define the remote" }}
@@ -31,10 +42,21 @@
   {{- end }}
 {{- end }}
 
+{{- $names := include "tgcache.sets" (list $first 26) | fromYaml | values }}
+{{- range (lookup "apps/v1" "StatefulSet" $namespace "").items }}
+  {{- $marks := default dict .metadata.annotations }}
+  {{- /* The chart 0.8.0 left no mark. */}}
+  {{- $isOlder := and (not (hasKey $marks "tgcache/chart")) (eq .metadata.name $.Release.Name) (toJson .spec | contains "TGCACHE_ID") }}
+  {{- $isOwn := and (eq (get $marks "meta.helm.sh/release-name") $.Release.Name) (or $isOlder (eq (get $marks "tgcache/chart") $.Chart.Name)) }}
+  {{- if and $isOwn (not (has .metadata.name $names)) }}
+    {{- fail (printf "fullnameOverride cannot change, because the nodes of %s would get empty disks" .metadata.name) }}
+  {{- end }}
+{{- end }}
+
 {{- /* Disks outlive their release, so they also show what a new installation would leave out. */}}
 {{- $shards := include "tgcache.shards" . | fromYaml }}
 {{- $claims := (lookup "v1" "PersistentVolumeClaim" $namespace "").items }}
-{{- range $shard, $name := include "tgcache.sets" (list .Release.Name 26) | fromYaml }}
+{{- range $shard, $name := include "tgcache.sets" (list $first 26) | fromYaml }}
   {{- range $claims }}
     {{- $claim := .metadata.name }}
     {{- if not (regexMatch (printf "^data-%s-[0-9]+$" $name) $claim) }}
@@ -56,9 +78,23 @@
   {{- if and (lt $memory (include "tgcache.bytes" .memory | int64)) (not $values.allowLessMemory) }}
     {{- fail (printf "memory: less than %s evicts the keys that no longer fit. To accept that, set allowLessMemory" .memory) }}
   {{- end }}
-  {{- $usable := include "tgcache.usable" (list $values.memory (get (default dict $values.settings) "memory-limit")) | int64 }}
-  {{- if and (lt $usable (include "tgcache.usable" (list .memory .memoryLimit) | int64)) (not $values.allowLessMemory) }}
+  {{- if and (lt $usable (include "tgcache.usable" (list .memory .settings) | int64)) (not $values.allowLessMemory) }}
     {{- fail "settings.memory-limit: a lower limit evicts the keys that no longer fit. To accept that, set allowLessMemory" }}
+  {{- end }}
+  {{- $installed := . }}
+  {{- range $key, $change := include "tgcache.changes" (list $ .settings) | fromJson }}
+    {{- $old := first $change }}{{ $new := last $change }}
+    {{- $evicts := false }}
+    {{- if and (eq $key "databases") (ne $old $new) }}
+      {{- fail "settings.databases cannot change after the installation" }}
+    {{- else if has $key (list "maxmemory" "maxkeys") }}
+      {{- $from := include "tgcache.limit" (list $ $installed $old) | int64 }}
+      {{- $to := include "tgcache.limit" (list $ $installed $new) | int64 }}
+      {{- $evicts = and $to (or (not $from) (lt $to $from)) }}
+    {{- end }}
+    {{- if and $evicts (not $values.allowLessMemory) }}
+      {{- fail (printf "settings.%s: %s is less than %s, which evicts the keys that no longer fit. To accept that, set allowLessMemory" $key $new $old) }}
+    {{- end }}
   {{- end }}
   {{- /* A rollout begins at the last pod, and heeds neither the pods before it nor the disruption budget. */}}
   {{- $down := list }}
@@ -83,7 +119,7 @@
   {{- if and .domain (not (hasSuffix (print ".svc." $values.clusterDomain) .domain)) .tls }}
     {{- fail "clusterDomain: the nodes would refuse each other's certificates. Uninstall, which keeps the disks, and install again" }}
   {{- end }}
-  {{- $secret := default $.Release.Name $values.existingSecret }}
+  {{- $secret := default $first $values.existingSecret }}
   {{- range list (list .secret $secret "cluster-secret") (list .secret $secret "password") (list .tls $values.tls.secret "ca.crt") }}
     {{- $old := index . 0 }}{{ $new := index . 1 }}{{ $key := index . 2 }}
     {{- if and (ne $old $new) (ne (lookup "v1" "Secret" $namespace $old | dig "data" $key "") (lookup "v1" "Secret" $namespace $new | dig "data" $key "")) }}

@@ -1,20 +1,19 @@
 {{- if .Values.monitoring.enabled }}
-{{- $name := .Release.Name }}
+{{- $name := include "tgcache.name" . }}
 {{- $namespace := .Release.Namespace }}
 {{- $job := printf "%s/%s" $namespace $name }}
 # A PodMonitor reads also the name of its user from a secret.
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ $name }}-monitoring
+  {{- include "tgcache.metadata" (dict "root" $ "name" (print $name "-monitoring")) | nindent 2 }}
 data:
   user: {{ b64enc "monitoring" }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ $name }}
-  labels: {{ toJson .Values.monitoring.labels }}
+  {{- include "tgcache.metadata" (dict "root" $ "name" $name "labels" .Values.monitoring.labels) | nindent 2 }}
 spec:
   selector:
     matchExpressions:
@@ -29,7 +28,7 @@ spec:
       {{- with .Values.tls.secret }}
       scheme: https
       tlsConfig:
-        serverName: {{ $name }}.{{ $namespace }}.svc.{{ $.Values.clusterDomain }}
+        serverName: {{ $name }}-0.{{ $name }}-peers.{{ $namespace }}.svc.{{ $.Values.clusterDomain }}
         ca:
           secret: { name: {{ quote . }}, key: ca.crt }
       {{- end }}
@@ -41,8 +40,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ $name }}
-  labels: {{ toJson .Values.monitoring.labels }}
+  {{- include "tgcache.metadata" (dict "root" $ "name" $name "labels" .Values.monitoring.labels) | nindent 2 }}
 spec:
   groups:
     - name: {{ $job }}
@@ -84,8 +82,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ $name }}-dashboard
-  labels: { grafana_dashboard: "1" }
+  {{- include "tgcache.metadata" (dict "root" $ "name" (print $name "-dashboard") "labels" (dict "grafana_dashboard" "1")) | nindent 2 }}
 data:
   {{ $namespace }}-{{ $name }}.json: {{ merge (dict "title" (print "tgcache " $job) "uid" (sha1sum $job)) $dashboard | toJson | quote }}
 {{- end }}

@@ -1,22 +1,7 @@
 {{- $values := .Values }}
 {{- $hasShards := gt (int $values.shards) 1 }}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty $values.tls.secret) }}
-{{- $settings := dict "maxmemory" "auto" "maint-notifications" "no" }}
-{{- if $values.tls.secret }}
-  {{- $settings = merge $settings (dict
-    "tls-port" "7001" "tls-replication" "yes" "http-tls" "yes" "tls-auth-clients" "no"
-    "tls-cert-file" "/tls/tls.crt" "tls-key-file" "/tls/tls.key" "tls-ca-cert-file" "/tls/ca.crt"
-    "tls-peer-names" (print .Release.Name ".$(DOMAIN)")) }}
-{{- end }}
-{{- if $values.restore.from }}
-  {{- $_ := set $settings "restore-from" (ternary "/scratch/restore" "/scratch/restore/tgcache.backup" $hasShards) }}
-{{- end }}
-{{- range $key, $value := $values.settings }}
-  {{- /* YAML reads yes and no as booleans, and Helm prints large numbers with an exponent. */}}
-  {{- if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}{{ end }}
-  {{- if kindIs "float64" $value }}{{ $value = int64 $value }}{{ end }}
-  {{- $_ := set $settings $key $value }}
-{{- end }}
+{{- $settings := include "tgcache.settings" . | fromJson }}
 
 {{- range $shard, $name := include "tgcache.shards" . | fromYaml }}
 {{- $members := list }}
@@ -29,43 +14,27 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ $name }}
+  {{- include "tgcache.metadata" (dict "root" $ "name" $name) | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: { app: {{ $name }} }
+    matchLabels: { app: {{ quote $name }} }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
-  labels: { app: {{ $name }} }
+  {{- include "tgcache.metadata" (dict "root" $ "name" $name "labels" (dict "app" $name) "annotations" (dict "tgcache/chart" $.Chart.Name)) | nindent 2 }}
 spec:
   serviceName: {{ $name }}-peers
   replicas: {{ add $values.voters $values.spares }}
   # A new cluster forms when all first nodes have connected to each other.
   podManagementPolicy: Parallel
   selector:
-    matchLabels: { app: {{ $name }} }
+    matchLabels: { app: {{ quote $name }} }
   template:
-    metadata:
-      labels: { app: {{ $name }} }
-    spec:
-      {{- include "tgcache.pod" $ | nindent 6 }}
+    {{- include "tgcache.pod" (dict "root" $ "app" $name) | nindent 4 }}
       # The node ends itself after at most 30 seconds.
       terminationGracePeriodSeconds: 40
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: { app: {{ $name }} }
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: topology.kubernetes.io/zone
-                labelSelector:
-                  matchLabels: { app: {{ $name }} }
       {{- if $values.restore.from }}
       initContainers:
         - name: download
@@ -82,9 +51,7 @@ spec:
             - { name: NODES, value: {{ include "tgcache.nodes" $name | quote }} }
             - { name: BACKUP, value: {{ quote $values.restore.from }} }
             - { name: FILES, value: {{ ternary (printf "manifest.json %s.backup" $shard) "tgcache.backup" $hasShards }} }
-          resources:
-            requests: { cpu: 100m }
-            limits: { memory: 512Mi }
+          {{- include "tgcache.resources" (dict "root" $ "cpu" "100m" "memory" "512Mi" "isJob" true) | nindent 10 }}
       {{- end }}
       containers:
         - name: node
@@ -94,6 +61,7 @@ spec:
             - sh
             - -c
             - |
+              [ -z "$STOPPED" ] || exec node --eval "$PLACEHOLDER"
               if [ "${TGCACHE_ID##*-}" -lt {{ $values.voters }} ]; then
                 export TGCACHE_INITIAL_CLUSTER="$FIRST_NODES"
               else
@@ -111,6 +79,14 @@ spec:
             - name: TGCACHE_ID
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
+            # While this ConfigMap exists, new pods run no node, so that tools can use their disks.
+            - name: STOPPED
+              valueFrom:
+                configMapKeyRef: { name: {{ $name }}-maintenance, key: stopped, optional: true }
+            - name: PLACEHOLDER
+              value: |
+                {{- $.Files.Get "files/placeholder.cjs" | trim | nindent 16 }}
+            - { name: TMPDIR, value: /scratch }
             - name: FIRST_NODES
               value: {{ join "," $members }}
             - name: SEEDS
@@ -151,9 +127,7 @@ spec:
             preStop:
               exec: { command: [sleep, "3"] }
           # The node stays below this limit, and `maxmemory auto` gives the keys what fits.
-          resources:
-            requests: { cpu: {{ quote $values.cpu }}, memory: {{ $values.memory }} }
-            limits: { memory: {{ $values.memory }} }
+          {{- include "tgcache.resources" (dict "root" $ "cpu" $values.cpu "memory" (include "tgcache.memory" $)) | nindent 10 }}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -163,5 +137,5 @@ spec:
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
-          requests: { storage: {{ $values.disk }} }
+          requests: { storage: {{ include "tgcache.size" $values.disk | quote }} }
 {{- end }}

@@ -1,15 +1,14 @@
-{{- range $name := include "tgcache.shards" . | fromYaml }}
+{{- range $shard, $name := include "tgcache.shards" . | fromYaml }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ $name }}-peers
-  labels: { app: {{ $name }} }
+  {{- include "tgcache.metadata" (dict "root" $ "name" (print $name "-peers") "labels" (dict "app" $name)) | nindent 2 }}
 spec:
   clusterIP: None
   # The nodes find each other before they are ready.
   publishNotReadyAddresses: true
-  selector: { app: {{ $name }} }
+  selector: { app: {{ quote $name }} }
   ports:
     - { name: peers, port: 17001 }
     - { name: clients, port: 7001 }
@@ -19,10 +18,9 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ $name }}
-  labels: { app: {{ $name }} }
+  {{- include "tgcache.metadata" (dict "root" $ "name" (ternary (include "tgcache.service" $) $name (eq $shard "a")) "labels" (dict "app" $name)) | nindent 2 }}
 spec:
-  selector: { app: {{ $name }} }
+  selector: { app: {{ quote $name }} }
   ports:
     - { name: clients, port: 7001 }
     - { name: http, port: 8001 }

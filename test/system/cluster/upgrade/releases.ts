@@ -77,6 +77,12 @@ export function releasedFile(release: Release, name: string): string {
   return execFileSync('tar', ['-xO'], { input, encoding: 'utf8' });
 }
 
+/** Writes a folder of the repository as it was in a release, below `dir`. */
+export function extractReleased(release: Release, name: string, dir: string): void {
+  mkdirSync(dir, { recursive: true });
+  execFileSync('tar', ['-x', '-C', dir], { input: archiveOf(release, commits[release], [name]) });
+}
+
 /** An installed package has no history, a shallow clone only the end of it. */
 function archiveOf(release: Release, commit: string, names: readonly string[]): Buffer {
   try {

@@ -1,8 +1,8 @@
 /** Changes a running installation, with pods as processes. */
 import { expect, it } from 'vitest';
-import { chart, createSecret } from '../../../harness/deployment/control-plane.js';
+import { chart, createSecret, enterNamespace } from '../../../harness/deployment/control-plane.js';
 import { startStore, storeVariables } from '../../../harness/deployment/object-store.js';
-import { releasedFile } from '../../cluster/upgrade/releases.js';
+import { extractReleased, releasedFile, releaseFolder } from '../../cluster/upgrade/releases.js';
 import { Installation, readPage } from './installation.js';
 
 const cache = new Installation();
@@ -69,7 +69,61 @@ it('restores one of two shards', async () => {
   for (const part of ['create job', 'kubectl wait', 'delete statefulset,pvc']) {
     await cache.type(page.take(part));
   }
-  await upgrade(`${values},restore.from=$(ls store/bucket) --no-hooks`);
-  await cache.admin('shard repair');
+  await upgrade(`${values},restore.from=$(ls store/bucket)`);
   await cache.expectKeys(keys, 'cluster');
+});
+
+it('upgrades from the last release, and applies only the shared settings that change', async () => {
+  const { box } = cache;
+  const setting = async (name: string) => (await cache.ask(`config get ${name}`)).split('\n')[1];
+  const program = box.read('bin/tgcache-node');
+  const released = `${releaseFolder('0.8.0')}/dist/cmd/tgcache-node.js`;
+  extractReleased('0.8.0', 'examples', `${box.dir}/released`);
+  box.write('bin/tgcache-node', `#!/bin/sh\nexec node '${released}' "$@"\n`);
+  await box.run(`helm install tgcache released/${chart} --wait --set settings.max-ttl=9000`);
+  box.write('bin/tgcache-node', program);
+  await cache.ask('config set max-ttl 8000 keep-prefixes jobs:');
+
+  await expect(upgrade('fullnameOverride=other')).rejects.toThrow('would get empty disks');
+  await expect(upgrade('settings.keep-prefixes=lock:')).rejects.toThrow('tgcache-prepare');
+  expect(await box.run('cat logs/tgcache-prepare-*')).toContain('set allowLessMemory');
+  const keys = await cache.writeDuring('plain', () =>
+    upgrade(`"settings.keep-prefixes=job it's" --reuse-values`),
+  );
+  expect([await setting('keep-prefixes'), await setting('max-ttl')]).toEqual(["job it's", '8000']);
+  await cache.expectKeys(keys, 'plain', 'cluster', 'sentinel');
+
+  await upgrade('settings.maxmemory=0.5Gi,allowLessMemory=true --wait=hookOnly');
+  const values = await Promise.all(['maxmemory', 'keep-prefixes', 'max-ttl'].map(setting));
+  expect(values).toEqual([String(2 ** 29), undefined, '0']);
+});
+
+it('installs as a dependency under a quota, without a fixed user and with only IPv6', async () => {
+  const { box } = cache;
+  await enterNamespace(box, 'ipv6');
+  const tgcache = {
+    enabled: true,
+    resources: { limits: { cpu: 1 } },
+    podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: null },
+    serviceAccount: { create: true },
+    monitoring: { enabled: true },
+  };
+  box.write(
+    'values.json',
+    JSON.stringify({ fullnameOverride: 'tgcache', replicaCount: 0, tgcache }),
+  );
+  await box.run(`helm create shop; cp -rL ${chart} shop/charts/tgcache
+    echo 'dependencies: [{ name: tgcache, version: "*", condition: tgcache.enabled }]' \
+      >>shop/Chart.yaml
+    kubectl create quota all --hard limits.cpu=4,cpu=4,limits.memory=7Gi,memory=7Gi`);
+  await box.until('kubectl get quota all -o jsonpath={.status.used} | grep cpu');
+  await box.run(
+    'helm install tgcache shop --values values.json; kubectl rollout status sts tgcache',
+  );
+  expect(await box.run('kubectl get service tgcache -o jsonpath={..port}')).toBe('80');
+  expect(await box.run('kubectl get pods -o json')).not.toMatch(/runAsUser|fsGroup/);
+  cache.service = 'tgcache-tgcache.ipv6';
+  const keys = await cache.writeDuring('plain', () => cache.admin('cluster verify'));
+  await cache.expectKeys(keys, 'plain', 'cluster', 'sentinel');
+  expect(await cache.ask('client info')).toContain('laddr=[fd00::');
 });

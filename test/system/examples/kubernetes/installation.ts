@@ -17,9 +17,12 @@ export type Mode = 'plain' | 'cluster' | 'sentinel';
 /** Gives each test of the file a Kubernetes of its own, with the namespace `cache`. */
 export class Installation {
   box!: Sandbox;
+  /** The Service to which applications connect, with its namespace. */
+  service = '';
 
   constructor() {
     beforeEach(async () => {
+      this.service = 'tgcache.cache';
       needs('redis-cli', 'curl');
       this.box = await openWithHelm();
       await startControlPlane(this.box);
@@ -44,6 +47,12 @@ export class Installation {
     return this.box.run(`exec/tgcache-0 sh -c 'tgcache-node ${args} $CONNECT'`);
   }
 
+  /** Sends a command of Redis to the first pod. */
+  ask(words: string): Promise<string> {
+    const login = 'REDISCLI_AUTH=$TGCACHE_REQUIREPASS redis-cli -h tgcache-0.tgcache-peers.$DOMAIN';
+    return this.box.run(`exec/tgcache-0 sh -c '${login} -p 7001 $TLS -e ${words}'`);
+  }
+
   secret(name: string, key: string): Promise<string> {
     return this.box.run(`kubectl get secret ${name} -o 'jsonpath={.data.${key}}' | base64 -d`);
   }
@@ -52,7 +61,7 @@ export class Installation {
   private async application(args: string): Promise<number> {
     const env = {
       PROGRAM: compiled('test/harness/deployment/application.js'),
-      HOST: 'tgcache.cache.svc.cluster.local',
+      HOST: `${this.service}.svc.cluster.local`,
       PASSWORD: await this.secret('tgcache', 'password'),
     };
     const line = `mount --bind hosts /etc/hosts; node "$PROGRAM" ${args}`;

@@ -47,7 +47,16 @@ it.each<[number, Mode[]]>([
   await cache.type(restore[1]!);
   await cache.type(restore[2]!);
   expect(await box.run('kubectl get pvc -o name')).toBe('');
-  await cache.type(restore[3]!.replace('NAME', name!));
+  if (shards === 1) await cache.type(restore[3]!.replace('NAME', name!));
+  else {
+    // The name is mistyped at first, and the first pods are deleted as their log asks.
+    await expect(cache.type(`${restore[3]} --timeout 5s`)).rejects.toThrow();
+    const corrected = `test $(kubectl get sts -o yaml | grep -c 'value: ${name}') = 2`;
+    await Promise.all([
+      cache.type(`${upgrade} --set restore.from=${name}`),
+      box.until(corrected).then(() => box.run('kubectl delete pod tgcache-0 tgcache-b-0')),
+    ]);
+  }
   await cache.expectKeys(keys, ...modes);
 
   // The value is left over, and its backup is deleted, when the first node loses its disk.

@@ -1,6 +1,8 @@
 /** What the chart renders without a cluster. `npm run manifest` writes the plain manifest here. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse, parseAllDocuments, stringify } from 'yaml';
+import { autoMaxmemory } from '../../../../src/node/memory/plan.js';
+import { settingsTable } from '../../../../src/settings/settings-table.js';
 import { version } from '../../../../src/version.js';
 import { chart, openWithHelm } from '../../../harness/deployment/control-plane.js';
 import { root, type Sandbox } from '../../../harness/deployment/sandbox.js';
@@ -39,6 +41,8 @@ it.each([
   ['memory=2gb', /schema.*memory/s],
   ['backup.remote=s3://bucket', /schema.*remote/s],
   ['backup.keep=0', /schema.*keep/s],
+  ['memory=16Gi', /disk: 10Gi is less than the 12440 MiB/],
+  ['podLabels.app=shop', /managed by the chart/],
   ['memory=511Mi', /at least 512Mi/],
   ['backup.remote=store:bucket', /needs backup.secret/],
   ['restore.from=monday', /needs backup.remote/],
@@ -48,10 +52,90 @@ it.each([
 });
 
 it('passes settings as a node reads them', async () => {
-  box.write('values.yaml', 'settings: { cluster-enabled: no, maxmemory: 100000000 }');
+  box.write(
+    'values.yaml',
+    'settings: { cluster-enabled: no, maxmemory: 100000000, tls-auth-clients-user: off }',
+  );
   const text = await render('--values values.yaml');
   expect(text).toContain('TGCACHE_CLUSTER_ENABLED, value: "no"');
+  expect(text).toContain('TGCACHE_TLS_AUTH_CLIENTS_USER, value: "off"');
   expect(text.match(/TGCACHE_MAXMEMORY.*"/g)).toEqual(['TGCACHE_MAXMEMORY, value: "100000000"']);
+});
+
+it('knows the shared settings of a node', () => {
+  const shared = settingsTable.filter(
+    ({ name, clusterWide }) => clusterWide || name === 'notify-keyspace-events',
+  );
+  expect(parse(box.read(`${chart}/files/shared-settings.yaml`))).toEqual(
+    Object.fromEntries(shared.map((each) => [each.name, each.default])),
+  );
+});
+
+it.each([0.5, 1.5, 16])(
+  'needs a disk for the keys that %d GiB hold, unless told otherwise',
+  async (size) => {
+    const held = autoMaxmemory({ limitBytes: size * 2 ** 30, ioProcesses: 0 });
+    await render(`--set memory=${size}Gi,disk=${held}`);
+    await render(`--set memory=${size}Gi,disk=1M,allowSmallDisk=true`);
+    await expect(render(`--set memory=${size}Gi,disk=${held - 1}`)).rejects.toThrow(
+      'allowSmallDisk',
+    );
+  },
+);
+
+it('adapts the pods of nodes and jobs, and names and labels all objects', async () => {
+  const placement = {
+    priorityClassName: 'high',
+    affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [] } },
+    topologySpreadConstraints: [{ maxSkew: 1, labelSelector: { matchLabels: { a: 'b' } } }],
+  };
+  box.write(
+    'values.yaml',
+    stringify({
+      ...placement,
+      fullnameOverride: 'own',
+      resources: { limits: { cpu: '250m' } },
+      securityContext: { readOnlyRootFilesystem: false },
+      podSecurityContext: { runAsUser: 1_000_630_000 },
+      podAnnotations: { scrape: false },
+      podLabels: { tier: 1 },
+      commonLabels: { team: 'shop' },
+      serviceAccount: { create: true },
+      monitoring: { enabled: true },
+      backup: { remote: 's:b', secret: 's' },
+      restore: { from: 'monday' },
+    }),
+  );
+  const objects = parseAllDocuments(await render('--values values.yaml')).map((each) =>
+    each.toJS(),
+  );
+  for (const { metadata } of objects)
+    expect(metadata).toMatchObject({
+      name: expect.stringMatching(/^own/),
+      labels: { team: 'shop' },
+    });
+  const pods = objects.flatMap(({ spec }) => (spec?.jobTemplate?.spec ?? spec)?.template ?? []);
+  expect(pods).toHaveLength(3);
+  for (const { metadata, spec } of pods) {
+    expect(metadata).toMatchObject({
+      labels: { tier: '1', team: 'shop' },
+      annotations: { scrape: 'false' },
+    });
+    expect(spec).toMatchObject({
+      ...placement,
+      serviceAccountName: 'own',
+      securityContext: { runAsUser: 1_000_630_000, runAsNonRoot: true },
+    });
+    for (const container of [...spec.containers, ...(spec.initContainers ?? [])]) {
+      expect(container).toMatchObject({
+        securityContext: { readOnlyRootFilesystem: false },
+        resources: {
+          limits: { cpu: '250m' },
+          requests: { cpu: expect.stringMatching(/^(100|250)m$/) },
+        },
+      });
+    }
+  }
 });
 
 it('limits the dashboard to its own release', async () => {

@@ -33,6 +33,7 @@ it.each([
   ['voters', 'voters=5', 5, 0],
   ['spares', 'spares=2', 5, 0],
   ['sizes', 'memory=4096Mi,disk=1024Gi,storageClass=ssd,cpu=1500m', 3, 0],
+  ['fractions', 'memory=1.1Gi,disk=100G,nodeSelector.ssd=true,fullnameOverride=no', 3, 0],
   ['places', 'nodeSelector.pool=a,tolerations[0].operator=Exists,imagePullSecrets={r}', 3, 0],
   ['settings', 'settings.maxmemory-policy=noeviction,settings.io-processes=2', 3, 0],
   ['shards', 'shards=3', 9, 1],
@@ -109,6 +110,11 @@ describe('an installation', () => {
     ['memory=2047Mi', 'less than 2Gi evicts'],
     ['settings.memory-limit=2G', 'a lower limit evicts'],
     ['memory=4Gi,settings.memory-limit=1000000000', 'a lower limit evicts'],
+    ['resources.limits.memory=1.5Gi', 'less than 2Gi evicts'],
+    ['settings.maxmemory=1289mb', 'set allowLessMemory'],
+    ['settings.maxkeys=1000', 'set allowLessMemory'],
+    ['settings.databases=4', 'cannot change'],
+    ['fullnameOverride=other', 'would get empty disks'],
     ['disk=5Gi', 'cannot change'],
     ['storageClass=ssd', 'cannot change'],
     ['tls.secret=', 'with and without TLS'],
@@ -123,7 +129,7 @@ describe('an installation', () => {
 
   it('takes harmless changes, and those that the operator has prepared', async () => {
     await change(`memory=3Gi,settings.memory-limit=2Gi,monitoring.enabled=true,${backup}`);
-    await change('allowLessMemory=true');
+    await change('settings.maxmemory=1gb,allowLessMemory=true');
     await box.run('kubectl delete statefulset tgcache tgcache-b --cascade=orphan');
     expect(await change('disk=20Gi')).toContain('REVISION: 4');
   });
