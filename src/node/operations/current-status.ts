@@ -10,7 +10,11 @@ export interface CurrentStatusOptions {
   readonly consensus: Pick<Consensus, 'core'>;
   readonly health: Pick<Health, 'conditions'>;
   readonly freshness: { readonly freshAtMs: number };
-  readonly leader: { readonly hasAppliedSettings: boolean; readonly isHeld: boolean };
+  readonly leader: {
+    readonly hasAppliedSettings: boolean;
+    readonly isHeld: boolean;
+    readonly wasHeld: boolean;
+  };
 }
 
 export class CurrentStatus {
@@ -19,10 +23,13 @@ export class CurrentStatus {
 
   constructor(private readonly options: CurrentStatusOptions) {}
 
-  /** Each command calls this, so the status is derived only when a condition has changed. */
-  get(): NodeStatus {
+  /**
+   * Each command calls this, so the status is derived only when a condition has changed. Only
+   * commands need the check for a pause since the last tick, which costs a callback.
+   */
+  get(checksPause = true): NodeStatus {
     const { state, health, freshness } = this.options;
-    let bits = health.conditions | this.roleConditions();
+    let bits = health.conditions | this.roleConditions(checksPause);
     if (state.isWrong) bits |= bit.wrongData;
     if (state.loading) bits |= bit.loading | bit.starting;
     if (freshness.freshAtMs === Number.NEGATIVE_INFINITY) bits |= bit.starting;
@@ -34,14 +41,14 @@ export class CurrentStatus {
     return this.status;
   }
 
-  private roleConditions(): number {
+  private roleConditions(checksPause: boolean): number {
     const { consensus, leader } = this.options;
     const { core } = consensus;
     if (core === null) return bit.noCluster;
     if (core.role !== 'leader') return core.leader === null ? bit.noLeader : bit.following;
     let bits = 0;
     if (!leader.hasAppliedSettings) bits |= bit.newLeader;
-    if (leader.isHeld) bits |= bit.held;
+    if (checksPause ? leader.isHeld : leader.wasHeld) bits |= bit.held;
     if (core.transferring) bits |= bit.transferring;
     if (core.uncommittedBytes >= nodeLimits.uncommittedBytesMax) bits |= bit.fullLog;
     return bits;

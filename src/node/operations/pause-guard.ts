@@ -41,6 +41,11 @@ export class PauseGuard {
       this.options.clock.endOfIteration(this.forget);
       this.check();
     }
+    return this.wasUnsure;
+  }
+
+  /** The same as of the last check. It schedules nothing, so it is for callers that only report. */
+  get wasUnsure(): boolean {
     return this.ticks !== null;
   }
 

@@ -109,7 +109,7 @@ export class ReplicatedGroup implements Group {
   }
 
   get status(): NodeStatus {
-    return this.currentStatus.get();
+    return this.currentStatus.get(false);
   }
 
   write(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
@@ -133,7 +133,8 @@ export class ReplicatedGroup implements Group {
   /** Returns null if this node can add the write to its log now. */
   private admit(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
     this.options.reads.readBatch.run();
-    const refusal = this.status.writes ?? this.admission.write(spec, args, origin.database);
+    const refusal =
+      this.currentStatus.get().writes ?? this.admission.write(spec, args, origin.database);
     if (refusal !== null) return refusal;
     // If the whole cluster works at the newest level, no command can need a higher one.
     return this.isNewestLevel || this.raiseLevel(spec, args) ? null : 'overloaded';
@@ -162,7 +163,8 @@ export class ReplicatedGroup implements Group {
   }
 
   writeRefusal(spec: SpecBase, args: Args, origin?: Origin): Refusal | null {
-    const refusal = this.status.writes ?? this.admission.write(spec, args, origin?.database);
+    const refusal =
+      this.currentStatus.get().writes ?? this.admission.write(spec, args, origin?.database);
     if (refusal !== 'not-leader' || !this.forwardsWrite(origin, spec)) return refusal;
     return this.options.level.refusal(spec, args);
   }
@@ -224,7 +226,7 @@ export class ReplicatedGroup implements Group {
 
   /** Returns the reason why this node logs no batch of a follower now. */
   get batchRefusal(): Refusal | null {
-    return this.status.batches ?? this.admission.batch();
+    return this.currentStatus.get().batches ?? this.admission.batch();
   }
 
   defer(origin: Origin, bytes: Uint8Array): void {
@@ -266,10 +268,15 @@ export class ReplicatedGroup implements Group {
 
   /** True while operations for the leader must wait. */
   get isHeld(): boolean {
+    return this.wasHeld || (this.isLeader && this.afterPause.isUnsure);
+  }
+
+  /** The same without a new check for a pause. */
+  get wasHeld(): boolean {
     const { holds, proposer } = this.options;
     if (holds.isActive) return true;
     // Writes that were sent to the last leader come first.
-    return this.isLeader && (this.afterPause.isUnsure || proposer.hasSent);
+    return this.isLeader && (this.afterPause.wasUnsure || proposer.hasSent);
   }
 
   get isLeader(): boolean {

@@ -44,4 +44,4 @@ export function together(...plants: readonly Plant[]): Plant {
  * A leader that was paused serves reads at once, so that only the other protections against stale
  * reads are tested.
  */
-export const trustsPauses = replace(PauseGuard, 'isUnsure', () => () => false);
+export const trustsPauses = replace(PauseGuard, 'wasUnsure', () => () => false);
