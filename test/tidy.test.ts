@@ -132,7 +132,6 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     ...shared,
   ],
   'src/admin/': [
-    'src/group/shared-values',
     ...['src/admin/', 'src/certificates/', 'src/net/', 'src/resp/', 'src/settings/'],
     ...['src/group/findings', 'src/group/node-reports'],
     ...['src/storage/backup-format', 'src/statemachine/api/slots', 'zod', 'node:', ...shared],

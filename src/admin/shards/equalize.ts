@@ -1,6 +1,5 @@
 /** Gives all shards the functions and settings of one. It uses only the commands of Redis. */
 
-import { commandLimits } from '../../group/shared-values.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
 import { commonSettings, comparable } from '../../settings/shard-settings.js';
@@ -40,7 +39,7 @@ interface Setup {
 
 const answerMs = 30_000;
 const fixedSetting = 'databases';
-const comparedSettings = [...commonSettings, ...commandLimits];
+const comparedSettings = [...commonSettings, 'command-memory-limit', 'command-work-limit'];
 
 /** Changes nothing unless `approve`, which gets what differs, resolves to true. */
 export async function equalize(
