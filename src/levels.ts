@@ -99,7 +99,15 @@ export const levels: readonly Level[] = [
       'checks of the replicas; an unexpected exception undoes its script; ' +
       'in the log, `EVAL_RO` stores its script and `EVALSHA_RO` finds only stored ones',
   },
-  { level: 10, brought: 'a limit undoes the whole transaction' },
+  {
+    level: 10,
+    brought:
+      'a limit undoes the whole transaction; a write with too large a reply is refused; ' +
+      'commands count the work that they do, and scripts the memory that they can reach; ' +
+      'lists of values in Lua are bounded; snapshots mark the scripts that only EVAL has stored; ' +
+      'no key gets the version 0; ' +
+      'guarded fills, fences and the history of removals; SET with NOEVICT',
+  },
 ];
 
 export const firstLevel = 1;
