@@ -927,6 +927,10 @@ class Compiler {
     const behind = items.slice(list.length);
     const isPlain = list.length === 0 || behind.every(({ isNamed }) => isNamed);
     if (isPlain) {
+      // Only the last element gives all its values. Lower levels replay without this rule.
+      if (list.length > 0 && behind.length > 0 && this.options.isBounded) {
+        list.push(plain(single(list.pop()!)));
+      }
       const listed = list.length === 0 ? 'none' : this.listAsArray(list);
       return `table(${listed},[${pairs.join()}],${site})`;
     }

@@ -107,3 +107,15 @@ it('no error shows compiled code, whose positions depend on earlier scripts', ()
   expect(evaluate('return _G[function() return 1 + 1 end]')).toContain("variable 'function' ");
   expect(evaluate('error(function() return 1 + 1 end)')).toMatch(/^-ERR function script/);
 });
+
+it('the iterator of ipairs checks its arguments', () => {
+  expect(evaluate('return ipairs({})(1, 1)')).toMatch(/bad argument #1 .*table expected/);
+  expect(evaluate('return ipairs({})({}, next)')).toMatch(/bad argument #2 .*number expected/);
+  expect(evaluate("return {ipairs({})({7, 8}, '1')}")).toBe('*2\r\n:2\r\n:8\r\n');
+});
+
+it('a call before a named field gives one value, from level 10 on', () => {
+  const source = 'return #{unpack({1, 2, 3}), name = 1}';
+  expect(evaluate(source)).toBe(':1\r\n');
+  expect(evaluate(source, limitedMachine(0, 0, 9))).toBe(':3\r\n');
+});

@@ -199,7 +199,14 @@ function walkFunctions(machine: Machine, globals: Table): Functions {
   machine.next = next;
   globals.set('next', next);
   const listStep = native((table, before) => {
-    const at = (before as number) + 1;
+    let index = before as number;
+    // A script may call this function itself, with any arguments.
+    if (machine.isBounded && !(table instanceof Table && Number.isInteger(before))) {
+      const given = new Arguments(machine, [table, before]);
+      index = given.integer(2);
+      given.table(1);
+    }
+    const at = index + 1;
     const value = (table as Table).get(at);
     return value === undefined ? none : [at, value];
   });
