@@ -13,7 +13,8 @@ export class AwaitedExec extends HeldReply {
   isDiscarded = false;
 
   constructor(readonly onOutcome: (isDiscarded: boolean) => void) {
-    super();
+    // This reply decides nothing, so it may stream as much as that of a read.
+    super({ of: 'read' });
   }
 
   override nilArray(): void {

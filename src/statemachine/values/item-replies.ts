@@ -74,8 +74,15 @@ export function replyItems(
   if (length > agreedLimits.streamedPieceBytes && reply.defers(length)) {
     return reply.late(new ItemsReply(keyspace.holdTree(tree, count, isReversed), strings, choose));
   }
-  for (let left = count; left > 0; left--) {
-    if (isLive(tree, strings) && choose(1) === 0) replyItem(keyspace, tree, strings, reply);
+  for (let left = count, sent = 0; left > 0; left--) {
+    // The items of the range may be far longer than the average.
+    if (sent > agreedLimits.streamedPieceBytes && reply.isFull === true) {
+      return reply.late(new ItemsReply(keyspace.holdTree(tree, left, isReversed), strings, choose));
+    }
+    if (isLive(tree, strings) && choose(1) === 0) {
+      replyItem(keyspace, tree, strings, reply);
+      sent += tree.nodes.end - tree.nodes.start;
+    }
     if (isReversed) tree.previous();
     else tree.next();
   }

@@ -65,6 +65,11 @@ export const boundedCommands: ReadonlyMap<string, Weigh> = new Map(
   lists.flatMap(([names, weigh]) => names.split(/\s+/).map((name) => [name, weigh] as const)),
 );
 
+/** These bring a value or a member to another key. */
+const moving: ReadonlySet<string> = new Set(
+  'rename renamenx move lmove rpoplpush smove'.split(' '),
+);
+
 export class BoundedTail {
   /** The argument of EXEC with which the tail begins. */
   readonly start: number;
@@ -72,6 +77,7 @@ export class BoundedTail {
   private count = 0;
   private bytes = 0;
   private adds = false;
+  private moves = false;
 
   /** The arguments of each command are read into `queued`. */
   constructor(
@@ -89,32 +95,44 @@ export class BoundedTail {
       this.count += queued.count;
       this.bytes += args.length(index);
       this.adds ||= mayAdd(spec, queued);
+      this.moves ||= spec.movesValue !== undefined;
     }
     this.start = index + 1;
   }
 
   /** Returns true if the memory admits all writes of the tail now, as if they were one command. */
   fits(context: ApplyContext): boolean {
-    const { args, queued, bytes } = this;
+    const { bytes } = this;
     if (!admitsTogether(context, this.count, bytes, this.adds)) return false;
+    const { maxmemory, usedBytes } = context.keyspace;
+    if (maxmemory === 0 || usedBytes + bytes + CHARGE_OVERHEAD_BYTES <= maxmemory) return true;
+    return !(this.adds || this.moves) || this.eachValueFits(context);
+  }
+
+  /** Returns false if a value may outgrow maxmemory by itself, and would then be evicted. */
+  private eachValueFits(context: ApplyContext): boolean {
+    const { args, queued } = this;
     const { keyspace } = context;
-    const { maxmemory, usedBytes } = keyspace;
-    if (!this.adds || maxmemory === 0 || usedBytes + bytes + CHARGE_OVERHEAD_BYTES <= maxmemory)
-      return true;
+    const moved = new Set<number>();
+    // Any key may get all arguments, and all that has been moved so far.
+    let gained = this.bytes;
     for (let index = this.start; index < args.count; index++) {
       if (isLiteral(args, index)) continue;
       const code = readQueued(args, index, queued);
       const spec = this.commandOf(opcodeOf(code));
-      if (spec.kind === 'read' || !mayAdd(spec, queued)) continue;
+      if (spec.name === 'swapdb') gained += keyspace.usedBytes;
+      const moves = moving.has(spec.name);
+      if (spec.kind === 'read' || !(moves || mayAdd(spec, queued))) continue;
       if (spec.check(queued, context.level) !== null) continue;
       context.database = databaseOf(code);
       if (!fitsBesideKept(context, spec, queued)) return false;
       if (spec.group === 'string') continue;
-      const grown = slotsOf(context, spec, queued).reduce(
-        (sum, slot) => sum + keyspace.charge(slot),
-        bytes,
-      );
-      if (grown > maxmemory) return false;
+      const slots = slotsOf(context, spec, queued).filter((slot) => !moved.has(slot));
+      const grown = slots.reduce((sum, slot) => sum + keyspace.charge(slot), gained);
+      if (grown > keyspace.maxmemory) return false;
+      if (!moves) continue;
+      gained = grown;
+      for (const slot of slots) moved.add(slot);
     }
     return true;
   }

@@ -32,9 +32,12 @@ export class StreamedReads {
   private readonly walks = new Set<KeyWalk>();
   private readonly trees = new Set<HeldTree>();
   private readonly keepers = new Set<NodeKeeper>();
+  /** All readers share the copies for one change, as a transaction may read a value many times. */
+  private readonly copies = new Map<number, Uint8Array>();
   private readonly treeKeeper: NodeKeeper = {
     keep: (address, large, length) => {
       for (const keeper of this.keepers) keeper.keep(address, large, length);
+      if (this.copies.size > 0) this.copies.clear();
     },
   };
 
@@ -62,10 +65,11 @@ export class StreamedReads {
    * `isReversed` is true. Call close() on it.
    */
   tree(tree: ItemTree, count: number, isReversed: boolean): HeldTree {
-    const held = new HeldTree(tree, count, isReversed, (closed) => {
+    const onClose = (closed: HeldTree) => {
       this.trees.delete(closed);
       endWatch();
-    });
+    };
+    const held = new HeldTree(tree, count, isReversed, onClose, this.copies);
     this.trees.add(held);
     const endWatch = this.watchTrees(held);
     return held;
@@ -114,6 +118,7 @@ export class StreamedReads {
   abandoned(): void {
     for (const held of [...this.values.values()]) held.detach();
     for (const held of this.trees) held.detach();
+    this.copies.clear();
   }
 
   /** Call when the slot gets a new key. */

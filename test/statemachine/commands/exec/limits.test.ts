@@ -1,5 +1,5 @@
 /** A transaction runs whole, or a limit stops it and nothing has changed. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
 import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { nullSink } from '../../../../src/resp/reply-sink.js';
@@ -54,8 +54,12 @@ function messagesOf({ machine }: CommandMachine): string[] {
 
 /** Runs a transaction for a client that takes streamed replies. */
 function execStreamed(node: CommandMachine, commands: readonly Command[]): string {
-  const [output, all] = [new ReplyBuffer(undefined, true), new ReplyBuffer()];
+  const output = new ReplyBuffer(undefined, true);
   node.applyTo(output, execOpcode, transactionOf(commands));
+  return drained(output);
+}
+
+function drained(output: ReplyBuffer, all = new ReplyBuffer()): string {
   for (;;) {
     for (const part of output.takeParts()) all.raw(part);
     const late = output.nextLate;
@@ -172,6 +176,23 @@ describe('a transaction', () => {
     expect(node.run('KEYS', '*')).toBe('*1\r\n$4\r\nlist\r\n');
   });
 
+  it.each([
+    ['SET', 'RENAME a #'],
+    ['RPUSH', 'RENAME a b', 'RPUSH b #'],
+    ['RPUSH', 'RPOPLPUSH a b', 'RPUSH b #'],
+  ])('does not let a moved value outgrow maxmemory: %s, %s', (store, ...lines) => {
+    const node = started({ maxmemory: '100000' });
+    node.run(store, 'a', 'x'.repeat(70_000));
+    const grow = (bytes: number) =>
+      node.exec(
+        transactionOf(lines.map((line) => line.replace('#', 'x'.repeat(bytes)).split(' '))),
+      );
+    expect(grow(31_000)).toMatch(/^-EXECABORT .* larger by itself/);
+    expect(node.run('EXISTS', 'a')).toBe(':1\r\n');
+    expect(grow(29_000)).not.toContain('-');
+    expect(node.run('DBSIZE')).toBe(':1\r\n');
+  });
+
   it('counts the work that was done', () => {
     const node = started();
     for (const key of 'ab') node.run('SADD', key, ...times(6000, String));
@@ -206,6 +227,35 @@ describe('a transaction', () => {
     expect(execStreamed(node, turns('b'))).toMatch(/^\*40/);
     expect(execStreamed(node, turns('a'))).toMatch(noMemory);
   });
+
+  it('streams ranges whose elements are far longer than the average', () => {
+    const node = started();
+    node.run('RPUSH', 'list', ...times(100, (nth) => String(nth).padEnd(10_000)));
+    node.run('RPUSH', 'list', ...times(1000, String));
+    const commands = [...times(3, () => ['LRANGE', 'list', '0', '99']), ['LPOP', 'list', '100']];
+    const expected = restored(node).exec(transactionOf(commands));
+    const output = new ReplyBuffer(undefined, true);
+    output.allowedBytes = () => 100_000;
+    node.applyTo(output, execOpcode, transactionOf(commands));
+    expect(output.byteLength).toBeLessThan(expected.length / 3);
+    expect(drained(output) === expected).toBe(true);
+  });
+
+  it.each([['FLUSHALL'], ['HSET', 'h', 'f', 'new']])(
+    'copies an element once, however often it has read it before %s',
+    (...change) => {
+      const node = started();
+      const value = 'v'.repeat(20_000);
+      node.run('HSET', 'h', 'f', value);
+      const commands = [...times(50, () => ['HGET', 'h', 'f']), change];
+      const output = new ReplyBuffer(undefined, true);
+      node.applyTo(output, execOpcode, transactionOf(commands));
+      const all = new ReplyBuffer();
+      const bulk = vi.spyOn(all, 'bulk');
+      expect(drained(output, all).split(value)).toHaveLength(51);
+      expect(new Set(bulk.mock.calls.map(([bytes]) => bytes.buffer)).size).toBe(1);
+    },
+  );
 
   it('knows only real commands as bounded', () => {
     expect([...boundedCommands.keys()].map((name) => specOf(name).name)).toEqual([
