@@ -30,6 +30,7 @@ import {
   type Pausing,
   type Results,
   ScriptEnd,
+  StackOverflow,
   typeName,
   type Value,
 } from './value.js';
@@ -180,7 +181,7 @@ export class Machine {
   joined(values: Value[], results: Results): readonly Value[] {
     const more = all(results);
     if (values.length + more.length > valuesMax && this.isBounded) {
-      throw this.fault('stack overflow (too many results)');
+      throw this.overflow(' (too many results)');
     }
     if (more.length > shortListMax) return this.listed(values.concat(more));
     for (const value of more) values.push(value);
@@ -250,7 +251,7 @@ export class Machine {
   /** Throws the error for a script that has used up its steps or its stack space. */
   end(): never {
     if (this.steps < 0) throw new ScriptEnd('the script takes too many steps');
-    throw this.fault('stack overflow');
+    throw this.overflow();
   }
 
   /**
@@ -317,6 +318,10 @@ export class Machine {
   fault(text: string, site = this.site): LuaError {
     if (site >= 0) this.site = site;
     return new LuaError(`${this.placeOf(site)}${text}`);
+  }
+
+  overflow(detail = ''): StackOverflow {
+    return new StackOverflow(`${this.placeOf()}stack overflow${detail}`);
   }
 
   placeOf(site = this.site): string {

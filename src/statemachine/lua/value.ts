@@ -97,6 +97,9 @@ export class LuaError {
   constructor(readonly value: Value) {}
 }
 
+/** Scripts can catch it as in Redis, but there the stack is larger. */
+export class StackOverflow extends LuaError {}
+
 /** The error for a string that is too long, or for too many strings. Scripts can catch it. */
 export const notEnoughMemory = 'not enough memory';
 

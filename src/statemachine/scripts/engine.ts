@@ -18,6 +18,7 @@ import {
   type LuaFunction,
   notEnoughMemory,
   ScriptEnd,
+  StackOverflow,
   textOfError,
   type Value,
 } from '../lua/value.js';
@@ -172,7 +173,7 @@ export class Engine {
       if (!(error instanceof LuaError || isLimit(error))) return this.fail(error, name, running);
       const what = this.textOf(error as Error);
       const isUndone = running !== null && this.level >= undoLevel && isLimit(error);
-      if (isLimit(error)) budget.noteLimit(what);
+      if (isLimit(error) || error instanceof StackOverflow) budget.noteLimit(what);
       if (isUndone) this.undo(running);
       else this.keep(running);
       return { text: `${what}${isUndone ? '; nothing was changed' : ''}${this.placeIn(name)}` };

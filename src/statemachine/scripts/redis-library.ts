@@ -174,7 +174,7 @@ export class RedisLibrary {
         if (commands.level >= revisedLevel) machine.worked(length);
       }
       // A command must not be interrupted by a stack overflow, so the space is checked before.
-      if (machine.stackLeft < commandStackBytes) throw machine.fault('stack overflow');
+      if (machine.stackLeft < commandStackBytes) throw machine.overflow();
       budget.need(length);
       const sink = new LuaSink(this.protocol, this.costs?.stepsLeft ?? Infinity, budget);
       const refusal = carriedOut(() => callCommand(running, commands, words, sink));

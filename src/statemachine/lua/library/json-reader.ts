@@ -213,7 +213,7 @@ export class JsonReader {
       const where = `at character ${this.at}`;
       throw machine.fault(`Found too many nested data structures (${depth}) ${where}`);
     }
-    if (depth * levelBytes > machine.stackLeft) throw machine.fault('stack overflow');
+    if (depth * levelBytes > machine.stackLeft) throw machine.overflow();
     machine.budget.allocate(sizes.table);
     const table = new Table();
     this.next();

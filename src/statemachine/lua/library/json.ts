@@ -100,7 +100,7 @@ class Encoder {
     if (depth > this.settings.encodeDepth) {
       throw this.machine.fault(`Cannot serialise, excessive nesting (${depth})`);
     }
-    if (depth * levelBytes > this.machine.stackLeft) throw this.machine.fault('stack overflow');
+    if (depth * levelBytes > this.machine.stackLeft) throw this.machine.overflow();
     this.machine.budget.work(table.placeCount);
     this.growing.add('{}');
     // The lookup of a mark may call a function, which may remove this table from the outer one.

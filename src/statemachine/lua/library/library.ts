@@ -26,7 +26,7 @@ export function define(machine: Machine, into: Table, functions: Functions): voi
       machine.stackLeft = stackLeft;
       machine.frame = frame;
       if (!Array.isArray(results)) return results;
-      if (results.length > resultsMax) throw machine.fault('stack overflow (too many results)');
+      if (results.length > resultsMax) throw machine.overflow(' (too many results)');
       return machine.listed(results);
     });
     into.set(name, called);

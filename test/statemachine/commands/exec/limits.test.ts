@@ -164,6 +164,7 @@ describe('a transaction', () => {
     ['SETRANGE', 'b', '2000000', 'x'],
     ['RPUSH', 'list', 'x'.repeat(600_000)],
     ['EVAL', "redis.call('setrange', 'b', 2e6, 'x')", '0'],
+    ['EVAL', "local function f() return 1 + f() end redis.call('set', 'b', 1) f()", '0'],
     ['SRANDMEMBER', 'b', '-100001'],
     ['BF.RESERVE', 'b', '0.0001', '1000000000'],
     ['JSON.GET', 'b', '$'.padEnd(300_000, '.a')],
