@@ -12,7 +12,7 @@ import { chargeIn, isTree } from '../keyspace/trees/collection.js';
 import { isDump, kindOfDump, openDump, revisedDumpLevel } from '../payloads/dump-format.js';
 import { largerThanMemory } from '../specs/apply-write.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
-import { removeKey } from '../specs/key-access.js';
+import { removeOrInvalidate } from '../specs/key-access.js';
 import {
   notAnInteger,
   oneKey,
@@ -120,7 +120,7 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   } else {
     if (isTree(type.code)) keyspace.dropTree(value);
     keyspace.countPast('expired');
-    if (slot !== ABSENT) removeKey(context, args, 1, slot);
+    removeOrInvalidate(context, args, 1, slot);
   }
   reply.ok();
 }

@@ -39,6 +39,17 @@ export function invalidateAbsent(context: ApplyContext, args: Args, index: numbe
   context.keyspace.invalidate(args.bytes, args.start(index), args.end(index), context.database);
 }
 
+/** Removes a key, which may be absent. */
+export function removeOrInvalidate(
+  context: ApplyContext,
+  args: Args,
+  index: number,
+  slot: number,
+): void {
+  if (slot === ABSENT) invalidateAbsent(context, args, index);
+  else removeKey(context, args, index, slot);
+}
+
 /** Returns the length of the key's value, or 0 if the key does not exist. */
 export function heldBytes(context: ReadContext, args: Args, index: number): number {
   const slot = context.peek(args, index);

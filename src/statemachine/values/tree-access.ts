@@ -6,7 +6,7 @@ import type { EventClass } from '../keyspace/records/key-listener.js';
 import { type Collection, HANDLE_BYTES } from '../keyspace/trees/collection.js';
 import { largerThanMemory } from '../specs/apply-write.js';
 import type { ApplyContext, ReadContext } from '../specs/command-spec.js';
-import { ofType, removeKey } from '../specs/key-access.js';
+import { ofType, removeKey, removeOrInvalidate } from '../specs/key-access.js';
 
 /** The handle of a new tree, until the keyspace has copied it. */
 const handle = new Uint8Array(HANDLE_BYTES);
@@ -130,8 +130,7 @@ export function storeTree(
     context.put(args, key, value, 0, code);
     return context.notify(event, name, args, key);
   }
-  const slot = context.peek(args, key);
-  if (slot !== ABSENT) removeKey(context, args, key, slot);
+  removeOrInvalidate(context, args, key, context.peek(args, key));
 }
 
 /** Returns false if the value would be larger than maxmemory by itself with `more` bytes. */

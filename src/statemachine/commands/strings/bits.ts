@@ -7,7 +7,7 @@ import { comparedBytesPerStep } from '../../bytes/budget.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
-import { removeKey } from '../../specs/key-access.js';
+import { removeOrInvalidate } from '../../specs/key-access.js';
 import { levelIf, levelOfRead, newerLevel, redis8Level } from '../../specs/newer-options.js';
 import {
   notAnInteger,
@@ -230,7 +230,7 @@ function bitOp(context: ApplyContext, args: Args, reply: ReplySink): void {
     context.notify('$', 'set', args, 2);
   } else {
     const target = context.peek(args, 2);
-    if (target !== ABSENT) removeKey(context, args, 2, target);
+    removeOrInvalidate(context, args, 2, target);
   }
   reply.integer(length);
 }

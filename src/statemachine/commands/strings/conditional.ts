@@ -88,7 +88,12 @@ function msetEx(context: ApplyContext, args: Args, reply: ReplySink): void {
   const options = stringOptions(args, end, 'msetex')!;
   for (let at = 2; at < end; at += 2) {
     const exists = context.peek(args, at) !== ABSENT;
-    if ((options.nx && exists) || (options.xx && !exists)) return reply.integer(0);
+    if (options.nx && exists) return reply.integer(0);
+    if (options.xx && !exists) {
+      // As with SET, the writer has newer values than running loads.
+      for (let key = 2; key < end; key += 2) invalidateAbsent(context, args, key);
+      return reply.integer(0);
+    }
   }
   for (let at = 2; at < end; at += 2) setPair(context, args, at, options);
   reply.integer(1);

@@ -13,7 +13,7 @@ import {
 import { parseInt64 } from '../../bytes/numbers.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
-import { copyValue, removeKey } from '../../specs/key-access.js';
+import { copyValue, removeOrInvalidate } from '../../specs/key-access.js';
 import { notAnInteger, syntaxError, writeSpec } from '../../specs/spec-helpers.js';
 import {
   checkExpire,
@@ -214,7 +214,7 @@ function store(
   const expires = unit !== null && !(onlyWithoutTtl && hasTtl);
   const due = expires ? dueOf(context, args, expireAt, unit) : 0;
   if (expires && due <= nowMs) {
-    if (slot !== ABSENT) removeKey(context, args, 1, slot);
+    removeOrInvalidate(context, args, 1, slot);
     return;
   }
   const held = storeNumber(context, args, slot, text);

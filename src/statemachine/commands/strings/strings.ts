@@ -137,9 +137,14 @@ function checkGetEx(args: Args): string | null {
 function getEx(context: ApplyContext, args: Args, reply: ReplySink): void {
   const slot = findString(context, args, 1, reply);
   if (slot === null) return;
-  if (slot === ABSENT) return reply.nil();
   const { unit, expireAt: timeAt, persist } = stringOptions(args, 2, 'getex')!;
   const error = unit === null ? null : checkExpire(args, timeAt, unit, 'getex', true);
+  if (slot === ABSENT) {
+    if (unit !== null && error === null && dueOf(context, args, timeAt, unit) <= context.nowMs) {
+      invalidateAbsent(context, args, 1);
+    }
+    return reply.nil();
+  }
   if (error !== null) return reply.error(error);
   const { keyspace } = context;
   replyString(keyspace, slot, reply);

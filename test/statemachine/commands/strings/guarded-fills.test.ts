@@ -42,6 +42,10 @@ const invalidating = [
     'DELEX k IFEQ old',
     'DELIFEQ k old',
     'EXPIRE k 0',
+    'GETEX k PXAT 1',
+    'MSETEX 1 k new XX',
+    'SUNIONSTORE k none',
+    'BITOP OR k none',
   ],
   ...['SET k old', 'SET k new XX', 'SET k new PXAT 1', 'APPEND k x', 'SET k new; DEL k'],
   ...[
@@ -54,6 +58,7 @@ const invalidating = [
 ];
 const harmless = [
   'GET k',
+  'GETEX k',
   'DEL x',
   'SET x 1',
   'FENCE kk',
@@ -92,6 +97,16 @@ it('a restored replica decides the same after any commands', () => {
     }),
     { numRuns: quickOr(10, 300) },
   );
+});
+
+it.each([
+  ['GETEX k EX 100', ok],
+  ['GETEX k PXAT never', ok],
+  ['INCREX k PXAT 1', nil],
+])('only a TTL in the past invalidates an absent key: %s', (line, reply) => {
+  const node = start();
+  run(node, line);
+  expect(fill(node, '1')).toBe(reply);
 });
 
 it('a value that came and was evicted counts', () => {
