@@ -7,6 +7,7 @@ import { type Duration, milliseconds } from './duration.js';
 import type { Keyspace } from './keyspace.js';
 import { checkName } from './names.js';
 import { refuseUnknown } from './option-checks.js';
+import { hashTagFor } from './shards/hash-slots.js';
 import type { TagVersions } from './tag-versions.js';
 import { guardKeys, loadKey, noTags, tagKey, type Versions, withTags } from './tagged.js';
 import { WriteOrder } from './write-order.js';
@@ -143,7 +144,12 @@ export class Writes<T> {
    */
   private async fence(start: string): Promise<boolean> {
     const { prefix, directory, fills, write } = this.keyspace;
-    if (!(await fills.isAvailableFor(prefix + guardKeys))) return false;
+    // Each shard is asked, because a fence would raise the level of one that is still below.
+    const hashTags = directory.shards.flatMap(({ slots }) =>
+      slots.slice(0, 1).map((slot) => hashTagFor(slot)),
+    );
+    const answers = ['', ...hashTags].map((tag) => fills.isAvailableFor(prefix + guardKeys + tag));
+    if ((await Promise.all(answers)).includes(false)) return false;
     const notes = start === '' ? [] : [loadKey(start), ...(directory.isSharded ? ['\0{'] : [])];
     try {
       await Promise.all(

@@ -27,6 +27,12 @@ const reads = new Set([
   ...['exists', 'get', 'getrange', 'mget', 'pttl', 'scan', 'strlen', 'ttl'],
   ...['ft.search', 'ft.aggregate', 'ft.info', 'ft._list'],
 ]);
+/** The subcommands of near caches. A table from before an upgrade may lack them too. */
+const ofCaches: ReadonlyMap<string, Repeat> = new Map([
+  ['tgcache|get', 'again'],
+  ['tgcache|unchanged', 'again'],
+  ['tgcache|fence', 'once'],
+]);
 
 export class CommandKinds {
   /** Kinds by lower-case name, with `container|subcommand` for subcommands. */
@@ -57,8 +63,9 @@ export class CommandKinds {
   /** Returns the kind of a command. Nodes reject unknown commands themselves. */
   of(args: CommandArguments): Kind {
     const name = String(args[0]).toLowerCase();
-    const fullName = this.containers.has(name) ? `${name}|${String(args[1]).toLowerCase()}` : name;
-    const known = this.kinds.get(fullName) ?? this.kinds.get(name);
+    const isContainer = name === 'tgcache' || this.containers.has(name);
+    const fullName = isContainer ? `${name}|${String(args[1]).toLowerCase()}` : name;
+    const known = this.kinds.get(fullName) ?? kindForCaches(fullName) ?? this.kinds.get(name);
     const mayBlock = blocking.has(name) || blockingWrites.has(name);
     return known ?? { name, repeat: this.guess(name), mayBlock };
   }
@@ -71,6 +78,11 @@ export class CommandKinds {
     if (this.commands !== null || blocking.has(name) || unnumbered.has(name)) return 'never';
     return reads.has(name) || harmless.has(name) ? 'again' : 'once';
   }
+}
+
+function kindForCaches(name: string): Kind | undefined {
+  const repeat = ofCaches.get(name);
+  return repeat === undefined ? undefined : { name, repeat, mayBlock: false };
 }
 
 function repeatOf(name: string, flags: ReadonlySet<string>): Repeat {

@@ -76,7 +76,7 @@ export class Fill<T> {
 
   /** True if the feed has reported a change that outdates the read. */
   get hasChanged(): boolean {
-    return [this.key, ...this.versionKeys].some((key) => this.hasKeyChanged(key));
+    return [this.key, ...this.versionKeys, ...this.tagKeys].some((key) => this.hasKeyChanged(key));
   }
 
   hasKeyChanged(key: string): boolean {
@@ -107,7 +107,7 @@ export class Fill<T> {
    */
   async confirm(): Promise<boolean> {
     const { key, isGuarded, notePosition } = this;
-    const compared = [this.guardKey!, ...this.plan.tags.map(tagKey), ...(isGuarded ? [] : [key])];
+    const compared = [this.guardKey!, ...this.tagKeys, ...(isGuarded ? [] : [key])];
     const mayNote = this.plan.missMs !== null && !this.needsLease && notePosition !== null;
     const [answer, position, ofNote] = await Promise.all([
       this.store.reads.read(compared),
@@ -183,6 +183,11 @@ export class Fill<T> {
     return this.guardKey === null || this.needsLease ? ofTags : [this.guardKey, ...ofTags];
   }
 
+  /** The value that was read may have other tags than this load. Each of them outdates the read. */
+  private get tagKeys(): readonly string[] {
+    return Array.from(new Set([...this.plan.tags, ...this.found.versions.keys()]), tagKey);
+  }
+
   private get versions(): Versions {
     return new Map(this.plan.tags.map((tag) => [tag, this.textOf(tagKey(tag))!]));
   }
@@ -203,9 +208,9 @@ export class Fill<T> {
   private condition(position: string): readonly string[] {
     const { fullKey, directory } = this.store.keyspace;
     const ownerOf = (key: string) => directory.ownerOf(slotOf(fullKey(key)));
-    const ofTags = this.plan.tags
-      .map(tagKey)
-      .filter((key) => !directory.isSharded || ownerOf(key) === ownerOf(this.key));
+    const ofTags = this.tagKeys.filter(
+      (key) => !directory.isSharded || ownerOf(key) === ownerOf(this.key),
+    );
     const guards = [this.guardKey!, ...ofTags].flatMap((key) => [
       'GUARD',
       fullKey(key),

@@ -8,6 +8,7 @@ import { codecs, type NearCache, nearCache } from '../../../src/client/index.js'
 import { firstInQuick, itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { now, pass, startCluster, startNode } from '../../harness/scenario/index.js';
+import { ownerOf, startShards } from '../../harness/scenario/shards.js';
 import { cacheAt, clientKinds, clientOf, connectTo, outcomeOf } from '../application.js';
 
 beforeEach(hostApplications);
@@ -105,6 +106,19 @@ describe.each(firstInQuick(1, [{}, { singleFlight: 'cluster' }, { leases: true }
       expect(cache.stats.loads).toBe(2);
     });
 
+    it('a tag of the stale value ends a refresh that has other tags', async () => {
+      const node = await startNode();
+      const all = { ...options, ttl: 100, staleFor: '1h', maxStaleness: 100 } as const;
+      const [reader, writer] = [await cacheAt(node, all), await cacheAt(node, all)];
+      await writer.set('k', 'old', { tags: ['t'] }).then(slowly(200));
+      expect(await reader.getOrLoad('k', slowly(500, 'old'))).toBe('old');
+      await pass(50);
+      await writer.invalidateTags('t').then(slowly(150));
+      expect(await reader.getOrLoad('k', () => 'new')).toBe('new');
+      await pass(500);
+      expect(await writer.get('k')).toBe('new');
+    });
+
     it('a refresh that finds no row deletes the stale value', async () => {
       const cache = await cacheAt(await startNode(), { ...options, ttl: 100, staleFor: '1h' });
       await cache.getOrLoad('k', () => 'old');
@@ -166,6 +180,65 @@ it('does not end the way back from an upgrade, and uses guarded fills after it',
   await pass(5000);
   await cache.getOrLoad('b', () => node.command('DEL', 'p:b'));
   expect(await node.command('MGET', 'p:a', 'p:b')).toEqual(['1', null]);
+});
+
+it.each(['UNCHANGED', 'FENCE'])(
+  'clear() survives a crash during %s, also for a user without COMMAND',
+  async (word) => {
+    const node = await startNode();
+    await node.command(...'ACL SETUSER app on >pw ~p:* +@read +@write'.split(' '));
+    const cache = await cacheAt({ url: node.url.replace('//', '//app:pw@') });
+    await cache.set('k', 'old');
+    const method = word === 'FENCE' ? 'write' : 'read';
+    const send = CommandSender.prototype[method];
+    const spy = vi.spyOn(CommandSender.prototype, method).mockImplementation(function (
+      this: CommandSender,
+      command,
+    ) {
+      if (command[1] === word) node.pause();
+      return send.call(this, command);
+    });
+    onTestFinished(() => spy.mockRestore());
+    const cleared = outcomeOf(cache.clear());
+    await pass(100);
+    node.crash();
+    await node.start();
+    expect([await cleared, await node.command('GET', 'p:k')]).toEqual([undefined, null]);
+  },
+);
+
+describe('clear(start) with shards', () => {
+  it.each(firstInQuick(1, clientKinds))(
+    'stops the loads in each of three, with %s',
+    async (kind) => {
+      const shards = await startShards(3, { nodes: 1, isSpread: true });
+      const reader = await cacheAt(shards[0].leader);
+      const writer = nearCache(await clientOf(kind, shards[1].leader), { prefix: 'p:' });
+      onTestFinished(() => writer.close());
+      const keys = Array.from({ length: 12 }, (_, nth) => `k${nth}`);
+      expect(new Set(keys.map((key) => ownerOf(shards, `p:${key}`))).size).toBe(3);
+      const all = [...keys, 'other'];
+      const loads = Promise.all(all.map((key) => reader.getOrLoad(key, slowly(700, 'old'))));
+      await pass(200);
+      await writer.clear('k');
+      await loads;
+      expect([...(await writer.getMany(all)).keys()]).toEqual(['other']);
+    },
+  );
+
+  itLong('does not raise the level of one that is behind', async () => {
+    const shards = await startShards(2, { nodes: 1, isSpread: true, level: 9 });
+    for (const shard of shards) {
+      const node = shard.leader;
+      await node.stop();
+      node.sim.level = 10;
+      await node.start();
+      await shard.ready();
+    }
+    await ownerOf(shards, 'p:\0fills').leader.command('TGCACHE', 'RAISE-LEVEL');
+    await (await cacheAt(shards[0].leader)).clear('k');
+    expect(new Set(shards.map(({ leader }) => leader.group.level))).toEqual(new Set([9, 10]));
+  });
 });
 
 itLong('a load may outlast the history of the cluster and the first TTL of its tags', async () => {
