@@ -48,6 +48,8 @@ it('reports how many clients wait for a key, and why it is never evicted', async
   expect(await waited()).toMatchObject({ keys: both, hidden: 0 });
   await run('XGROUP', 'CREATE', 'stream', 'g', '$', 'MKSTREAM');
   expect((await factsOf('stream')).facts).toMatchObject({ kept: 'groups' });
+  await run('SET', 'lock', '1', 'EX', '100', 'NOEVICT');
+  expect((await factsOf('lock')).facts).toMatchObject({ kept: 'noevict' });
   await run('RPUSH', 'jobs', 'a', 'b', 'c');
   await Promise.all([one, other]);
   expect((await factsOf('jobs')).facts).toMatchObject({ kept: 'waited-for' });

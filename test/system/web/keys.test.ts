@@ -202,6 +202,13 @@ describe('the page Keys', () => {
     await nodes.run(home, ['DEL', 'jobs', 'events']);
   });
 
+  it('says that a key with NOEVICT is not evicted', async () => {
+    await nodes.run(home, ['SET', 'lock', '1', 'EX', '1000', 'NOEVICT']);
+    await go({ key: 'lock' });
+    await page.getByText('because it was set with NOEVICT').waitFor();
+    await nodes.run(home, ['DEL', 'lock']);
+  });
+
   it('searches, sorts, and moves from row to row', async () => {
     const pairs = Array.from({ length: 300 }, (_, id) => [
       `list:${String(id).padStart(3, '0')}`,
