@@ -1,7 +1,7 @@
 /** Processes with this library and with that of release 0.8.0 share a cache, in virtual time. */
 import { createRequire } from 'node:module';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { NearCache, NearCacheOptions } from '../../../../src/client/index.js';
+import { connect, type NearCache, type NearCacheOptions } from '../../../../src/client/index.js';
 import { cacheAt } from '../../../client/application.js';
 import { checkCaching } from '../../../harness/caching/check.js';
 import type { Library } from '../../../harness/caching/world.js';
@@ -12,7 +12,9 @@ import { releaseFolder } from './releases.js';
 
 let released: Library;
 beforeAll(() => {
-  released = createRequire(import.meta.url)(`${releaseFolder('0.8.0')}/dist/src/client/index.js`);
+  const program = `${releaseFolder('0.8.0')}/dist/src/client/index.js`;
+  // Releases are built as ES modules, in which their own `connect` cannot load node-redis.
+  released = { connect, nearCache: createRequire(import.meta.url)(program).nearCache };
 });
 
 it('the seeded check finds the faults of that release', async () => {
