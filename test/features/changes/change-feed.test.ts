@@ -144,29 +144,35 @@ describe('a reader', () => {
     ]);
   });
 
-  it('receives nothing of a script that was ended, but the rest of its transaction', async () => {
-    const world = new FeedWorld(new CommandMachine([['level', String(newestLevel())]]));
-    const follower = await world.follow();
-    const builder = new TransactionBuilder();
-    const changes = "redis.call('EXPIRE', 'a', 9) redis.call('FLUSHALL')";
-    const script = `${changes} while true do redis.call('INCR', 'n') end`;
-    const commands = [
-      ['SET', 'a', 'hello'],
-      ['EVAL', script, '0'],
-      ['SET', 'b', 'x'],
-    ];
-    for (const words of commands) builder.queue(specOf(words[0]!), argsOf(...words));
-    const real = currentLimits();
-    setLimits({ scriptCallStepsMax: 5000 });
-    const reply = world.log.exec(builder.build());
-    setLimits(real);
-    expect(reply).toContain('nothing was changed');
-    world.settle();
-    expect(follower.changes.map(({ event, key, ttlMs }) => [event, String(key), ttlMs])).toEqual([
-      ['set', 'a', null],
-      ['set', 'b', null],
-    ]);
-  });
+  it.each([
+    [9, 'nothing was changed', ['a', 'b']],
+    [newestLevel(), 'EXECABORT', []],
+  ])(
+    'receives only what stays of a transaction whose script was ended at level %i',
+    async (level, error, keys) => {
+      const world = new FeedWorld(new CommandMachine([['level', String(level)]]));
+      const follower = await world.follow();
+      const builder = new TransactionBuilder();
+      const changes = "redis.call('EXPIRE', 'a', 9) redis.call('FLUSHALL')";
+      const script = `${changes} while true do redis.call('INCR', 'n') end`;
+      const commands = [
+        ['SET', 'a', 'hello'],
+        ['EVAL', script, '0'],
+        ['SET', 'b', 'x'],
+      ];
+      for (const words of commands) builder.queue(specOf(words[0]!), argsOf(...words));
+      const real = currentLimits();
+      setLimits({ scriptCallStepsMax: 5000 });
+      const reply = world.log.exec(builder.build());
+      setLimits(real);
+      expect(reply).toContain(error);
+      world.log.run('SET', 'later', 'x');
+      world.settle();
+      expect(follower.changes.map(({ event, key, ttlMs }) => [event, String(key), ttlMs])).toEqual(
+        [...keys, 'later'].map((key) => ['set', key, null]),
+      );
+    },
+  );
 
   it('receives only the keys, databases and kinds of changes that it selects', async () => {
     const world = new FeedWorld();

@@ -79,7 +79,7 @@ export class FeedWorld {
       },
       leader: () => ({ id: 'n1' }),
       isLeader: true,
-      health: { isStuck: false },
+      status: { feeds: null },
       replicateNow: () => {
         this.hurried++;
       },
@@ -95,7 +95,7 @@ export class FeedWorld {
         after: (_ms: number, run: () => void) => soon(run),
       },
       others: { askAll: async () => this.askedOthers++ },
-      report: { loadingInfo: () => null, clusterId: null },
+      report: { clusterId: null },
       acl: { version: 0 },
       faults: {
         report: (_what: string, error: unknown) => {

@@ -1,5 +1,6 @@
 /** The smallest voter decides how much data a cluster takes. */
 import { describe, expect, it } from 'vitest';
+import { newestLevel } from '../../../src/levels.js';
 import { MiB } from '../../../src/limits.js';
 import { autoMaxmemory } from '../../../src/node/memory/plan.js';
 import { itLong } from '../../harness/quick.js';
@@ -193,7 +194,9 @@ it('an upgraded cluster only warns of a detected limit, and obeys one that is se
   const cluster = await startCluster({ nodes: 1, level: 7 });
   const node = cluster.leader;
   await fill(node, 30);
-  await restart(cluster, ({ sim }) => Object.assign(sim, { level: 9, memoryBytes: 256 * MiB }));
+  await restart(cluster, ({ sim }) =>
+    Object.assign(sim, { level: newestLevel(), memoryBytes: 256 * MiB }),
+  );
   expect(node.group.level).toBe(7);
   await node.command('TGCACHE', 'RAISE-LEVEL');
   await pass(500);
@@ -249,7 +252,7 @@ it.each([
     await node.start();
     await cluster.ready();
     const capacity = await info(node, 'memory_capacity');
-    await restart(cluster, ({ sim }) => Object.assign(sim, { level: 9 }));
+    await restart(cluster, ({ sim }) => Object.assign(sim, { level: newestLevel() }));
     await node.command('TGCACHE', 'RAISE-LEVEL');
     await pass(500);
     expect(await maxmemoryOf(node)).toBe(auto(limit));
