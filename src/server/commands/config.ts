@@ -87,7 +87,7 @@ export function configCommands(parts: ConfigCommandParts): LocalSpec[] {
           summary: 'Returns the values of settings.',
           syntax: 'parameter [parameter ...]',
         },
-        (_client, args, reply) => get(parts, args, reply),
+        (client, args, reply) => get(parts, client, args, reply),
       ),
       local(
         'set',
@@ -143,8 +143,17 @@ function inForce(parts: ConfigCommandParts, name: string): string | null {
   return shares ?? settings.redisValue(name) ?? factsOf(parts).get(name) ?? null;
 }
 
-function get(parts: ConfigCommandParts, args: Args, reply: ReplySink): void {
+/**
+ * With the password of the default user, a revoked login would get one that the leader confirms.
+ * That user itself may still change it at a node that is cut off.
+ */
+function mayUseRequirepass({ acl }: ConfigCommandParts, { session }: Client): boolean {
+  return !session.isProvisional || session.user === acl.defaultUser;
+}
+
+function get(parts: ConfigCommandParts, client: Client, args: Args, reply: ReplySink): void {
   const names = new Set([...parts.settings.list(), ...factsOf(parts).keys()]);
+  if (!mayUseRequirepass(parts, client)) names.delete('requirepass');
   const found = new Map<string, string>();
   for (let index = 2; index < args.count; index++) {
     const pattern = args.text(index).toLowerCase();
@@ -169,6 +178,11 @@ function set(parts: ConfigCommandParts, client: Client, args: Args, reply: Reply
     }
     if (named.has(name)) return reply.error(failed(name, 'duplicate parameter'));
     named.add(name);
+    // A shared setting may raise the level of the cluster before the login is checked again.
+    const needsLeader = isShared(parts, name)
+      ? client.session.isProvisional
+      : name === 'requirepass' && !mayUseRequirepass(parts, client);
+    if (needsLeader) return reply.error(changeRefusal('no-leader', parts.group, args));
     const value = settingOfBytes(args.text(index + 1));
     if (value === null) return reply.error(failed(name, 'argument must be UTF-8'));
     // A setting that already has this value needs no change, so this is not an error for fixed

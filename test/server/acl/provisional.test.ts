@@ -231,3 +231,35 @@ itLong('answers no read that has waited until the node learned of the revocation
   cluster.heal();
   for (const reply of await Promise.all(replies)) expect(reply).toMatch(/NOAUTH|closed after ""/);
 });
+
+it('neither shows nor sets the password of another user while there is no leader', async () => {
+  const { cluster, n1, n2 } = await start();
+  const confirmed = await logIn(n2);
+  await confirmed.call('CONFIG', 'SET', 'requirepass', 'first');
+  cluster.isolate(n2);
+  await n1.command('ACL', 'DELUSER', 'ops');
+  await until(() => n2.group.leader() === null);
+  const client = await logIn(n2);
+  expect(await client.call('CONFIG', 'GET', 'require*')).toEqual([]);
+  for (const password of ['mine', 'first'])
+    await expect(client.call('CONFIG', 'SET', 'requirepass', password)).rejects.toThrow(
+      'CLUSTERDOWN',
+    );
+  expect(await client.call('CONFIG', 'SET', 'slowlog-max-len', 5)).toBe('OK');
+  await client.call('AUTH', 'first');
+  expect(await client.call('CONFIG', 'SET', 'requirepass', 'next')).toBe('OK');
+  expect(await confirmed.call('CONFIG', 'GET', 'requirepass')).toEqual(['requirepass', 'next']);
+});
+
+it('logs nothing for a shared setting when the leader returns', async () => {
+  const { cluster, n1, n2 } = await start();
+  cluster.isolate(n2);
+  await n1.command('ACL', 'SETUSER', 'ops', '<old');
+  await until(() => n2.group.leader() === null);
+  const client = await logIn(n2);
+  const write = vi.spyOn(n2.group, 'write');
+  const reply = client.call('CONFIG', 'SET', 'keep-prefixes', 'a').then(String, String);
+  await pass(100);
+  cluster.heal();
+  expect([await reply, write.mock.calls.length]).toEqual([expect.stringMatching('CLUSTERDOWN'), 0]);
+});
