@@ -3,7 +3,7 @@
  * create files even then, and open others for writing. Here that touches only links and copies, so
  * the directory itself needs neither write access nor free space.
  */
-import { constants } from 'node:fs';
+import { constants, rmSync } from 'node:fs';
 import {
   access,
   chmod,
@@ -27,6 +27,7 @@ import { databaseNames, nodeRuns, ownContents, refuseUnfinished } from './rebuil
 const databaseFiles = /^(MANIFEST-\d+|\d+\.(ldb|sst|log))$/;
 /** The command of lockf(3) that only tests a lock. */
 const F_TEST = 3;
+const endingSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
  * Runs `read` with the path of the stand-in. With write access, its databases lock the real ones.
@@ -41,6 +42,7 @@ export async function withShadow(
     const text = `no temporary folder could be created (${cause.message}): set TMPDIR to one`;
     throw new TgError('STORAGE_FAILED', text, { cause });
   });
+  const stopWatching = removeAtSignal(shadow);
   try {
     await fill(path.resolve(dir), shadow).catch(async (error: unknown) => {
       // A running node replaces its files all the time.
@@ -53,8 +55,22 @@ export async function withShadow(
     if (error instanceof Error) error.message = error.message.replaceAll(shadow, dir);
     throw error;
   } finally {
-    await rm(shadow, { recursive: true, force: true });
+    await rm(shadow, { recursive: true, force: true }).finally(stopWatching);
   }
+}
+
+/** The folder may hold copies of the data. The signal still ends the process. */
+function removeAtSignal(shadow: string): () => void {
+  const stop = () => {
+    for (const signal of endingSignals) process.off(signal, end);
+  };
+  const end = (signal: NodeJS.Signals) => {
+    rmSync(shadow, { recursive: true, force: true, maxRetries: 3 });
+    stop();
+    process.kill(process.pid, signal);
+  };
+  for (const signal of endingSignals) process.on(signal, end);
+  return stop;
 }
 
 async function fill(dir: string, shadow: string): Promise<void> {

@@ -13,6 +13,7 @@ it.each(['leveldb', 'files'])(
     await box.run(`tgcache-node cluster start --nodes 1 --base-port 7001 --detach \
       --set storage=${layout}
     for words in 'set a 1' save 'set b 2' 'del a'; do redis-cli -p 7001 $words; done
+    redis-cli -p 7001 setrange large 1000000 x; redis-cli -p 7001 del b
     mkdir frozen scratch; mount --bind ${own} frozen; mount -o remount,bind,ro frozen`);
     box.env.TMPDIR = `${box.dir}/scratch`;
     const list = (dir: string) => box.run(`tgcache-node log list --data-dir ${dir}`);
@@ -29,6 +30,12 @@ it.each(['leveldb', 'files'])(
         tgcache-node backup check -`,
     );
     expect(checked).toMatch(/^keys +db0: 2$/m);
+    // This backup does not fit into the pipe, so the signal finds the tool at work.
+    const [last] = (await list('frozen --command del | tail -1')).split(' ');
+    const ended = await box.run(`mkfifo pipe
+      tgcache-node backup extract - --data-dir frozen --before ${last} >pipe &
+      { head -c 1 >/dev/null; kill $!; wait $! || echo $?; } <pipe`);
+    expect(ended).toContain('143');
     expect(await describeFiles()).toBe(before);
     expect(await box.run('ls scratch')).not.toContain('tgcache-read');
 
