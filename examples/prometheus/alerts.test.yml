@@ -59,6 +59,23 @@ tests:
               summary: Keys without a TTL are evicted while clients use queues, so jobs may be lost
               action: Set maxmemory-policy to volatile-tlru, without default-ttl and max-ttl.
       - { eval_time: 95m, alertname: TgcacheJobsMayBeEvicted }
+  - name: the age of backups is judged by the interval of the nodes that write them
+    interval: 1m
+    input_series:
+      - { series: 'tgcache_backup_age_seconds{cluster="weekly", instance="a"}', values: "999999x90" }
+      - { series: 'tgcache_node_backup_age_seconds{cluster="weekly", instance="a"}', values: "999999x90" }
+      - { series: 'tgcache_backup_interval_seconds{cluster="weekly", instance="a"}', values: "604800x90" }
+      - { series: 'tgcache_backup_interval_seconds{cluster="weekly", instance="b"}', values: "86400x90" }
+      - { series: 'tgcache_backup_age_seconds{cluster="hourly", instance="c"}', values: "7201x90" }
+      - { series: 'tgcache_backup_interval_seconds{cluster="hourly", instance="c"}', values: "3600x90" }
+    alert_rule_test:
+      - eval_time: 80m
+        alertname: TgcacheBackupOld
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: hourly }
+            exp_annotations:
+              summary: The newest backup is older than twice backup-interval
+              action: Set backup-dir and backup-interval, or read in the log why none could be written.
   - name: each trouble fires its alert
     interval: 10s
     input_series:
@@ -133,7 +150,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: There is no backup of the last two days
+              summary: The newest backup is older than twice backup-interval
               action: Set backup-dir and backup-interval, or read in the log why none could be written.
       - eval_time: 2h
         alertname: TgcacheBackupFails

@@ -47,11 +47,16 @@ groups:
           summary: The leader changes often
           action: Check disks and network; see /v1/cluster/leaders for the reasons.
       - alert: TgcacheBackupOld
-        expr: min by (cluster) (tgcache_backup_age_seconds) > 2 * 86400
+        # Nodes with backup-dir decide the interval. Releases before 0.9.0 do not report it.
+        expr: >-
+          min by (cluster) (tgcache_backup_age_seconds) > 2 * clamp_min(
+          min by (cluster) (tgcache_backup_interval_seconds and tgcache_node_backup_age_seconds)
+          or min by (cluster) (tgcache_backup_interval_seconds)
+          or 86400 * group by (cluster) (tgcache_backup_age_seconds), 600)
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: There is no backup of the last two days
+          summary: The newest backup is older than twice backup-interval
           action: Set backup-dir and backup-interval, or read in the log why none could be written.
       - alert: TgcacheBackupFails
         expr: tgcache_findings{check="backup"} > 0

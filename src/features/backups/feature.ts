@@ -85,5 +85,10 @@ function metrics(server: Server, schedule: BackupSchedule): Metric[] {
       'Age of the newest backup that this node wrote to backup-dir. +Inf if there is none.',
       secondsOf(schedule.ageMs),
     ),
+    gauge(
+      'backup_interval_seconds',
+      'The setting backup-interval of this node.',
+      schedule.intervalMs / 1000,
+    ),
   ];
 }
