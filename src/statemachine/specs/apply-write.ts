@@ -14,6 +14,7 @@ import { heldBytes } from './key-access.js';
 import { keyPositions } from './key-arguments.js';
 import { slotRefusal } from './slot-guard.js';
 import { applyWithinCapacity } from './within-capacity.js';
+import { guardedFillsLevel } from '../keyspace/state/removal-history.js';
 
 /** The text of Redis; clients match it. */
 const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'";
@@ -24,8 +25,9 @@ export function fullText(keyspace: StreamedView): string {
   const refusal = level < capacityLevel ? null : capacity.refusal;
   if (refusal !== null) return budget.noteLimit(refusal);
   if (keptKeys === 0 || policy === 'noeviction') return `${outOfMemory}.`;
+  const kept = level < guardedFillsLevel ? 'queues' : 'queues, NOEVICT';
   return budget.noteLimit(
-    `${outOfMemory}: ${keptKeys} keys of queues or keep-prefixes are never evicted.`,
+    `${outOfMemory}: ${keptKeys} keys of ${kept} or keep-prefixes are never evicted.`,
   );
 }
 
