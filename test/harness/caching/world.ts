@@ -4,7 +4,7 @@ import type * as library from '../../../src/client/index.js';
 import { guardedFillsLevel } from '../../../src/statemachine/api/typed-reads.js';
 import { hostApplications } from '../scenario/applications.js';
 import { type Cluster, now, pass, scenario, startCluster } from '../scenario/index.js';
-import { moveSlots, ownerOf, rangeOfKey, startShards } from '../scenario/shards.js';
+import { endOfMove, ownerOf, rangeOfKey, startShards } from '../scenario/shards.js';
 import { stream } from '../sim/profile.js';
 import type { Row } from './database.js';
 
@@ -158,7 +158,18 @@ export class World {
     if (clusters.length > 1 && this.oneIn(2)) {
       const key = prefix + this.pick(...keys, '\0tag:all');
       const from = ownerOf(clusters, key);
-      return moveSlots(from, clusters.find((each) => each !== from)!, rangeOfKey(key));
+      const to = clusters.find((each) => each !== from)!;
+      const target = ['NODE', String(await to.leader.command('CLUSTER', 'MYID')), 'EVICT'];
+      await from.leader.command(
+        'CLUSTER',
+        'MIGRATESLOTS',
+        'SLOTSRANGE',
+        ...rangeOfKey(key),
+        ...target,
+      );
+      const { state, message } = await endOfMove(from);
+      if (state !== 'success') throw new Error(`the move has ended as ${state}: ${message}`);
+      return;
     }
     const cluster = this.pick(...clusters);
     const node = this.pick(cluster.leader, ...cluster.nodes);
