@@ -489,7 +489,9 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.broadcast.exchange.tick();
     this.runner?.tick();
     this.governor?.tick();
-    if (this.core === null || !this.removalDetector.tick(this.core)) return;
+    if (this.core === null) return;
+    if (this.peerManager.followAdmission(this.core)) this.configured();
+    if (!this.removalDetector.tick(this.core)) return;
     this.fail(new TgError('REMOVED', 'this node was removed from the cluster'));
   }
 

@@ -119,6 +119,15 @@ export class PeerManager {
     return true;
   }
 
+  /**
+   * Ends the request to join as soon as the admission is committed, and then returns true. Applying
+   * the log up to it can take long, and the request would undo a removal in that time.
+   */
+  followAdmission({ configuration, configurationIndex, commitIndex }: RaftCore): boolean {
+    if (!this.joiner.active || configurationIndex > commitIndex) return false;
+    return this.isNamedIn(configuration) && this.committed(configuration, configurationIndex);
+  }
+
   /** Records the configuration that a connected peer knows. */
   peerUp(peer: PeerHello): void {
     this.adviseToJoin(peer);
@@ -147,13 +156,15 @@ export class PeerManager {
   }
 
   private follow(configuration: Configuration, index: LogIndex): void {
-    const { config, identity, onPeers } = this.options;
     this.configuration = configuration;
     this.configurationIndex = index;
-    if (memberOf(configuration, config.id)?.incarnation === identity().incarnation) {
-      this.joiner.end();
-    }
-    onPeers(this.peers());
+    if (this.isNamedIn(configuration)) this.joiner.end();
+    this.options.onPeers(this.peers());
+  }
+
+  private isNamedIn(configuration: Configuration): boolean {
+    const { config, identity } = this.options;
+    return memberOf(configuration, config.id)?.incarnation === identity().incarnation;
   }
 
   /**

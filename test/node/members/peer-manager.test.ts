@@ -65,6 +65,16 @@ describe('PeerManager', () => {
     expect(made.hello()).toMatchObject({ configurationIndex: 7, configuration: three });
   });
 
+  it('stops asking to join when its admission is committed, before it is applied', () => {
+    const { made } = peerManager({ join: 'h:9' });
+    made.start(false);
+    expect(made.followAdmission(coreOf(['n2']))).toBe(false);
+    expect(made.followAdmission(coreOf(['n1', 'n2'], 0))).toBe(false);
+    expect(made.hello().joining).toBe(true);
+    expect(made.followAdmission(coreOf(['n1', 'n2']))).toBe(true);
+    expect(made.hello().joining).toBe(false);
+  });
+
   it('asks to join until it is a member with its own directory', () => {
     const { made } = peerManager({ join: 'h:9' });
     made.start(false);
