@@ -119,24 +119,24 @@ export class Garbage {
   }
 
   /** Called within costly commands, many of which may run between two of the regular checks. */
-  readonly checkWithinCommand = (): void => {
+  readonly checkWithinCommand = (comingBytes = 0): void => {
     const shares = this.owner.shares();
     // The space may double several times before the next call, which a small node cannot afford.
     const isSmall = shares.garbage * youngSpacePart < youngSpaceBytesMax;
     this.letYoungSpaceGrow(!isSmall && this.hasSpaceForYoung(shares.garbage));
     this.checksAfterCommand = checksAfterCommandMax;
-    this.checkResident(shares);
+    this.checkResident(shares, comingBytes);
   };
 
   /** What earlier commands have left must be returned, because the next one may need all of it. */
-  private checkResident(shares: MemoryShares): void {
+  private checkResident(shares: MemoryShares, comingBytes = 0): void {
     const bytes = this.heap.residentBytes();
     this.leastResidentBytes = Math.min(this.leastResidentBytes, bytes);
     const bytesMax = Math.max(
       usefulBytes(shares) + shares.unused,
       this.leastResidentBytes + shares.garbage * oldBuffersPart,
     );
-    if (bytes > bytesMax) this.shrink();
+    if (bytes + comingBytes > bytesMax) this.shrink();
   }
 
   private async collectInSteps(): Promise<void> {

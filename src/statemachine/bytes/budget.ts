@@ -62,9 +62,9 @@ export class Budget {
   limitError: string | null = null;
   /**
    * Called when commands may have left some MiB of garbage, because no timer runs within an entry.
-   * It has no effect on what is counted.
+   * `bytes` may be about to be allocated. The call has no effect on what is counted.
    */
-  onGarbage: (() => void) | null = null;
+  onGarbage: ((bytes: number) => void) | null = null;
   private garbageBytes = 0;
 
   /** A limit of 0 means none. */
@@ -174,7 +174,7 @@ export class Budget {
     this.garbageBytes += bytes;
     if (this.garbageBytes < reportedGarbageBytes) return;
     this.garbageBytes = 0;
-    this.onGarbage?.();
+    this.onGarbage?.(bytes);
   }
 
   /** Counts a reply that is written at once. An atomic transaction measures its replies instead. */
@@ -224,6 +224,7 @@ export class Budget {
 
   /** Sets what an atomic transaction holds between two commands, beyond the memory for data. */
   setHeld(replyBytes: number, undoBytes: number): void {
+    this.noteGarbage(Math.max(0, replyBytes + undoBytes - this.replyBytes - this.undoBytes));
     this.replyBytes = replyBytes;
     this.undoBytes = undoBytes;
   }
@@ -300,6 +301,7 @@ export class Budget {
   /** Call after each command of a script, with the memory that it now takes to undo the script. */
   called(undoBytes: number): void {
     if (this.refused !== null) throw new CapacityError(this.refused);
+    this.noteGarbage(Math.max(0, undoBytes - this.undoBytes));
     this.undoBytes = undoBytes;
     this.need(0);
     this.work(0);

@@ -80,6 +80,17 @@ it.each([
   expect(done).toEqual(expected);
 });
 
+it.each([
+  [420, ['fixed', 'shrunk', 'trimmed']],
+  [150, ['fixed']],
+])('before a large allocation, at %i of 512 MiB, does %j', (resident, expected) => {
+  const { garbage, done } = start(512, { resident });
+  garbage.checkWithinCommand();
+  done.splice(1);
+  garbage.checkWithinCommand(30 * MiB);
+  expect(done).toEqual(expected);
+});
+
 it('bounds the garbage while the log is loaded', () => {
   expect(start(256, { isLoading: true }).grow('buffers', 30)).toContain('all');
 });
