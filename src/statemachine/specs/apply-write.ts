@@ -9,12 +9,12 @@ import { ABSENT, type StreamedView } from '../keyspace/keyspace-view.js';
 import { Kept } from '../keyspace/records/record-table.js';
 import { capacityLevel } from '../keyspace/state/capacity.js';
 import { CHARGE_OVERHEAD_BYTES, chargeFor } from '../keyspace/state/keyspace-state.js';
+import { guardedFillsLevel } from '../keyspace/state/removal-history.js';
 import type { ApplyContext, ReadContext, SpecBase, WriteSpec } from './command-spec.js';
 import { heldBytes } from './key-access.js';
 import { keyPositions } from './key-arguments.js';
 import { slotRefusal } from './slot-guard.js';
 import { applyWithinCapacity } from './within-capacity.js';
-import { guardedFillsLevel } from '../keyspace/state/removal-history.js';
 
 /** The text of Redis; clients match it. */
 const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'";
