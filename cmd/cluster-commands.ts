@@ -3,9 +3,9 @@
 import path from 'node:path';
 import type { Command } from 'commander';
 import { type LoginOptions, loginOf } from '../src/admin/client/login.js';
+import type { Nodes } from '../src/admin/client/nodes.js';
 import { parseConnect } from '../src/admin/client/nodes.js';
 import { statusOfMembers } from '../src/admin/client/status.js';
-import { judgeStatus, summaryOf, withProblems } from '../src/admin/client/verdict.js';
 import { verifyCluster } from '../src/admin/client/verify.js';
 import { CommandError } from '../src/admin/command-error.js';
 import {
@@ -36,6 +36,7 @@ import { nodesOf, withLogin, withNodes, withUser } from './connection-options.js
 import { wholeNumber } from './option-values.js';
 import { settingOption } from './settings-help.js';
 import { statusTable } from './status-table.js';
+import { judgeStatus, summaryOf, withProblems } from './status-verdict.js';
 import { print } from './terminal.js';
 
 interface ClusterOptions extends LoginOptions {
@@ -57,7 +58,7 @@ export function addClusterCommands(program: Command): void {
   withNodes(cluster.command('verify'))
     .description('compare the data of the nodes; exit code 1 unless all are found equal')
     .option('--clear', 'accept the data after a dispute has ended, and delete the copies of it')
-    .action((options) => verifyCluster(nodesOf(options).find(), print, options.clear));
+    .action((options) => verify(nodesOf(options).find(), options.clear));
   withDir(cluster.command('stop').description('stop all nodes'))
     .option('--wipe', 'then delete the cluster and its data')
     .action(stop);
@@ -195,4 +196,13 @@ function localCluster(options: StatusOptions): LocalCluster {
   const dir = path.resolve(options.dir);
   if (readClusterFile(dir) !== null) return open(options);
   throw new CommandError(`${dir} contains no cluster: use --dir, or --connect HOST:PORT`);
+}
+
+/** @throws CommandError unless all nodes were found equal. */
+async function verify(nodes: Nodes, clears?: boolean): Promise<void> {
+  const rows = await verifyCluster(nodes, clears);
+  for (const [id, result, detail] of rows) print(`${id}  ${result.padEnd(11)}  ${detail}`);
+  const others = rows.filter(([, result]) => result !== 'equal');
+  if (others.length > 0)
+    throw new CommandError(others.map(([id, result]) => `${id} is ${result}`).join(', '));
 }

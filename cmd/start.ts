@@ -8,7 +8,6 @@ import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { type Command, Option } from 'commander';
 import { CommandError } from '../src/admin/command-error.js';
-import { commandErrorOf } from '../src/admin/node-faults.js';
 import { TgError } from '../src/errors.js';
 import { type Logger, makeLogger, pinoLevel } from '../src/log.js';
 import { formatHostPort, type HostPort, isLoopback } from '../src/net/host-port.js';
@@ -19,6 +18,7 @@ import { type NodeConfig, nodeConfig, nodeOptions } from '../src/settings/node-c
 import type { Given, Note, Settings } from '../src/settings/settings.js';
 import { gatherSettings } from '../src/settings/sources.js';
 import { processLimits } from './limits.js';
+import { commandErrorOf } from './node-faults.js';
 import { settingOption, settingsHelp } from './settings-help.js';
 import { StopSignals } from './stop-signals.js';
 

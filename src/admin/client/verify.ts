@@ -8,12 +8,13 @@ import { followersFirst, rankedNodes } from './status.js';
 /** A check may wait for snapshots, and then reads all data. */
 const checkMsMax = 3_600_000;
 
-/** @throws CommandError unless all nodes were found equal. */
+type NodeResult = [id: string, result: string, detail: string];
+
+/** @throws CommandError if the check has no result. */
 export async function verifyCluster(
   { addresses, ...login }: Nodes,
-  print: (line: string) => void,
   clears = false,
-): Promise<void> {
+): Promise<NodeResult[]> {
   const [address] = await rankedNodes(addresses, login, followersFirst);
   const commands = [['TGCACHE', 'VERIFY', ...(clears ? ['CLEAR'] : [])]];
   const request = {
@@ -25,9 +26,5 @@ export async function verifyCluster(
   };
   const [reply] = await ask(request).catch((error: Error) => [error]);
   if (reply instanceof Error) throw new CommandError(`no result: ${errorForPeople(reply.message)}`);
-  const rows = reply as [id: string, result: string, detail: string][];
-  for (const [id, result, detail] of rows) print(`${id}  ${result.padEnd(11)}  ${detail}`);
-  const others = rows.filter(([, result]) => result !== 'equal');
-  if (others.length > 0)
-    throw new CommandError(others.map(([id, result]) => `${id} is ${result}`).join(', '));
+  return reply as NodeResult[];
 }

@@ -1,7 +1,7 @@
 /** Notices name a trap with its remedy, end with that remedy, and are no findings. */
 import { expect, it } from 'vitest';
+import { judgeStatus, summaryOf, withProblems } from '../../../cmd/status-verdict.js';
 import type { NodeStatus } from '../../../src/admin/client/status.js';
-import { judgeStatus, summaryOf, withProblems } from '../../../src/admin/client/verdict.js';
 import type { Notice } from '../../../src/group/node-reports.js';
 import { pass, startCluster, startNode } from '../../harness/scenario/index.js';
 import type { ScenarioNode } from '../../harness/scenario/scenario-node.js';

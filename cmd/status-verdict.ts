@@ -1,8 +1,9 @@
 /** What `cluster status` says of a cluster, and when it fails. */
-import { duration, mergeNotices } from '../../group/findings.js';
-import type { Finding, Notice } from '../../group/node-reports.js';
-import { CommandError } from '../command-error.js';
-import { findingsIn, leaderOf, type NodeStatus, refusalIn } from './status.js';
+
+import { findingsIn, leaderOf, type NodeStatus, refusalIn } from '../src/admin/client/status.js';
+import { CommandError } from '../src/admin/command-error.js';
+import { duration, mergeNotices } from '../src/group/findings.js';
+import type { Finding, Notice } from '../src/group/node-reports.js';
 
 interface Summary {
   /** Only a shard has a name. */

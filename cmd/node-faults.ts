@@ -1,4 +1,7 @@
 /** Tells an operator why a node stops, and what to do about it. */
+
+import { CommandError } from '../src/admin/command-error.js';
+import { quoted } from '../src/admin/own-command.js';
 import {
   adviceForEntry,
   type DiskTrouble,
@@ -6,10 +9,8 @@ import {
   EntryError,
   isFailedAllocation,
   type TgError,
-} from '../errors.js';
-import type { NodeConfig } from '../settings/node-config.js';
-import { CommandError } from './command-error.js';
-import { quoted } from './own-command.js';
+} from '../src/errors.js';
+import type { NodeConfig } from '../src/settings/node-config.js';
 
 /** Returns the error as one line that says what happened and what to do. */
 export function commandErrorOf(error: TgError, config: NodeConfig): CommandError {
