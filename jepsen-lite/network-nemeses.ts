@@ -175,6 +175,17 @@ const clockFlicker: Nemesis = {
 };
 
 export const networkNemeses: readonly Nemesis[] = [
-  ...[halves, long, leaderIsolated, leaderMute, leaderDeaf, followerDeaf, ring, bridge, flapping],
-  ...[slow, lossy, clockJumps, clockFlicker],
+  halves,
+  long,
+  leaderIsolated,
+  leaderMute,
+  leaderDeaf,
+  followerDeaf,
+  ring,
+  bridge,
+  flapping,
+  slow,
+  lossy,
+  clockJumps,
+  clockFlicker,
 ];

@@ -128,7 +128,16 @@ const killIoProcesses: Nemesis = {
 };
 
 export const processNemeses: readonly Nemesis[] = [
-  ...[killOne, killLeader, killMinority, killMajority, killAll],
-  ...[pauseLeader, pauseMinority, pauseMajority, pauseAll, rollingRestart, crashLoop],
+  killOne,
+  killLeader,
+  killMinority,
+  killMajority,
+  killAll,
+  pauseLeader,
+  pauseMinority,
+  pauseMajority,
+  pauseAll,
+  rollingRestart,
+  crashLoop,
   killIoProcesses,
 ];

@@ -128,7 +128,13 @@ export class Run {
     const network = hasShards ? 'relays' : (networks[round % networks.length] ?? 'relays');
     const spares = this.options.nemeses.includes(churn) ? membersMax - nodes : 0;
     const rig = await startRig({
-      ...{ dir, nodes, spares, set, network, disks, holdMs },
+      dir,
+      nodes,
+      spares,
+      set,
+      network,
+      disks,
+      holdMs,
       slowDisks: this.options.nemeses.some(({ name }) => name.startsWith('hung-disk')),
       random: this.random,
     });
@@ -198,7 +204,8 @@ export class Run {
     const count = (st: string) => history.operations.filter((each) => each.st === st).length;
     const phase: PhaseSummary = {
       ...measured,
-      ...{ refused: count('fail'), unknown: count('unknown') },
+      refused: count('fail'),
+      unknown: count('unknown'),
       problems,
       kind: kind.name,
       network,

@@ -16,7 +16,8 @@ const betweenOrdersMs = 100;
 /** Starts a second shard of one node, which has no slots yet and gets no faults. */
 export async function startOtherShard({ cluster, surprises }: FaultTargets): Promise<NodeCluster> {
   const other = await NodeCluster.start({
-    ...{ nodes: 1, dir: path.join(cluster.dir, 'other-shard') },
+    nodes: 1,
+    dir: path.join(cluster.dir, 'other-shard'),
     onSurprise: (text) => surprises.push(`in the other shard, ${text}`),
   });
   const order = async (shard: NodeCluster, ...words: string[]) =>

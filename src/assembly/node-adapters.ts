@@ -58,7 +58,11 @@ export async function realAdapters(
   const { dataDir } = config;
   const server = (services: NodeServices) =>
     createClientServer(config, hooks, services, {
-      ...{ clock, chance, network: systemNetwork, ioProcesses, loadCredentials },
+      clock,
+      chance,
+      network: systemNetwork,
+      ioProcesses,
+      loadCredentials,
       tls: () => tls,
       changeFiles: new ChangeFolder(dataDir),
       readDisk: () => diskSpace(dataDir),

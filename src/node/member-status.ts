@@ -14,7 +14,10 @@ export function memberStatusOf(
   const { role, term, leader, votedFor, lastLeader, leaderContactTicksAgo } = status;
   const heardMs = leaderContactTicksAgo === null ? null : leaderContactTicksAgo * tickMs;
   return {
-    ...{ role: role === 'pre-candidate' ? 'candidate' : role, term, leader, votedFor },
+    role: role === 'pre-candidate' ? 'candidate' : role,
+    term,
+    leader,
+    votedFor,
     heard: lastLeader === null || heardMs === null ? null : { node: lastLeader, msAgo: heardMs },
     candidacy: candidacyOf(status),
     commitIndex: status.commitIndex,

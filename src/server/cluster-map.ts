@@ -120,8 +120,12 @@ function allShards(
     nodes.map(
       (node, nth): ClusterNode => ({
         ...(isEncrypted ? withTls(node) : node),
-        ...{ role: nth === 0 ? 'leader' : 'follower', self: false },
-        ...{ location: null, lostAt: null, level: null, offset: 1 },
+        role: nth === 0 ? 'leader' : 'follower',
+        self: false,
+        location: null,
+        lostAt: null,
+        level: null,
+        offset: 1,
         connected: node.connected && !silent.includes(id),
       }),
     );

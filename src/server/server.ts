@@ -237,7 +237,10 @@ function createParts(options: ServerOptions) {
       clientScheduler,
       acl.confirmations,
       maintenance,
-      ...[pubsub, monitors, tracking, pushes.missingWatches],
+      pubsub,
+      monitors,
+      tracking,
+      pushes.missingWatches,
       extensions,
     ],
   });

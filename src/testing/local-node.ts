@@ -108,8 +108,12 @@ export class LocalNode {
         : `Basic ${Buffer.from(`default:${password}`).toString('base64')}`;
     return new Promise((resolve) => {
       const request = http.request({
-        ...{ host: '127.0.0.1', port: this.config.httpPort, path, agent: false },
-        ...{ method: command === undefined ? 'GET' : 'POST', headers: { authorization } },
+        host: '127.0.0.1',
+        port: this.config.httpPort,
+        path,
+        agent: false,
+        method: command === undefined ? 'GET' : 'POST',
+        headers: { authorization },
         timeout: answerMsMax,
       });
       request.once('timeout', () => request.destroy());

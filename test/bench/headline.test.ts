@@ -6,24 +6,36 @@ import { partsOfPages, withParts } from '../../bench/headline/pages.js';
 import type { Failover, Headline } from '../../bench/headline/results.js';
 
 const round = (opsPerSecond: number) => ({
-  ...{ opsPerSecond, p50Ms: 1, p99Ms: 2.345, p999Ms: 3, maxMs: 4, cpuSecondsPerMillion: 5 },
+  opsPerSecond,
+  p50Ms: 1,
+  p99Ms: 2.345,
+  p999Ms: 3,
+  maxMs: 4,
+  cpuSecondsPerMillion: 5,
   answered: opsPerSecond,
   cpuSecondsByProcess: [5],
   loadCpuSecondsPerMillion: 1,
 });
 const rate = (middle: number, by = 0) => [middle - by, middle, middle + by].map(round);
 const run = (tookMs: number, lost: number): Failover => ({
-  ...{ tookMs, endMs: 3000 },
+  tookMs,
+  endMs: 3000,
   writes: Array.from({ length: 30 }, (_, at) => ({ atMs: at * 100, isLost: at < lost })),
 });
 const kept = [run(100, 0), run(300, 0), run(200, 0)];
 const results = {
-  ...{ tgcache: rate(12_345, 2469), redisSynced: rate(24_690) },
-  ...{ redisInMemory: rate(123_450), etcd: rate(1000) },
+  tgcache: rate(12_345, 2469),
+  redisSynced: rate(24_690),
+  redisInMemory: rate(123_450),
+  etcd: rate(1000),
 };
 const headline: Headline = {
-  ...{ date: '2026-01-31', machine: '2 cores of <CPU>', versions: 'v' },
-  ...{ load: 0, rounds: 5, seconds: 1 },
+  date: '2026-01-31',
+  machine: '2 cores of <CPU>',
+  versions: 'v',
+  load: 0,
+  rounds: 5,
+  seconds: 1,
   rates: [{ command: 'SET', connections: 50, pipeline: 1, results }],
   everyday: { tgcache: [{ ...round(5000), otherSets: { ...round(500), p50Ms: 1.75 } }] },
   failovers: {

@@ -65,8 +65,10 @@ interface Case {
 const setValue = (nth: number) => ['SET', `k${nth}`, value];
 const setShort = (nth: number) => ['SET', `k${nth}`, 'v'];
 const setByScript = (nth: number) => [
-  ...['EVAL', "#!lua flags=allow-oom\nreturn redis.call('SET', KEYS[1], 'v')"],
-  ...[1, `k${nth}`],
+  'EVAL',
+  "#!lua flags=allow-oom\nreturn redis.call('SET', KEYS[1], 'v')",
+  1,
+  `k${nth}`,
 ];
 
 const cases: readonly Case[] = [

@@ -106,7 +106,9 @@ class PlainCopy {
       case 12:
         return said(
           Buffer.concat([Buffer.from('*2\r\n'), bulk(held), bulk(values.get(other))]),
-          ...['MGET', key, other],
+          'MGET',
+          key,
+          other,
         );
       case 13:
         return said(

@@ -20,8 +20,13 @@ async function backUp(node: ScenarioNode, day: string): Promise<Uint8Array[]> {
     chunks.push(Buffer.from(chunk));
   view.close();
   const head = {
-    ...{ index: node.machine.appliedIndex, term: 7, clusterId: node.disk.clusterId! },
-    ...{ node: node.id, version: '', takenAtMs: node.wallMs, bytes: Buffer.concat(chunks).length },
+    index: node.machine.appliedIndex,
+    term: 7,
+    clusterId: node.disk.clusterId!,
+    node: node.id,
+    version: '',
+    takenAtMs: node.wallMs,
+    bytes: Buffer.concat(chunks).length,
   };
   async function* all() {
     yield* chunks;

@@ -138,8 +138,15 @@ describe('messages as bytes', () => {
       configuration,
     };
     const sent: Message = {
-      ...{ kind: 'append-request', group: 1, from: 'a', to: 'b', term: 3, prevLogIndex: 0 },
-      ...{ prevLogTerm: 0, leaderCommit: 0, entries: [entry] },
+      kind: 'append-request',
+      group: 1,
+      from: 'a',
+      to: 'b',
+      term: 3,
+      prevLogIndex: 0,
+      prevLogTerm: 0,
+      leaderCommit: 0,
+      entries: [entry],
     };
     const bytes = Buffer.concat(encodeMessages([sent]));
     expect(plain(decodeMessages(bytes, 'a', 'b'))).toEqual(plain([sent]));
@@ -148,8 +155,15 @@ describe('messages as bytes', () => {
   it('do not copy large entries, neither out nor in', () => {
     const entry = entryOf(42, Buffer.alloc(100_000, 1));
     const sent: Message = {
-      ...{ kind: 'append-request', group: 1, from: 'a', to: 'b', term: 3, prevLogIndex: 41 },
-      ...{ prevLogTerm: 0, leaderCommit: 0, entries: [entry, entryOf(43, Buffer.alloc(10))] },
+      kind: 'append-request',
+      group: 1,
+      from: 'a',
+      to: 'b',
+      term: 3,
+      prevLogIndex: 41,
+      prevLogTerm: 0,
+      leaderCommit: 0,
+      entries: [entry, entryOf(43, Buffer.alloc(10))],
     };
     const parts = encodeMessages([sent]);
     expect(parts.length).toBe(3);
@@ -191,8 +205,15 @@ describe('messages as bytes', () => {
 
   it('refuse entries that do not follow each other', () => {
     const sent: Message = {
-      ...{ kind: 'append-request', group: 1, from: 'a', to: 'b', term: 3, prevLogIndex: 41 },
-      ...{ prevLogTerm: 0, leaderCommit: 0, entries: [entryOf(43, Buffer.alloc(1))] },
+      kind: 'append-request',
+      group: 1,
+      from: 'a',
+      to: 'b',
+      term: 3,
+      prevLogIndex: 41,
+      prevLogTerm: 0,
+      leaderCommit: 0,
+      entries: [entryOf(43, Buffer.alloc(1))],
     };
     const bytes = Buffer.concat(encodeMessages([sent]));
     expect(protocolError(() => decodeMessages(bytes, 'a', 'b'))).toBe(true);
@@ -276,7 +297,8 @@ describe('hellos as bytes', () => {
   it('that are cut, damaged or random never throw anything but PROTOCOL', () => {
     const hello = encodeHello({
       hello: { ...full, configuration: metaAt(1).configuration },
-      ...{ purpose: 'peer', sequence: 0 },
+      purpose: 'peer',
+      sequence: 0,
     });
     const run = (place: number, value: number, noise: Uint8Array) => {
       const bytes = Buffer.from(hello);

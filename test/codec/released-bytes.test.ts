@@ -43,7 +43,11 @@ const bytesOf = (hex: string) => Buffer.from(hex, 'hex');
 
 const e = { group: 1, from: 'a', to: 'b', term: 5 };
 const entry: Entry = {
-  ...{ term: 5, index: 42, kind: 'command', data: Buffer.from('ab'), configuration: null },
+  term: 5,
+  index: 42,
+  kind: 'command',
+  data: Buffer.from('ab'),
+  configuration: null,
 };
 const messages: readonly [Message, string][] = [
   [
@@ -127,9 +131,21 @@ const configuration = {
   ],
 };
 const hello: PeerHello = {
-  ...{ nodeId: 'a', clusterId: null, incarnation: 'i', peerAddress: 'h:1', configuration },
-  ...{ configurationIndex: 9, joining: true, clientAddress: 'h:2', httpAddress: null },
-  ...{ zone: 'west', location: '1,2', level: 3, clusterLevel: 2, messageKinds: 9, leaseMs: 500 },
+  nodeId: 'a',
+  clusterId: null,
+  incarnation: 'i',
+  peerAddress: 'h:1',
+  configuration,
+  configurationIndex: 9,
+  joining: true,
+  clientAddress: 'h:2',
+  httpAddress: null,
+  zone: 'west',
+  location: '1,2',
+  level: 3,
+  clusterLevel: 2,
+  messageKinds: 9,
+  leaseMs: 500,
   isSpare: false,
 };
 
@@ -212,7 +228,9 @@ describe('bytes of the releases', () => {
 
   it('are those of changed settings', () => {
     const change: SharedChange = {
-      ...{ id: 1, usersMark: 8, basis: ['old', 'old'] },
+      id: 1,
+      usersMark: 8,
+      basis: ['old', 'old'],
       pairs: [
         ['user x', 'on \xe9'],
         ['maxkeys', '7'],

@@ -85,8 +85,12 @@ it('the server calls each member of a feature', async () => {
     metrics: ({ parts }) => [gauge('seven', 'Seven.', parts.value)],
     routes: [
       {
-        ...{ method: 'GET', path: '/v1/seven', operation: 'getSeven', about: 'Seven.' },
-        ...{ access: 'user', answers: { 200: 'Seven.' } },
+        method: 'GET',
+        path: '/v1/seven',
+        operation: 'getSeven',
+        about: 'Seven.',
+        access: 'user',
+        answers: { 200: 'Seven.' },
         handle: ({ response, parts }) => sendJson(response, 200, parts.value),
       },
     ],

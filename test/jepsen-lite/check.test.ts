@@ -9,7 +9,12 @@ type Fields = Readonly<Record<string, unknown>>;
 /** One operation after the other, where the fields do not say otherwise. */
 function historyOf(...operations: readonly Fields[]) {
   const lines = operations.map((fields, at) => ({
-    ...{ id: at, p: 0, k: 'x', call: 10 * at, ret: 10 * at + 5, st: 'ok' },
+    id: at,
+    p: 0,
+    k: 'x',
+    call: 10 * at,
+    ret: 10 * at + 5,
+    st: 'ok',
     ...fields,
   }));
   return parseHistory(lines.map((line) => JSON.stringify(line)).join('\n'));

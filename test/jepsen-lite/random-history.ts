@@ -79,7 +79,11 @@ export function randomHistory(random: Random, countMax: number) {
     const moment = 3 * at;
     const call = Math.max(0, moment - random(span));
     operations.push({
-      ...{ line: at + 1, id: at, process: at, key: 'x', call },
+      line: at + 1,
+      id: at,
+      process: at,
+      key: 'x',
+      call,
       outcome: happens ? 'ok' : random(4) === 0 ? 'fail' : 'unknown',
       ret: happens ? moment + random(span) : Number.POSITIVE_INFINITY,
       action: happens ? answered(random, asked, effect!.reply, random(12) < liar) : asked,

@@ -19,7 +19,12 @@ function history(...operations: [f: string, a: string | null, call: number, ret:
 
 /** Asked for at that time, when it might be a second old. */
 const given = (version: number | null, at: number): Given => ({
-  ...{ key: 'k', version, askedAt: at * ms, givenAt: at * ms, ageMs: 1000, by: 'get' },
+  key: 'k',
+  version,
+  askedAt: at * ms,
+  givenAt: at * ms,
+  ageMs: 1000,
+  by: 'get',
 });
 
 const plain = history(['write', '1', 0, 10], ['write', '2', 100, 110]);

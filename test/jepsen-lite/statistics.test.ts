@@ -24,19 +24,31 @@ const phases = [
   phase('kill-leader', 90, 100, false),
 ];
 const report: RunReport = {
-  ...{ phases, skipped: new Map([['disk-full', 'needs root']]), notReached: ['churn'] },
-  ...{ controls: 2, deafControls: 0, broken: 0 },
+  phases,
+  skipped: new Map([['disk-full', 'needs root']]),
+  notReached: ['churn'],
+  controls: 2,
+  deafControls: 0,
+  broken: 0,
 };
 
 it('the statistics of a nemesis are the median and the maximum of its phases', () => {
   expect(nemesisStatistics(phases)).toEqual([
     {
-      ...{ nemesis: 'kill-leader', phases: 3, violations: 1, noWriteMsMax: 5000 },
-      ...{ noWriteMs: { median: 90, worst: 2000 }, agreeMs: { median: 300, worst: 500 } },
+      nemesis: 'kill-leader',
+      phases: 3,
+      violations: 1,
+      noWriteMsMax: 5000,
+      noWriteMs: { median: 90, worst: 2000 },
+      agreeMs: { median: 300, worst: 500 },
     },
     {
-      ...{ nemesis: 'partition-ring', phases: 1, violations: 0, noWriteMsMax: 5000 },
-      ...{ noWriteMs: { median: 40, worst: 40 }, agreeMs: { median: 900, worst: 900 } },
+      nemesis: 'partition-ring',
+      phases: 1,
+      violations: 0,
+      noWriteMsMax: 5000,
+      noWriteMs: { median: 40, worst: 40 },
+      agreeMs: { median: 900, worst: 900 },
     },
   ]);
 });
@@ -51,8 +63,10 @@ it('the report contains the sums of all phases, as text and as JSON', () => {
   expect(text).toContain('not reached in time: churn');
   const written = JSON.parse(reportAsJson(report));
   expect(written).toEqual({
-    ...{ covered, nemeses: nemesisStatistics(phases) },
-    ...{ skipped: { 'disk-full': 'needs root' }, notReached: ['churn'] },
+    covered,
+    nemeses: nemesisStatistics(phases),
+    skipped: { 'disk-full': 'needs root' },
+    notReached: ['churn'],
   });
 });
 

@@ -115,8 +115,13 @@ test('all followers hear of the commit before a long entry is applied', () => {
   bench.sync().tick().sync().forget();
   const { term } = bench.core;
   bench.step({
-    ...{ kind: 'append-response', from: 'n2', term, success: true, index },
-    ...{ hintIndex: 0, hintTerm: 0 },
+    kind: 'append-response',
+    from: 'n2',
+    term,
+    success: true,
+    index,
+    hintIndex: 0,
+    hintTerm: 0,
   });
   expect(bench.core.commitIndex).toBe(index);
   bench.forget().core.applyMayTakeLong();

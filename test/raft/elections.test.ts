@@ -390,7 +390,11 @@ describe('what is told of an election', () => {
   const answer = (bench: Bench, from: string, granted: boolean) =>
     bench.step({
       kind: 'vote-response',
-      ...{ from, granted, preVote: false, term: bench.core.term, requestTerm: bench.core.term },
+      from,
+      granted,
+      preVote: false,
+      term: bench.core.term,
+      requestTerm: bench.core.term,
     });
 
   test('who led before, for how long that one was silent, and who voted how, also late', () => {

@@ -112,7 +112,10 @@ export function configFor(id: NodeId, changes: Partial<RaftConfig> = {}): RaftCo
     logWindowBytesMax: 1 << 22,
     logWritesMax: 1,
     readTokensMax: 16,
-    ...{ leaseMs: 0, nowMs: () => 0, logMs: () => 1, mayLead: () => true },
+    leaseMs: 0,
+    nowMs: () => 0,
+    logMs: () => 1,
+    mayLead: () => true,
     ...changes,
   };
 }

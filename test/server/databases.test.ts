@@ -42,8 +42,14 @@ describe('SELECT', () => {
     await expectReplies(
       ['MULTI', 'SET a 0', 'SELECT 2', 'SET a 2', 'EXEC', 'GET a', 'SELECT 0', 'GET a'],
       [
-        ...['+OK', '+QUEUED', '+QUEUED', '+QUEUED', '*3\r\n+OK\r\n+OK\r\n+OK'],
-        ...['$1\r\n2', '+OK', '$1\r\n0'],
+        '+OK',
+        '+QUEUED',
+        '+QUEUED',
+        '+QUEUED',
+        '*3\r\n+OK\r\n+OK\r\n+OK',
+        '$1\r\n2',
+        '+OK',
+        '$1\r\n0',
       ],
     );
   });

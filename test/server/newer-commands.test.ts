@@ -36,8 +36,12 @@ itLong(
 it('what a member of 0.4.0 does not know is refused with its name', async () => {
   const cluster = await startMixed(5);
   for (const line of [
-    ...['BF.ADD f a', 'BITOP ONE d a b', 'HSETEX h NX FIELDS 1 f v', 'XADD x IDMPAUTO p * f v'],
-    ...['XNACK x g FAIL IDS 1 1-0', 'XREADGROUP GROUP g c BLOCK 0 CLAIM 5 STREAMS x >'],
+    'BF.ADD f a',
+    'BITOP ONE d a b',
+    'HSETEX h NX FIELDS 1 f v',
+    'XADD x IDMPAUTO p * f v',
+    'XNACK x g FAIL IDS 1 1-0',
+    'XREADGROUP GROUP g c BLOCK 0 CLAIM 5 STREAMS x >',
   ]) {
     await expect(cluster.leader.command(...words(line)), line).rejects.toThrow(
       'is for clusters whose nodes all know it: n3 runs an older version',
@@ -65,16 +69,12 @@ describe('types that tgcache lacks', () => {
   it('their commands say so, also in scripts', async () => {
     const node = await startNode();
     for (const [command, type] of [
-      ...[
-        ['TOPK.ADD', 'top-k lists'],
-        ['vadd', 'vector sets'],
-        ['ARGET', 'arrays'],
-      ],
-      ...[
-        ['TS.ADD', 'time series'],
-        ['CF.ADD', 'cuckoo filters'],
-        ['TDIGEST.ADD', 't-digests'],
-      ],
+      ['TOPK.ADD', 'top-k lists'],
+      ['vadd', 'vector sets'],
+      ['ARGET', 'arrays'],
+      ['TS.ADD', 'time series'],
+      ['CF.ADD', 'cuckoo filters'],
+      ['TDIGEST.ADD', 't-digests'],
     ] as const) {
       const why = `tgcache does not support ${type}`;
       await expect(node.command(command, 'k')).rejects.toThrow(

@@ -23,7 +23,9 @@ beforeAll(async () => {
   folder = mkdtempSync(path.join(tmpdir(), 'tgcache-tls-'));
   const files = writePem(folder, { ca: authority.cert, cert: own.cert, key: own.key });
   const settings = {
-    ...{ 'tls-cert-file': files.cert, 'tls-key-file': files.key, 'tls-ca-cert-file': files.ca },
+    'tls-cert-file': files.cert,
+    'tls-key-file': files.key,
+    'tls-ca-cert-file': files.ca,
     'tls-auth-clients-user': 'CN',
   };
   [tlsPort] = (await freePorts(1)) as [number];

@@ -10,8 +10,13 @@ import { memoryDir } from './memory-dir.js';
 const chunks = [Buffer.from('the state'), Buffer.alloc(300, 7), Buffer.from('of a cluster')];
 const all = Buffer.concat(chunks);
 const head = {
-  ...{ index: 4711, term: 3, clusterId: 'abc', node: 'n2', version: '0.3.0' },
-  ...{ takenAtMs: 1_700_000_000_000, bytes: all.length },
+  index: 4711,
+  term: 3,
+  clusterId: 'abc',
+  node: 'n2',
+  version: '0.3.0',
+  takenAtMs: 1_700_000_000_000,
+  bytes: all.length,
 };
 
 async function* inPieces(bytes: Uint8Array, length = 1000): AsyncGenerator<Uint8Array> {

@@ -82,8 +82,10 @@ describe('entries go on to LevelDB', () => {
 
   it('only at a stop from a very long one on', async () => {
     setLimits({
-      ...{ journalDelayMs: 1, journalBytes: 8 * blockBytes },
-      ...{ journalMoveBytes: 2 * blockBytes, movedRecordBytesMax: 8 * blockBytes },
+      journalDelayMs: 1,
+      journalBytes: 8 * blockBytes,
+      journalMoveBytes: 2 * blockBytes,
+      movedRecordBytesMax: 8 * blockBytes,
     });
     await start();
     const batches = watchBatches();
@@ -98,8 +100,11 @@ describe('entries go on to LevelDB', () => {
 
   it('from a long entry on only when much has gathered', async () => {
     setLimits({
-      ...{ journalDelayMs: 1, journalBytes: 8 * blockBytes, journalMoveBytes: 2 * blockBytes },
-      ...{ movedEntryBytesMax: 2 * blockBytes, unmovedBytesMax: 12 * blockBytes },
+      journalDelayMs: 1,
+      journalBytes: 8 * blockBytes,
+      journalMoveBytes: 2 * blockBytes,
+      movedEntryBytesMax: 2 * blockBytes,
+      unmovedBytesMax: 12 * blockBytes,
     });
     await start();
     const batches = watchBatches();
@@ -112,8 +117,11 @@ describe('entries go on to LevelDB', () => {
 
   it('not long entries that a snapshot has left, when more of them follow', async () => {
     setLimits({
-      ...{ journalDelayMs: never, journalBytes: 8 * blockBytes, journalMoveBytes: 2 * blockBytes },
-      ...{ movedEntryBytesMax: 2 * blockBytes, unmovedBytesMax: 100 * blockBytes },
+      journalDelayMs: never,
+      journalBytes: 8 * blockBytes,
+      journalMoveBytes: 2 * blockBytes,
+      movedEntryBytesMax: 2 * blockBytes,
+      unmovedBytesMax: 100 * blockBytes,
     });
     await start();
     const batches = watchBatches();
@@ -125,8 +133,10 @@ describe('entries go on to LevelDB', () => {
 
   it('not the very long one, if a write needs room while the one before it is moved', async () => {
     setLimits({
-      ...{ journalDelayMs: never, journalBytes: 8 * blockBytes },
-      ...{ journalMoveBytes: 2 * blockBytes, movedRecordBytesMax: 8 * blockBytes },
+      journalDelayMs: never,
+      journalBytes: 8 * blockBytes,
+      journalMoveBytes: 2 * blockBytes,
+      movedRecordBytesMax: 8 * blockBytes,
     });
     await start();
     let proceed = () => {};

@@ -23,8 +23,12 @@ export class TcpWorld {
   async start(nodeId: string, options: Partial<TcpTransportOptions> = {}): Promise<TcpNode> {
     const [listenPort] = (await freePorts(1)) as [number];
     const transport = new TcpTransport({
-      ...{ nodeId, listenHost: '127.0.0.1', listenPort, clock: new SystemClock() },
-      ...{ reconnectMaxMs: 50, ...options },
+      nodeId,
+      listenHost: '127.0.0.1',
+      listenPort,
+      clock: new SystemClock(),
+      reconnectMaxMs: 50,
+      ...options,
     });
     const handler = new RecordingHandler(nodeId);
     await transport.start(handler);
@@ -80,7 +84,8 @@ export class RawPeer {
   constructor(socket: Socket) {
     this.socket = socket;
     const reader = new FrameReader({
-      ...{ frameBytesMax: 1 << 24, messageBytesMax: 1 << 24 },
+      frameBytesMax: 1 << 24,
+      messageBytesMax: 1 << 24,
       onFrame: (type, payload) => this.frames.push({ type, text: Buffer.from(payload).toString() }),
     });
     socket.on('data', (chunk: Buffer) => reader.push(chunk));

@@ -11,11 +11,19 @@ import { meaning, title } from '../../web/pages/changes/history-texts.js';
 
 const client = { node: 'n1', id: 1, name: '', address: '10.0.0.5:51234', user: 'ann' };
 const change = (given: Partial<PastKeyChange>): PastKeyChange => ({
-  ...{ position: '7-1', timeMs: Date.now() - 60_000, cause: 'deleted' },
-  ...{ event: 'del', command: 'del', client, ...given },
+  position: '7-1',
+  timeMs: Date.now() - 60_000,
+  cause: 'deleted',
+  event: 'del',
+  command: 'del',
+  client,
+  ...given,
 });
 const history = (given: Partial<KeyHistoryPage>): KeyHistoryPage => ({
-  ...{ changes: [], since: { deleted: 0, expired: 0, changed: 0 }, silent: [], ...given },
+  changes: [],
+  since: { deleted: 0, expired: 0, changed: 0 },
+  silent: [],
+  ...given,
 });
 
 it.each<[Partial<KeyHistoryPage>, RegExp]>([
@@ -57,7 +65,12 @@ it.each<[Partial<KeyHistoryPage>, RegExp]>([
 });
 
 const page = (given: Partial<BusiestKeyPage>): BusiestKeyPage => ({
-  ...{ keys: [], readsPerSecond: 0, writesPerSecond: 0, hidden: 0, silent: [], ...given },
+  keys: [],
+  readsPerSecond: 0,
+  writesPerSecond: 0,
+  hidden: 0,
+  silent: [],
+  ...given,
 });
 
 it('says in one sentence what is busy', () => {
@@ -71,6 +84,11 @@ it('says in one sentence what is busy', () => {
   expect(withoutIdle(page({ keys: [busy, idle] })).keys).toEqual([busy]);
   expect(meaningOf(page({ silent: ['n2', 'n3'] }))).toMatch(/Uses at n2 and n3 are missing\.$/);
   expect([0, 0.04, 0.5, 9.96, 12.4, 1204].map(rate)).toEqual([
-    ...['0', '< 0.1', '0.5', '10.0', '12', '1,204'],
+    '0',
+    '< 0.1',
+    '0.5',
+    '10.0',
+    '12',
+    '1,204',
   ]);
 });

@@ -81,7 +81,10 @@ const set = docWith(
 describe('the syntax of a command', () => {
   it('is written as in the manual', () => {
     expect(set.parts.map(syntaxOf)).toEqual([
-      ...['key', 'value', '[NX | XX]', '[EX seconds | KEEPTTL]'],
+      'key',
+      'value',
+      '[NX | XX]',
+      '[EX seconds | KEEPTTL]',
     ]);
     expect(syntaxOf(argument({ name: 'key', isRepeated: true }))).toBe('key [key …]');
   });

@@ -7,8 +7,14 @@ import { limitOf, meaning, reason, title } from '../../web/pages/eviction/texts.
 const MB = 2 ** 20;
 const none = { keys: 0, bytes: 0, uses: [0, 0, 0, 0] };
 const lately = {
-  ...{ overMs: 3_600_000, evicted: 0, returned: 0, hits: 0, misses: 0 },
-  ...{ evictedPerMinute: 0, bytesPerMinute: 0, keysPerMinute: 0 },
+  overMs: 3_600_000,
+  evicted: 0,
+  returned: 0,
+  hits: 0,
+  misses: 0,
+  evictedPerMinute: 0,
+  bytesPerMinute: 0,
+  keysPerMinute: 0,
 };
 
 function view(given: Partial<Eviction>): Eviction {

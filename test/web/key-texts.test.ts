@@ -184,7 +184,13 @@ describe('MessagePack', () => {
   it('is not written from a text that it cannot express', async () => {
     const deep = '['.repeat(300) + ']'.repeat(300);
     for (const text of [
-      ...['[1', '["a" 1]', '1', `[${2n ** 64n}]`, `[-${2n ** 63n + 1n}]`, '[1e999]', deep],
+      '[1',
+      '["a" 1]',
+      '1',
+      `[${2n ** 64n}]`,
+      `[-${2n ** 63n + 1n}]`,
+      '[1e999]',
+      deep,
     ]) {
       expect(await msgpackOf(text), text).toBeNull();
     }

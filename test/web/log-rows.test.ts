@@ -23,9 +23,16 @@ function entry(index: number, did: LogEntrySummary = set(`user%3A${index}`), mor
 function page(entries: readonly LogEntry[], more: Partial<LogPage> = {}): LogPage {
   const lastIndex = entries[0]?.index ?? 0;
   return {
-    ...{ term: 1, leader: 'n1', commitIndex: lastIndex, lastIndex, firstIndex: 1, entries },
+    term: 1,
+    leader: 'n1',
+    commitIndex: lastIndex,
+    lastIndex,
+    firstIndex: 1,
+    entries,
     disks: ['n1', 'n2', 'n3'].map((node) => ({ node, through: lastIndex, answers: true })),
-    ...{ majority: 2, lately: { entries: 3, ms: 10_000, slowestMs: 1.2 }, lookedTo: 1 },
+    majority: 2,
+    lately: { entries: 3, ms: 10_000, slowestMs: 1.2 },
+    lookedTo: 1,
     ...more,
   };
 }

@@ -29,7 +29,8 @@ it.each<[string, string, Partial<QueuePage>]>([
     `The queue “a:b” grows: it has 4,000 jobs. ${advice}`,
     {
       queues: [queue({ db: 2, groups: [group({})] }), queue({ key: 'a%3Ab', state: 'grows' })],
-      ...{ stuck: 1, growing: 1 },
+      stuck: 1,
+      growing: 1,
     },
   ],
   ['1 queue or group is stuck.', advice, { stuck: 1, hidden: 1 }],

@@ -199,7 +199,9 @@ function AllChanges() {
   const shortcuts = useMemo(() => ({ ' ': () => setStopped((is) => !is) }), []);
   useShortcuts(shortcuts);
   const hold = {
-    ...{ isLive, isStopped, isHeld },
+    isLive,
+    isStopped,
+    isHeld,
     newer: newer > 0 ? plural(newer, 'newer change') : null,
     onShow: () => list.showNewer(),
   };

@@ -87,13 +87,14 @@ export async function addLink(
   const option = (word: string, value: string | undefined) =>
     value === undefined ? [] : [word, value];
   await ask(nodes, [
-    ...['ADD', name, servers, ...option('AS', as)],
+    'ADD',
+    name,
+    servers,
+    ...option('AS', as),
     ...prefix.flatMap((text) => ['PREFIX', text]),
-    ...[
-      ...option('USER', linkUser),
-      ...option('PASSWORD', password),
-      ...option('RATE', rate?.toString()),
-    ],
+    ...option('USER', linkUser),
+    ...option('PASSWORD', password),
+    ...option('RATE', rate?.toString()),
     ...(options.linkTls ? ['TLS'] : []),
     ...(replace ? ['REPLACE'] : []),
     ...(drop ? ['DROP'] : []),

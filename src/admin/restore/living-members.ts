@@ -77,17 +77,33 @@ function accepts(address: string): Promise<boolean> {
 /** Introduces this node, and accepts no peer. */
 function onlyAsking(config: NodeConfig, { nodeId, clusterId, incarnation }: Identity) {
   const hello: PeerHello = {
-    ...{ nodeId, clusterId, incarnation, joining: false, isSpare: false, httpAddress: null },
+    nodeId,
+    clusterId,
+    incarnation,
+    joining: false,
+    isSpare: false,
+    httpAddress: null,
     peerAddress: formatHostPort(config.peerAdvertise),
     clientAddress: formatHostPort(config.clientAdvertise),
-    ...{ configuration: null, configurationIndex: 0, zone: null, location: null },
-    ...{ level: 1, clusterLevel: 1, messageKinds: 0, leaseMs: 0 },
+    configuration: null,
+    configurationIndex: 0,
+    zone: null,
+    location: null,
+    level: 1,
+    clusterLevel: 1,
+    messageKinds: 0,
+    leaseMs: 0,
   };
   const ignore = () => {};
   return {
     hello: () => hello,
     admit: () => 'this node does not run yet',
-    ...{ onPeerUp: ignore, onPeerDown: ignore, onPeerAlive: ignore, peersMayBeBusy: () => false },
-    ...{ onMessages: ignore, onApplication: ignore, onSnapshot: () => Promise.reject() },
+    onPeerUp: ignore,
+    onPeerDown: ignore,
+    onPeerAlive: ignore,
+    peersMayBeBusy: () => false,
+    onMessages: ignore,
+    onApplication: ignore,
+    onSnapshot: () => Promise.reject(),
   } satisfies TransportHandler;
 }

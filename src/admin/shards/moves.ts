@@ -97,7 +97,10 @@ async function measure(nodes: NodeFinder, shard: ShardRow): Promise<SizedShard> 
   const { bytes, protectedBytes = bytes.map(() => 0) } = sizes;
   const { maxmemory, indexBytes = 0, usedBytes, freeBytes, isEvicting = false } = shard.report!;
   return {
-    ...{ ...shard, bytes, protectedBytes, isEvicting },
+    ...shard,
+    bytes,
+    protectedBytes,
+    isEvicting,
     maxmemory: maxmemory + indexBytes,
     freeBytes: freeBytes ?? Math.max(0, maxmemory - usedBytes),
   };

@@ -37,7 +37,12 @@ export const holdEdits = 'hold-edits';
 
 /** These can concern any key while a command changes another one, whose members were named. */
 const ofAnyKey: ReadonlySet<string> = new Set([
-  ...['new', 'del', 'expired', 'evicted', 'persist', 'hexpired'],
+  'new',
+  'del',
+  'expired',
+  'evicted',
+  'persist',
+  'hexpired',
 ]);
 const replacing: ReadonlySet<string> = new Set(['new', 'del', 'expired', 'evicted']);
 
@@ -53,8 +58,16 @@ export class EditLog implements KeyListener {
   private named: Uint8Array[] | null = [];
   private readonly undoableFrom: Mark[] = [];
   private readonly record: RecordedChange = {
-    ...{ event: '', timeMs: 0, database: 0, otherDatabase: 0, type: null, ttlMs: null },
-    ...{ version: 0, value: null, valueStart: 0, valueBytes: null },
+    event: '',
+    timeMs: 0,
+    database: 0,
+    otherDatabase: 0,
+    type: null,
+    ttlMs: null,
+    version: 0,
+    value: null,
+    valueStart: 0,
+    valueBytes: null,
   };
 
   constructor(private readonly parts: EditLogParts) {}

@@ -266,7 +266,12 @@ export class HttpListener implements ClientListener {
     let known = own;
     const exchange: Exchange = {
       parts: null,
-      ...{ server, request, response, bodies, access, named },
+      server,
+      request,
+      response,
+      bodies,
+      access,
+      named,
       query: shard === null ? given : given.without('shard'),
       shards: sender?.isRouted === true ? null : this.options.otherShards(),
       namesShard: shard !== null || sender !== null,

@@ -143,7 +143,10 @@ function rowOf({ client, perSecond }: Rated, parts: Parts): OwnClient {
   const { id, address, session, subscriptions, openedAtMs } = client;
   const { channels, patterns, shards } = subscriptions;
   return {
-    ...{ id, address, perSecond, since: openedAtMs },
+    id,
+    address,
+    perSecond,
+    since: openedAtMs,
     name: session.name,
     user: session.user.name,
     library: libraryOf(client),

@@ -105,7 +105,10 @@ export class MetricHistory {
     };
     return {
       atMs: clock.monotonicMs(),
-      ...{ hits, misses, expired, evicted },
+      hits,
+      misses,
+      expired,
+      evicted,
       returned: group.keyspace().outlook.returned,
       reads: calls('read'),
       writes: calls('write'),

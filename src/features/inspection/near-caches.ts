@@ -71,7 +71,12 @@ export interface FeedStats {
 }
 
 export const noFeeds: FeedStats = {
-  ...{ bytes: null, versions: [], fills: false, behindMs: null, lagMs: null, reads: null },
+  bytes: null,
+  versions: [],
+  fills: false,
+  behindMs: null,
+  lagMs: null,
+  reads: null,
 };
 
 /** Merges the statistics of two clients or nodes. */

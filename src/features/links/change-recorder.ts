@@ -57,8 +57,12 @@ export class ChangeRecorder implements KeyListener {
   private names: Uint8Array[] = [];
   /** One object serves all changes, as each write of a client calls this. */
   private readonly change: Mutable<KeyChange> = {
-    ...{ kind: RecordKind.key, bytes: new Uint8Array(0), start: 0, end: 0 },
-    ...{ database: 0, members: noMembers },
+    kind: RecordKind.key,
+    bytes: new Uint8Array(0),
+    start: 0,
+    end: 0,
+    database: 0,
+    members: noMembers,
   };
   private readonly waiting = new Set<() => void>();
   private hasNews = false;

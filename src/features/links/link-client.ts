@@ -126,7 +126,12 @@ export class LinkClient {
     const error = this.error ?? this.nestingError;
     const isConnected = this.session !== null;
     return {
-      ...{ name, error, share, behindEntries, keys, copies },
+      name,
+      error,
+      share,
+      behindEntries,
+      keys,
+      copies,
       state: isConnected && error === null ? this.state : 'waits',
       server: isConnected ? formatHostPort(this.session!.connection.address) : null,
       behindMs: this.behindMs,
@@ -296,7 +301,9 @@ export class LinkClient {
       reader: ownName(sharedSettings) ?? '',
       source: this.name,
       linked: this.definition.prefixes,
-      ...{ prefixes, has, copies },
+      prefixes,
+      has,
+      copies,
       from: place === undefined ? null : { cluster, at: place },
       copiesAgain: this.tooOldCount >= this.servers.length,
       bytesPerSecond: this.definition.bytesPerSecond,
@@ -452,7 +459,10 @@ export class LinkClient {
     const outcome = await this.writer.write(
       linkApplySpec,
       [
-        ...[this.name, String(batch), position, hasHomes ? JSON.stringify(homes) : ''],
+        this.name,
+        String(batch),
+        position,
+        hasHomes ? JSON.stringify(homes) : '',
         ...words.map((word) => (Array.isArray(word) ? packed(word) : (word as Buffer))),
       ],
       patienceMs,

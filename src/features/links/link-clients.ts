@@ -16,8 +16,15 @@ import { type LinkAccess, type LinkClients, NoAnswer } from './link-status.js';
 const nextServerMs = 500;
 
 const paused: Omit<LinkStatus, 'name'> = {
-  ...{ state: 'paused', error: null, server: null, share: 0, behindEntries: null },
-  ...{ behindMs: null, keys: 0, bytes: 0, copies: 0 },
+  state: 'paused',
+  error: null,
+  server: null,
+  share: 0,
+  behindEntries: null,
+  behindMs: null,
+  keys: 0,
+  bytes: 0,
+  copies: 0,
 };
 
 export type RunningLinksParts = Omit<LinkClientParts, 'onContact'>;

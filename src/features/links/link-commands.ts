@@ -178,16 +178,16 @@ const flags = [
 
 function newLinkIn(args: Args): NewLink | string {
   const found = {
-    ...{ name: args.text(3), ownName: null as string | null, servers: args.text(4) },
-    ...{
-      user: '',
-      password: '',
-      tls: false,
-      prefixes: [] as string[],
-      bytesPerSecond: 0,
-      replaces: false,
-      drops: false,
-    },
+    name: args.text(3),
+    ownName: null as string | null,
+    servers: args.text(4),
+    user: '',
+    password: '',
+    tls: false,
+    prefixes: [] as string[],
+    bytesPerSecond: 0,
+    replaces: false,
+    drops: false,
   };
   for (let at = 5; at < args.count; at += 2) {
     const flag = flags.find(([word]) => args.is(at, word));

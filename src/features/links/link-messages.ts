@@ -146,9 +146,16 @@ function read<Message extends object>(
 export function requestIn(text: string): LinkRequest | string {
   const request = read<LinkRequest>(
     {
-      ...{ reader: isName, source: isName, linked: arePrefixes, prefixes: arePrefixes },
-      ...{ from: isPosition, has: arePrefixes, copies: arePrefixes, copiesAgain: isBoolean },
-      ...{ bytesPerSecond: (found) => isNumber(found) && (found as number) >= 0, homes: areHomes },
+      reader: isName,
+      source: isName,
+      linked: arePrefixes,
+      prefixes: arePrefixes,
+      from: isPosition,
+      has: arePrefixes,
+      copies: arePrefixes,
+      copiesAgain: isBoolean,
+      bytesPerSecond: (found) => isNumber(found) && (found as number) >= 0,
+      homes: areHomes,
       lastHomeOf: optional(arePrefixes),
       takesRefused: optional(isBoolean),
     },
@@ -162,7 +169,10 @@ export function requestIn(text: string): LinkRequest | string {
 export const openedIn = (text: string): Opened | string =>
   read<Opened>(
     {
-      ...{ cluster: isCluster, isLeader: isBoolean, served: arePrefixes, moved: areHomes },
+      cluster: isCluster,
+      isLeader: isBoolean,
+      served: arePrefixes,
+      moved: areHomes,
       takesEvicted: optional(isBoolean),
       homes: optional(areHomes),
       refused: optional(areReasons),
@@ -174,8 +184,12 @@ export const openedIn = (text: string): Opened | string =>
 export const batchHeadIn = (text: string): BatchHead | string =>
   read<BatchHead>(
     {
-      ...{ at: isPlace, copying: arePrefixes, isFirst: isBoolean, share: isNumber },
-      ...{ behind: isNumber, homes: areHomes },
+      at: isPlace,
+      copying: arePrefixes,
+      isFirst: isBoolean,
+      share: isNumber,
+      behind: isNumber,
+      homes: areHomes,
     },
     text,
   );

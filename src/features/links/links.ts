@@ -218,7 +218,12 @@ export class Links {
       if (nested !== null) return nested;
     }
     const definition: LinkDefinition = {
-      ...{ servers, user, password, tls, prefixes, bytesPerSecond },
+      servers,
+      user,
+      password,
+      tls,
+      prefixes,
+      bytesPerSecond,
       // Someone may have paused it to keep keys that the other cluster does not have any more.
       isPaused: present?.isPaused ?? false,
     };
@@ -623,8 +628,16 @@ const noLink = (name: string) => `ERR there is no link '${name}'`;
 
 function unknownStatus(name: string): LinkStatus {
   return {
-    ...{ name, state: 'waits', error: 'the leader did not answer', server: null, share: 0 },
-    ...{ behindEntries: null, behindMs: null, keys: 0, bytes: 0, copies: 0 },
+    name,
+    state: 'waits',
+    error: 'the leader did not answer',
+    server: null,
+    share: 0,
+    behindEntries: null,
+    behindMs: null,
+    keys: 0,
+    bytes: 0,
+    copies: 0,
   };
 }
 

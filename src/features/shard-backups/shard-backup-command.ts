@@ -100,7 +100,8 @@ function usable({ group }: CommandParts, state: ShardState): ShardState {
 
 function shardsIn(state: ShardState) {
   return [ownShard(state), ...otherShards(state)].map(({ id, name, nodes }) => ({
-    ...{ id, name },
+    id,
+    name,
     nodes: nodes.map((node) => ({
       address: formatHostPort(node),
       tlsAddress: node.tls && formatHostPort(node.tls),

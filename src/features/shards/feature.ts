@@ -95,7 +95,12 @@ function create(host: FeatureHost): ShardParts {
     ...sharing.answers,
   };
   return {
-    ...{ log, mover, news, messages, shardName, forwarding },
+    log,
+    mover,
+    news,
+    messages,
+    shardName,
+    forwarding,
     status: () => statusOfAll(parts),
     subcommands: [
       shardCommand(parts),

@@ -46,7 +46,9 @@ export interface JoiningParts
 
 const address = z.object({ host: z.string().min(1), port: z.number().int().min(0).max(65_535) });
 const invitationShape = z.object({
-  ...{ key: z.string(), id: z.string(), name: z.string() },
+  key: z.string(),
+  id: z.string(),
+  name: z.string(),
   nodes: z.array(address.extend({ tls: address.nullable() })),
 });
 

@@ -71,7 +71,11 @@ export async function ownReport(parts: StatusParts): Promise<Questions['report']
     (maxmemory > 0 && 2 * usedBytes >= maxmemory) || (maxkeys > 0 && 2 * keys >= maxkeys);
   const awaited = state.giving === null ? [] : [state.giving.to];
   const report = {
-    ...{ slots: ownSlots(state), keys, usedBytes, maxmemory, isRestored: state.isRestored },
+    slots: ownSlots(state),
+    keys,
+    usedBytes,
+    maxmemory,
+    isRestored: state.isRestored,
     freeBytes: freeSpace(parts).freeBytes,
     indexBytes: Number(parts.sharedSettings.clusterSetting('maxmemory')) - maxmemory,
     isEvicting: policy !== 'noeviction' && evicted > 0 && isHalfFull,

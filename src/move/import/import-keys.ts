@@ -133,7 +133,10 @@ async function send(
   const { databaseOf, isAll, isWanted } = choice;
   try {
     await importFile(partsOf(file, 'imported', say, options.rate), sender, {
-      ...{ valueBytesMax, databaseOf, isWanted, takesFunctions: isAll },
+      valueBytesMax,
+      databaseOf,
+      isWanted,
+      takesFunctions: isAll,
       onGrow: () => {},
       nowMs: Date.now,
     });

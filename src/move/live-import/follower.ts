@@ -390,8 +390,12 @@ export class Follower {
       },
     });
     await importFile(this.partsOf(spool), sender, {
-      ...{ valueBytesMax, takesFunctions: false, onGrow: () => {}, nowMs: Date.now },
-      ...{ databaseOf: scope.databaseOf, isWanted: scope.isWanted },
+      valueBytesMax,
+      takesFunctions: false,
+      onGrow: () => {},
+      nowMs: Date.now,
+      databaseOf: scope.databaseOf,
+      isWanted: scope.isWanted,
     });
     await sender.end();
     copier.forgetDatabase();

@@ -173,7 +173,10 @@ class LiveImport {
       this.parts.push(
         new SourceImport({
           ...common,
-          ...{ audit, server, reader: readers[at]!, verdict: verdict.part() },
+          audit,
+          server,
+          reader: readers[at]!,
+          verdict: verdict.part(),
           replaces: options.replace === true,
           // What holds for one master of a Redis Cluster holds for all.
           mayContinue: (saved) => (answer ??= mayContinue(saved, scope, destination, options)),

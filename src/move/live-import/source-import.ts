@@ -93,7 +93,12 @@ export class SourceImport {
     const { canScanTypes } = server;
     const history = new SourceHistory(reader, source.name, progress);
     this.follower = new Follower({
-      ...{ ...common, ...options, keys, progress, cluster, from: position },
+      ...common,
+      ...options,
+      keys,
+      progress,
+      cluster,
+      from: position,
       copier: new KeyCopier({
         ...common,
         source: reader,

@@ -99,7 +99,10 @@ export class FollowerServer {
   private accept(socket: Socket): (bytes: Buffer) => void {
     const { login, note, silenceMsMax = silenceMsDefault } = this.options;
     const follower: Follower = new Follower(socket, {
-      ...{ log: this.log, login, note, silenceMsMax },
+      log: this.log,
+      login,
+      note,
+      silenceMsMax,
       admit: () => this.admit(follower),
       copy: () => this.currentCopy(),
       takeOver: (id, offset) => this.takeOver(follower, id, offset),

@@ -76,7 +76,9 @@ export class MemberChanges implements Membership {
       const { id, peerAddress } = member;
       const match = id === status.id ? status.lastLogIndex : matched.get(id);
       return {
-        ...{ id, peerAddress, staysLearner: member.staysLearner === true },
+        id,
+        peerAddress,
+        staysLearner: member.staysLearner === true,
         isSpare: learners.includes(id) && spares.includes(id),
         role:
           id === status.leader

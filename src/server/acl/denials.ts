@@ -38,7 +38,12 @@ export function execDenialText(denial: Denial): string {
 
 /** If MULTI were refused, commands that were sent with it could run outside of a transaction. */
 const allowedWhileLoading: ReadonlySet<string> = new Set([
-  ...['info', 'role', 'multi', 'discard', 'tgcache|slots', 'tgcache|forward'],
+  'info',
+  'role',
+  'multi',
+  'discard',
+  'tgcache|slots',
+  'tgcache|forward',
   ...'help info keyslot myid myshardid nodes shards slots'
     .split(' ')
     .map((name) => `cluster|${name}`),

@@ -306,7 +306,11 @@ function log(parts: AclCommandParts, args: Args, reply: ReplySink): void {
 function fieldsOfDenied(entry: AclLogEntry, nowMs: number): FieldValue {
   const { count, reason, context, object, userName: username } = entry;
   return fieldsOf({
-    ...{ count, reason, context, object, username },
+    count,
+    reason,
+    context,
+    object,
+    username,
     'age-seconds': doubleOf(Math.max(0, nowMs - entry.updatedMs) / 1000),
     'client-info': entry.client,
     'entry-id': entry.id,

@@ -88,7 +88,9 @@ const properties = new Map<string, Filter>(
 
 /** The filters in the form of SpecBase.syntax. */
 export const filterSyntax = [
-  ...['ID client-id [client-id ...]', 'NOT-ID client-id [client-id ...]', 'SKIPME <YES | NO>'],
+  'ID client-id [client-id ...]',
+  'NOT-ID client-id [client-id ...]',
+  'SKIPME <YES | NO>',
   ...[...ages.keys(), ...[...properties.keys()].flatMap((name) => [name, `NOT-${name}`])].map(
     (name) => `${name} ${name.toLowerCase()}`,
   ),

@@ -265,7 +265,9 @@ function slotMap(parts: MapParts, seen: GroupView, reply: ReplySink): void {
   const rows = served.map(({ master, range, replicas }) => [
     ...range,
     ...[master, ...replicas.filter(canServe)].map(({ host, port, id, zone }) => [
-      ...[host, port, redisNodeId(id)],
+      host,
+      port,
+      redisNodeId(id),
       // As in Valkey 9.1, clients choose near nodes by this.
       fieldsOf({ 'availability-zone': zone ?? undefined }),
     ]),

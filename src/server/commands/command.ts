@@ -113,7 +113,13 @@ function description(spec: AnySpec, name: string): FieldValue {
   // As in Redis, a command that does nothing without a subcommand has no flags of its own.
   const flags = spec.arity === -2 && subcommands.length > 0 ? [] : spec.flags;
   return [
-    ...[name, spec.arity, statuses(flags), first, last, step, statuses(spec.acl, '@')],
+    name,
+    spec.arity,
+    statuses(flags),
+    first,
+    last,
+    step,
+    statuses(spec.acl, '@'),
     setOf(tipsOf(fullName(spec))),
     setOf(keySpecs(spec)),
     subcommands.map((sub) => description(sub, fullName(sub))),
@@ -215,7 +221,10 @@ function documentation(spec: AnySpec): FieldValue {
     documentation(sub),
   ]);
   return fieldsOf({
-    ...{ summary, since, group, complexity },
+    summary,
+    since,
+    group,
+    complexity,
     arguments: unlessEmpty(parseSyntax(spec.syntax).map(documentedArgument)),
     subcommands: subcommands.length === 0 ? undefined : fieldsOf(Object.fromEntries(subcommands)),
   });

@@ -59,8 +59,12 @@ const nameRule =
   'Library names can only contain letters, numbers, or underscores(_) and must be at least one ' +
   'character long';
 const constantNames = [
-  ...['LOG_DEBUG', 'LOG_VERBOSE', 'LOG_NOTICE', 'LOG_WARNING'],
-  ...['REDIS_VERSION', 'REDIS_VERSION_NUM'],
+  'LOG_DEBUG',
+  'LOG_VERBOSE',
+  'LOG_NOTICE',
+  'LOG_WARNING',
+  'REDIS_VERSION',
+  'REDIS_VERSION_NUM',
 ];
 
 export class Functions {

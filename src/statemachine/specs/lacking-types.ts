@@ -23,7 +23,10 @@ export const indexesLevel = 7;
 
 export const lackingTypes: readonly LackingType[] = [
   {
-    ...{ name: 'search', category: 'search', prefix: 'ft.', partlyFrom: indexesLevel },
+    name: 'search',
+    category: 'search',
+    prefix: 'ft.',
+    partlyFrom: indexesLevel,
     reads:
       '_list aggregate cursor dictdump explain explaincli hybrid info profile search spellcheck ' +
       'sugget suglen syndump tagvals',
@@ -32,37 +35,50 @@ export const lackingTypes: readonly LackingType[] = [
       'synupdate',
   },
   {
-    ...{ name: 'vector sets', prefix: 'v' },
+    name: 'vector sets',
+    prefix: 'v',
     reads: 'card dim emb getattr info ismember links randmember range sim',
     writes: 'add rem setattr',
   },
   {
-    ...{ name: 'arrays', category: 'array', prefix: 'ar' },
+    name: 'arrays',
+    category: 'array',
+    prefix: 'ar',
     reads: 'count get getrange grep info lastitems len mget next op scan',
     writes: 'del delrange insert mset ring seek set',
   },
   {
-    ...{ name: 'time series', category: 'timeseries', prefix: 'ts.' },
+    name: 'time series',
+    category: 'timeseries',
+    prefix: 'ts.',
     reads: 'get info mget mrange mrevrange queryindex range revrange',
     writes: 'add alter create createrule decrby del deleterule incrby madd',
   },
   {
-    ...{ name: 'cuckoo filters', category: 'cuckoo', prefix: 'cf.' },
+    name: 'cuckoo filters',
+    category: 'cuckoo',
+    prefix: 'cf.',
     reads: 'compact count debug exists info mexists scandump',
     writes: 'add addnx del insert insertnx loadchunk reserve',
   },
   {
-    ...{ name: 'count-min sketches', category: 'cms', prefix: 'cms.' },
+    name: 'count-min sketches',
+    category: 'cms',
+    prefix: 'cms.',
     reads: 'info query',
     writes: 'incrby initbydim initbyprob merge',
   },
   {
-    ...{ name: 'top-k lists', category: 'topk', prefix: 'topk.' },
+    name: 'top-k lists',
+    category: 'topk',
+    prefix: 'topk.',
     reads: 'count info list query',
     writes: 'add incrby reserve',
   },
   {
-    ...{ name: 't-digests', category: 'tdigest', prefix: 'tdigest.' },
+    name: 't-digests',
+    category: 'tdigest',
+    prefix: 'tdigest.',
     reads: 'byrank byrevrank cdf info max min quantile rank revrank trimmed_mean',
     writes: 'add create merge reset',
   },

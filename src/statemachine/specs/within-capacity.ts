@@ -53,9 +53,17 @@ const alsoAdding: ReadonlySet<string> = new Set([
 
 /** Commands that build a value from other keys. */
 const building: ReadonlySet<string> = new Set([
-  ...['sunionstore', 'sinterstore', 'sdiffstore', 'sort'],
-  ...['zunionstore', 'zinterstore', 'zdiffstore', 'zrangestore'],
-  ...['geosearchstore', 'georadius', 'georadiusbymember'],
+  'sunionstore',
+  'sinterstore',
+  'sdiffstore',
+  'sort',
+  'zunionstore',
+  'zinterstore',
+  'zdiffstore',
+  'zrangestore',
+  'geosearchstore',
+  'georadius',
+  'georadiusbymember',
 ]);
 
 function needsMemory(spec: WriteSpec, args: Args): boolean {

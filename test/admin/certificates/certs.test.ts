@@ -71,7 +71,10 @@ describe('certificates', () => {
     const moved = await update({ subjects: [node('n1', 'b.example')] }, afterDays(200));
     expect(changes(moved)).toEqual({ ...kept, n1: 'renewed with other names' });
     expect(changes(await update({}, afterDays(250)))).toEqual({
-      ...{ ca: null, client: 'renewed', n1: null, n2: 'renewed' },
+      ca: null,
+      client: 'renewed',
+      n1: null,
+      n2: 'renewed',
     });
     expect(certificate('n2').checkIP('2001:db8::1')).toBeDefined();
   });

@@ -21,6 +21,14 @@ export const follower: NodeStatus = {
 export const leader: NodeStatus = { ...follower, node: 'n2', role: 'leader', applied: 120, lag: 0 };
 export const down: NodeStatus = {
   ...follower,
-  ...{ node: 'n3', role: 'down', leader: null, term: null, commit: null, applied: null },
-  ...{ lag: null, keys: null, memory: null, clients: null },
+  node: 'n3',
+  role: 'down',
+  leader: null,
+  term: null,
+  commit: null,
+  applied: null,
+  lag: null,
+  keys: null,
+  memory: null,
+  clients: null,
 };

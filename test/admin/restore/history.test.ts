@@ -190,8 +190,14 @@ it('the list has keys, and neither it nor the log has values or passwords', asyn
   const node = await startNode();
   const client = await node.connect();
   for (const line of [
-    ...['SELECT 2', 'MULTI', 'MSET a secret b\n secret', 'RPUSH q secret', 'EXEC', 'BLPOP q 0'],
-    ...['EVAL redis.call("DEL","secret") 1 b1 secret', 'ACL SETUSER ada on >secret'],
+    'SELECT 2',
+    'MULTI',
+    'MSET a secret b\n secret',
+    'RPUSH q secret',
+    'EXEC',
+    'BLPOP q 0',
+    'EVAL redis.call("DEL","secret") 1 b1 secret',
+    'ACL SETUSER ada on >secret',
     'CONFIG SET requirepass secret',
   ]) {
     await client.call(...line.split(' '));

@@ -20,13 +20,11 @@ afterEach(async () => {
 async function running(id: string, hello = {}) {
   const [port] = await freePorts(1);
   const transport = new TcpTransport({
-    ...{
-      nodeId: id,
-      listenHost: '127.0.0.1',
-      listenPort: port!,
-      clock: new SystemClock(),
-      secrets: [secret],
-    },
+    nodeId: id,
+    listenHost: '127.0.0.1',
+    listenPort: port!,
+    clock: new SystemClock(),
+    secrets: [secret],
   });
   const handler = new RecordingHandler(id);
   handler.hello_ = { ...handler.hello_, ...hello };
@@ -36,7 +34,9 @@ async function running(id: string, hello = {}) {
 }
 
 const memberAt = (id: string, port: number) => ({
-  ...{ id, peerAddress: `127.0.0.1:${port}`, incarnation: `incarnation of ${id}` },
+  id,
+  peerAddress: `127.0.0.1:${port}`,
+  incarnation: `incarnation of ${id}`,
 });
 
 async function living(members: Parameters<typeof livingMembers>[0], known = secret) {

@@ -11,19 +11,28 @@ import { CommandMachine } from '../../statemachine/command-machine.js';
 
 it('a restore pauses all links and keeps the rest of them', async () => {
   const link = {
-    ...{ servers: 'host:1', user: 'link', password: 'p\u00e4ss', tls: true },
-    ...{ prefixes: ['user:'], isPaused: false, bytesPerSecond: 5 },
+    servers: 'host:1',
+    user: 'link',
+    password: 'p\u00e4ss',
+    tls: true,
+    prefixes: ['user:'],
+    isPaused: false,
+    bytesPerSecond: 5,
   };
   const { machine } = new CommandMachine([['link:eu', definitionText(link)]]);
   const disk = new MemoryDisk();
   const [log, snapshots] = [new MemoryLogStore(disk), new MemorySnapshotStore(disk)];
   const done = async () => {};
   const directory = {
-    ...{ begin: done, deleteContents: done, end: done },
+    begin: done,
+    deleteContents: done,
+    end: done,
     open: async () => ({
       identity: { nodeId: 'n1', clusterId: null, incarnation: 'new', term: 0, votedFor: null },
-      ...{ beginCluster: done, close: done },
-      ...{ logStore: () => log, snapshotStore: async () => snapshots },
+      beginCluster: done,
+      close: done,
+      logStore: () => log,
+      snapshotStore: async () => snapshots,
     }),
   };
   const head = { index: machine.appliedIndex, term: 1, clusterId: 'old' } as BackupHead;

@@ -5,8 +5,13 @@ import { checkEntry, parseManifest } from '../../../src/admin/shard-backup/manif
 import { stream } from '../../harness/sim/profile.js';
 
 const shard = (name: string, first: number, last: number) => ({
-  ...{ name, id: `id-${name}`, file: `${name}.backup`, slots: [[first, last] as const] },
-  ...{ index: 7, bytes: 100, digest: 'abc' },
+  name,
+  id: `id-${name}`,
+  file: `${name}.backup`,
+  slots: [[first, last] as const],
+  index: 7,
+  bytes: 100,
+  digest: 'abc',
 });
 const [a, b] = [shard('a', 0, 99), shard('b', 100, 16_383)];
 const textOf = (shards: object[], format = 1) =>

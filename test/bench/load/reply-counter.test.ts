@@ -2,7 +2,12 @@ import { expect, it } from 'vitest';
 import { ReplyCounter } from '../../../bench/load/reply-counter.js';
 
 const replies = [
-  ...['+OK\r\n', ':-12\r\n', '$-1\r\n', '*-1\r\n', '*0\r\n', '$0\r\n\r\n'],
+  '+OK\r\n',
+  ':-12\r\n',
+  '$-1\r\n',
+  '*-1\r\n',
+  '*0\r\n',
+  '$0\r\n\r\n',
   '$12\r\n-a\r\n*3\r\n$1\r\n\r\n',
   '*3\r\n:1\r\n*2\r\n$1\r\na\r\n$-1\r\n*0\r\n',
 ];

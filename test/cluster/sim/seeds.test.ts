@@ -10,10 +10,19 @@ testSeeds(1, howMany(1, 500));
 
 itLong('each workload gets something to check', async () => {
   const report = await simulateTrouble(1, {
-    ...{ kinds: ['isolate', 'crash-leader'], faults: 2 },
+    kinds: ['isolate', 'crash-leader'],
+    faults: 2,
     profile: {
-      ...{ voters: 3, spares: 0, olderNodes: 0, clients: 2, workloads: workloadNames },
-      ...{ evicting: false, loss: 0, delayMaxMs: 3, diskMs: 2, limits: {} },
+      voters: 3,
+      spares: 0,
+      olderNodes: 0,
+      clients: 2,
+      workloads: workloadNames,
+      evicting: false,
+      loss: 0,
+      delayMaxMs: 3,
+      diskMs: 2,
+      limits: {},
     },
     settings: { 'follower-writes': 'auto' },
   });

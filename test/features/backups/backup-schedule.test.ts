@@ -67,8 +67,13 @@ function begin(): void {
   const settings = Object.entries(given).map(([name, value]) => ({ name, value, from: 'test' }));
   const log = (_: object, text: string) => logged.push(text);
   schedule = new BackupSchedule({
-    ...{ nodeId: 'n1', dataDir: dir, settings: new Settings(settings), clock },
-    ...{ group, report: group, sharedSettings: group as never },
+    nodeId: 'n1',
+    dataDir: dir,
+    settings: new Settings(settings),
+    clock,
+    group,
+    report: group,
+    sharedSettings: group as never,
     logger: { info: log, warn: log } as never,
   });
   schedule.start();

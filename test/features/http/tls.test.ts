@@ -23,8 +23,11 @@ beforeAll(async () => {
   folder = mkdtempSync(path.join(tmpdir(), 'tgcache-tls-'));
   const files = writePem(folder, { ca: authority.cert, cert: own.cert, key: own.key });
   const settings = {
-    ...{ 'tls-cert-file': files.cert, 'tls-key-file': files.key, 'tls-ca-cert-file': files.ca },
-    ...{ 'tls-auth-clients-user': 'CN', requirepass: 'secret' },
+    'tls-cert-file': files.cert,
+    'tls-key-file': files.key,
+    'tls-ca-cert-file': files.ca,
+    'tls-auth-clients-user': 'CN',
+    requirepass: 'secret',
   };
   node = await startRealNode({
     ...settings,

@@ -62,8 +62,13 @@ it('lists the busiest clients first, with everything that they report', async ()
   const { total, found, clients: rows, silent } = await clients();
   expect([total, found, silent]).toEqual([3, 3, []]);
   expect(rows[0]).toMatchObject({
-    ...{ node: 'n1', name: 'busy', user: 'default', library: 'mine 1.2', tracks: true },
-    ...{ database: 2, subscriptions: 2 },
+    node: 'n1',
+    name: 'busy',
+    user: 'default',
+    library: 'mine 1.2',
+    tracks: true,
+    database: 2,
+    subscriptions: 2,
   });
   expect(rows[0]!.perSecond).toBeCloseTo(200 / seconds, 0);
   expect(rows.find(({ name }) => name === '<b>"calm"')?.perSecond).toBe(0);
@@ -83,8 +88,15 @@ it('leaves out the users of the console', async () => {
 
 it('lists a few hundred of ten thousand clients without delaying the others', async () => {
   const link = {
-    ...{ takesLate: false, inputBytes: 0, inputBufferBytes: 0, unsentBytes: 0 },
-    ...{ hasInputRoom: true, send() {}, next() {}, end() {}, close() {} },
+    takesLate: false,
+    inputBytes: 0,
+    inputBufferBytes: 0,
+    unsentBytes: 0,
+    hasInputRoom: true,
+    send() {},
+    next() {},
+    end() {},
+    close() {},
   };
   const many = Array.from({ length: 10_000 }, () => node.server.connections.admit(link, {}));
   await clients();
@@ -97,8 +109,16 @@ it('lists a few hundred of ten thousand clients without delaying the others', as
 
 it('adds the clients of other nodes, unless their report is invalid', async () => {
   const row = {
-    ...{ id: 7, name: 'far', address: '10.0.0.7:1', user: 'app', library: '', since: 5 },
-    ...{ perSecond: 9000, tracks: false, database: 0, subscriptions: 0 },
+    id: 7,
+    name: 'far',
+    address: '10.0.0.7:1',
+    user: 'app',
+    library: '',
+    since: 5,
+    perSecond: 9000,
+    tracks: false,
+    database: 0,
+    subscriptions: 0,
   };
   const answers = new Map<string, unknown>([
     ['n2', { total: 20_000, found: 20_000, clients: [row, { id: 8 }] }],

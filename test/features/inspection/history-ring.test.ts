@@ -7,8 +7,17 @@ import { inspectionLimits } from '../../../src/features/inspection/limits.js';
 import { itLong } from '../../harness/quick.js';
 
 const change = (hash: number, index: number, timeMs: number): RecordedEvent => ({
-  ...{ hash, tail: -7, database: 15, index, place: 1, timeMs },
-  ...{ event: 120, command: 1000, isNew: true, sender: 77, node: 255 },
+  hash,
+  tail: -7,
+  database: 15,
+  index,
+  place: 1,
+  timeMs,
+  event: 120,
+  command: 1000,
+  isNew: true,
+  sender: 77,
+  node: 255,
 });
 
 describe('the ring of changes', () => {

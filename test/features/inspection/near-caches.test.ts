@@ -73,7 +73,11 @@ it('are listed by name, with their keys and invalidations', async () => {
       prefixes: [],
       told: 2,
       lastTold: [{ key: 'price%3A1', why: 'changed', timeMs }],
-      ...{ bytes: null, versions: [], fills: false, behindMs: null, reads: null },
+      bytes: null,
+      versions: [],
+      fills: false,
+      behindMs: null,
+      reads: null,
     },
     expect.objectContaining({
       name: 'flags',

@@ -232,10 +232,13 @@ describe('names', () => {
     const node = await startNode(set);
     await run(
       node,
-      ...['ACL SETUSER ann on >pw ~own* +@all -xinfo', 'ACL SETUSER monitoring on >pw +info'],
+      'ACL SETUSER ann on >pw ~own* +@all -xinfo',
+      'ACL SETUSER monitoring on >pw +info',
       'ACL SETUSER names on >pw +info %R~* +type +xinfo|groups',
-      ...[...left('own', 1), ...left('secret', 2)],
-      ...['XGROUP CREATE own:s secret $ MKSTREAM', 'XADD own:s * a 1'],
+      ...left('own', 1),
+      ...left('secret', 2),
+      'XGROUP CREATE own:s secret $ MKSTREAM',
+      'XADD own:s * a 1',
       'XGROUP CREATE own:t secret $ MKSTREAM',
     );
     await wait(node, 'BLPOP secret:1 own:1 0');

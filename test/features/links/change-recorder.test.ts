@@ -11,7 +11,10 @@ it('leaves out expired fields, also while another command makes room', async () 
   const { sharedSettings } = node.parts;
   const keyLog = new KeyLog(null, () => {});
   const recorder = new ChangeRecorder({
-    ...{ group, sharedSettings, listeners: new KeyListeners(group), keyLog },
+    group,
+    sharedSettings,
+    listeners: new KeyListeners(group),
+    keyLog,
     clock: { nextIteration: () => {} },
   });
   await sharedSettings.changeSettings([['link-reader:us', '{"k:":0}']]);

@@ -21,8 +21,16 @@ it.each<[string, Bounds]>(
 
 const repointed = [...pair, 'remove b a', 'add b c replace', 'sync b c', 'add c b', 'sync c b'];
 const passedOn = [
-  ...[...pair, 'add c b', 'sync c b', 'home a b', 'sync b a', 'home b c', 'sync c b'],
-  ...['remove b c', 'remove b a unheard', 'add b a replace'],
+  ...pair,
+  'add c b',
+  'sync c b',
+  'home a b',
+  'sync b a',
+  'home b c',
+  'sync c b',
+  'remove b c',
+  'remove b a unheard',
+  'add b a replace',
 ];
 
 /** Lets a cluster take the home of any reader for one of its own history. */
@@ -35,16 +43,23 @@ const trusting: Rules['called'] = (standing, caller, newLine) => {
 /** Each begins near its fault, so that few states are needed. */
 const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
   'epochs of different lines are compared': {
-    ...{ start: [...repointed, 'write a', 'home c b', 'sync b c'], orders: 0, fault: /lost/ },
+    start: [...repointed, 'write a', 'home c b', 'sync b c'],
+    orders: 0,
+    fault: /lost/,
     mistake: { called: trusting },
   },
   'a cluster without a line believes any reader': {
-    ...{ start: [...repointed, 'write a', 'home c b', 'sync b c'], orders: 0, fault: /lost/ },
+    start: [...repointed, 'write a', 'home c b', 'sync b c'],
+    orders: 0,
+    fault: /lost/,
     isUpgraded: true,
     mistake: { called: trusting },
   },
   'a pending cluster begins a line for its reader': {
-    ...{ start: ['add b a', 'add c b'], orders: 0, only: /^home/, fault: /refused/ },
+    start: ['add b a', 'add c b'],
+    orders: 0,
+    only: /^home/,
+    fault: /refused/,
     mistake: {
       called(standing, caller, line) {
         const home = lines.isPending(standing.home) ? null : standing.home;
@@ -53,21 +68,31 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     },
   },
   'a link replaces keys that were written while it was added': {
-    ...{ start: none, orders: 1, fault: /lost/ },
+    start: none,
+    orders: 1,
+    fault: /lost/,
     mistake: { added: (standing, source, theirs) => lines.added(standing, source, theirs, true) },
   },
   'a cluster forgets the epoch of a line that it leaves': {
-    ...{ start: passedOn, orders: 0, fault: /two homes/ },
+    start: passedOn,
+    orders: 0,
+    fault: /two homes/,
     mistake: { copied: (standing, sent) => lines.copied({ ...standing, past: {} }, sent) },
   },
   'a home without links forgets its role': {
-    ...{ start: [...pair, 'remove a b'], orders: 0, only: /^home/, fault: /refused/ },
+    start: [...pair, 'remove a b'],
+    orders: 0,
+    only: /^home/,
+    fault: /refused/,
     mistake: {
       called: (standing, caller, line) => lines.called({ ...standing, past: {} }, caller, line),
     },
   },
   'news grants the role of the home': {
-    ...{ start: pair, orders: 1, only: /^home/, fault: /lost/ },
+    start: pair,
+    orders: 1,
+    only: /^home/,
+    fault: /lost/,
     mistake: {
       called(standing, caller, line) {
         const next = lines.called(standing, caller, line);
@@ -76,20 +101,32 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     },
   },
   'FORCE adds 1 to the epoch': {
-    ...{ start: [...star, 'home a b', 'sync b a'], orders: 1, only: /^force c/, fault: /refused/ },
+    start: [...star, 'home a b', 'sync b a'],
+    orders: 1,
+    only: /^force c/,
+    fault: /refused/,
     mistake: { forced: (standing, _, line) => lines.forced(standing, 0, line) },
   },
   'a position counts although others have written the keys': {
-    ...{ start: [...pair, 'force b'], orders: 1, only: /^force/, fault: /keys differ/ },
+    start: [...pair, 'force b'],
+    orders: 1,
+    only: /^force/,
+    fault: /keys differ/,
     mistake: { continues: () => true },
   },
   'a late batch counts although the homes have changed': {
-    ...{ start: [...chain, 'remove c b', 'add c a replace'], orders: 1 },
-    ...{ only: /^remove c a$/, fault: /lost/ },
+    start: [...chain, 'remove c b', 'add c a replace'],
+    orders: 1,
+    only: /^remove c a$/,
+    fault: /lost/,
     mistake: { basisOf: () => '' },
   },
   'a home of 0.5.0 gives itself a line': {
-    ...{ start: star, orders: 1, only: /^force/, isUpgraded: true, fault: /refused/ },
+    start: star,
+    orders: 1,
+    only: /^force/,
+    isUpgraded: true,
+    fault: /refused/,
     mistake: {
       called(standing, caller, line) {
         const { own, home } = standing;

@@ -92,8 +92,15 @@ it('a former home of 0.4.0 gets only the changes since the move', async () => {
   await until(() => isHome(us));
   await us.command('SET', 'k:after', 'v');
   const request: LinkRequest = {
-    ...{ reader: 'eu', source: 'us', linked: ['k:'], prefixes: ['k:'], from: null, has: [] },
-    ...{ copies: [], copiesAgain: false, bytesPerSecond: 0 },
+    reader: 'eu',
+    source: 'us',
+    linked: ['k:'],
+    prefixes: ['k:'],
+    from: null,
+    has: [],
+    copies: [],
+    copiesAgain: false,
+    bytesPerSecond: 0,
     homes: { 'k:': { home: 'us', epoch: 2, via: [], isLast: true } },
   };
   const client = await us.connect();

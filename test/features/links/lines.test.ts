@@ -268,7 +268,9 @@ it('a change in a new cluster gets a line, although the level was not applied ye
     return { reply: 'OK' };
   };
   const changes = new LinkChanges({
-    ...{ group, logWriter: { write }, sharedSettings: { clusterSetting: () => null } },
+    group,
+    logWriter: { write },
+    sharedSettings: { clusterSetting: () => null },
     chance: { bytes: () => Uint8Array.of(0xab) },
   } as never);
   expect(await changes.change(() => [['link-home:k', changes.newLine() ?? 'none']])).toBeNull();

@@ -183,7 +183,9 @@ it('sends a command only to a node that answers, and says whether it was sent', 
   node = await startNode();
   const others = [new FakeHome(6001), new FakeHome(6002)];
   const access = {
-    ...{ user: '', password: '', tls: false },
+    user: '',
+    password: '',
+    tls: false,
     servers: others.map(({ port }) => `127.0.0.1:${port}`).join(),
   };
   const [paused, working] = others as [FakeHome, FakeHome];

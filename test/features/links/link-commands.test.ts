@@ -24,8 +24,16 @@ beforeEach(async () => void (await redis.flushall()));
 const link = (...words: string[]) => redis.call('TGCACHE', 'LINK', ...words);
 
 const request: LinkRequest = {
-  ...{ reader: 'us', source: 'eu', linked: ['a:', 'b:'], prefixes: ['a:', 'b:'], from: null },
-  ...{ has: [], copies: [], copiesAgain: false, bytesPerSecond: 0, homes: {} },
+  reader: 'us',
+  source: 'eu',
+  linked: ['a:', 'b:'],
+  prefixes: ['a:', 'b:'],
+  from: null,
+  has: [],
+  copies: [],
+  copiesAgain: false,
+  bytesPerSecond: 0,
+  homes: {},
 };
 
 async function open(asked: Partial<LinkRequest> = {}, client = reader) {
@@ -197,7 +205,12 @@ it('changes links only for users that may write all their keys', async () => {
   onTestFinished(() => client.disconnect());
   const change = (...words: string[]) => client.call('TGCACHE', 'LINK', ...words);
   const add = (...prefixes: string[]) => [
-    ...['ADD', 'sa', 'host:1', 'DROP', 'REPLACE', ...prefixes.flatMap((one) => ['PREFIX', one])],
+    'ADD',
+    'sa',
+    'host:1',
+    'DROP',
+    'REPLACE',
+    ...prefixes.flatMap((one) => ['PREFIX', one]),
   ];
   const denied = /^NOPERM the user 'operator' may not write all keys that begin with 'g:'/;
   await redis.set('g:1', 'x');
@@ -207,7 +220,9 @@ it('changes links only for users that may write all their keys', async () => {
   await link(...add('f:', 'g:'));
   for (const words of [
     ...['PAUSE', 'RESUME', 'COPY', 'REMOVE'].map((what) => [what, 'sa']),
-    ...[add('f:'), ['HOME', 'g:', 'eu'], ['HOME', 'g:', 'eu', 'FORCE', 'INCOMPLETE']],
+    add('f:'),
+    ['HOME', 'g:', 'eu'],
+    ['HOME', 'g:', 'eu', 'FORCE', 'INCOMPLETE'],
   ]) {
     await expect(change(...words), words.join(' ')).rejects.toThrow(denied);
   }

@@ -212,8 +212,16 @@ it('bring what consumer groups of long streams have delivered', async () => {
   await there.xgroup('CREATE', key, name, '0');
   const read = (consumer: string, ...options: string[]) =>
     there.call(
-      ...['XREADGROUP', 'GROUP', name, consumer, 'COUNT', '1', ...options],
-      ...['STREAMS', key, '>'],
+      'XREADGROUP',
+      'GROUP',
+      name,
+      consumer,
+      'COUNT',
+      '1',
+      ...options,
+      'STREAMS',
+      key,
+      '>',
     );
   const groups = async (client: Redis) => {
     if ((await client.exists(key)) === 0) return null;

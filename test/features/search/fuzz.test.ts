@@ -8,8 +8,27 @@ import { Dice, times } from './searches.js';
 
 const pieces = [
   ...'()[]{}|-*@:$"\'\\%~=>;,. \r\n\0\xff\xc3',
-  ...['', '=>', '$q', '@v', '@n', '@g:{', 'KNN', 'inf', '1e999', '0', '9'.repeat(19), '$..*'],
-  ...['AS', 'LIMIT', 'RETURN', 'SORTBY', 'WITHSCORES', '__proto__', 'GEOFILTER', 'ismissing(', '+'],
+  '',
+  '=>',
+  '$q',
+  '@v',
+  '@n',
+  '@g:{',
+  'KNN',
+  'inf',
+  '1e999',
+  '0',
+  '9'.repeat(19),
+  '$..*',
+  'AS',
+  'LIMIT',
+  'RETURN',
+  'SORTBY',
+  'WITHSCORES',
+  '__proto__',
+  'GEOFILTER',
+  'ismissing(',
+  '+',
 ];
 const stages =
   '* LOAD 2 t $.g GROUPBY 1 @g REDUCE AVG 1 n AS m FILTER !(@m>3&&@g=="a")||@m<1 ' +

@@ -28,7 +28,10 @@ const coordinateByBlob = new Map(
 
 export function definitionOf(type: KeyType): string[] {
   const fields = [
-    ...['t TEXT INDEXEMPTY', 'g TAG INDEXEMPTY', 'n NUMERIC', 'p GEO'],
+    't TEXT INDEXEMPTY',
+    'g TAG INDEXEMPTY',
+    'n NUMERIC',
+    'p GEO',
     ...vectorEntries.map(
       ([name, of]) => `${name} VECTOR FLAT 6 TYPE ${of} DIM 3 DISTANCE_METRIC L2`,
     ),

@@ -54,8 +54,10 @@ it('a user, a token and a setting hold in all shards when the reply comes', asyn
   expect(await limits(a)).toEqual(['max-ttl', '60', 'maxkeys', '0']);
   expect(await limits(b)).toEqual(['max-ttl', '60', 'maxkeys', '7']);
   expect(await statusAt(b.leader)).toMatchObject({
-    ...{ sharesUsers: true, orderingShard: 'a' },
-    ...{ blockedUsers: [], differentUsers: [] },
+    sharesUsers: true,
+    orderingShard: 'a',
+    blockedUsers: [],
+    differentUsers: [],
   });
 });
 
@@ -240,7 +242,9 @@ itLong(
     await b.leader.command('CONFIG', 'SET', 'notify-keyspace-events', 'Ex');
     await expect(shard(a, 'BLOCK', 'app')).rejects.toThrow('shard share');
     const changes = {
-      ...{ name: 'b', added: ['the user reader'], removed: ['the user stranger'] },
+      name: 'b',
+      added: ['the user reader'],
+      removed: ['the user stranger'],
       replaced: ['the setting notify-keyspace-events', 'the user app'],
     };
     expect(await json(a, 'SHARE', 'DRYRUN')).toEqual({ wasShared: false, shards: [changes] });

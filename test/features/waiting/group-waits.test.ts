@@ -22,8 +22,17 @@ beforeEach(async () => {
 
 const read = (nth: number, ms = 0, id = '>') =>
   consumers[nth]!.call(
-    ...['XREADGROUP', 'GROUP', 'g', `c${nth}`, 'COUNT', '1', 'BLOCK', String(ms)],
-    ...['STREAMS', 's', id],
+    'XREADGROUP',
+    'GROUP',
+    'g',
+    `c${nth}`,
+    'COUNT',
+    '1',
+    'BLOCK',
+    String(ms),
+    'STREAMS',
+    's',
+    id,
   );
 
 async function areWaiting(count: number): Promise<void> {
@@ -47,7 +56,9 @@ it('gives each entry to the consumer that waited longest', async () => {
   for (const id of ['1-0', '2-0', '3-0']) await writer.xadd('s', id, 'f', 'v');
   expect(await Promise.all(answers)).toEqual([entry('1-0'), entry('2-0'), entry('3-0')]);
   expect(await writer.xpending('s', 'g')).toEqual([
-    ...[3, '1-0', '3-0'],
+    3,
+    '1-0',
+    '3-0',
     ['c0', 'c1', 'c2'].map((name) => [name, '1']),
   ]);
   expect(await read(0, 1)).toBe(null);
@@ -92,8 +103,17 @@ it('are not all checked for each entry', async () => {
   const others = Array.from({ length: 30 }, () => node.ioredis());
   const wait = (client: Redis, nth: number) =>
     client.call(
-      ...['XREADGROUP', 'GROUP', 'g', `other${nth}`, 'COUNT', '1'],
-      ...['BLOCK', '0', 'STREAMS', 's', '>'],
+      'XREADGROUP',
+      'GROUP',
+      'g',
+      `other${nth}`,
+      'COUNT',
+      '1',
+      'BLOCK',
+      '0',
+      'STREAMS',
+      's',
+      '>',
     );
   const answers = others.map(wait);
   await areWaiting(others.length);

@@ -456,7 +456,10 @@ describe('what no node can take back', () => {
 describe('TGCACHE ONCE with a command that waits', () => {
   let session: string;
   const once = (number: number, ...words: string[]) => [
-    ...['TGCACHE', 'ONCE', session, String(number)],
+    'TGCACHE',
+    'ONCE',
+    session,
+    String(number),
     ...words,
   ];
 

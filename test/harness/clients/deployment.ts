@@ -28,8 +28,10 @@ export async function deploy(scheme: Scheme, dir: string): Promise<Deployment> {
   const cluster = await TestCluster.start({
     dir: nodes,
     set: [
-      ...[`tls-cert-file=${cert}`, `tls-key-file=${key}`],
-      ...[`tls-ca-cert-file=${ca}`, 'tls-auth-clients=no'],
+      `tls-cert-file=${cert}`,
+      `tls-key-file=${key}`,
+      `tls-ca-cert-file=${ca}`,
+      'tls-auth-clients=no',
     ],
     env: (at) => ({ TGCACHE_TLS_PORT: String(ports[at]) }),
   });

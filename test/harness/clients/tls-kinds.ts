@@ -107,8 +107,10 @@ function nodeRedisKinds({ files, portOf }: TlsPorts): readonly ClientKind[] {
 
 function redisPyKinds({ files, portOf }: TlsPorts): readonly ClientKind[] {
   const tls = {
-    ...{ ssl: true, ssl_ca_certs: files.ca },
-    ...{ ssl_certfile: files.cert, ssl_keyfile: files.key },
+    ssl: true,
+    ssl_ca_certs: files.ca,
+    ssl_certfile: files.cert,
+    ssl_keyfile: files.key,
   };
   const at = (port: number) => ({ host: '127.0.0.1', port: portOf(port) });
   return [

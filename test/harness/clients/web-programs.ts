@@ -57,7 +57,8 @@ export function springBoot(deployment: Deployment): Promise<WebProgram> {
   return WebProgram.start('java', [
     ...javaTrust(deployment),
     ...['-jar', javaProgram, '--server.address=127.0.0.1', '--server.port=0'],
-    ...[`--urls=${urlsOf(deployment)}`, `--spring.data.redis.cluster.nodes=${nodes}`],
+    `--urls=${urlsOf(deployment)}`,
+    `--spring.data.redis.cluster.nodes=${nodes}`,
     `--spring.data.redis.ssl.enabled=${deployment.scheme === 'rediss'}`,
   ]);
 }

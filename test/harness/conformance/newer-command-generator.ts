@@ -32,8 +32,14 @@ const ofHashes: readonly Maker[] = [
 const entryId = (draw: Draw) => `${1 + draw.below(12)}-0`;
 const consumer = (draw: Draw) => draw.of(['al', 'bo']);
 const read = (draw: Draw, ...options: string[]) => [
-  ...['XREADGROUP', 'GROUP', 'g', consumer(draw), ...options],
-  ...['STREAMS', 'x', draw.of(['>', '>', '>', '0'])],
+  'XREADGROUP',
+  'GROUP',
+  'g',
+  consumer(draw),
+  ...options,
+  'STREAMS',
+  'x',
+  draw.of(['>', '>', '>', '0']),
 ];
 /** Only released entries are idle for so long. */
 const long = '1000000';

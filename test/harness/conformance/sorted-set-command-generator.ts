@@ -10,8 +10,26 @@ const longMember = 'm'.repeat(65);
  * same in both. There is no -0, which Redis sorts like 0.
  */
 const scores = [
-  ...['0', '1', '1', '2', '-2', '3', '1.5', '-0.25', '100', '5000000000', '9007199254740992'],
-  ...['inf', '-inf', '+Infinity', '1e3', '.5', '5.', '0x10', '-1e-3000', '1e400'],
+  '0',
+  '1',
+  '1',
+  '2',
+  '-2',
+  '3',
+  '1.5',
+  '-0.25',
+  '100',
+  '5000000000',
+  '9007199254740992',
+  'inf',
+  '-inf',
+  '+Infinity',
+  '1e3',
+  '.5',
+  '5.',
+  '0x10',
+  '-1e-3000',
+  '1e400',
 ];
 const badNumbers = ['x', '', 'nan', '1 ', ' 1', '--1', '1,5', '1e', '0x'];
 const integers = ['0', '1', '-1', '2', '-2', '3', '-4', '100', '-100'];
@@ -103,7 +121,11 @@ export class SortedSetCommandGenerator {
       ? ['ZREVRANGE', key(), this.integer(), this.integer(), ...options()]
       : [
           this.pick(['ZRANGEBYSCORE', 'ZREVRANGEBYSCORE']),
-          ...[key(), this.limit(), this.limit(), ...options(), ...options()],
+          key(),
+          this.limit(),
+          this.limit(),
+          ...options(),
+          ...options(),
         ];
   }
 

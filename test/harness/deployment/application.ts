@@ -23,7 +23,10 @@ function connect(): Redis | Cluster {
     });
   }
   return new Redis({
-    ...{ ...login, sentinels: [address], name: 'tgcache', sentinelPassword: password },
+    ...login,
+    sentinels: [address],
+    name: 'tgcache',
+    sentinelPassword: password,
     ...(tls && { sentinelTLS: tls, enableTLSForSentinelMode: true }),
   });
 }

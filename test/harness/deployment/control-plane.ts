@@ -16,7 +16,9 @@ export async function openWithHelm(): Promise<Sandbox> {
   await box.run('tgcache-node certs --dir pki api=127.0.0.1');
   const token = randomUUID();
   const config = {
-    ...{ apiVersion: 'v1', kind: 'Config', 'current-context': 'test' },
+    apiVersion: 'v1',
+    kind: 'Config',
+    'current-context': 'test',
     clusters: [{ name: 'test', cluster: { server, 'certificate-authority': ca } }],
     users: [{ name: 'test', user: { token } }],
     contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],

@@ -19,7 +19,8 @@ export async function startStore(box: Sandbox, port = 9000, ...flags: string[]):
   await box.run('mkdir -p store/bucket');
   await box.start(`store-${port}`, [
     `'${newRclone}' serve s3 ./store --addr 127.0.0.1:${port} --auth-key test-id,test-key`,
-    ...['--dir-cache-time 0', ...flags],
+    '--dir-cache-time 0',
+    ...flags,
   ]);
   const endpoint = { RCLONE_CONFIG_STORE_ENDPOINT: `http://127.0.0.1:${port}` };
   await box.until('rclone lsf store:bucket', { ...storeVariables, ...endpoint });

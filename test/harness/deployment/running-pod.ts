@@ -16,8 +16,17 @@ import { root, type Variables } from './sandbox.js';
 export type Api = <T>(path: string, method?: string, body?: object) => Promise<T>;
 
 const systemFolders = [
-  ...['/usr', '/bin', '/lib', '/lib64', '/etc', '/dev', '/proc', path.resolve('bin')],
-  ...[root, realpathSync(`${root}/node_modules`), path.resolve(process.execPath, '../..')],
+  '/usr',
+  '/bin',
+  '/lib',
+  '/lib64',
+  '/etc',
+  '/dev',
+  '/proc',
+  path.resolve('bin'),
+  root,
+  realpathSync(`${root}/node_modules`),
+  path.resolve(process.execPath, '../..'),
 ].filter(existsSync);
 
 /** Replaces $(NAME) and $$ as Kubernetes does. */

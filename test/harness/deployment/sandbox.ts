@@ -69,8 +69,14 @@ export class Sandbox {
   attempt(line: string, env: Variables = {}): Promise<Outcome> {
     const spaces = `/proc/${this.holder.pid}/ns`;
     const args = [
-      ...[`--target=${this.holder.pid}`, '--user', '--net', '--mount', '--preserve-credentials'],
-      ...[`--pid=${spaces}/pid_for_children`, 'env', `--chdir=${this.dir}`],
+      `--target=${this.holder.pid}`,
+      '--user',
+      '--net',
+      '--mount',
+      '--preserve-credentials',
+      `--pid=${spaces}/pid_for_children`,
+      'env',
+      `--chdir=${this.dir}`,
       ...['bash', '--norc', '-eo', 'pipefail', '-c', line],
     ];
     const options = { env: { ...this.env, ...env }, maxBuffer: 1 << 26 };

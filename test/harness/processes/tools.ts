@@ -47,11 +47,13 @@ const tools = {
   'redis-server': [apt('redis-server'), 'redis-server', '--version'],
   'redis-8': [
     `micromamba create --prefix ./${redis8Folder} --channel conda-forge redis-server=8.8`,
-    ...[redis8, '--version'],
+    redis8,
+    '--version',
   ],
   'valkey-9': [
     `micromamba create --prefix ./${valkey9Folder} --channel conda-forge valkey-server=9.1`,
-    ...[valkey9, '--version'],
+    valkey9,
+    '--version',
   ],
   'redis-cli': [apt('redis-tools'), 'redis-cli', '--version'],
   'redis-benchmark': [apt('redis-tools'), 'redis-benchmark', '--version'],

@@ -57,7 +57,10 @@ export class Cluster {
     const id = `n${nodes.length + 1}`;
     const node = new ScenarioNode(id, {
       features: this.options.features,
-      ...{ scenario, links, seed, port: this.basePort + nodes.length },
+      scenario,
+      links,
+      seed,
+      port: this.basePort + nodes.length,
       given: { ...(typeof set === 'function' ? set(id) : set), ...given },
     });
     if (level !== undefined) node.sim.level = level;

@@ -53,7 +53,11 @@ export class ScenarioNode extends TestNode {
         scheduler.fail(new Error(`${text}: ${fields.error}`));
     });
     this.sim = new SimNode(id, {
-      ...{ scheduler, logger, network: links.network, rate: 1, diskMs: 1 },
+      scheduler,
+      logger,
+      network: links.network,
+      rate: 1,
+      diskMs: 1,
       clients: { wires, region: this.region },
       features,
       random: stream(seed, port),

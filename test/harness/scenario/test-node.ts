@@ -151,7 +151,8 @@ export const faultTexts: readonly string[] = [faultLogText, 'HTTP port', 'client
 
 export function asFlags(given: Given) {
   return Object.entries(given).map(([name, value]) => ({
-    ...{ name, value: String(value) },
+    name,
+    value: String(value),
     from: 'the test',
   }));
 }

@@ -16,8 +16,14 @@ type Row = readonly [
  */
 function operation([process, kind, call, end, result, value, expected]: Row): Operation {
   return {
-    ...{ process, key: 'k', kind, call, return: end },
-    ...{ result: result ?? null, value: value ?? '', expected: expected ?? '' },
+    process,
+    key: 'k',
+    kind,
+    call,
+    return: end,
+    result: result ?? null,
+    value: value ?? '',
+    expected: expected ?? '',
   };
 }
 

@@ -39,7 +39,12 @@ export interface SimNodeConfig {
 export function nodeConfig({ id, initial, join, isSpare, settings }: SimNodeConfig): NodeConfig {
   const address = (port: number) => ({ host: id, port });
   return {
-    ...{ id, dataDir: id, join, isSpare, isLearner: false, settings },
+    id,
+    dataDir: id,
+    join,
+    isSpare,
+    isLearner: false,
+    settings,
     clientListen: address(clientPort),
     peerListen: address(1),
     httpListen: null,

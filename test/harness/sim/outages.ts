@@ -48,7 +48,8 @@ export function outageProfileOf(
   const random = stream(seed, 9);
   const voters = [1, 3, 3, 3, 3, 5][random(6)]!;
   const settings = {
-    ...{ 'election-timeout-ms': '1000', 'heartbeat-interval-ms': '100' },
+    'election-timeout-ms': '1000',
+    'heartbeat-interval-ms': '100',
     'read-consistency': reads[random(reads.length)]!,
   };
   // With other rates the wall clocks would all be wrong after days.

@@ -88,9 +88,20 @@ export function profileOf(seed: number): Profile {
 export function quietProfile(seed: number): Profile {
   return {
     ...profileOf(seed),
-    ...{ voters: 3, spares: 0, olderNodes: 0, clients: 0, workloads: [] },
-    ...{ evicting: false, wildWalls: false },
-    ...{ loss: 0, duplicate: 0, delayMaxMs: 3, diskMs: 2, settings: {}, limits: {}, faults: [] },
+    voters: 3,
+    spares: 0,
+    olderNodes: 0,
+    clients: 0,
+    workloads: [],
+    evicting: false,
+    wildWalls: false,
+    loss: 0,
+    duplicate: 0,
+    delayMaxMs: 3,
+    diskMs: 2,
+    settings: {},
+    limits: {},
+    faults: [],
   };
 }
 
@@ -166,8 +177,16 @@ function rushed(profile: Profile, random: Random): Profile {
   }));
   return {
     ...profile,
-    ...{ voters: 3, spares: 0, clients: 5, thinkMs: 9, pipelineMax: 2, patienceMs: 150 },
-    ...{ loss: 0, delayMaxMs: 3, diskMs: 2, faults },
+    voters: 3,
+    spares: 0,
+    clients: 5,
+    thinkMs: 9,
+    pipelineMax: 2,
+    patienceMs: 150,
+    loss: 0,
+    delayMaxMs: 3,
+    diskMs: 2,
+    faults,
     settings: { ...profile.settings, ...(slow ? { 'read-consistency': 'lease-all' } : {}) },
     limits: {
       ...profile.limits,
@@ -261,7 +280,10 @@ function limitsOf(random: Random): Record<string, number> {
     searchStepsPerMs: 4,
     bytesFreedPerEntry: 1,
     pacedBytesMin: 1000,
-    ...{ pagedEntryBytesMin: 1, entryPageBytes: 1000, entryPoisonBytes: 1000, entryPagesMax: 50 },
+    pagedEntryBytesMin: 1,
+    entryPageBytes: 1000,
+    entryPoisonBytes: 1000,
+    entryPagesMax: 50,
     ...(random(2) === 0 ? { ...tinyPages, compactionStepsMax: pick(100, 20_000, 200_000) } : {}),
     healthPeriodMs: pick(20, nodeLimits.healthPeriodMs),
   };

@@ -41,9 +41,11 @@ export class ReadsAfterEnd {
     const consistency = consistencies[random(consistencies.length)]!;
     const quiet: Profile = {
       ...quietProfile(seed),
-      ...{ voters: [3, 3, 5][random(3)]!, driftPpm: 50 },
+      voters: [3, 3, 5][random(3)]!,
+      driftPpm: 50,
       settings: {
-        ...{ 'election-timeout-ms': '100', 'heartbeat-interval-ms': '20' },
+        'election-timeout-ms': '100',
+        'heartbeat-interval-ms': '20',
         'read-consistency': consistency,
       },
     };

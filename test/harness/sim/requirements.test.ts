@@ -10,8 +10,12 @@ describe('the simulator', () => {
   itLong('requirement 62: the same seed has the same trace', async () => {
     const change = (profile: Profile) => ({
       ...profile,
-      ...{ workloads: workloadNames, olderNodes: 0, faultsMs: 1200 },
-      ...{ voters: 3, clients: 2, limits: {} },
+      workloads: workloadNames,
+      olderNodes: 0,
+      faultsMs: 1200,
+      voters: 3,
+      clients: 2,
+      limits: {},
     });
     const first = await simulate(17, { change });
     expect(await simulate(17, { change })).toEqual(first);
@@ -33,9 +37,17 @@ describe('the simulator', () => {
 describe('tests of the tests', () => {
   /** Sessions are not used here. A snapshot must also hold the shared settings. */
   const asked = [
-    ...['vote not synced', 'ack before fsync', 'old-term commit by count', 'read without a round'],
-    ...['round id reused', 'truncate on any append', 'last term ignored', 'two changes at once'],
-    ...['snapshot without configuration', 'TTL by local clock', 'waiter by index only'],
+    'vote not synced',
+    'ack before fsync',
+    'old-term commit by count',
+    'read without a round',
+    'round id reused',
+    'truncate on any append',
+    'last term ignored',
+    'two changes at once',
+    'snapshot without configuration',
+    'TTL by local clock',
+    'waiter by index only',
     'settings left out of the snapshot',
   ];
 

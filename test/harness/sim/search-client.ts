@@ -17,7 +17,9 @@ const create = `FT.CREATE found PREFIX 1 found: SCHEMA ${schema}`.split(' ');
 /** Each of these finds all keys. */
 const queries = ['@n:[0 +inf]', '@parity:{0|1}', '*=>[KNN 5 @v $q]'];
 const searchOf = (query: string) => [
-  ...['FT.SEARCH', 'found', query],
+  'FT.SEARCH',
+  'found',
+  query,
   ...'RETURN 1 n PARAMS 2 q AAAA DIALECT 2 TIMEOUT 0'.split(' '),
 ];
 

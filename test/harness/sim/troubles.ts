@@ -17,8 +17,15 @@ export interface Trouble {
 
 /** Many impatient clients. When a paused leader resumes, the others have already continued. */
 export const busy = {
-  ...{ voters: 3, spares: 0, clients: 8, thinkMs: 4, pipelineMax: 2, patienceMs: 60 },
-  ...{ loss: 0, delayMaxMs: 3, diskMs: 2 },
+  voters: 3,
+  spares: 0,
+  clients: 8,
+  thinkMs: 4,
+  pipelineMax: 2,
+  patienceMs: 60,
+  loss: 0,
+  delayMaxMs: 3,
+  diskMs: 2,
 } as const;
 
 export function simulateTrouble(seed: number, trouble: Trouble): Promise<Report> {

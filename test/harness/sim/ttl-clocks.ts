@@ -34,8 +34,15 @@ interface Written {
 }
 
 const kinds = [
-  ...['step', 'step', 'step-all', 'suspend', 'suspend-all', 'halt-all'],
-  ...['transfer', 'crash-leader', 'restart-all'],
+  'step',
+  'step',
+  'step-all',
+  'suspend',
+  'suspend-all',
+  'halt-all',
+  'transfer',
+  'crash-leader',
+  'restart-all',
 ] as const;
 type Kind = (typeof kinds)[number];
 

@@ -135,8 +135,12 @@ export class Wires {
     const there = new Path(this, `${endpoint.region}>${region}`);
     const back = new Path(this, `${region}>${endpoint.region}`);
     const near = new SimSocket({
-      ...{ endpoint, allowHalfOpen, wires: this, path: there },
-      ...{ local: source, remote: target },
+      endpoint,
+      allowHalfOpen,
+      wires: this,
+      path: there,
+      local: source,
+      remote: target,
     });
     near.connecting = true;
     there.push(() => {
@@ -145,7 +149,11 @@ export class Wires {
         return back.push(() => near.breakBy(systemError('connect', 'ECONNREFUSED', address)));
       }
       const far = new SimSocket({
-        ...{ endpoint: listener.endpoint, wires: this, path: back, local: target, remote: source },
+        endpoint: listener.endpoint,
+        wires: this,
+        path: back,
+        local: target,
+        remote: source,
         allowHalfOpen: listener.options.allowHalfOpen ?? false,
       });
       [near.peer, far.peer] = [far, near];

@@ -66,8 +66,29 @@ it('give each cell of a table to its column', () => {
 });
 
 const parts = [
-  ...['{', '}', '[', ']', '"', '\\', ',', ':', ';', '\n', '\r\n', ' ', '\ufeff', 'é', '%', '-1'],
-  ...['key', 'value', 'ttl', 'base64', 'key,value\n', '{"key":"a","value":"b"}', '"base64":"/wA="'],
+  '{',
+  '}',
+  '[',
+  ']',
+  '"',
+  '\\',
+  ',',
+  ':',
+  ';',
+  '\n',
+  '\r\n',
+  ' ',
+  '\ufeff',
+  'é',
+  '%',
+  '-1',
+  'key',
+  'value',
+  'ttl',
+  'base64',
+  'key,value\n',
+  '{"key":"a","value":"b"}',
+  '"base64":"/wA="',
 ];
 
 it('give the same records of any text, wherever it is cut', () => {

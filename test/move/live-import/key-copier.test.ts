@@ -53,7 +53,10 @@ function copierFor(source: Set<string>, cluster: Set<string>, onNames = () => {}
         return 'OK';
       },
     },
-    ...{ scope, match: null, isOnlySource: true, onTrouble: () => {} },
+    scope,
+    match: null,
+    isOnlySource: true,
+    onTrouble: () => {},
     verdict: new Verdict(),
     large: new LargeValues({ ask: async () => [] }, { write: async () => null }),
     copyFunctions: async () => {},

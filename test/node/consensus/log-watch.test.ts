@@ -8,7 +8,10 @@ import { three } from '../../raft/support.js';
 import { FakeClock } from '../fake-clock.js';
 
 const entry = (index: number, kind: Entry['kind'] = 'command', term = 2): Entry => ({
-  ...{ term, index, kind, data: new Uint8Array() },
+  term,
+  index,
+  kind,
+  data: new Uint8Array(),
   configuration: kind === 'config' ? three : null,
 });
 
@@ -66,7 +69,7 @@ it('moves no entry from before an outage when the time of the log is corrected a
   machine.keyspace.correctWall(60_000);
   watch.applied(entry(4, 'command', 3), undefined, false);
   expect([1, 2, 3, 4].map((index) => watch.unixMsOf(index, now) - now)).toEqual([
-    ...[0, 60_000, 60_000, 60_000],
+    0, 60_000, 60_000, 60_000,
   ]);
   expect(watch.milestones().map(({ atMs }) => atMs! - now)).toEqual([60_000]);
 });

@@ -62,8 +62,14 @@ describe('RaftDriver', () => {
     world.driver.step([
       {
         kind: 'append-response',
-        ...{ group: 1, from: 'n2', to: 'n1', term: core.term },
-        ...{ success: true, index, hintIndex: 0, hintTerm: 0 },
+        group: 1,
+        from: 'n2',
+        to: 'n1',
+        term: core.term,
+        success: true,
+        index,
+        hintIndex: 0,
+        hintTerm: 0,
       },
     ]);
     world.clock.turn();

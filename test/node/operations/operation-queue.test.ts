@@ -398,7 +398,10 @@ describe('OperationQueue', () => {
     world.queue.assignToken(1);
     world.queue.confirmThrough(1);
     expect(world.events.slice(1)).toEqual([
-      ...['a reply +PONG', 'b read x', 'b reply unlogged', 'b read y'],
+      'a reply +PONG',
+      'b read x',
+      'b reply unlogged',
+      'b read y',
     ]);
     expect([a.pending, b.pending, world.queue.isEmpty]).toEqual([0, 0, true]);
     world.queue.pushWrite(a, write, argsOf('SET', 'x', '3'));

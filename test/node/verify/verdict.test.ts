@@ -51,7 +51,10 @@ const set = (state: State, at: number, change: object): State => ({
 });
 
 const startOf = (size: number): State => ({
-  ...{ index: 0, verdicts: [], hasFault: false, wrongVerdict: null },
+  index: 0,
+  verdicts: [],
+  hasFault: false,
+  wrongVerdict: null,
   nodes: Array(size).fill({ digest: 'right', copiedIndex: 0, copiedFrom: null }),
 });
 

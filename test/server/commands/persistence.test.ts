@@ -42,7 +42,9 @@ it('one snapshot is written at a time', async () => {
   await ask(client, 'BGSAVE');
   const inProgress = '-ERR Background save already in progress';
   expect(await ask(client, 'SAVE', 'BGSAVE', 'BGSAVE SCHEDULE', 'BGREWRITEAOF')).toEqual([
-    ...[inProgress, inProgress, inProgress],
+    inProgress,
+    inProgress,
+    inProgress,
     `+${rewriting} scheduled`,
   ]);
 });

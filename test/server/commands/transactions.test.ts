@@ -143,7 +143,12 @@ describe('MULTI', () => {
     await expectReplies(
       ['MULTI', 'GET b', 'SELECT 0', 'PING', 'GET a', 'DBSIZE', 'EXEC', 'GET b'],
       [
-        ...['+OK', '+QUEUED', '+QUEUED', '+QUEUED', '+QUEUED', '+QUEUED'],
+        '+OK',
+        '+QUEUED',
+        '+QUEUED',
+        '+QUEUED',
+        '+QUEUED',
+        '+QUEUED',
         '*5\r\n$1\r\n2\r\n+OK\r\n+PONG\r\n$1\r\n1\r\n:1',
         '$-1',
       ],
@@ -168,7 +173,7 @@ describe('MULTI', () => {
     await use(cluster.node('n3'));
     await expectReplies(
       ['MULTI', 'CLIENT PAUSE 60000 WRITE', 'SET a 1'],
-      [...['+OK', '+QUEUED', '+QUEUED']],
+      ['+OK', '+QUEUED', '+QUEUED'],
     );
     await cutOff(cluster, node);
     client.send('EXEC\r\n');
@@ -193,8 +198,14 @@ describe('MULTI', () => {
     await expectReplies(
       ['WATCH a', 'SET a 1', 'MULTI', 'SET a 2', 'EXEC now', 'GET a', 'EXEC', 'EXEC now'],
       [
-        ...['+OK', '+OK', '+OK', '+QUEUED', `-EXECABORT Transaction ${text}`, '$1\r\n1'],
-        ...['-ERR EXEC without MULTI', `-EXECABORT Transaction ${text}`],
+        '+OK',
+        '+OK',
+        '+OK',
+        '+QUEUED',
+        `-EXECABORT Transaction ${text}`,
+        '$1\r\n1',
+        '-ERR EXEC without MULTI',
+        `-EXECABORT Transaction ${text}`,
       ],
     );
   });
@@ -268,9 +279,15 @@ describe('WATCH', () => {
     await expectReplies(
       ['WATCH a', 'SET a 5', 'MULTI', 'SET a', 'EXEC', 'WATCH b', 'MULTI', 'PING', 'EXEC'],
       [
-        ...['+OK', '+OK', '+OK', "-ERR wrong number of arguments for 'set' command"],
+        '+OK',
+        '+OK',
+        '+OK',
+        "-ERR wrong number of arguments for 'set' command",
         '-EXECABORT Transaction discarded because of previous errors.',
-        ...['+OK', '+OK', '+QUEUED', '*1\r\n+PONG'],
+        '+OK',
+        '+OK',
+        '+QUEUED',
+        '*1\r\n+PONG',
       ],
     );
   });
@@ -307,7 +324,7 @@ describe('WATCH', () => {
     );
     await expectReplies(
       ['WATCH a', 'SET b 1', 'MULTI', 'PING', 'EXEC'],
-      [...['+OK', '+OK', '+OK', '+QUEUED', '*1\r\n+PONG']],
+      ['+OK', '+OK', '+OK', '+QUEUED', '*1\r\n+PONG'],
     );
   });
 

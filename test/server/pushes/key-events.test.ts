@@ -145,7 +145,11 @@ describe('notify-keyspace-events', () => {
       `__keyevent@0__:${event} ${key}`,
     ];
     expect(kinds).toEqual([
-      ...['+OK', '+QUEUED', '+QUEUED', '+QUEUED', '*3'],
+      '+OK',
+      '+QUEUED',
+      '+QUEUED',
+      '+QUEUED',
+      '*3',
       ...both('set', 'a'),
       ...both('keymiss', 'b'),
       ...both('del', 'a'),

@@ -70,8 +70,14 @@ export async function complaintsAbout(
     writeFileSync(path.join(project, type, 'program.ts'), program);
   }
   const compilerOptions = {
-    ...{ module, moduleResolution, target: 'es2022', lib: ['es2022', 'esnext.disposable'] },
-    ...{ strict: true, skipLibCheck: !strictest, noEmit: true, types: ['node'] },
+    module,
+    moduleResolution,
+    target: 'es2022',
+    lib: ['es2022', 'esnext.disposable'],
+    strict: true,
+    skipLibCheck: !strictest,
+    noEmit: true,
+    types: ['node'],
     ignoreDeprecations: '6.0',
   };
   const files = types.map((type) => `${type}/program.ts`);

@@ -74,7 +74,9 @@ describe('the installed package', () => {
     const entry = path.join(folder, 'entry.mjs');
     writeFileSync(entry, "import { connect } from 'tgcache';\nconsole.log(typeof connect);\n");
     const { output } = (await build({
-      ...{ root: folder, configFile: false, logLevel: 'error' },
+      root: folder,
+      configFile: false,
+      logLevel: 'error',
       ssr: { noExternal: ['tgcache'], external: ['redis'] },
       build: { ssr: entry, write: false, minify: true },
     })) as Rolldown.RolldownOutput;

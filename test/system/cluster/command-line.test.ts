@@ -25,7 +25,9 @@ beforeAll(async () => {
   // On a busy machine the leader stays with this timeout.
   const flags = ['--base-port', `${basePort}`, '--set', 'election-timeout-ms=5000'];
   expect(run('cluster', 'start', '--tls', '--detach', ...flags)).toMatchObject({
-    ...{ code: 0, error: '', out: expect.stringContaining('redis-cli -c --tls') },
+    code: 0,
+    error: '',
+    out: expect.stringContaining('redis-cli -c --tls'),
   });
 });
 afterAll(() => {
@@ -61,7 +63,8 @@ it('shows a leader and two followers', async () => {
 
 it('refuses a wrong setting in one line, with exit code 2', () => {
   expect(run('start', '--id', 'n1', '--data-dir', 'd', '--set', 'maxmemori=1gb')).toEqual({
-    ...{ code: 2, out: '' },
+    code: 2,
+    out: '',
     error: expect.stringMatching(/^tgcache-node: .*unknown setting 'maxmemori'.*\n$/),
   });
 });

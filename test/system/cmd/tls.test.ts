@@ -112,7 +112,9 @@ describe('a cluster with TLS', () => {
       const words = [`eu=127.0.0.1:${basePort}`, '--as', 'us', '--prefix', 'k:', '--link-tls'];
       const at = ['--connect', `127.0.0.1:${copy.port('n1')}`];
       expect(await call('link', 'add', ...words, ...at)).toMatchObject({
-        ...{ code: 0, error: '', out: expect.stringMatching(/^the link works/) },
+        code: 0,
+        error: '',
+        out: expect.stringMatching(/^the link works/),
       });
     } finally {
       await copy.destroy();

@@ -44,7 +44,14 @@ describe('check', () => {
 
   it('requirement 69: exits with 2 if a limit was reached', () => {
     const open = Array.from({ length: 200 }, (_, id) => ({
-      ...{ id, p: id, k: 'x', f: 'sappend', a: `${id % 10}`, call: 0, ret: 1, st: 'ok' },
+      id,
+      p: id,
+      k: 'x',
+      f: 'sappend',
+      a: `${id % 10}`,
+      call: 0,
+      ret: 1,
+      st: 'ok',
     }));
     const last = { ...operation, id: 999, f: 'append', a: 'y', call: 9, ret: 9 };
     const { code, out } = run('check', save('hard.jsonl', ...open, last), '--memory-limit', '1');

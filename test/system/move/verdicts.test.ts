@@ -53,7 +53,9 @@ const follow = (url: string, ...more: string[]) =>
   new RunningCommand(cwd, ['import', 'follow', url, ...connect, ...more]);
 const urlOf = (user: string) => source.url.replace('//', `//${user}:secret@`);
 const library = (name: string, code = '') => [
-  ...['FUNCTION', 'LOAD', 'REPLACE'],
+  'FUNCTION',
+  'LOAD',
+  'REPLACE',
   `#!lua name=${name}\nredis.register_function('${name}', function() ${code} end)`,
 ];
 
@@ -275,10 +277,17 @@ it('compares all that belongs to a value, the functions and all databases', asyn
   const compare = () => call('import', 'compare', source.url, ...connect);
   expect(await compare()).toMatchObject({ code: 0, error: 'All 8 keys are equal\n' });
   await source.run(
-    ...['XGROUP CREATE group more 0', 'XGROUP CREATECONSUMER consumer g more'],
-    ...['XGROUP SETID progress g 2-1', 'XACK pending g 1-1', 'XCLAIM owner g other 0 1-1 JUSTID'],
-    ...['XSETID last 9-9', 'HPEXPIREAT field 4000000000001 FIELDS 1 f'],
-    ...[library('code', 'return 1'), library('theirs'), 'SELECT 31', 'SET high 1'],
+    'XGROUP CREATE group more 0',
+    'XGROUP CREATECONSUMER consumer g more',
+    'XGROUP SETID progress g 2-1',
+    'XACK pending g 1-1',
+    'XCLAIM owner g other 0 1-1 JUSTID',
+    'XSETID last 9-9',
+    'HPEXPIREAT field 4000000000001 FIELDS 1 f',
+    library('code', 'return 1'),
+    library('theirs'),
+    'SELECT 31',
+    'SET high 1',
   );
   await own.run(library('own'));
   const { code, error, out } = await compare();

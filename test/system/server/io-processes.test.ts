@@ -209,7 +209,9 @@ it('I/O processes serve clients with TLS, and report their certificates', async 
   await start(2, {
     'tls-port': tlsPort,
     'tls-auth-clients': 'optional',
-    ...{ 'tls-cert-file': files.cert, 'tls-key-file': files.key, 'tls-ca-cert-file': files.ca },
+    'tls-cert-file': files.cert,
+    'tls-key-file': files.key,
+    'tls-ca-cert-file': files.ca,
     'tls-auth-clients-user': 'CN',
   });
   const admit = vi.spyOn(node.server.connections, 'admit');

@@ -61,8 +61,20 @@ it('commands for fields that expire have the refusals of Redis 8.8', async () =>
   prng.seed(1);
   const pick = (from: readonly string[]) => from[prng.next() % from.length]!;
   const names = [
-    ...['HEXPIRE', 'HPEXPIRE', 'HEXPIREAT', 'HPEXPIREAT', 'HGETEX', 'HGETEX', 'HSETEX', 'HSETEX'],
-    ...['HGETDEL', 'HPERSIST', 'HTTL', 'HPTTL', 'HEXPIRETIME', 'HPEXPIRETIME'],
+    'HEXPIRE',
+    'HPEXPIRE',
+    'HEXPIREAT',
+    'HPEXPIREAT',
+    'HGETEX',
+    'HGETEX',
+    'HSETEX',
+    'HSETEX',
+    'HGETDEL',
+    'HPERSIST',
+    'HTTL',
+    'HPTTL',
+    'HEXPIRETIME',
+    'HPEXPIRETIME',
   ];
   const numbers = [
     '0',
@@ -109,7 +121,9 @@ it('ranges of bits have the refusals of Redis 8.8, whatever the key holds', asyn
   const generator = new BitCommandGenerator((below) => prng.next() % below, key, true);
   const drawn = Array.from({ length: howMany(5000, 100_000) }, () => generator.next());
   const commands = [
-    ...[['FLUSHALL'], ['SET', 'text', 'some bits'], ['RPUSH', 'list', 'a']],
+    ['FLUSHALL'],
+    ['SET', 'text', 'some bits'],
+    ['RPUSH', 'list', 'a'],
     ...drawn.filter(([name]) => name === 'BITCOUNT' || name === 'BITPOS'),
   ];
   const [ours, theirs] = [await open(node), await open(servers.redis)];
@@ -191,13 +205,46 @@ it('producers and released entries move to Redis 8.8 and back', async () => {
 
 it('CLIENT LIST and CLIENT KILL choose the clients that Valkey chooses', async () => {
   const filters = [
-    ...['NAME a', 'NOT-NAME a', 'LIB-NAME lib', 'NOT-LIB-NAME lib', 'LIB-VER 2', 'NOT-LIB-VER 2'],
-    ...['DB 3', 'NOT-DB 3', 'DB 16', 'DB x', 'FLAGS P', 'FLAGS N', 'NOT-FLAGS eT', 'FLAGS q'],
-    ...['TYPE primary', 'NOT-TYPE pubsub', 'TYPE x', 'USER default', 'NOT-USER default', 'USER x'],
-    ...['IP 127.0.0.1', 'NOT-IP 127.0.0.1', 'NOT-ADDR x', 'LADDR x', 'CAPA r', 'NOT-CAPA r'],
-    ...['IDLE 900', 'IDLE 0', 'MAXAGE 900', 'MAXAGE x', 'NOT-IDLE 1', 'SKIPME yes', 'SKIPME x'],
-    ...['ID $0 $2', 'NOT-ID $0 $1 DB 0', 'NAME a NAME b', 'NAME'],
-    ...['ID $0 ID $2', 'NOT-ID $0 NOT-ID $1', 'ID $0 NOT-ID $0 ID $1'],
+    'NAME a',
+    'NOT-NAME a',
+    'LIB-NAME lib',
+    'NOT-LIB-NAME lib',
+    'LIB-VER 2',
+    'NOT-LIB-VER 2',
+    'DB 3',
+    'NOT-DB 3',
+    'DB 16',
+    'DB x',
+    'FLAGS P',
+    'FLAGS N',
+    'NOT-FLAGS eT',
+    'FLAGS q',
+    'TYPE primary',
+    'NOT-TYPE pubsub',
+    'TYPE x',
+    'USER default',
+    'NOT-USER default',
+    'USER x',
+    'IP 127.0.0.1',
+    'NOT-IP 127.0.0.1',
+    'NOT-ADDR x',
+    'LADDR x',
+    'CAPA r',
+    'NOT-CAPA r',
+    'IDLE 900',
+    'IDLE 0',
+    'MAXAGE 900',
+    'MAXAGE x',
+    'NOT-IDLE 1',
+    'SKIPME yes',
+    'SKIPME x',
+    'ID $0 $2',
+    'NOT-ID $0 $1 DB 0',
+    'NAME a NAME b',
+    'NAME',
+    'ID $0 ID $2',
+    'NOT-ID $0 NOT-ID $1',
+    'ID $0 NOT-ID $0 ID $1',
   ];
   const chosen = async (server: { readonly port: number }) => {
     const setups = [
@@ -214,7 +261,11 @@ it('CLIENT LIST and CLIENT KILL choose the clients that Valkey chooses', async (
     }
     const lines = [
       ...filters.map((filter) => `LIST ${filter}`),
-      ...['KILL NAME own', 'KILL ID $0 $1 NOT-DB 0', 'LIST', 'KILL LIB-NAME lib', 'LIST'],
+      'KILL NAME own',
+      'KILL ID $0 $1 NOT-DB 0',
+      'LIST',
+      'KILL LIB-NAME lib',
+      'LIST',
     ];
     const commands = lines.map((line) => `CLIENT ${line.replace(/\$(\d)/g, (_, at) => ids[at]!)}`);
     const replies = await pipes.at(-1)!.ask(commands.map((command) => command.split(' ')));

@@ -172,7 +172,11 @@ describe('the list of keys', () => {
   it('stays at its top when it is sorted, and does not jump to the open key', async () => {
     await run(
       ...Array.from({ length: 90 }, (_, at) => [
-        ...['SET', `key:${String(at).padStart(2, '0')}`, 'x', 'EX', String(9000 - at * 10)],
+        'SET',
+        `key:${String(at).padStart(2, '0')}`,
+        'x',
+        'EX',
+        String(9000 - at * 10),
       ]),
     );
     const open = await openConsole(browser, url, 'keys?key=key%253A01');

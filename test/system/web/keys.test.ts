@@ -170,7 +170,15 @@ describe('the page Keys', () => {
     });
     await nodes.run(home, ...entries, ['XGROUP', 'CREATE', 'events', 'workers', '0']);
     await nodes.run(home, [
-      ...['XREADGROUP', 'GROUP', 'workers', 'ann', 'COUNT', '2', 'STREAMS', 'events', '>'],
+      'XREADGROUP',
+      'GROUP',
+      'workers',
+      'ann',
+      'COUNT',
+      '2',
+      'STREAMS',
+      'events',
+      '>',
     ]);
     await go({ key: 'events' });
     const rows = page.locator('.value .items-table tbody tr');

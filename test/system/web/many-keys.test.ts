@@ -186,7 +186,10 @@ describe('many keys', () => {
     const { page, errors, close } = await openConsole(browser, url, 'many?action=import');
     const session = await page.context().newCDPSession(page);
     await session.send('Network.emulateNetworkConditions', {
-      ...{ offline: false, latency: 0, downloadThroughput: -1, uploadThroughput: 400_000 },
+      offline: false,
+      latency: 0,
+      downloadThroughput: -1,
+      uploadThroughput: 400_000,
     });
     const rows = Array.from({ length: 1000 }, (_, at) => `large:${at},${'x'.repeat(1000)}`);
     const buffer = Buffer.from(['key,value', ...rows].join('\n'));

@@ -57,7 +57,11 @@ describe('members of a key', () => {
     await button(page, 'tags [ 2 elements ]').click();
     await button(page, '1 null').waitFor();
     expect(await page.locator('.document .leaf').allTextContents()).toEqual([
-      ...['id 9007199254740993', '2 1.0', 'a "b" "Zoë"', '0 "x"', '1 null'],
+      'id 9007199254740993',
+      '2 1.0',
+      'a "b" "Zoë"',
+      '0 "x"',
+      '1 null',
     ]);
     await pictures(page, 'keys-document');
     await edit('a "b" "Zoë"', 'Al');

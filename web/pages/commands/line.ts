@@ -101,8 +101,13 @@ export function parse(text: string): Line {
 
 const byteCode = (byte: number) => `\\x${byte.toString(16).padStart(2, '0')}`;
 const names: Readonly<Record<string, string>> = {
-  ...{ '"': '\\"', '\\': '\\\\', '\n': '\\n' },
-  ...{ '\r': '\\r', '\t': '\\t', '\b': '\\b', '\u0007': '\\a' },
+  '"': '\\"',
+  '\\': '\\\\',
+  '\n': '\\n',
+  '\r': '\\r',
+  '\t': '\\t',
+  '\b': '\\b',
+  '\u0007': '\\a',
 };
 
 /** Writes a word in quotes, so that parse() can read it. Invisible characters are escaped. */

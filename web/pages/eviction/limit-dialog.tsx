@@ -40,7 +40,8 @@ export function LimitDialog({ view, onClose, onDone }: LimitDialogProps) {
     if (!isValid) return;
     onClose();
     const outcome = await changeJson('POST', 'v1/command', [
-      ...['CONFIG', 'SET'],
+      'CONFIG',
+      'SET',
       // Setting the same size again would end `auto`.
       ...(bytes === maxmemory ? [] : ['maxmemory', String(bytes ?? 'auto')]),
       ...(prefixes === kept.prefixes && bytes !== maxmemory ? [] : ['keep-prefixes', prefixes]),

@@ -16,7 +16,9 @@ export function mergeFolders(all: readonly Folders[]): Folders {
     folders: [...byName.values()].sort((one, other) => byBytes(one.name, other.name)),
     // The shards may have the same further folders or different ones, so this is the least number.
     moreFolders: Math.max(...all.map(({ moreFolders }) => moreFolders)),
-    ...{ moreKeys: sum('moreKeys'), moreBytes: sum('moreBytes') },
-    ...{ ownKeys: sum('ownKeys'), ownBytes: sum('ownBytes') },
+    moreKeys: sum('moreKeys'),
+    moreBytes: sum('moreBytes'),
+    ownKeys: sum('ownKeys'),
+    ownBytes: sum('ownBytes'),
   };
 }

@@ -38,10 +38,16 @@ export async function countKeys(chosen: Chosen, signal: AbortSignal): Promise<Co
   const samplesMax = Math.max(...parts.map(({ samples }) => samples.length));
   const ofEach = Math.ceil(samplesMax / Math.max(1, parts.filter(({ keys }) => keys > 0).length));
   return {
-    ...{ keys: sum('keys'), bytes: sum('bytes'), soonGone: sum('soonGone') },
-    ...{ notExportable: sum('notExportable'), usedMost: sum('usedMost') },
+    keys: sum('keys'),
+    bytes: sum('bytes'),
+    soonGone: sum('soonGone'),
+    notExportable: sum('notExportable'),
+    usedMost: sum('usedMost'),
     samples: [...new Set(parts.flatMap(({ samples }) => samples.slice(0, ofEach)))],
-    ...{ parts, missing, chosen, at: Date.now() },
+    parts,
+    missing,
+    chosen,
+    at: Date.now(),
   };
 }
 

@@ -122,7 +122,9 @@ function Confirm({ counted, action, onBegun }: ConfirmProps) {
     setBusy(true);
     const { db, match, type } = chosen;
     const begun = await beginJobs(counted, {
-      ...{ action, match: keyOfText(match), db: Number(db) },
+      action,
+      match: keyOfText(match),
+      db: Number(db),
       ...(type === '' ? {} : { type }),
       ...(ttlMs === null ? {} : { ttlMs }),
     });

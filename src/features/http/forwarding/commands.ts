@@ -17,8 +17,14 @@ import { NoAnswer, type OtherShards } from './other-shards.js';
 
 /** Cluster clients send these to every shard, so a node does that for clients of HTTP. */
 const forAllShards: ReadonlySet<string> = new Set([
-  ...['flushall', 'flushdb', 'script|load', 'script|flush'],
-  ...['function|load', 'function|delete', 'function|flush', 'function|restore'],
+  'flushall',
+  'flushdb',
+  'script|load',
+  'script|flush',
+  'function|load',
+  'function|delete',
+  'function|flush',
+  'function|restore',
 ]);
 
 /** A command, or the commands of a transaction. It has one reply. */

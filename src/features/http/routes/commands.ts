@@ -21,9 +21,28 @@ import { syncWith } from '../sync-token.js';
  * request has no connection of its own.
  */
 const forConnections: ReadonlySet<string> = new Set([
-  ...['auth', 'hello', 'quit', 'reset', 'select', 'readonly', 'readwrite', 'asking'],
-  ...['multi', 'exec', 'discard', 'watch', 'unwatch', 'monitor', 'sync', 'replconf'],
-  ...['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe'],
+  'auth',
+  'hello',
+  'quit',
+  'reset',
+  'select',
+  'readonly',
+  'readwrite',
+  'asking',
+  'multi',
+  'exec',
+  'discard',
+  'watch',
+  'unwatch',
+  'monitor',
+  'sync',
+  'replconf',
+  'subscribe',
+  'psubscribe',
+  'ssubscribe',
+  'unsubscribe',
+  'punsubscribe',
+  'sunsubscribe',
 ]);
 /** Subcommands of CLIENT that do not change the state of the connection. */
 const ofClient: ReadonlySet<string> = new Set([

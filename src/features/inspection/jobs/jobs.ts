@@ -14,7 +14,18 @@ function reportOf(job: Job) {
   const { done, already, spared, refused, notKnown } = job;
   const { action, database, type, ttlMs } = order;
   return {
-    ...{ id, state, why, keys, done, already, spared, refused, notKnown, action, type, ttlMs },
+    id,
+    state,
+    why,
+    keys,
+    done,
+    already,
+    spared,
+    refused,
+    notKnown,
+    action,
+    type,
+    ttlMs,
     user: Buffer.from(job.userName, 'latin1').toString(),
     /** Latin1 text, with one character per byte. */
     match: Buffer.from(order.match).toString('latin1'),

@@ -118,8 +118,17 @@ export class KeyHistory implements HandOutListener {
   private readonly nodes = new Numbered<string>();
   /** The newest change. */
   private readonly newest: RecordedEvent = {
-    ...{ hash: 0, tail: 0, database: 0, index: 0, place: 0, timeMs: 0 },
-    ...{ event: 0, command: 0, isNew: false, sender: 0, node: 0 },
+    hash: 0,
+    tail: 0,
+    database: 0,
+    index: 0,
+    place: 0,
+    timeMs: 0,
+    event: 0,
+    command: 0,
+    isNew: false,
+    sender: 0,
+    node: 0,
   };
   /** The log entry whose changes are counted, and their number so far. */
   private countedIndex = 0;
@@ -169,7 +178,11 @@ export class KeyHistory implements HandOutListener {
   private shown({ index, place, timeMs, isNew, ...event }: RecordedEvent): PastChange {
     const command = this.commands.at(event.command);
     return {
-      ...{ index, place, timeMs, isNew, event: this.events.at(event.event) },
+      index,
+      place,
+      timeMs,
+      isNew,
+      event: this.events.at(event.event),
       command: command === null ? null : fullName(command),
       sender: event.sender === 0 ? null : [this.nodes.at(event.node), event.sender],
     };

@@ -182,9 +182,15 @@ function queueRow(queue: JudgedQueue, shown: ReadonlySet<JudgedGroup>, nowMs: nu
   const { key, db, type, backlog, oldestMs, returned, groupCount } = queue.watched;
   const groups = queue.groups.filter((group) => shown.has(group)).map(groupRow);
   return {
-    ...{ key: encodeName(key), db, type, length: backlog.jobs, ...trendOf(queue) },
+    key: encodeName(key),
+    db,
+    type,
+    length: backlog.jobs,
+    ...trendOf(queue),
     oldestMs: oldestMs === null ? null : Math.max(0, Math.round(nowMs - oldestMs)),
-    ...{ returned, groups, moreGroups: Math.max(0, groupCount - groups.length) },
+    returned,
+    groups,
+    moreGroups: Math.max(0, groupCount - groups.length),
   };
 }
 

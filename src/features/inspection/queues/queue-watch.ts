@@ -132,8 +132,18 @@ export class QueueWatch implements HandOutListener {
         key.length > agreedLimits.waitedNameBytesMax;
       if (isRefused) return undefined;
       queue = {
-        ...{ db, key, type: null, backlog: new Backlog(nowMs), hasTtl: false, isCopy: false },
-        ...{ role: null, oldestMs: null, groupCount: 0, groups: null, returned: 0, keepUntilMs: 0 },
+        db,
+        key,
+        type: null,
+        backlog: new Backlog(nowMs),
+        hasTtl: false,
+        isCopy: false,
+        role: null,
+        oldestMs: null,
+        groupCount: 0,
+        groups: null,
+        returned: 0,
+        keepUntilMs: 0,
       };
       this.queues.set(`${db} ${key}`, queue);
     }

@@ -61,7 +61,8 @@ async function giveClients(exchange: Exchange): Promise<void> {
     }
   }
   const page: ClientPage = {
-    ...{ total, found },
+    total,
+    found,
     clients: rows.sort((a, b) => b.perSecond - a.perSecond).slice(0, count),
     most: groups.largest[0] ?? null,
     memory: [...byNode].flatMap(([node, { memory }]) => (memory ? [{ node, ...memory }] : [])),

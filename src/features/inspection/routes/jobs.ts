@@ -43,14 +43,12 @@ async function countKeys(exchange: Exchange<Parts>): Promise<void> {
   if (counted === null) return;
   const { keys, bytes, soonGone, usedMost, samples } = figures;
   const count: KeyCount = {
-    ...{
-      keys,
-      bytes,
-      soonGone,
-      usedMost,
-      notExportable,
-      until: (until ?? momentNow(server.group.keyspace())) + ownLabel(exchange),
-    },
+    keys,
+    bytes,
+    soonGone,
+    usedMost,
+    notExportable,
+    until: (until ?? momentNow(server.group.keyspace())) + ownLabel(exchange),
     samples: samples.map(encodePart),
   };
   sendJson(response, 200, count);

@@ -73,7 +73,10 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
       agoMs: Math.max(0, Math.round(server.clock.wallMs() - changed.unixMs)),
       entry: changed.entry,
     },
-    ...{ uses, holders, waiting, kept },
+    uses,
+    holders,
+    waiting,
+    kept,
     ...(state === null ? {} : { shard: ownShard(state).name }),
   };
   sendJson(response, 200, facts);

@@ -74,7 +74,13 @@ function rowOf(
   const whole = said.get(leads?.leader ?? '')?.usedBytes ?? 0;
   const received = says?.receivedBytes ?? null;
   return {
-    ...{ id, role, staysLearner, isSpare, peerAddress, clientAddress, says },
+    id,
+    role,
+    staysLearner,
+    isSpare,
+    peerAddress,
+    clientAddress,
+    says,
     httpAddress: node?.httpAddress ?? null,
     zone: node?.zone ?? null,
     follows: leads?.followers.find((each) => each.node === id) ?? null,

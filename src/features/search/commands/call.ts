@@ -139,7 +139,9 @@ class ReadBarrier implements Origin {
 export function specOf(parts: CommandParts, command: SearchCommand): LocalSpec {
   const { name, arity, access, syntax, summary } = command;
   const described = {
-    ...{ syntax, summary, complexity: 'O(N)' },
+    syntax,
+    summary,
+    complexity: 'O(N)',
     group: 'search',
     allowsProvisional: () => access === 'read',
     acl: [access, 'search'],

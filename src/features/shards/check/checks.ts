@@ -98,7 +98,9 @@ export class Checks {
     if (data.isLast) this.end(data.id);
     const { commands, findings, programs, isCut } = check.traffic;
     return {
-      ...{ run: check.run, commands, isCut },
+      run: check.run,
+      commands,
+      isCut,
       findings: [...findings.values(), ...findingsOfNode(this.server)],
       programs: [...programs],
       mapReaders: [...clusterMap.readers.programs],

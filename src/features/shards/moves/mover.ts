@@ -52,7 +52,11 @@ export class Mover {
       const problem = driver?.progressMs ? '' : this.task.problem;
       const copied = move.movedBytes + (driver?.copiedBytes ?? 0);
       return {
-        ...{ name, from: ownShard(state).name, to: shardOf(state, move.to)!.name, slots, left },
+        name,
+        from: ownShard(state).name,
+        to: shardOf(state, move.to)!.name,
+        slots,
+        left,
         state: move.isOver ? move.outcome! : 'running',
         ...(driver === null ? {} : { phase: driver.phase }),
         message: move.message || (name === active ? driver?.waitsFor || problem : ''),

@@ -57,7 +57,9 @@ export function factsAsTarget(parts: FactsParts): TargetFacts {
   return {
     ...freeSpace(parts),
     batchBytesMax: Math.min(live.bulkBytesMax, live.queryBytesMax - batchHeadBytesMax),
-    ...{ level, wallAheadMs, unixMs: group.clockMs + wallAheadMs },
+    level,
+    wallAheadMs,
+    unixMs: group.clockMs + wallAheadMs,
     supportedLevel: supportedLevel(parts),
     unreported: group.nodes().flatMap(({ id, level }) => (level === null ? id : [])),
     holdsLevel: settings.redisValue('auto-raise-level') === 'no',

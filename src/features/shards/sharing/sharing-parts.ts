@@ -38,7 +38,10 @@ export function createSharing(server: Server, given: Given) {
     raiseLevel: () => store.raiseLevel().then(() => ({ level: server.group.level })),
   } satisfies Partial<Answers>;
   return {
-    ...{ store, exchange, answers, orders: new SharingOrders(parts) },
+    store,
+    exchange,
+    answers,
+    orders: new SharingOrders(parts),
     async syncUsers(other: PeerConnection): Promise<void> {
       await exchange.sync(other);
       await logouts.send(other);

@@ -120,7 +120,13 @@ export const filterJson: JsonForm = {
     if (found === null) return [];
     const { options, expansion, layers } = found.shape;
     return layers.map(({ capacity, members, errorRate, hashes, bytes }, nth) => ({
-      ...{ capacity, members, errorRate, hashes, bytes, options, expansion },
+      capacity,
+      members,
+      errorRate,
+      hashes,
+      bytes,
+      options,
+      expansion,
       checksum: checksumOf(found.bits[nth]!),
     }));
   },

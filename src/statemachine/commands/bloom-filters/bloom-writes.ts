@@ -27,8 +27,12 @@ interface Options {
 
 /** The defaults and ranges of Redis 8. */
 const defaults: Readonly<Options> = {
-  ...{ capacity: 100, errorRate: 0.01, expansion: 2 },
-  ...{ isScaling: true, mayCreate: true, itemsAt: 2 },
+  capacity: 100,
+  errorRate: 0.01,
+  expansion: 2,
+  isScaling: true,
+  mayCreate: true,
+  itemsAt: 2,
 };
 const capacityMax = 2 ** 30;
 const expansionMax = 32_768;

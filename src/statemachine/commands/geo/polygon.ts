@@ -33,8 +33,10 @@ export function areaOfPolygon(vertices: readonly Position[]): Area {
   const longitudes = vertices.map(({ longitude }) => longitude);
   const latitudes = vertices.map(({ latitude }) => latitude);
   const bounds: Bounds = {
-    ...{ west: Math.min(...longitudes), east: Math.max(...longitudes) },
-    ...{ south: Math.min(...latitudes), north: Math.max(...latitudes) },
+    west: Math.min(...longitudes),
+    east: Math.max(...longitudes),
+    south: Math.min(...latitudes),
+    north: Math.max(...latitudes),
   };
   const center = centerOf(vertices);
   const radius = Math.max(

@@ -274,8 +274,11 @@ export const jsonReads: readonly KeyspaceSpec[] = [
     -2,
     { summary: 'Returns the numbers of members of objects in a document.' },
     readKind({
-      ...{ kind: 'object', answerOf: countOf, mayBeMissing: true },
-      ...{ otherKind: notOfKind('object'), noKey: noObject },
+      kind: 'object',
+      answerOf: countOf,
+      mayBeMissing: true,
+      otherKind: notOfKind('object'),
+      noKey: noObject,
     }),
   ),
   spec(

@@ -40,7 +40,9 @@ const dumpFrame: Frame = (length) => {
   const end = moduleField.end();
   const writer = new DumpWriter(head, length + end.length);
   return {
-    ...{ length: writer.length, head, add: (part) => writer.add(part) },
+    length: writer.length,
+    head,
+    add: (part) => writer.add(part),
     finish: () => Uint8Array.of(...writer.add(end), ...writer.finish()),
   };
 };

@@ -57,7 +57,9 @@ export const jsonWrites: readonly KeyspaceSpec[] = [
   spec(
     [411, 'mset', -4, 'key path value [key path value ...]'],
     {
-      ...{ flags: ['denyoom'], keys: { first: 1, last: -1, step: 3 }, since: '2.6.0' },
+      flags: ['denyoom'],
+      keys: { first: 1, last: -1, step: 3 },
+      since: '2.6.0',
       summary: 'Sets values in several documents at once.',
     },
     multipleSet,

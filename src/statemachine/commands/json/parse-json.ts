@@ -18,8 +18,14 @@ const EXACT_DIGITS = 15;
 const INTEGER_DIGITS_MAX = 20;
 const powersOfTen = Array.from({ length: EXACT_DIGITS + 1 }, (_, nth) => Number(`1e${nth}`));
 const escaped: Readonly<Record<string, number>> = {
-  ...{ '"': QUOTE, '\\': BACKSLASH, '/': 0x2f },
-  ...{ b: 0x08, f: 0x0c, n: NEW_LINE, r: 0x0d, t: 0x09 },
+  '"': QUOTE,
+  '\\': BACKSLASH,
+  '/': 0x2f,
+  b: 0x08,
+  f: 0x0c,
+  n: NEW_LINE,
+  r: 0x0d,
+  t: 0x09,
 };
 const noBytes = new Uint8Array(0);
 

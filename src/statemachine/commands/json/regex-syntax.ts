@@ -43,14 +43,28 @@ const escapedClasses: Readonly<Record<string, Ranges>> = {
 };
 const namedClasses = new Map(
   Object.entries({
-    ...{ alnum: '09AZaz', alpha: 'AZaz', ascii: '\0\x7f', blank: '\t\t  ', digit: '09' },
-    ...{ cntrl: '\0\x1f\x7f\x7f', graph: '!~', lower: 'az', print: ' ~', punct: '!/:@[`{~' },
-    ...{ space: '\t\r  ', upper: 'AZ', word: '09AZ__az', xdigit: '09AFaf' },
+    alnum: '09AZaz',
+    alpha: 'AZaz',
+    ascii: '\0\x7f',
+    blank: '\t\t  ',
+    digit: '09',
+    cntrl: '\0\x1f\x7f\x7f',
+    graph: '!~',
+    lower: 'az',
+    print: ' ~',
+    punct: '!/:@[`{~',
+    space: '\t\r  ',
+    upper: 'AZ',
+    word: '09AZ__az',
+    xdigit: '09AFaf',
   }),
 );
 const escapedPoints: Readonly<Record<string, number>> = { a: 7, f: 12, t: 9, n: 10, r: 13, v: 11 };
 const escapedBoundaries: Readonly<Record<string, Boundary>> = {
-  ...{ A: 'start', z: 'end', b: 'word', B: 'no word' },
+  A: 'start',
+  z: 'end',
+  b: 'word',
+  B: 'no word',
 };
 const hexPatterns: Readonly<Record<string, RegExp>> = {
   x: /\{[\da-f]{1,8}\}|[\da-f]{2}/iy,

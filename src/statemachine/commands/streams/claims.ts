@@ -56,9 +56,12 @@ function claimOptionsIn(args: Args): ClaimOptions | string {
     ids.push(id);
   }
   const found = {
-    ...{ idleMs: null as number | null, timeMs: null as number | null },
-    ...{ deliveries: null as bigint | null, lastId: 0n },
-    ...{ isForced: false, onlyIds: false },
+    idleMs: null as number | null,
+    timeMs: null as number | null,
+    deliveries: null as bigint | null,
+    lastId: 0n,
+    isForced: false,
+    onlyIds: false,
   };
   for (; at < args.count; at++) {
     const hasValue = at + 1 < args.count;

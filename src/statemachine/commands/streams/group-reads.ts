@@ -263,9 +263,12 @@ function producerFacts(context: ReadContext, { producers }: StreamItems) {
   const unixMs = Math.floor(context.clockMs + context.keyspace.wallAheadMs);
   const counts = producers.countsFrom(oldestKept(settings, unixMs));
   return Object.entries({
-    ...{ 'idmp-duration': settings.seconds, 'idmp-maxsize': settings.messagesMax },
-    ...{ 'pids-tracked': counts.producers, 'iids-tracked': counts.messages },
-    ...{ 'iids-added': settings.added, 'iids-duplicates': settings.duplicates },
+    'idmp-duration': settings.seconds,
+    'idmp-maxsize': settings.messagesMax,
+    'pids-tracked': counts.producers,
+    'iids-tracked': counts.messages,
+    'iids-added': settings.added,
+    'iids-duplicates': settings.duplicates,
   });
 }
 

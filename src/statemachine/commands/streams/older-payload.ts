@@ -66,7 +66,9 @@ function olderConsumers(payload: DumpReader, onLost: (part: string) => void): Ui
   }
   const encoded = consumers.flatMap(({ name, seen, ids }) => [
     ...dumpedString(name),
-    ...[seen, dumpedLength(ids.length / idBytes), ids],
+    seen,
+    dumpedLength(ids.length / idBytes),
+    ids,
   ]);
   return joined([dumpedLength(consumers.length), ...encoded]);
 }

@@ -37,8 +37,10 @@ export interface ProducerSettings {
 
 /** The settings of Redis for a new stream. */
 export const usualSettings: ProducerSettings = {
-  ...{ seconds: 100, messagesMax: 100 },
-  ...{ added: 0n, duplicates: 0n },
+  seconds: 100,
+  messagesMax: 100,
+  added: 0n,
+  duplicates: 0n,
 };
 export const settingsMax = { seconds: 86_400, messagesMax: 10_000 } as const;
 
@@ -110,8 +112,10 @@ export class StreamProducers {
     const { bytes, start, end } = this.tree.nodes;
     const view = viewOf(bytes, start + PREFIX_BYTES, end);
     return {
-      ...{ seconds: view.getUint32(0), messagesMax: view.getUint32(4) },
-      ...{ added: view.getBigUint64(8), duplicates: view.getBigUint64(16) },
+      seconds: view.getUint32(0),
+      messagesMax: view.getUint32(4),
+      added: view.getBigUint64(8),
+      duplicates: view.getBigUint64(16),
     };
   }
 

@@ -43,7 +43,14 @@ const invalidNumber = /\+|-?(?:0[x\d]|inf|nan)/iy;
 const plainNumber = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?=[,\]} \n])/y;
 const plainChars = /[^"\\\0]*/y;
 const unescapes: Readonly<Record<string, string>> = {
-  ...{ '"': '"', '\\': '\\', '/': '/', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t' },
+  '"': '"',
+  '\\': '\\',
+  '/': '/',
+  b: '\b',
+  f: '\f',
+  n: '\n',
+  r: '\r',
+  t: '\t',
 };
 const unicode = /\\u([0-9a-f]{4})/iy;
 

@@ -38,7 +38,9 @@ class HandedOutRestorer extends ChunkedText {
       const start = lineEnd + 1;
       at = start + Number(length);
       handedOut.add({
-        ...{ owner: owner.join(' '), wait: Number(wait), database: Number(database) },
+        owner: owner.join(' '),
+        wait: Number(wait),
+        database: Number(database),
         undo: undo === '-' ? null : (undo as Undo),
         due: Number(due),
         answer: text.slice(start, at),

@@ -7,11 +7,25 @@ import type { RuleFacts, Ruling, ShardState } from './shard-state.js';
 import { expect, ready, settle, take } from './taking.js';
 
 export const rules = {
-  ...{ plan, begin, give, abandon, close, stop },
-  ...{ expect, ready, take, settle },
-  ...{ describe, learn, leave },
-  ...{ meet, reclaim, share },
-  ...{ repair, giveUp, inherit },
+  plan,
+  begin,
+  give,
+  abandon,
+  close,
+  stop,
+  expect,
+  ready,
+  take,
+  settle,
+  describe,
+  learn,
+  leave,
+  meet,
+  reclaim,
+  share,
+  repair,
+  giveUp,
+  inherit,
 } satisfies Record<string, (state: ShardState, details: never, facts: RuleFacts) => Ruling>;
 
 export type RuleName = keyof typeof rules;

@@ -39,8 +39,13 @@ export interface Standing {
 }
 
 export const noSharing: Sharing = {
-  ...{ epoch: 0, founder: '', version: 0 },
-  ...{ orderer: '', recent: [], blocks: [], isJoining: true },
+  epoch: 0,
+  founder: '',
+  version: 0,
+  orderer: '',
+  recent: [],
+  blocks: [],
+  isJoining: true,
 };
 
 /** Maximum number of names in `recent`, and of lifted blocks that are remembered. */

@@ -35,8 +35,13 @@ const commands = [
   ...pairs
     .map((pair) => pair.join(' '))
     .flatMap((pair) => [
-      ...[`add ${pair}`, `add ${pair} replace`, `add ${pair} replace unheard`],
-      ...[`remove ${pair}`, `remove ${pair} unheard`, `home ${pair}`, `home ${pair} write`],
+      `add ${pair}`,
+      `add ${pair} replace`,
+      `add ${pair} replace unheard`,
+      `remove ${pair}`,
+      `remove ${pair} unheard`,
+      `home ${pair}`,
+      `home ${pair} write`,
     ]),
 ];
 const events = [

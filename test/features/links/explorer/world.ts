@@ -47,7 +47,10 @@ export interface State {
 export function emptyState(): State {
   const clusterOf = (own: string): Cluster => ({
     standing: { own, home: null, links: [], readers: [], past: {} },
-    ...{ hasKey: false, current: [], returning: [], branch: 0 },
+    hasKey: false,
+    current: [],
+    returning: [],
+    branch: 0,
   });
   const clusters = Object.fromEntries(names.map((name) => [name, clusterOf(name)]));
   return { clusters, late: null, keeper: null, forces: [], lines: 0, orders: 0 };
@@ -226,8 +229,13 @@ export class World {
     const returns = caller.home?.isLast && caller.home.epoch === home.epoch;
     const isKnown = current.includes(source) || (returns && there.returning.includes(own));
     const batch: Batch = {
-      ...{ to: own, from: source, basis: rules.basisOf(standing, source), home },
-      ...{ hasKey: isKnown ? null : there.hasKey, branch: there.branch, isCurrent: true },
+      to: own,
+      from: source,
+      basis: rules.basisOf(standing, source),
+      home,
+      hasKey: isKnown ? null : there.hasKey,
+      branch: there.branch,
+      isCurrent: true,
     };
     if (stage !== 'send') this.apply(batch, stage === 'sync');
     else if (!isKnown || home.epoch !== standing.home?.epoch) state.late = batch;

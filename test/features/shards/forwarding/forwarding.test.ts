@@ -76,8 +76,14 @@ describe('with shared users', () => {
       'GET b',
     ];
     expect(await pipeline(front, ...lines)).toEqual([
-      ...['OK', 'OK', 'OK', 2, expect.stringContaining('not an integer')],
-      ...[expect.stringMatching(/^CROSSSLOT/), 'PONG', '2'],
+      'OK',
+      'OK',
+      'OK',
+      2,
+      expect.stringContaining('not an integer'),
+      expect.stringMatching(/^CROSSSLOT/),
+      'PONG',
+      '2',
     ]);
     expect([await c.leader.command('GET', 'a'), await b.leader.command('GET', 'c')]).toEqual([
       '2',

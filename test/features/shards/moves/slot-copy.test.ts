@@ -154,8 +154,11 @@ const seeds = Array.from({ length: quickOr(2, howMany(12, 300)) }, (_, seed) => 
 it.each(seeds)('the copy equals the source after any writes (seed %i)', (seed) => {
   const [pick, members] = [random(seed), 300];
   setLimits(seed % 2 === 0 ? tinyPages : {}, {
-    ...{ wholeValueBytesMax: [100, 8000, 1e6][seed % 3]!, changingTreeBytesMin: 100 },
-    ...{ moveBatchBytes: 1000 + pick(20_000), stringPieceBytes: 500, scriptStepsMax: 20_000 },
+    wholeValueBytesMax: [100, 8000, 1e6][seed % 3]!,
+    changingTreeBytesMin: 100,
+    moveBatchBytes: 1000 + pick(20_000),
+    stringPieceBytes: 500,
+    scriptStepsMax: 20_000,
     changedLeavesMax: seed % 5 === 0 ? 3 : 4096,
   });
   const pair = new Pair([0, 3_600_000, -86_400_000, 7][seed % 4]);

@@ -134,7 +134,9 @@ export const libraries: readonly QueueLibrary[] = [
       'socket.io',
       [
         '@socket.io/redis-streams-adapter@0.3.1',
-        ...['ioredis@6.2.0', 'socket.io@4.8.4', 'socket.io-client@4.8.4'],
+        'ioredis@6.2.0',
+        'socket.io@4.8.4',
+        'socket.io-client@4.8.4',
       ],
       ['plain'],
     ),

@@ -43,15 +43,22 @@ const nodeRedis = {
 
 const withAsync = (name: string) => [`tests/test_${name}.py`, `tests/test_asyncio/test_${name}.py`];
 const pytestFiles = [
-  ...['commands', 'pubsub', 'pipeline', 'connection', 'connection_pool', 'monitor', 'encoding'],
-  ...['lock', 'keyspace_notifications'],
+  'commands',
+  'pubsub',
+  'pipeline',
+  'connection',
+  'connection_pool',
+  'monitor',
+  'encoding',
+  'lock',
+  'keyspace_notifications',
 ].flatMap(withAsync);
 
 export const clientSuites: readonly ClientSuite[] = [
   {
     name: 'ioredis',
     folder: '.',
-    words: [...['node', 'node_modules/mocha/bin/mocha.js', ...mochaHooks, 'test/helpers/*.ts']],
+    words: ['node', 'node_modules/mocha/bin/mocha.js', ...mochaHooks, 'test/helpers/*.ts'],
     tests: ['test/functional/*.ts', 'test/functional/commands/*.ts'],
     env: { NODE_ENV: 'test', TS_NODE_TRANSPILE_ONLY: 'true' },
   },
@@ -66,8 +73,12 @@ export const clientSuites: readonly ClientSuite[] = [
     name: 'redis-py',
     tests: [
       ...pytestFiles,
-      ...['tests/test_client.py', 'tests/test_cache.py', 'tests/test_retry.py'],
-      ...['tests/test_multiprocessing.py', 'tests/test_scripting.py', 'tests/test_function.py'],
+      'tests/test_client.py',
+      'tests/test_cache.py',
+      'tests/test_retry.py',
+      'tests/test_multiprocessing.py',
+      'tests/test_scripting.py',
+      'tests/test_function.py',
       'tests/test_hash.py',
     ],
   },
@@ -76,7 +87,9 @@ export const clientSuites: readonly ClientSuite[] = [
     ...redisPy,
     name: `redis-py-modules-resp${protocol}`,
     words: [
-      ...[...redisPy.words, `--protocol=${protocol}`, '--redis-mod-url=redis://localhost:6379'],
+      ...redisPy.words,
+      `--protocol=${protocol}`,
+      '--redis-mod-url=redis://localhost:6379',
       // The other tests in the file for Bloom filters are for types that tgcache lacks.
       ...['-k', 'test_json or test_bf_'],
     ],

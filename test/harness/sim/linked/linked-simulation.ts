@@ -78,7 +78,11 @@ class LinkedSimulation {
     this.regions = sizes.map(
       (_, number) =>
         new Region({
-          ...{ name: names[number]!, number, profile, scheduler, wires: this.wires },
+          name: names[number]!,
+          number,
+          profile,
+          scheduler,
+          wires: this.wires,
           onHomes: () => {
             for (const prefix of this.prefixes) prefix.check();
           },

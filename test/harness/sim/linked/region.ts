@@ -70,7 +70,10 @@ export class Region {
           random: stream(seed, 100 + 10 * number + at),
           config: () =>
             nodeConfig({
-              ...{ id, initial: ids, join: [], isSpare: false },
+              id,
+              initial: ids,
+              join: [],
+              isSpare: false,
               settings: new TinySettings({
                 settings: profile.settings[number]!,
                 snapshotBytes: profile.snapshotBytes,

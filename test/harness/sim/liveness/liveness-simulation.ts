@@ -37,13 +37,18 @@ export function livenessProfileOf(seed: number, reads = consistencies) {
   const kinds = [...ailmentKinds, ...ailmentKinds.slice(0, 3)];
   const sickShards = sizes.flatMap((size, shard) => Array<number>(size >> 1).fill(shard));
   return {
-    ...{ seed, loss: 0, snapshotBytes: pick(random, [3000, 1_000_000]) },
+    seed,
+    loss: 0,
+    snapshotBytes: pick(random, [3000, 1_000_000]),
     shards: sizes.map((size) => ({ size, settings, wallOffsetMs: 0 })),
     /** If true, all nodes restart before the faults, and all their look-ups are slow. */
     restarts: random(8) === 0,
     faults: sickShards.map(
       (shard, number): LastingFault => ({
-        ...{ number, shard, kind: pick(random, kinds), hitsLeader: random(4) > 0 },
+        number,
+        shard,
+        kind: pick(random, kinds),
+        hitsLeader: random(4) > 0,
         atMs: 500 + random(number === 0 ? 1000 : 12_000),
         ms: 200 + random(600),
       }),
@@ -127,8 +132,11 @@ class LivenessSimulation {
     );
     history.check();
     return {
-      ...{ seed: profile.seed, trace: scheduler.traceHash, steps: scheduler.steps },
-      ...{ virtualMs: scheduler.now, operations: history.operations.length },
+      seed: profile.seed,
+      trace: scheduler.traceHash,
+      steps: scheduler.steps,
+      virtualMs: scheduler.now,
+      operations: history.operations.length,
       undecided: history.undecided,
       handOvers: handOvers.length,
       changes: this.changes,
@@ -254,7 +262,12 @@ class LivenessSimulation {
       const isWrite = step % (isHealthy ? 2 : 16) === 0;
       const process = history.nextProcess++;
       const operation = history.add({
-        ...{ process, key, call: scheduler.now, return: null, expected: '', result: null },
+        process,
+        key,
+        call: scheduler.now,
+        return: null,
+        expected: '',
+        result: null,
         ...(isWrite ? { kind: 'getset', value: `v${process}` } : { kind: 'read', value: '' }),
       });
       const probe = { shard, isWrite, atMs: scheduler.now, ms: Number.POSITIVE_INFINITY };

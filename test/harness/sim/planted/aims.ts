@@ -15,9 +15,20 @@ export type Aim = (seed: number) => Promise<unknown>;
 
 /** A short run of three nodes on fast links and disks. */
 const small = {
-  ...{ voters: 3, spares: 0, clients: 3, thinkMs: 20, pipelineMax: 4, patienceMs: 250 },
-  ...{ loss: 0, delayMaxMs: 5, diskMs: 3, evicting: false, wildWalls: false, faultsMs: 1500 },
-  ...{ olderNodes: 0, workloads: [] },
+  voters: 3,
+  spares: 0,
+  clients: 3,
+  thinkMs: 20,
+  pipelineMax: 4,
+  patienceMs: 250,
+  loss: 0,
+  delayMaxMs: 5,
+  diskMs: 3,
+  evicting: false,
+  wildWalls: false,
+  faultsMs: 1500,
+  olderNodes: 0,
+  workloads: [],
 };
 
 function aim(trouble: Trouble): Aim {
@@ -38,7 +49,9 @@ export const aims = {
     limits: { batchCommandsMax: 2, appendBytesMax: 64 },
   }),
   'broken connections': aim({
-    ...{ kinds: ['disconnect'], faults: 30, settings: forward },
+    kinds: ['disconnect'],
+    faults: 30,
+    settings: forward,
     profile: { clients: 5, thinkMs: 10, duplicate: 100 },
   }),
   'slow followers': aim({
@@ -56,7 +69,9 @@ export const aims = {
   }),
   members: aim({
     ...snapshots,
-    ...{ kinds: ['disconnect', 'remove', 'add', 'crash'], faults: 4, amounts: [4] },
+    kinds: ['disconnect', 'remove', 'add', 'crash'],
+    faults: 4,
+    amounts: [4],
     profile: { ...snapshots.profile, voters: 5 },
   }),
   'lost directories': aim({ kinds: ['betray'], faults: 10, profile: fewClients }),
@@ -65,13 +80,16 @@ export const aims = {
   eviction: aim({ kinds: ['crash'], profile: { evicting: true } }),
   'large values': aim({ kinds: ['pause'], profile: { ...fewClients, workloads: ['replacing'] } }),
   compaction: aim({
-    ...{ kinds: ['crash', 'isolate', 'stop'], faults: 5, settings: forward },
+    kinds: ['crash', 'isolate', 'stop'],
+    faults: 5,
+    settings: forward,
     profile: { ...snapshots.profile, ...fewClients, workloads: ['fragments'] },
     limits: { ...snapshots.limits, ...tinyPages, compactionStepsMax: 20_000 },
   }),
   caches: aim({
     ...snapshots,
-    ...{ kinds: ['isolate', 'pause'], faults: 5 },
+    kinds: ['isolate', 'pause'],
+    faults: 5,
     profile: { ...snapshots.profile, faultsMs: 2000, workloads: ['caches'] },
     settings: { 'max-staleness-ms': '5000' },
   }),
@@ -81,7 +99,10 @@ export const aims = {
     settings: { 'max-staleness-ms': '500' },
   }),
   users: aim({
-    ...{ kinds: ['clog'], faults: 12, amounts: [100], settings: forward },
+    kinds: ['clog'],
+    faults: 12,
+    amounts: [100],
+    settings: forward,
     profile: { ...fewClients, voters: 5, delayMaxMs: 15, faultsMs: 3000, workloads: ['users'] },
   }),
   'no memory for clients': aim({
@@ -107,7 +128,8 @@ export const aims = {
       ...outage,
       nodes: outage.nodes.map((node, at) => ({
         ...node,
-        ...{ wallOffsetMs: at === 1 ? -2500 : 0, startMs: at > cluster.voters / 2 ? 4000 : 0 },
+        wallOffsetMs: at === 1 ? -2500 : 0,
+        startMs: at > cluster.voters / 2 ? 4000 : 0,
       })),
     }));
     return simulateOutages(seed, undefined, { cluster, faults: late });

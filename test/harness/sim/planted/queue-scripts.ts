@@ -17,8 +17,15 @@ function withWorkers({ limits = {}, delayMs = 2, calmMs = 200, fault, ...options
     const { nodes, wires, links } = stage.cluster;
     Object.assign(links, { delayMinMs: delayMs, delayMaxMs: delayMs });
     const queues = new JobQueues(wires, nodes, {
-      ...{ seed, kinds: ['min'], habits: [], refusals: null, endlessPercent: 0 },
-      ...{ workers: 8, numberedWorkers: 0, thinkMs: 20, ...options },
+      seed,
+      kinds: ['min'],
+      habits: [],
+      refusals: null,
+      endlessPercent: 0,
+      workers: 8,
+      numberedWorkers: 0,
+      thinkMs: 20,
+      ...options,
     });
     await stage.pass(100);
     await (fault?.(stage, queues) ?? stage.pass(calmMs));
@@ -39,18 +46,28 @@ async function loseFollower(stage: Stage, queues: JobQueues): Promise<void> {
 export const queueAims = {
   'lost workers': withWorkers({ workers: 12, fault: loseFollower }),
   'lost answers': withWorkers({
-    ...{ workers: 0, numberedWorkers: 12, limits: { onceBytesMax: 1 } },
+    workers: 0,
+    numberedWorkers: 12,
+    limits: { onceBytesMax: 1 },
     fault: loseFollower,
   }),
   'workers that reset': withWorkers({ habits: ['reset'] }),
   'killed workers': withWorkers({
-    ...{ kinds: ['streams'], habits: ['kill'], delayMs: 10, workers: 2, thinkMs: 1000 },
-    ...{ endlessPercent: 100, calmMs: 1200 },
+    kinds: ['streams'],
+    habits: ['kill'],
+    delayMs: 10,
+    workers: 2,
+    thinkMs: 1000,
+    endlessPercent: 100,
+    calmMs: 1200,
   }),
   'many workers': withWorkers({}),
   'a backlog': withWorkers({ delayMs: 10, workers: 12, thinkMs: 5 }),
   'hanging followers': withWorkers({
-    ...{ kinds: ['streams'], workers: 12, thinkMs: 5, limits: { endedWaitMsMax: 10 } },
+    kinds: ['streams'],
+    workers: 12,
+    thinkMs: 5,
+    limits: { endedWaitMsMax: 10 },
     async fault(stage) {
       for (const node of stage.followers) node.pause();
       await stage.pass(400);
@@ -58,7 +75,9 @@ export const queueAims = {
     },
   }),
   'stopping nodes': withWorkers({
-    ...{ workers: 20, thinkMs: 500, endlessPercent: 50 },
+    workers: 20,
+    thinkMs: 500,
+    endlessPercent: 50,
     async fault(stage, queues) {
       const stopped = stage.followers[0]!;
       stopped.stopGently();

@@ -68,8 +68,10 @@ export class Stage {
   private send(node: SimNode, kind: Kind, command: readonly string[]): Operation {
     const { history, pool, scheduler, nodes } = this.cluster;
     const recorder: Recorder = {
-      ...{ now: scheduler.now, process: history.nextProcess++ },
-      ...{ add: (one) => history.add(one), drop: (one) => history.drop(one) },
+      now: scheduler.now,
+      process: history.nextProcess++,
+      add: (one) => history.add(one),
+      drop: (one) => history.drop(one),
     };
     const operation = record(recorder, kind, key, '1');
     this.open++;

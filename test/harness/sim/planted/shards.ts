@@ -13,11 +13,18 @@ export function brokenHandOvers(seed: number): Promise<unknown> {
   const faults = [6, 9, 12].map(
     (amount, number): ShardsFault => ({
       ...usual.faults[0]!,
-      ...{ number, amount, atMs: 0, kind: 'reset-shards', isAimed: true },
+      number,
+      amount,
+      atMs: 0,
+      kind: 'reset-shards',
+      isAimed: true,
     }),
   );
   return simulateShards(seed, undefined, {
-    ...{ ...usual, faults, delayMs: 10, thinkMs: 12 },
+    ...usual,
+    faults,
+    delayMs: 10,
+    thinkMs: 12,
     shards: usual.shards.slice(0, 2).map((shard) => ({ ...shard, size: 1 })),
     limits: { ...usual.limits, wholeValueBytesMax: 10, moveBatchBytes: 20_000 },
   });

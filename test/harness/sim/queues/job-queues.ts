@@ -59,7 +59,10 @@ interface Push {
  * with numbers had it first.
  */
 export const wholeRun: Disturbance = {
-  ...{ node: '', isLeader: true, fromMs: 0, untilMs: Number.POSITIVE_INFINITY },
+  node: '',
+  isLeader: true,
+  fromMs: 0,
+  untilMs: Number.POSITIVE_INFINITY,
 };
 const anyRefusals = /^(TRYAGAIN|UNBLOCKED) /;
 const producers = 3;
@@ -209,7 +212,12 @@ export class JobQueues {
     const { all } = this.waits;
     const take = pick(random, this.kinds).take({ name: `wait-${all.length}`, timeoutMs }, random);
     const wait: Wait = {
-      ...{ take, isNumbered, fromMs: this.now, told: null, isAbandoned: false, killedMs: null },
+      take,
+      isNumbered,
+      fromMs: this.now,
+      told: null,
+      isAbandoned: false,
+      killedMs: null,
       connection: client.connect(isNumbered ? this.nodes : this.healed),
     };
     all.push(wait);

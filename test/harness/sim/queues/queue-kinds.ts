@@ -96,9 +96,18 @@ const streams: QueueKind = {
     const count = 1 + random(3);
     const noAck = random(4) === 0 ? ['NOACK'] : [];
     const words = [
-      ...['XREADGROUP', 'GROUP', queues[0]!.group!, wish.name, 'COUNT', String(count)],
-      ...['BLOCK', String(wish.timeoutMs), ...noAck, 'STREAMS'],
-      ...[...queues.map(({ key }) => key), ...queues.map(() => '>')],
+      'XREADGROUP',
+      'GROUP',
+      queues[0]!.group!,
+      wish.name,
+      'COUNT',
+      String(count),
+      'BLOCK',
+      String(wish.timeoutMs),
+      ...noAck,
+      'STREAMS',
+      ...queues.map(({ key }) => key),
+      ...queues.map(() => '>'),
     ];
     return { ...wish, words, queues, count, jobsAre: noAck.length > 0 ? 'lost' : 'pending' };
   },

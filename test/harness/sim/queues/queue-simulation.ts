@@ -65,23 +65,40 @@ export function queueProfileOf(seed: number, reads = consistencies): QueueProfil
   return {
     seed,
     linked: {
-      ...{ seed, sizes: [3], isMesh: false, prefixes: [], settings: [settings] },
-      ...{ isEvicting: false, snapshotBytes: pick(2000, 20_000, 1_000_000) },
+      seed,
+      sizes: [3],
+      isMesh: false,
+      prefixes: [],
+      settings: [settings],
+      isEvicting: false,
+      snapshotBytes: pick(2000, 20_000, 1_000_000),
       limits: {
-        ...{ keyHistoryChangesMax: 16, logTailBytes: pick(0, 2000) },
+        keyHistoryChangesMax: 16,
+        logTailBytes: pick(0, 2000),
         waitMsMax: pick(150, limits.waitMsMax),
         endedWaitMsMax: pick(100, waitingLimits.endedWaitMsMax),
         onceBytesMax: pick(1, 500, agreedLimits.onceBytesMax),
         onceHeldBytesMax: pick(200, 1000, agreedLimits.onceHeldBytesMax),
       },
-      ...{ delaysMs: [[2]], writers: 0, thinkMs: 0, faultsMs, faults: [] },
+      delaysMs: [[2]],
+      writers: 0,
+      thinkMs: 0,
+      faultsMs,
+      faults: [],
     },
-    ...{ kinds: someKinds(random), habits: drawn, delayMaxMs: pick(2, 2, 10) },
+    kinds: someKinds(random),
+    habits: drawn,
+    delayMaxMs: pick(2, 2, 10),
     endlessPercent: pick(0, 2, 20),
-    ...{ workers: 1 + random(8), numberedWorkers: random(5), thinkMs: 30 + random(120) },
+    workers: 1 + random(8),
+    numberedWorkers: random(5),
+    thinkMs: 30 + random(120),
     faults: Array.from({ length: random(7) }, (_, number) => ({
-      ...{ number, atMs: random(faultsMs), kind: queueFaults[random(queueFaults.length)]! },
-      ...{ node: random(4), forMs: pick(random(50), random(400), random(2000)) },
+      number,
+      atMs: random(faultsMs),
+      kind: queueFaults[random(queueFaults.length)]!,
+      node: random(4),
+      forMs: pick(random(50), random(400), random(2000)),
     })),
   };
 }
@@ -135,8 +152,11 @@ class QueueSimulation {
     queues.stopPushing();
     const counts = await queues.finish(this.disturbances);
     return {
-      ...{ seed: profile.seed, trace: scheduler.traceHash, steps: scheduler.steps },
-      ...{ ...counts, faults: faults.length },
+      seed: profile.seed,
+      trace: scheduler.traceHash,
+      steps: scheduler.steps,
+      ...counts,
+      faults: faults.length,
     };
   }
 
@@ -147,7 +167,9 @@ class QueueSimulation {
     const others = nodes.filter((other) => other !== node);
     const fromMs = scheduler.now;
     this.disturbances.push({
-      ...{ node: node.id, fromMs, untilMs: fromMs + forMs },
+      node: node.id,
+      fromMs,
+      untilMs: fromMs + forMs,
       isLeader:
         node === leader || leader === null || kind === 'replace-leader' || kind === 'pause-others',
     });

@@ -16,9 +16,14 @@ export class QueueWorkload implements Workload {
     const redirects = settings['follower-writes'] === 'redirect';
     const refusals = redirects ? /^(LOADING|MOVED|CLUSTERDOWN) / : /^LOADING /;
     this.queues = new JobQueues(wires, nodes, {
-      ...{ seed, refusals, kinds: someKinds(random), habits: habits.filter(() => random(3) === 0) },
+      seed,
+      refusals,
+      kinds: someKinds(random),
+      habits: habits.filter(() => random(3) === 0),
       endlessPercent: 2,
-      ...{ workers: 1 + random(2), numberedWorkers: 1 + random(2), thinkMs: 60 + random(140) },
+      workers: 1 + random(2),
+      numberedWorkers: 1 + random(2),
+      thinkMs: 60 + random(140),
     });
   }
 

@@ -47,7 +47,10 @@ export class RoutedClient {
     readonly random: Random,
   ) {
     this.contacts = world.shards.map((shard) => ({
-      ...{ shard, nodes: shard.nodes, session: null, number: 0 },
+      shard,
+      nodes: shard.nodes,
+      session: null,
+      number: 0,
       client: new QueueClient(world.wires, random),
     }));
   }

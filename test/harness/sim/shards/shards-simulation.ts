@@ -138,9 +138,13 @@ class ShardsSimulation implements World {
     history.check();
     if (disaster !== undefined) await this.survive(disaster);
     return {
-      ...{ seed: profile.seed, trace: scheduler.traceHash, steps: scheduler.steps },
-      ...{ virtualMs: scheduler.now, operations: history.operations.length },
-      ...{ undecided: history.undecided, ...this.counts },
+      seed: profile.seed,
+      trace: scheduler.traceHash,
+      steps: scheduler.steps,
+      virtualMs: scheduler.now,
+      operations: history.operations.length,
+      undecided: history.undecided,
+      ...this.counts,
     };
   }
 

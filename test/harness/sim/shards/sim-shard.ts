@@ -63,11 +63,16 @@ export class SimShard {
     this.nodes = ids.map((id, at) => {
       const others = ids.flatMap((other) => (other === id ? [] : [`${other}:1`]));
       const node: SimNode = new SimNode(id, {
-        ...{ scheduler, network: links.network, rate: 1, diskMs: 1 },
+        scheduler,
+        network: links.network,
+        rate: 1,
+        diskMs: 1,
         random: stream(seed, 100 + 10 * number + at),
         config: () =>
           nodeConfig({
-            ...{ id, isSpare: false, settings: new TinySettings({ settings, snapshotBytes }) },
+            id,
+            isSpare: false,
+            settings: new TinySettings({ settings, snapshotBytes }),
             ...(node.joins ? { initial: [], join: others } : { initial: ids, join: [] }),
           }),
         reaches: (from, to) => !links.isCut(from, to) && !links.isCut(to, from),

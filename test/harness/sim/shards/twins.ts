@@ -34,8 +34,12 @@ const kinds = [
   {
     fill: ['XADD K I f M', 'XGROUP CREATE K g 0'],
     changes: [
-      ...['XREADGROUP GROUP g N COUNT 5 STREAMS K >', 'XACK K g N N N', 'XDEL K N'],
-      ...['XCLAIM K g N 0 N N JUSTID', 'XGROUP CREATECONSUMER K g N', 'XGROUP SETID K g N'],
+      'XREADGROUP GROUP g N COUNT 5 STREAMS K >',
+      'XACK K g N N N',
+      'XDEL K N',
+      'XCLAIM K g N 0 N N JUSTID',
+      'XGROUP CREATECONSUMER K g N',
+      'XGROUP SETID K g N',
     ],
     reads: ['XRANGE K - +', 'XPENDING K g', 'XINFO GROUPS K'],
   },

@@ -88,10 +88,7 @@ class Model {
     const from = this.below(set.size + 1);
     const count = this.below(this.below(4) === 0 ? set.size + 1 : 20);
     const removed = sorted(set).slice(from, from + count);
-    const reply = this.machine.run(
-      'ZREMRANGEBYRANK',
-      ...[key, String(from), String(from + count - 1)],
-    );
+    const reply = this.machine.run('ZREMRANGEBYRANK', key, String(from), String(from + count - 1));
     // Without a count, the range ends before it begins, unless it is the last member.
     if (count === 0 && from === 0) {
       expect(reply).toBe(`:${set.size}\r\n`);

@@ -27,8 +27,11 @@ describe.each(['default-ttl', 'max-ttl'])('%s', (setting) => {
   const start = (more: Record<string, string> = {}) =>
     new CommandMachine(
       Object.entries({
-        ...{ level: '6', 'maxmemory-policy': 'volatile-tlru', 'keep-prefixes': 'bull:' },
-        ...{ [setting]: '100', ...more },
+        level: '6',
+        'maxmemory-policy': 'volatile-tlru',
+        'keep-prefixes': 'bull:',
+        [setting]: '100',
+        ...more,
       }),
     );
 

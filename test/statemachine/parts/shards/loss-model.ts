@@ -42,8 +42,15 @@ import { facts } from './model.js';
 
 /** The rules of the code, and what the model assumes of the code around them. */
 export const realRules = {
-  ...{ ...rules, restored, stepEndings, tokenEpoch, level: facts.level },
-  ...{ obeysName: true, rejoins: true, confirmsCensus: true, tellsOthers: true },
+  ...rules,
+  restored,
+  stepEndings,
+  tokenEpoch,
+  level: facts.level,
+  obeysName: true,
+  rejoins: true,
+  confirmsCensus: true,
+  tellsOthers: true,
 };
 
 type Damage = 'restore' | 'recover' | 'empty' | 'older' | 'loss';
@@ -131,8 +138,15 @@ class LossModel {
       at: shards.map(({ id }) =>
         placeWith(firstState({ id, key: '', shards, owners: [[0, 0, 1, `${owner}`]] })),
       ),
-      ...{ now: 0, steps: 0, token: { epoch: 1, logBegin: 0, log: owner }, left, fault: null },
-      ...{ hasRepaired: false, mayForgetRepair: false, slowNews: null, slowRepair: null },
+      now: 0,
+      steps: 0,
+      token: { epoch: 1, logBegin: 0, log: owner },
+      left,
+      fault: null,
+      hasRepaired: false,
+      mayForgetRepair: false,
+      slowNews: null,
+      slowRepair: null,
     };
   }
 
@@ -259,7 +273,8 @@ class LossModel {
       state: withShard(this.rules.restored(copy.state, this.facts), state.id, {
         cluster: `${nth}.${now}`,
       }),
-      ...{ hasKeys: copy.hasKeys, logBegin: now },
+      hasKeys: copy.hasKeys,
+      logBegin: now,
     });
     const results: Record<Damage, Partial<Place> | null> = {
       restore: backup && from(backup),

@@ -34,9 +34,18 @@ import { type Explored, explore } from '../../../harness/explore.js';
 
 /** The rules of the code, and what the model assumes of the code around them. */
 export const realRules = {
-  ...{ ...rules, store, restored, writable: servedSlots, readable: servedSlots },
-  ...{ checksWhenApplied: true, checksSweep: true, settles: true, awaitsJobs: true },
-  ...{ storesMoved: true, looksForAnswerFirst: true, sendsLastChanges: true },
+  ...rules,
+  store,
+  restored,
+  writable: servedSlots,
+  readable: servedSlots,
+  checksWhenApplied: true,
+  checksSweep: true,
+  settles: true,
+  awaitsJobs: true,
+  storesMoved: true,
+  looksForAnswerFirst: true,
+  sendsLastChanges: true,
 };
 
 /** How often each thing may happen. */
@@ -145,10 +154,15 @@ class ShardModel {
       at: shards.map(({ id }) => ({
         state: firstState({ id, key: '', shards: shards as never, owners }),
         keys: owners.map((run) => (run[3] === id ? [1, 1, 1] : [0, 0, 0])),
-        ...{ handedOut: null, isLost: false },
+        handedOut: null,
+        isLost: false,
       })),
       truth: owners.map(() => [1, 1, 1]),
-      ...{ drivers: [], late: null, oldNews: null, backup: null, left },
+      drivers: [],
+      late: null,
+      oldNews: null,
+      backup: null,
+      left,
       once: { numbers: [], runs: 0, mayGoOn: true },
     };
   }

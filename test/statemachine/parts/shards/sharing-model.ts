@@ -37,8 +37,17 @@ export const realRules = {
 };
 
 const budgets = [
-  ...['changes', 'appoints', 'adds', 'leaves', 'blocks', 'unblocks'],
-  ...['backups', 'restores', 'losses', 'delays', 'logins'],
+  'changes',
+  'appoints',
+  'adds',
+  'leaves',
+  'blocks',
+  'unblocks',
+  'backups',
+  'restores',
+  'losses',
+  'delays',
+  'logins',
 ] as const;
 type Budget = (typeof budgets)[number];
 
@@ -132,11 +141,20 @@ class SharingModel {
     const sharing = { ...realRules.noSharing, epoch: 1, founder: 'a', orderer: 'a' };
     this.start = {
       logs: ids.map((id) => ({
-        ...{ id, known: ids.map((each) => [each, 0, false] as const), isRestored: false },
-        ...{ sharing: { ...sharing, isJoining: false }, changes: [] },
+        id,
+        known: ids.map((each) => [each, 0, false] as const),
+        isRestored: false,
+        sharing: { ...sharing, isJoining: false },
+        changes: [],
       })),
-      ...{ lost: [], backups: [], delayed: null, open: null, acknowledged: [] },
-      ...{ blockedAt: null, clock: 0, login: null },
+      lost: [],
+      backups: [],
+      delayed: null,
+      open: null,
+      acknowledged: [],
+      blockedAt: null,
+      clock: 0,
+      login: null,
       left: Object.fromEntries(budgets.map((name) => [name, bounds[name] ?? 0])) as State['left'],
     };
   }
@@ -293,7 +311,9 @@ class SharingModel {
     }
     const others = logs.filter((each) => each !== log);
     const damaged: State = {
-      ...{ ...state, logs: others, clock: state.clock + 10 },
+      ...state,
+      logs: others,
+      clock: state.clock + 10,
       open: state.open?.at === id ? null : state.open,
       blockedAt: state.blockedAt === id ? null : state.blockedAt,
       // Without a surviving shard, the users are those of the backups.

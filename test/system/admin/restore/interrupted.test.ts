@@ -15,7 +15,9 @@ import { MemorySnapshotStore } from '../../../harness/in-memory/memory-snapshot-
 import { CommandMachine } from '../../../statemachine/command-machine.js';
 
 const members = ['n1', 'n2', 'n3'].map((id, at) => ({
-  ...{ id, peerAddress: `127.0.0.1:${17001 + at}`, incarnation: `old ${id}` },
+  id,
+  peerAddress: `127.0.0.1:${17001 + at}`,
+  incarnation: `old ${id}`,
 }));
 
 /** The directory of node n1. Each change of a file outside of the stores is one operation. */
@@ -23,8 +25,11 @@ class Directory {
   disk = new MemoryDisk();
   mark: Rebuild | null = null;
   identity = {
-    ...{ nodeId: 'n1', clusterId: 'old cluster' as string | null, incarnation: 'old n1' },
-    ...{ term: 2, votedFor: null },
+    nodeId: 'n1',
+    clusterId: 'old cluster' as string | null,
+    incarnation: 'old n1',
+    term: 2,
+    votedFor: null,
   };
 
   /** Fills the directory with a log of three members, which sets `k` to this value. */
@@ -36,7 +41,11 @@ class Directory {
     await log.write({
       ...firstWrite(configuration),
       entries: entries.map((data, nth) => ({
-        ...{ term: 2, index: nth + 2, kind: 'command' as const, data, configuration: null },
+        term: 2,
+        index: nth + 2,
+        kind: 'command' as const,
+        data,
+        configuration: null,
       })),
       hardState: { term: 2, votedFor: null, commit: 1 },
     });
@@ -105,7 +114,9 @@ class Directory {
             return opened.identity;
           },
           beginCluster: opened.beginCluster,
-          ...{ logStore, snapshotStore, close: async () => {} },
+          logStore,
+          snapshotStore,
+          close: async () => {},
         };
       },
     };

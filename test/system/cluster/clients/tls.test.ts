@@ -96,15 +96,21 @@ beforeAll(async () => {
   [tlsPorts, httpPorts] = await Promise.all([freePorts(3), freePorts(3)]);
   folder = mkdtempSync(path.join(tmpdir(), 'tgcache-tls-'));
   const paths = writePem(folder, {
-    ...{ ca: authority.cert, cert: node.cert, key: node.key },
-    ...{ 'client-cert': client.cert, 'client-key': client.key },
+    ca: authority.cert,
+    cert: node.cert,
+    key: node.key,
+    'client-cert': client.cert,
+    'client-key': client.key,
     'client-both': client.cert + client.key,
   });
   files = { ca: paths.ca, cert: paths['client-cert'], key: paths['client-key'] };
   cluster = await TestCluster.start({
     set: [
-      ...[`tls-cert-file=${paths.cert}`, `tls-key-file=${paths.key}`],
-      ...[`tls-ca-cert-file=${paths.ca}`, 'http-tls=yes', 'http-tls-auth-clients=yes'],
+      `tls-cert-file=${paths.cert}`,
+      `tls-key-file=${paths.key}`,
+      `tls-ca-cert-file=${paths.ca}`,
+      'http-tls=yes',
+      'http-tls-auth-clients=yes',
     ],
     env: (at) => ({ TGCACHE_TLS_PORT: String(tlsPorts[at]) }),
     httpPort: (id) => httpPorts[ids.indexOf(id)]!,
@@ -123,7 +129,8 @@ describe('stock clients with TLS', () => {
   it('are given the ports for TLS, and others those for plain text', async () => {
     const [leader, [follower]] = [await cluster.leader(), await cluster.followers()];
     const secure = new Redis({
-      ...{ host: '127.0.0.1', port: tlsPort(follower!) },
+      host: '127.0.0.1',
+      port: tlsPort(follower!),
       tls: { ca: readFileSync(files.ca), ...texts(files) },
     });
     const slots = await secure.cluster('SLOTS');

@@ -36,16 +36,18 @@ describe('a bare promotion', () => {
   it('waits until the new directory is a member and has a vote', async () => {
     const change = (profile: Profile): Profile => ({
       ...profile,
-      ...{
-        voters: 3,
-        spares: 0,
-        olderNodes: 0,
-        calm: false,
-        healAll: true,
-        evicting: false,
-        faults,
-      },
-      ...{ loss: 0, delayMaxMs: 19, diskMs: 6, snapshotBytes: 100_000, faultsMs: 1500 },
+      voters: 3,
+      spares: 0,
+      olderNodes: 0,
+      calm: false,
+      healAll: true,
+      evicting: false,
+      faults,
+      loss: 0,
+      delayMaxMs: 19,
+      diskMs: 6,
+      snapshotBytes: 100_000,
+      faultsMs: 1500,
       settings: { 'election-timeout-ms': '100', 'heartbeat-interval-ms': '20' },
       limits: { ...profile.limits, appendBytesMax: 64, inflightAppendsMax: 1 },
     });

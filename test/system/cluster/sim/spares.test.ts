@@ -19,11 +19,20 @@ function withLostMember(profile: Profile): Profile {
   } as const;
   return {
     ...profile,
-    ...{ voters: 3, spares: 1, joinAsSpares: true, olderNodes: 0, healAll: true },
-    ...{ calm: false, wildWalls: false, loss: 0, delayMaxMs: 5, faultsMs: 4000 },
-    ...{ faults: [{ ...lost, forMs: 3500 }] },
+    voters: 3,
+    spares: 1,
+    joinAsSpares: true,
+    olderNodes: 0,
+    healAll: true,
+    calm: false,
+    wildWalls: false,
+    loss: 0,
+    delayMaxMs: 5,
+    faultsMs: 4000,
+    faults: [{ ...lost, forMs: 3500 }],
     // With the smallest limits a spare may never catch up.
-    ...{ snapshotBytes: 100_000, limits: {} },
+    snapshotBytes: 100_000,
+    limits: {},
     settings: { ...settings, 'replace-after': '1' },
   };
 }

@@ -19,14 +19,16 @@ beforeAll(() => {
 
 it('the seeded check finds the faults of that release', async () => {
   const faults = new Set([
-    ...['was invalidated', 'unhandled rejection', 'takes over', 'out of order', 'after close()'],
-    ...[
-      'is loaded again',
-      'no near hit',
-      'outlives its load',
-      'has the TTL -1',
-      'a key of the library',
-    ],
+    'was invalidated',
+    'unhandled rejection',
+    'takes over',
+    'out of order',
+    'after close()',
+    'is loaded again',
+    'no near hit',
+    'outlives its load',
+    'has the TTL -1',
+    'a key of the library',
   ]);
   for (let seed = 1; seed <= 100 && faults.size > 0; seed++) {
     const found = JSON.stringify(await checkCaching(seed, released));

@@ -33,11 +33,23 @@ it('results that follow Redis 8.8 from level 7 on are those of release 0.5.0 bef
   const keep = (value: string, ...words: string[]) =>
     own.run('EVAL', `redis.call('APPEND', 'seen', cjson.encode({${value}}))`, '0', ...words);
   for (const line of [
-    ...['SADD s c a b', 'SORT s BY no', 'DELEX s IFEQ a', 'SET k v PXAT 1', 'SET k v'],
-    ...['BITCOUNT no x y', 'BITCOUNT k -1 -2 x', 'BITPOS s 1 x', 'HSET h a 1 b 2 c 3'],
-    ...['HEXPIRE h 5 FIELDS 2 a', 'HEXPIRE h 5 NX FIELDS 1', 'HEXPIRE h 5 NX NX FIELDS 1 a'],
-    ...['HGETEX h EX 5 KEEPTTL 1 a', 'HSETEX h FIELDS 1 b 7 KEEP', 'HEXPIRE h 0 FIELDS 1 a'],
-    ...['HEXPIRE h 5 YY FIELDS 1 a', 'HSETEX h PXAT 1 FIELDS 1 b 1'],
+    'SADD s c a b',
+    'SORT s BY no',
+    'DELEX s IFEQ a',
+    'SET k v PXAT 1',
+    'SET k v',
+    'BITCOUNT no x y',
+    'BITCOUNT k -1 -2 x',
+    'BITPOS s 1 x',
+    'HSET h a 1 b 2 c 3',
+    'HEXPIRE h 5 FIELDS 2 a',
+    'HEXPIRE h 5 NX FIELDS 1',
+    'HEXPIRE h 5 NX NX FIELDS 1 a',
+    'HGETEX h EX 5 KEEPTTL 1 a',
+    'HSETEX h FIELDS 1 b 7 KEEP',
+    'HEXPIRE h 0 FIELDS 1 a',
+    'HEXPIRE h 5 YY FIELDS 1 a',
+    'HSETEX h PXAT 1 FIELDS 1 b 1',
   ]) {
     keep('redis.pcall(unpack(ARGV))', ...line.split(' '));
   }

@@ -110,8 +110,14 @@ function compile(dir: string): void {
     rmSync(path.join(dir, 'src', folder, 'package.json'), { force: true });
   }
   const compilerOptions = {
-    ...{ module: 'esnext', target: 'es2022', rootDir: '.', outDir: 'dist' },
-    ...{ noCheck: true, noResolve: true, isolatedModules: true, types: [] },
+    module: 'esnext',
+    target: 'es2022',
+    rootDir: '.',
+    outDir: 'dist',
+    noCheck: true,
+    noResolve: true,
+    isolatedModules: true,
+    types: [],
   };
   const project = { compilerOptions, include: ['src', 'cmd'] };
   writeFileSync(path.join(dir, 'tsconfig.json'), JSON.stringify(project));

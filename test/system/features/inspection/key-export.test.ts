@@ -74,7 +74,8 @@ it('can be imported, and does not replace existing keys', async () => {
     '{"key":"ok","value":"v"}',
   ];
   expect(await take('/v1/import', lines.join('\n'))).toMatchObject({
-    ...{ set: 1, refused: 2 },
+    set: 1,
+    refused: 2,
     why: expect.stringMatching(/^line 1: .*%25/),
   });
   const long = `{"key":"long","value":"${'x'.repeat(limits.httpJsonBytesMax)}"}\n`;
