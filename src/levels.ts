@@ -4,111 +4,181 @@
  * (node/shared-settings/cluster-level.ts). Until an entry raises that level, features of a higher
  * one are not logged, and every entry changes the state exactly as on the oldest member.
  *
- * A release that changes what is logged, or the result of a logged command, adds a line here. Its
- * new commands, arguments and changed behaviour name the level
+ * A release that changes what is logged, or the result of a logged command, adds entries with the
+ * next number here. Its new commands, arguments and changed behaviour name their entry
  * (statemachine/specs/command-spec.ts).
  */
 
-export interface Level {
-  readonly level: number;
-  readonly brought: string;
-}
+/** The entries are in the order of their levels. A released number never changes. */
+const table = {
+  /** A logged write whose result is above `maxmemory` is refused. */
+  refusalAboveMaxmemory: 2,
+  /** Deadlines can follow the wall clock when it is corrected. */
+  wallClockDeadlines: 2,
+  /** Due times can be later than DUE_MAX_MS. */
+  farDeadlines: 2,
+  /** A key records whether its value was changed in place. */
+  editMarks: 2,
 
-/** All levels, from the oldest to the newest, without a gap. */
-export const levels: readonly Level[] = [
-  { level: 1, brought: 'the first release' },
-  {
-    level: 2,
-    brought:
-      'levels themselves; results above maxmemory are refused; ' +
-      'deadlines that follow the wall clock when it is corrected, or end after 35,000 years; ' +
-      'whether a value was changed in place',
-  },
-  { level: 3, brought: 'scripts and functions; sessions whose writes are done once' },
-  {
-    level: 4,
-    brought:
-      'hashes, sets, sorted sets and lists; fields that expire; SORT; HyperLogLogs; positions; ' +
-      'snapshots that say which regions they have; links between clusters; ' +
-      'the arguments of Lua functions in `arg`; short fractions from scripts; ' +
-      'DEBUG PROTOCOL in scripts; long arguments of their commands count as steps',
-  },
-  {
-    level: 5,
-    brought:
-      'scripts that are ended leave no changes; ' +
-      'RESTORE of hashes from Valkey, and of listpacks with the lengths that Redis writes now; ' +
-      'functions do not see KEYS and ARGV of scripts; ' +
-      'another number by which nodes compare their users; ' +
-      'HSCAN with NOVALUES, and os.clock() in scripts; ' +
-      'each write frees, expires and evicts at least as much as it allocates; ' +
-      'SCAN, HSCAN, SSCAN and ZSCAN end after a certain number of bytes; ' +
-      'the last three follow COUNT for all values that are not compact in Redis; ' +
-      'FUNCTION LIST ignores the case of library names; ' +
-      'streams; commands that wait for elements; keys that are never evicted',
-  },
-  {
-    level: 6,
-    brought:
-      'a group or consumer called `streams` is not taken for the option of XREADGROUP, ' +
-      'in the rights of scripts and for the keys that are never evicted; ' +
-      'scans in scripts count as the steps of the COUNT that they really use; ' +
-      'XREADGROUP is refused for streams whose home is another cluster; ' +
-      'sessions hold answers that may contain jobs until their clients confirm them; ' +
-      '`default-ttl` and `max-ttl` do not apply to keys that are never evicted; ' +
-      'evicted keys are counted by kind; ' +
-      'at the capacities of a node keys are evicted, or writes are refused; ' +
-      'a new home has all keys of the last one, and keeps what that one kept; ' +
-      '`entries-read` of a group includes trimmed entries, and is at most `entries-added`; ' +
-      'JSON documents; Bloom filters; ' +
-      'the options of Redis 8.8 and Valkey 9.1; producers and released entries of ' +
-      'streams; whole numbers from scripts; ' +
-      'read leases at all nodes; ' +
-      'compaction of pages and tables; `server` in scripts and functions',
-  },
-  {
-    level: 7,
-    brought:
-      'the evictions that a write causes never take its own keys; ' +
-      'the errors of Redis 8.8 for fields that expire, DELEX, ranges of bits and ' +
-      'redis.acl_check_cmd(); SORT of sets in scripts is alphabetical if it does not sort; ' +
-      'metatables that mark arrays for cjson; ' +
-      'keys and fields that are written with a past time count as expired; ' +
-      'the letters a, o, c, S, T, I and V of `notify-keyspace-events`; ' +
-      'search indexes, which a flush deletes and whose size counts towards maxmemory; ' +
-      'homes belong to lines; pending links; a batch is refused if the links have changed; ' +
-      'links write copies that a reader has linked by a longer or shorter prefix; ' +
-      'shards',
-  },
-  {
-    level: 8,
-    brought:
-      'search fields of the type GEO, with INDEXEMPTY or INDEXMISSING, or with other vectors ' +
-      'than FLOAT32; ' +
-      'repairs of shards by a census, and their epochs; contested slots; ' +
-      'shards that share their users; ' +
-      'moves that evict, and use counts of moved keys; ' +
-      'the memory of the smallest voter is a capacity; ' +
-      'gaps in the log database after a power failure, which the journal fills',
-  },
-  {
-    level: 9,
-    brought:
-      'limits on the work and the memory of one script or command, and on stored scripts; ' +
-      'the heap of the smallest voter is logged; limits of parent cgroups count; ' +
-      'checks of the replicas; an unexpected exception undoes its script; ' +
-      'in the log, `EVAL_RO` stores its script and `EVALSHA_RO` finds only stored ones',
-  },
-  {
-    level: 10,
-    brought:
-      'a limit undoes the whole transaction; a write with too large a reply is refused; ' +
-      'commands count the work that they do, and scripts the memory that they can reach; ' +
-      'lists of values in Lua are bounded; snapshots mark the scripts that only EVAL has stored; ' +
-      'no key gets the version 0; ' +
-      'guarded fills, fences and the history of removals; SET with NOEVICT',
-  },
-];
+  scripts: 3,
+  /** Sessions store the answers to attempts, so that their writes take effect once. */
+  onceSessions: 3,
+
+  hashes: 4,
+  lists: 4,
+  sets: 4,
+  sortedSets: 4,
+  hyperLogLogs: 4,
+  links: 4,
+  /** Snapshots say which regions they have. */
+  snapshotRegions: 4,
+  /** Snapshots are stored in files. */
+  snapshotFiles: 4,
+  /** Lua functions with `...` have the variable `arg`. */
+  luaArgTable: 4,
+  debugProtocolInScripts: 4,
+  /** Scripts see a later version of Redis in `redis.REDIS_VERSION`. */
+  redisVersionInScripts: 4,
+  /** Scripts pass fractions to commands in their shortest form. */
+  shortFractionsFromScripts: 4,
+  /** The length of the arguments that a script passes to commands counts as steps. */
+  stepsForArguments: 4,
+
+  streams: 5,
+  blockingCommands: 5,
+  /** The keys of `keep-prefixes` are never evicted. */
+  protectedKeys: 5,
+  /** Each write frees, expires and evicts at least as much as it allocates. */
+  pacedReclaiming: 5,
+  /** A script that is ended by its limits leaves no changes. */
+  scriptUndo: 5,
+  /**
+   * Functions do not see KEYS and ARGV of the last EVAL, and a script costs the same after one that
+   * has used coroutines.
+   */
+  isolatedScripts: 5,
+  osClockInScripts: 5,
+  functionListIgnoresCase: 5,
+  hscanNoValues: 5,
+  /** SCAN, HSCAN, SSCAN and ZSCAN also end after a certain number of bytes. */
+  scanByteLimit: 5,
+  /** A scan returns a collection at once only if it is compact in Redis. */
+  pagedCollectionScans: 5,
+  /** Logged commands choose random members without visiting all of them. */
+  directRandomMembers: 5,
+  /**
+   * RESTORE knows payloads of Valkey by their version, and accepts listpacks with the lengths that
+   * Redis has written since 2026.
+   */
+  valkeyPayloads: 5,
+  /** Nodes compare the sum of the hashes of their users, instead of one hash of all. */
+  summedUserHashes: 5,
+
+  json: 6,
+  bloomFilters: 6,
+  readLeases: 6,
+  raiseLevelCommand: 6,
+  /** A cluster can look like a single server to its clients. */
+  standaloneMode: 6,
+  /** Pages and tables are compacted, also in snapshots. */
+  compaction: 6,
+  /** Older commands have the options and forms of Redis 8.8 and Valkey 9.1. */
+  redis8Options: 6,
+  streamProducers: 6,
+  releasedStreamEntries: 6,
+  /** Scripts pass large whole numbers to commands without an exponent. */
+  wholeNumbersFromScripts: 6,
+  /** A script that calls an unsupported command gets the reason. */
+  reasonsForMissingCommands: 6,
+  /** In scripts, `server` is another name of `redis`, as in Valkey. */
+  serverAliasInScripts: 6,
+  /** A name or a pattern is not taken for an option that is the same word. */
+  exactOptionPositions: 6,
+  /** `entries-read` of a group includes trimmed entries, and is at most `entries-added`. */
+  exactEntriesRead: 6,
+  /**
+   * The command of a client that has waited runs even if its first key has no elements, and an
+   * error at the timeout of a numbered command is not stored as nil.
+   */
+  wholeBlockedCommands: 6,
+  /** Sessions hold answers that may contain jobs until `number:oldest` confirms them. */
+  heldAnswers: 6,
+  /** Deadlines from `default-ttl` and `max-ttl` are marked, and protected keys get none. */
+  imposedDeadlines: 6,
+  evictionCountsByKind: 6,
+  /** At the capacities of a node, keys are evicted or writes are refused. */
+  nodeCapacities: 6,
+  /** Copies of links have marks, and a new home protects the keys that the last one did. */
+  protectedCopies: 6,
+  /** XREADGROUP is refused for streams whose home is another cluster. */
+  groupReadsOnlyAtHome: 6,
+
+  shards: 7,
+  searchIndexes: 7,
+  /**
+   * Homes belong to lineages, links can be pending, and a batch is refused if the links have
+   * changed.
+   */
+  homeLineages: 7,
+  /** The evictions that a write causes never take its own keys. */
+  evictionSparesOwnKeys: 7,
+  pastDeadlinesCountAsExpired: 7,
+  /** Refusals and rare results that differ in Redis 8.8 are as there. */
+  redis8Replies: 7,
+  /** `notify-keyspace-events` has the letters a, o, c, S, T, I and V. */
+  redis8KeyEvents: 7,
+  cjsonArrayMetatables: 7,
+
+  /** Search has GEO fields, INDEXEMPTY, INDEXMISSING, and other vectors than FLOAT32. */
+  extendedSearchFields: 8,
+  /** A census repairs shards, with epochs, contested slots and `reclaim`. */
+  shardRepairs: 8,
+  /** A slot migration can evict, and carries the use counts of its keys. */
+  evictingMoves: 8,
+  /** Shards can share their users. */
+  sharedUsers: 8,
+  /** Nodes can hold writes for a backup of all shards. */
+  writeHolds: 8,
+  /** The memory of the smallest voter limits the data. */
+  memoryCapacity: 8,
+  /**
+   * The journal fills gaps in LevelDB. Older releases take them for damage, and sync each batch.
+   */
+  unsyncedLogDatabase: 8,
+
+  /**
+   * The work and memory of one command or script are limited, and so are stored scripts. The heap
+   * of the smallest voter is logged, and limits of parent cgroups count.
+   */
+  commandBudgets: 9,
+  consistencyChecks: 9,
+  /** Nodes know the setting `restore-from`. */
+  restoreFrom: 9,
+  /** Log positions in HTTP can have a label. */
+  labelledPositions: 9,
+  /** An unexpected exception undoes its script, and has a fixed reply. */
+  scriptUndoAfterException: 9,
+  /** In the log, EVAL_RO stores its script, and EVALSHA_RO finds only stored ones. */
+  storedScriptsInLoggedReads: 9,
+
+  /** Commands count the work that they do, and scripts the memory that they can reach. */
+  realCosts: 10,
+  /** A limit undoes the whole transaction. */
+  transactionUndo: 10,
+  /** A write with too large a reply is refused. */
+  writeReplyLimit: 10,
+  /** Lists of values and nested expressions in Lua are bounded. */
+  boundedLua: 10,
+  /** Snapshots mark the scripts that only EVAL has stored. */
+  evalScriptMarks: 10,
+  /** No key gets the version 0, which stands for an absent one. */
+  nonZeroVersions: 10,
+  /** There are guarded fills, fences, the history of removals, and SET with NOEVICT. */
+  guardedFills: 10,
+};
+
+/** The level of the cluster from which each feature or behaviour is on. */
+export const Level: Readonly<typeof table> = table;
 
 export const firstLevel = 1;
 
@@ -123,7 +193,10 @@ export interface Release {
  */
 export const oldestPeer: Release = { release: '0.4.0', level: 5 };
 
+/** The tests of upgrades raise this level, to stand in for the next release. */
+export const thisBuild = { level: Math.max(...Object.values(Level)) };
+
 /** Returns the level of this build. */
 export function newestLevel(): number {
-  return levels.length;
+  return thisBuild.level;
 }

@@ -1,8 +1,8 @@
 /** The errors that clients receive when the node or the cluster cannot accept a command. */
 
+import { Level } from '../levels.js';
 import type { Args } from '../resp/args.js';
 import {
-  capacityLevel,
   fullMemory,
   fullText,
   largerThanMemory,
@@ -113,7 +113,7 @@ function tooLarge({ capacity, maxmemory }: StreamedView, { byteLength }: Args): 
 }
 
 function outOfMemory(keyspace: StreamedView): string {
-  const early = keyspace.level < capacityLevel ? keyspace.capacity.earlyRefusal : null;
+  const early = keyspace.level < Level.nodeCapacities ? keyspace.capacity.earlyRefusal : null;
   return early ?? fullText(keyspace);
 }
 

@@ -7,6 +7,7 @@ import { agreedLimits } from '../agreed-limits.js';
 import { ApplicationKind } from '../codec/application.js';
 import type { ByteReader } from '../codec/byte-cursor.js';
 import { TgError } from '../errors.js';
+import { Level } from '../levels.js';
 import { limits } from '../limits.js';
 import type { LogStore, PeerHello, SnapshotStore, Transport } from '../ports.js';
 import type { RoleChange } from '../raft/effects.js';
@@ -26,7 +27,6 @@ import { StepAside } from './members/step-aside.js';
 import { CapacityRecorder } from './memory/capacity-recorder.js';
 import type { NodeParts } from './node-parts.js';
 import { Applier } from './operations/applier.js';
-import { leaseLevel } from './operations/lease-reads.js';
 import { Pulse } from './operations/pulse.js';
 import { Touches } from './operations/touches.js';
 import type { ClusterLevel } from './shared-settings/cluster-level.js';
@@ -166,7 +166,7 @@ export class LogRunner {
 
   /** A node that has just started speaks of leases, but beside an older member there are none. */
   private knownTo(peer: NodeId, messages: readonly Message[]): readonly Message[] {
-    if ((this.options.levelOf(peer) ?? leaseLevel) >= leaseLevel) return messages;
+    if ((this.options.levelOf(peer) ?? Level.readLeases) >= Level.readLeases) return messages;
     return messages.map((each) => ('leaseMs' in each ? { ...each, leaseMs: 0 } : each));
   }
 

@@ -10,10 +10,11 @@
  */
 
 import { createHash } from 'node:crypto';
+import { Level } from '../levels.js';
 import type { Chance } from '../ports.js';
 import type { Args } from '../resp/args.js';
 import { parseInt64 } from '../statemachine/api/bytes.js';
-import { holdingLevel, numberEndIn, unknownSession } from '../statemachine/api/sessions.js';
+import { numberEndIn, unknownSession } from '../statemachine/api/sessions.js';
 import type { User } from './acl/user.js';
 
 /** Positions of the session and of the inner command among the arguments. */
@@ -50,7 +51,7 @@ function markOf(user: User): string {
 /** Returns a random secret that only this user can use. */
 export function newSecret(user: User, chance: Chance, level: number): string {
   const random = chance.bytes(secretBytes).toString('base64url');
-  return `${random}${level < holdingLevel ? '' : '.'}${markOf(user)}`;
+  return `${random}${level < Level.heldAnswers ? '' : '.'}${markOf(user)}`;
 }
 
 /** Points `attempt` and `command` to the two parts of the arguments. */

@@ -6,15 +6,10 @@
 
 import { agreedLimits } from '../agreed-limits.js';
 import { assert, assertFollows, TgError } from '../errors.js';
-import { firstLevel, newestLevel } from '../levels.js';
+import { firstLevel, Level, newestLevel } from '../levels.js';
 import { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
-import {
-  budgetLevel,
-  memoryLimitSetting,
-  plannedMemorySetting,
-  workLimitSetting,
-} from './bytes/budget.js';
+import { memoryLimitSetting, plannedMemorySetting, workLimitSetting } from './bytes/budget.js';
 import { latin1Bytes } from './bytes/latin1.js';
 import { Prng } from './bytes/prng.js';
 import { specByName } from './commands/client-commands.js';
@@ -34,13 +29,8 @@ import { Keyspace } from './keyspace/keyspace.js';
 import { KeyspaceRestorer, type RestoreMode } from './keyspace/keyspace-restorer.js';
 import { DATABASES_MAX } from './keyspace/records/databases.js';
 import { AHEAD_MAX } from './keyspace/records/key-prefetcher.js';
-import {
-  memoryCapacitySetting,
-  memoryHeadroomSetting,
-  memoryLevel,
-} from './keyspace/state/capacity.js';
+import { memoryCapacitySetting, memoryHeadroomSetting } from './keyspace/state/capacity.js';
 import { type PolicyName, policyNumbers } from './keyspace/state/policy-numbers.js';
-import { guardedFillsLevel } from './keyspace/state/removal-history.js';
 import { machineLimits } from './limits.js';
 import { fullMemory, mayGrow } from './machine/growth.js';
 import { specByOpcode } from './machine/logged-commands.js';
@@ -75,9 +65,6 @@ export interface StateView {
 const firstHeaderVersion = 1;
 const headerVersion = 2;
 const headerBytes = 9;
-
-/** Members below this level ignore the setting `keep-prefixes`. */
-const keepingLevel = 5;
 
 export interface TransactionWatcher {
   beforeTransaction(args: Args): void;
@@ -343,7 +330,7 @@ export class StateMachine {
 
   private applied(index: number): void {
     this.appliedIndex = index;
-    if (this.level >= guardedFillsLevel)
+    if (this.level >= Level.guardedFills)
       this.keyspace.history.endEntry(index, this.keyspace.changes);
   }
 
@@ -436,7 +423,7 @@ export class StateMachine {
   }
 
   private get keptPrefixes(): string {
-    return this.level < keepingLevel ? '' : (this.settings.get('keep-prefixes') ?? '');
+    return this.level < Level.protectedKeys ? '' : (this.settings.get('keep-prefixes') ?? '');
   }
 
   private useLevel(level: number): void {
@@ -456,14 +443,16 @@ export class StateMachine {
       maxkeys: number('maxkeys'),
       policy,
       memoryCapacity:
-        this.level < memoryLevel ? 0 : this.indexes.limitOfKeys(number(memoryCapacitySetting)),
+        this.level < Level.memoryCapacity
+          ? 0
+          : this.indexes.limitOfKeys(number(memoryCapacitySetting)),
       memoryHeadroom: number(memoryHeadroomSetting),
     });
     this.keyspace.keepPrefixes(this.keptPrefixes);
     this.applyContext.defaultTtlMs = number('default-ttl') * 1000;
     this.applyContext.databaseCount = Number(this.settings.get('databases') ?? DATABASES_MAX);
     this.applyContext.maxTtlMs = number('max-ttl') * 1000;
-    if (this.level < budgetLevel) return;
+    if (this.level < Level.commandBudgets) return;
     const planned = number(plannedMemorySetting);
     const isAuto = this.settings.get(memoryLimitSetting) === 'auto';
     const bytes = isAuto ? planned : number(memoryLimitSetting);

@@ -8,6 +8,7 @@
 import { randomBytes } from 'node:crypto';
 import { seal, unseal } from '../codec/sealed.js';
 import { assert, TgError } from '../errors.js';
+import { Level } from '../levels.js';
 import { limits } from '../limits.js';
 import type { LogStore } from '../ports.js';
 import type { LogWrite } from '../raft/effects.js';
@@ -44,8 +45,6 @@ const outlineMark = Buffer.from('outline');
 /** Versions that support only one generation must not open a log with several. */
 const generationsVersion = 3;
 
-/** Releases below this level take a gap in LevelDB for damage, so all their batches are synced. */
-const flushLevel = 8;
 /** Number of batches that one flush makes durable. */
 const flushedBatches = 4;
 
@@ -128,7 +127,7 @@ export class JournaledLogStore implements LogStore {
   }
 
   useLevel(level: number): void {
-    this.mayFlush = this.isBuffer && this.options.fsync && level >= flushLevel;
+    this.mayFlush = this.isBuffer && this.options.fsync && level >= Level.unsyncedLogDatabase;
   }
 
   get applying(): LogIndex {

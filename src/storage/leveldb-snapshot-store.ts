@@ -10,7 +10,7 @@ import path from 'node:path';
 import { decodeConfiguration, encodeConfiguration } from '../codec/configuration.js';
 import { seal, unseal } from '../codec/sealed.js';
 import { readFailed, TgError } from '../errors.js';
-import { firstLevel } from '../levels.js';
+import { firstLevel, Level } from '../levels.js';
 import type { SnapshotSpool, SnapshotStore, SnapshotWriter } from '../ports.js';
 import type { GroupId, SnapshotMeta } from '../raft/types.js';
 import { missingSpace } from './disk-space.js';
@@ -50,8 +50,6 @@ interface Stored {
 const spareTables = 3;
 const spareBytesMin = 16 * 1024 * 1024;
 
-/** From this level of the cluster on, all its nodes can read the files. */
-const filesLevel = 4;
 /** The version of manifests of files. Releases that do not know them refuse the directory. */
 const filesVersion = 3;
 
@@ -175,7 +173,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
   async close(): Promise<void> {}
 
   private usesFiles(level: number): boolean {
-    return this.layout === 'files' && level >= filesLevel;
+    return this.layout === 'files' && level >= Level.snapshotFiles;
   }
 
   private find(meta: SnapshotMeta): Stored {

@@ -1,6 +1,6 @@
 /** With each capacity made tiny, a full cluster refuses writes or evicts, and goes on working. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { capacityLevel } from '../../src/statemachine/keyspace/state/capacity.js';
+import { Level } from '../../src/levels.js';
 import { itLong } from '../harness/quick.js';
 import {
   type Client,
@@ -189,9 +189,9 @@ it('an element that a lost client did not get returns also if no reserve is left
 
 itLong('the leader refuses writes before it logs them while a member is older', async () => {
   onTestFinished(useLimits(fewPages));
-  cluster = await startMixed(capacityLevel - 1);
+  cluster = await startMixed(Level.nodeCapacities - 1);
   client = await cluster.leader.connect();
-  expect(cluster.leader.machine.level).toBeLessThan(capacityLevel);
+  expect(cluster.leader.machine.level).toBeLessThan(Level.nodeCapacities);
   expect(await fill(setValue)).toContain(`${refusal}no page of memory is free`);
   expect(await client.call('DEL', 'k0')).toBe(1);
   await cluster.equalDigest();

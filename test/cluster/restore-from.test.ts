@@ -1,6 +1,6 @@
 /** Empty nodes form a cluster from a backup, whatever happens to them meanwhile. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { restoreLevel } from '../../src/node/members/formation.js';
+import { Level } from '../../src/levels.js';
 import { encodeBackup } from '../../src/storage/backup-format.js';
 import { howMany } from '../harness/full.js';
 import { firstInQuick, quickOr } from '../harness/quick.js';
@@ -136,7 +136,7 @@ describe('empty nodes with restore-from', () => {
 
   it('keep nodes of an older release from forming an empty cluster', async () => {
     const { cluster, n2, n3 } = place({ set: (id) => (id === 'n1' ? restoring : {}) });
-    for (const { sim } of [n2, n3]) sim.level = restoreLevel - 1;
+    for (const { sim } of [n2, n3]) sim.level = Level.restoreFrom - 1;
     await startAll(cluster);
     await pass(5000);
     expect(cluster.nodes.map(({ disk }) => disk.clusterId)).toEqual([null, null, null]);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { levels, newestLevel } from '../../src/levels.js';
+import { firstLevel, Level, newestLevel } from '../../src/levels.js';
 import { TransactionBuilder } from '../../src/statemachine/commands/transaction.js';
 import { encodeLevel } from '../../src/statemachine/entries/batch-format.js';
 import { largerThanMemory } from '../../src/statemachine/specs/apply-write.js';
@@ -27,7 +27,8 @@ function chunksOf({ machine }: CommandMachine): Uint8Array[] {
 
 describe('the level of the cluster', () => {
   it('has a number without gaps from the first level on', () => {
-    expect(levels.map(({ level }) => level)).toEqual(levels.map((_, at) => at + 1));
+    const levels = [firstLevel, ...new Set(Object.values(Level))];
+    expect(levels).toEqual(Array.from({ length: newestLevel() }, (_, at) => at + 1));
   });
 
   it('is the first one until an entry raises it, and never decreases', () => {

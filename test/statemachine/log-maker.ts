@@ -2,7 +2,7 @@
  * Creates a log with everything that affects the state: each write command, limits, expiry,
  * touches.
  */
-import { firstLevel } from '../../src/levels.js';
+import { firstLevel, Level } from '../../src/levels.js';
 import { keyspaceSpecs } from '../../src/statemachine/commands/client-commands.js';
 import { TransactionBuilder } from '../../src/statemachine/commands/transaction.js';
 import {
@@ -12,7 +12,7 @@ import {
   encodeTouchEntry,
 } from '../../src/statemachine/entries/batch-format.js';
 import { encodeTouches } from '../../src/statemachine/entries/touches.js';
-import { attemptLevel, neededLevel } from '../../src/statemachine/specs/command-spec.js';
+import { neededLevel } from '../../src/statemachine/specs/command-spec.js';
 import { CommandMachine } from './command-machine.js';
 import { digestOf } from './replay.js';
 import { argsOf, specOf } from './words.js';
@@ -130,7 +130,7 @@ export class LogMaker {
   private command(name: string): void {
     const database = this.database();
     const words = this.words(name);
-    const isAlone = this.level < attemptLevel || this.draw.below(4) > 0;
+    const isAlone = this.level < Level.onceSessions || this.draw.below(4) > 0;
     const reply = isAlone ? this.machine.runIn(database, ...words) : this.once(database, words);
     if (!reply.startsWith('-')) this.succeeded.add(name);
   }

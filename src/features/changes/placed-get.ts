@@ -6,10 +6,10 @@
 
 import { agreedLimits } from '../../agreed-limits.js';
 import type { Group, SessionReadSpec } from '../../group/group.js';
+import { Level } from '../../levels.js';
 import {
   checkPosition,
   giveStrings,
-  guardedFillsLevel,
   isUnchangedSince,
   replyLimited,
 } from '../../statemachine/api/typed-reads.js';
@@ -70,7 +70,7 @@ export function unchangedCommand({ group }: PlacedGetParts): SessionReadSpec {
     complexity: 'O(N) with N keys removed since the position.',
     syntax: 'key position',
     run(_origin, context, args, reply) {
-      const error = context.level < guardedFillsLevel ? lowLevel : checkPosition(args, 3);
+      const error = context.level < Level.guardedFills ? lowLevel : checkPosition(args, 3);
       if (error !== null) return reply.error(error);
       if (!isUnchangedSince(context, args, 2, 3)) return reply.nil();
       reply.text(group.appliedIndex + label.suffixFor(args, 2));
@@ -79,5 +79,5 @@ export function unchangedCommand({ group }: PlacedGetParts): SessionReadSpec {
 }
 
 const lowLevel =
-  `ERR guarded fills need level ${guardedFillsLevel}: ` +
+  `ERR guarded fills need level ${Level.guardedFills}: ` +
   'upgrade all nodes, and send TGCACHE RAISE-LEVEL';

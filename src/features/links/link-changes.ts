@@ -7,12 +7,11 @@
 import type { Group, SharedSettings } from '../../group/group.js';
 import type { LogWriter } from '../../group/log-writer.js';
 import { refusalText } from '../../group/refusals.js';
-import { firstLevel } from '../../levels.js';
+import { firstLevel, Level } from '../../levels.js';
 import type { Chance } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import {
   isStorable,
-  linesLevel,
   linkSetSpec,
   nextVersion,
   ownNameSetting,
@@ -50,7 +49,9 @@ export class LinkChanges {
   /** Returns the name for a line that begins here, unless a member may not keep it. */
   newLine(): string | undefined {
     const { group, chance } = this.parts;
-    return group.level < linesLevel ? undefined : Buffer.from(chance.bytes(8)).toString('hex');
+    return group.level < Level.homeLineages
+      ? undefined
+      : Buffer.from(chance.bytes(8)).toString('hex');
   }
 
   /** Logs an entry that changes nothing. Returns an error text, or null. */

@@ -4,6 +4,7 @@
  */
 
 import type { Group, GroupReport } from '../../group/group.js';
+import { Level } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -29,8 +30,7 @@ export interface LinkCommandParts {
   readonly linkReaders: LinkReaders;
 }
 
-const level = 4;
-const shared = { group: 'cluster', since: '7.2.4', level } as const;
+const shared = { group: 'cluster', since: '7.2.4', level: Level.links } as const;
 const syntaxError = 'ERR syntax error. Try TGCACHE HELP.';
 
 export function linkCommands(parts: LinkCommandParts): LocalSpec[] {

@@ -4,7 +4,8 @@
  */
 
 import type { Group, SharedSettings } from '../../group/group.js';
-import { type Home, linesLevel, versionSetting } from '../../statemachine/api/links.js';
+import { Level } from '../../levels.js';
+import { type Home, versionSetting } from '../../statemachine/api/links.js';
 import { reasonText } from './line-texts.js';
 import {
   answered,
@@ -151,7 +152,7 @@ export class LinkHomes {
       const { own, home } = standingOf(prefix);
       const reason = home && conflictOf(home, sent);
       if (reason !== null) throw new Error(reasonText(reason, prefix, this.link, own));
-      found.set(prefix, group.level < linesLevel ? { ...sent, line: undefined } : sent);
+      found.set(prefix, group.level < Level.homeLineages ? { ...sent, line: undefined } : sent);
     }
     return found;
   }

@@ -6,6 +6,7 @@
 import type { Group, SharedSettings } from '../../group/group.js';
 import type { OtherNodes } from '../../group/membership.js';
 import type { LinkStatus, LinksReport } from '../../group/node-reports.js';
+import { Level } from '../../levels.js';
 import { readHostPort } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
 import {
@@ -14,7 +15,6 @@ import {
   type Home,
   isName,
   jsonText,
-  keptCopiesLevel,
   linkPrefix,
   ownNameSetting,
   positionPrefix,
@@ -420,7 +420,7 @@ export class Links {
     const untilMs = clock.monotonicMs() + copiedWithinMs;
     const evicted = await this.waitForChanges(to, untilMs);
     if (typeof evicted === 'string') return evicted;
-    const mayDiffer = isIncomplete || group.keyspace().level < keptCopiesLevel;
+    const mayDiffer = isIncomplete || group.keyspace().level < Level.protectedCopies;
     const error = mayDiffer ? null : await this.makeEqual(prefix, to, evicted, untilMs);
     if (error !== null) return error;
     return linkChanges.change(() => {

@@ -1,4 +1,6 @@
 /** TGCACHE SHARD-BACKUP, with which `tgcache-node shard backup` fixes one moment in all shards. */
+
+import { Level } from '../../levels.js';
 import { formatHostPort } from '../../net/host-port.js';
 import type { Client } from '../../server/clients/client.js';
 import { type LocalSpec, local } from '../../server/local-spec.js';
@@ -26,9 +28,6 @@ interface CommandParts extends Pick<Server, 'group' | 'table'> {
   readonly hold: LeaderHold;
   readonly reservations: Reservations;
 }
-
-/** The level of the first release whose nodes can all hold writes (levels.ts). */
-const holdLevel = 8;
 
 export function shardBackupCommand(parts: CommandParts): LocalSpec {
   return local(
@@ -83,7 +82,7 @@ async function run(parts: CommandParts, client: Client, step: string) {
 
 /** Returns the state, unless this shard cannot take part in a backup of all. */
 function usable({ group }: CommandParts, state: ShardState): ShardState {
-  const older = group.nodes().filter(({ level }) => level !== null && level < holdLevel);
+  const older = group.nodes().filter(({ level }) => level !== null && level < Level.writeHolds);
   if (older.length > 0) {
     const names = older.map(({ id }) => `${id} runs an older version`).join(', ');
     throw new ShardError(

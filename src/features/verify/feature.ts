@@ -11,9 +11,9 @@ import {
   repairsMax,
   staysOut,
   type Verification,
-  verificationLevel,
   verificationSetting,
 } from '../../group/verification.js';
+import { Level } from '../../levels.js';
 import { writeValue } from '../../resp/reply-fields.js';
 import type { Client } from '../../server/clients/client.js';
 import type { Extension, InfoFields } from '../../server/extension.js';
@@ -78,9 +78,10 @@ async function runCheck(
   client: Client,
   clears: boolean,
 ): Promise<void> {
-  if (group.level < verificationLevel) {
+  if (group.level < Level.consistencyChecks) {
     return client.reply.error(
-      `ERR checks need level ${verificationLevel}: upgrade all nodes, and send TGCACHE RAISE-LEVEL`,
+      `ERR checks need level ${Level.consistencyChecks}: ` +
+        'upgrade all nodes, and send TGCACHE RAISE-LEVEL',
     );
   }
   let request: CheckRequest = { after: null, isUrgent: true, clears };

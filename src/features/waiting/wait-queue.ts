@@ -8,6 +8,7 @@
 
 import type { WriteFollower } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
+import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import { commandOfAll } from '../../resp/words.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';
@@ -23,7 +24,6 @@ import {
   nodeOfProcess,
   Wait,
   waitedPositions,
-  wholeCommandLevel,
 } from '../../statemachine/api/waiting.js';
 import { waitingLimits } from './limits.js';
 import { LostNodes, type LostNodesParts } from './lost-nodes.js';
@@ -498,7 +498,7 @@ export class WaitQueue implements HandOutListener, WriteFollower {
   private serve(queued: QueuedWait, claim: Claim): boolean {
     const { group } = this.parts;
     const { owner, wait, spec, args, attempt, keys } = queued;
-    const mayWait = keys.length === 1 || group.level >= wholeCommandLevel;
+    const mayWait = keys.length === 1 || group.level >= Level.wholeBlockedCommands;
     const isNew = this.due.has(queued) || claim.key.group !== null || !mayWait;
     const head = [owner, String(wait), isNew ? Wait.new : Wait.waits, ...attempt, spec.name];
     const rest = Array.from({ length: args.count - 1 }, (_, at) => args.view(at + 1));

@@ -7,6 +7,7 @@
 import type { Group, GroupReport } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import type { OtherNodes } from '../../group/membership.js';
+import { Level } from '../../levels.js';
 import { limits } from '../../limits.js';
 import type { Chance, Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
@@ -22,7 +23,6 @@ import { replayAnswer } from '../../statemachine/api/sessions.js';
 import type { SpecBase, WriteSpec } from '../../statemachine/api/specs.js';
 import {
   attemptName,
-  blockingLevel,
   type HandOutListener,
   handOutSpec,
   isError,
@@ -402,7 +402,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   }
 
   private introduce(): void {
-    if (this.hasNews && this.parts.group.level >= blockingLevel) this.sendSoon();
+    if (this.hasNews && this.parts.group.level >= Level.blockingCommands) this.sendSoon();
   }
 
   /** Tells the leader again about all clients. */

@@ -3,9 +3,10 @@
  * Either a clock was wrong and has been set, or the log's time did not advance while machines were
  * halted. Small differences are left to LogClock, which slowly approaches the wall clock.
  */
+
+import { Level } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import { encodeWallClock } from '../../statemachine/api/entries.js';
-import { wallDeadlineLevel } from '../../statemachine/api/keys.js';
 import { clockToleranceMs } from '../time/wall-clocks.js';
 import type { AppliedState } from './applied-state.js';
 import type { Consensus } from './consensus.js';
@@ -29,7 +30,7 @@ const believedAfterMs = 20_000;
  * not know corrections.
  */
 export function clockSlewMaxMs(level: number): number {
-  return level < wallDeadlineLevel ? Number.POSITIVE_INFINITY : clockToleranceMs;
+  return level < Level.wallClockDeadlines ? Number.POSITIVE_INFINITY : clockToleranceMs;
 }
 
 export class WallCorrection {
@@ -63,7 +64,8 @@ export class WallCorrection {
   private wantedMs(): number | null {
     const { state, consensus, wallMs } = this.options;
     const { keyspace } = state.machine;
-    if (!consensus.isLeader || state.loading || keyspace.level < wallDeadlineLevel) return null;
+    if (!consensus.isLeader || state.loading || keyspace.level < Level.wallClockDeadlines)
+      return null;
     const wall = wallMs();
     if (wall === null || keyspace.isCorrecting) return null;
     const aheadMs = Math.round(wall - consensus.stamp());

@@ -37,9 +37,6 @@ export type FormationVerdict =
   /** The others are already a cluster. Take its id and wait for its leader. */
   | { readonly kind: 'adopt'; readonly clusterId: string };
 
-/** Nodes below this level do not know `restore-from`. */
-export const restoreLevel = 9;
-
 export function hasRestoreFrom({ settings }: NodeConfig): boolean {
   return settings.get('restore-from') !== '';
 }

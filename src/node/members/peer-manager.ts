@@ -3,7 +3,7 @@
  * accepts. Follows the newest configuration that the node knows.
  */
 import { newestApplicationKind } from '../../codec/application.js';
-import type { Release } from '../../levels.js';
+import { Level, type Release } from '../../levels.js';
 import type { Logger } from '../../log.js';
 import { formatHostPort } from '../../net/host-port.js';
 import type { Clock, MemoryLimit, PeerHello, PeerPlace } from '../../ports.js';
@@ -12,7 +12,7 @@ import type { Configuration, LogIndex, Member, NodeId } from '../../raft/types.j
 import type { NodeConfig } from '../../settings/node-config.js';
 import type { Identity } from '../../storage/identity-file.js';
 import { memberOf } from './configuration-changes.js';
-import { addCommand, hasRestoreFrom, restoreLevel } from './formation.js';
+import { addCommand, hasRestoreFrom } from './formation.js';
 import { idTaken, Joiner } from './joiner.js';
 
 type Peer = Pick<Member, 'id' | 'peerAddress'>;
@@ -241,7 +241,12 @@ export class PeerManager {
       );
     }
     // An older release would take this node for an empty one, and form a cluster without the data.
-    if (own === null && clusterId === null && peer.level < restoreLevel && hasRestoreFrom(config)) {
+    if (
+      own === null &&
+      clusterId === null &&
+      peer.level < Level.restoreFrom &&
+      hasRestoreFrom(config)
+    ) {
       return `${config.id} has restore-from: start release 0.8.0 or later on ${nodeId}`;
     }
     if (this.configuration === null) return null;

@@ -1,11 +1,7 @@
 /** Lets the leader log what the memory of the voters allows (cluster-memory.ts). */
 import type { SettingPairs } from '../../group/group.js';
-import {
-  budgetLevel,
-  memoryLevel,
-  memoryLimitSetting,
-  workLimitSetting,
-} from '../../statemachine/api/admission.js';
+import { Level } from '../../levels.js';
+import { memoryLimitSetting, workLimitSetting } from '../../statemachine/api/admission.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
@@ -26,13 +22,13 @@ export class CapacityRecorder {
   /** Completes the first settings of a new cluster, so that they limit its first write. */
   firstSettings(given: SettingPairs): SettingPairs {
     const { memory, level } = this.options;
-    const isCurrent = level.lowestKnown >= budgetLevel;
+    const isCurrent = level.lowestKnown >= Level.commandBudgets;
     const maxmemory = memory.settingsFor(new Map(given).get('maxmemory')!, level.lowestKnown);
     const all = new Map([...given, ...maxmemory]);
     if (isCurrent) all.set(hardLimitsSetting, 'yes');
     // These would begin to refuse commands when the older member is upgraded.
     else for (const name of [workLimitSetting, memoryLimitSetting]) all.delete(name);
-    if (level.lowestKnown < memoryLevel) return [...all];
+    if (level.lowestKnown < Level.memoryCapacity) return [...all];
     all.set(detectsSetting, 'yes');
     const voters = memory.voters.map((each) => (each && isCurrent ? withHardLimit(each) : each));
     return [...all, ...dueSettings(voters, (name) => all.get(name) ?? null, level.lowestKnown)];
@@ -45,9 +41,10 @@ export class CapacityRecorder {
     // A change of maxmemory that is in flight must not be overwritten.
     if (!sharedSettings.isIdle) return;
     const { voters } = memory;
-    if (level.logged < memoryLevel) {
+    if (level.logged < Level.memoryCapacity) {
       const isRequested = memory.isAuto || voters.some((each) => each?.isSet);
-      if (isRequested && level.reachable >= memoryLevel) consensus.raiseLevel(memoryLevel);
+      if (isRequested && level.reachable >= Level.memoryCapacity)
+        consensus.raiseLevel(Level.memoryCapacity);
       return;
     }
     const due = dueSettings(voters, memory.shared, level.logged);

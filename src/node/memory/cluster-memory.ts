@@ -3,9 +3,9 @@
  * the capacity of the smallest voter, so that all nodes evict and refuse alike.
  */
 import type { SettingPairs } from '../../group/group.js';
+import { Level } from '../../levels.js';
 import type { MemoryLimit } from '../../ports.js';
 import {
-  budgetLevel,
   memoryCapacitySetting,
   memoryHeadroomSetting,
   plannedMemorySetting,
@@ -77,7 +77,7 @@ export function dueSettings(voters: Voters, shared: Shared, level: number): Sett
     least(memoryCapacitySetting, (each) => capacityBytes(each, maxmemory, isAuto(shared))),
     least(memoryHeadroomSetting, headroomBytes),
     // It refuses nothing by itself, so limits that only warn count too.
-    ...(level < budgetLevel
+    ...(level < Level.commandBudgets
       ? []
       : [least(plannedMemorySetting, (each) => commandBytes(withHardLimit(each)), known)]),
     ...(grows ? maxmemorySettings('auto', known, shared) : []),

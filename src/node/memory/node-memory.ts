@@ -1,15 +1,12 @@
 /** The memory plan of this node for its present settings, and what does not fit into it. */
 import type { MemoryReport, SettingPairs } from '../../group/group.js';
 import type { MemoryFacts, MemoryShares } from '../../group/node-reports.js';
+import { Level } from '../../levels.js';
 import { MiB } from '../../limits.js';
 import type { MemoryLimit } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
 import type { Settings } from '../../settings/settings.js';
-import {
-  budgetLevel,
-  memoryCapacitySetting,
-  memoryLevel,
-} from '../../statemachine/api/admission.js';
+import { memoryCapacitySetting } from '../../statemachine/api/admission.js';
 import { indexBytesSetting } from '../../statemachine/api/entries.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
@@ -105,7 +102,7 @@ export class NodeMemory implements MemoryReport {
   settingsFor(maxmemory: string, level = this.options.state.machine.level): SettingPairs {
     const known = this.voters.filter((each) => each !== null);
     const limits = known.length > 0 ? known : [this.limit];
-    if (maxmemory !== 'auto' || level < budgetLevel) {
+    if (maxmemory !== 'auto' || level < Level.commandBudgets) {
       return maxmemorySettings(maxmemory, limits, this.shared);
     }
     const settings = maxmemorySettings(maxmemory, limits.map(withHardLimit), this.shared);
@@ -141,7 +138,7 @@ export class NodeMemory implements MemoryReport {
 
   get usedBytesMax(): number {
     const { maxmemory } = this;
-    if (this.options.state.machine.level < memoryLevel) return maxmemory;
+    if (this.options.state.machine.level < Level.memoryCapacity) return maxmemory;
     const fitting = countedBytes(Number(this.shared(memoryCapacitySetting)));
     return Math.min(maxmemory, fitting) || Math.max(maxmemory, fitting);
   }

@@ -4,13 +4,9 @@
  */
 
 import type { Refusal } from '../../group/group.js';
+import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
-import {
-  CHARGE_OVERHEAD_BYTES,
-  capacityLevel,
-  mayGrow,
-  resultFits,
-} from '../../statemachine/api/admission.js';
+import { CHARGE_OVERHEAD_BYTES, mayGrow, resultFits } from '../../statemachine/api/admission.js';
 import { execSpec, forEachQueued, specByOpcode } from '../../statemachine/api/commands.js';
 import type { SpecBase } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
@@ -54,7 +50,7 @@ export class Admission {
     if (args.attempt !== null) return null;
     const isFull =
       !keyspace.canMakeRoom() ||
-      (keyspace.level < capacityLevel && keyspace.capacity.earlyRefusal !== null);
+      (keyspace.level < Level.nodeCapacities && keyspace.capacity.earlyRefusal !== null);
     if ((!isFull && keyspace.maxmemory === 0) || !mayGrow(spec, args)) return null;
     if (isFull) return 'out-of-memory';
     const size = args.end(args.count - 1) - args.start(0) + CHARGE_OVERHEAD_BYTES;

@@ -6,6 +6,7 @@
 import { agreedLimits } from '../../agreed-limits.js';
 import type { SessionReadSpec } from '../../group/group.js';
 import type { LeaseReport } from '../../group/node-reports.js';
+import { Level } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import type { Lease } from '../../raft/leases.js';
 import type { RaftCore } from '../../raft/raft.js';
@@ -25,9 +26,6 @@ export interface LeaseReadsOptions {
   readonly readTime: Pick<ReadTime, 'isPresentAt'>;
   readonly clock: Pick<Clock, 'elapsedMs' | 'wallMs'>;
 }
-
-/** Members below this level do not know leases (levels.ts). */
-export const leaseLevel = 6;
 
 /** The share of a lease that its holder uses. The rest is for clocks that run at other rates. */
 const trustedShare = 0.9;
@@ -52,7 +50,7 @@ export class LeaseReads {
   mayRun(spec: KeyspaceSpec | SessionReadSpec, args: Args, database: number): boolean {
     const { consensus, state, clock } = this.options;
     const { machine } = state;
-    if (machine.level < leaseLevel) return false;
+    if (machine.level < Level.readLeases) return false;
     const core = consensus.core!;
     const { lease } = core;
     const nowMs = clock.elapsedMs();

@@ -7,16 +7,11 @@
  */
 import { createHash } from 'node:crypto';
 import { blockedUsersSetting, userPrefix } from '../../group/group.js';
+import { Level } from '../../levels.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { LogIndex } from '../../raft/types.js';
 import { isSettings } from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
-
-/**
- * From this level of the cluster on (levels.ts), nodes compare the sum of the hashes of all users.
- * Earlier releases sort and hash all of them together.
- */
-const summedLevel = 5;
 
 type Users = Pick<StateMachine, 'clusterSetting' | 'clusterSettings' | 'level'>;
 type Core = Pick<RaftCore, 'lastApplied' | 'lastLogIndex' | 'unappliedEntries'>;
@@ -81,7 +76,7 @@ export class CurrentUsers {
    */
   get mark(): number {
     const { machine } = this;
-    if (machine === null || machine.level >= summedLevel) return this.sum;
+    if (machine === null || machine.level >= Level.summedUserHashes) return this.sum;
     if (this.earlierMark === null) {
       const users = [...machine.clusterSettings(userPrefix)].sort(([a], [b]) => (a < b ? -1 : 1));
       this.earlierMark = users.length === 0 ? 0 : hashOf(users);

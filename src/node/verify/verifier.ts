@@ -12,9 +12,9 @@ import {
   parseVerification,
   staysOut,
   type Verification,
-  verificationLevel,
   verificationSetting,
 } from '../../group/verification.js';
+import { Level } from '../../levels.js';
 import type { Logger } from '../../log.js';
 import type { Clock, Trust } from '../../ports.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
@@ -150,7 +150,7 @@ export class Verifier {
   /** Call it regularly. */
   check(): void {
     const { state, consensus } = this.options;
-    if (state.loading || state.machine.level < verificationLevel) return;
+    if (state.loading || state.machine.level < Level.consistencyChecks) return;
     const { own } = this;
     const mayReturn = own?.isOut === true && !staysOut(own);
     const { copiedIndex } = this.trust;

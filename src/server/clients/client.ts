@@ -12,13 +12,13 @@ import { assert } from '../../errors.js';
 import type { Group, Origin, ReadTracker, Refusal, SessionReadSpec } from '../../group/group.js';
 import { canReach } from '../../group/nodes.js';
 import { noAuth, usersChanging } from '../../group/refusals.js';
+import { Level } from '../../levels.js';
 import { withoutMapping } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import type { Push } from '../../resp/push.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { realCostLevel } from '../../statemachine/api/admission.js';
 import { isExec } from '../../statemachine/api/commands.js';
 import type { KeyspaceSpec, SpecBase } from '../../statemachine/api/specs.js';
 import type { Login } from '../acl/login.js';
@@ -473,7 +473,7 @@ export class Client implements Origin, Subscriber {
     // Feeds, links and exports read through XREAD and TGCACHE, and bound their batches themselves.
     const isUnchecked = this.isReplyLocal
       ? this.lastSpec?.keys.first === 0 && this.lastSpec.container !== 'tgcache'
-      : level < realCostLevel && group.hooks.applyingOrigin === this;
+      : level < Level.writeReplyLimit && group.hooks.applyingOrigin === this;
     return isUnchecked ? budget.bytesMax : Number.POSITIVE_INFINITY;
   }
 

@@ -6,6 +6,7 @@ import { LogWriter } from '../../group/log-writer.js';
 import { seenBy } from '../../group/nodes.js';
 import { changeRefusal, olderNodes, refusalText } from '../../group/refusals.js';
 import { commandLimits, keepPrefixes, sharedValue } from '../../group/shared-values.js';
+import { Level } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { mapOf, writeValue } from '../../resp/reply-fields.js';
@@ -15,7 +16,6 @@ import {
   type SettingsAccess,
   settingOfBytes,
 } from '../../settings/settings-access.js';
-import { budgetLevel } from '../../statemachine/api/admission.js';
 import { raiseLevelSpec } from '../../statemachine/api/commands.js';
 import { noKeys } from '../../statemachine/api/specs.js';
 import { keepSpec } from '../../statemachine/api/waiting.js';
@@ -131,9 +131,6 @@ function rewrite({ configFile, rewriteConfig }: ConfigCommandParts, reply: Reply
   if (error === null) reply.ok();
   else reply.error(`ERR Rewriting config file: ${error}`);
 }
-
-/** Members below this level look like a cluster, whatever the setting says. */
-const standaloneLevel = 6;
 
 /** Returns the current value. A shared setting has the same value at all nodes. */
 function inForce(parts: ConfigCommandParts, name: string): string | null {
@@ -312,13 +309,15 @@ async function olderMemberError(
   args: Args,
 ): Promise<string | null> {
   const seen = seenBy(client, group);
-  const standalone = { keys: noKeys, name: clusterEnabled, level: standaloneLevel };
+  const standalone = { keys: noKeys, name: clusterEnabled, level: Level.standaloneMode };
   if (values.get(clusterEnabled) === 'no' && olderNodes(group, standalone, args).length > 0) {
     return refusalText('older-member', seen, standalone, args);
   }
   const limit = commandLimits.find((name) => (values.get(name) ?? '0') !== '0');
   const level =
-    limit !== undefined ? budgetLevel : levelOfKeyEvents(values.get(keyEventsSetting) ?? '');
+    limit !== undefined
+      ? Level.commandBudgets
+      : levelOfKeyEvents(values.get(keyEventsSetting) ?? '');
   if (level > group.level) {
     const raised = await new LogWriter(group, clock).write(raiseLevelSpec, [String(level)]);
     const setting = { keys: noKeys, name: limit ?? keyEventsSetting, level };

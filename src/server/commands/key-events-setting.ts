@@ -3,9 +3,8 @@
  * and then subscribe at any node. Until then each node has the value of its flags and file.
  */
 import type { SettingPairs, SharedSettings } from '../../group/group.js';
-import { firstLevel } from '../../levels.js';
+import { firstLevel, Level } from '../../levels.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
-import { redis8Level } from '../../statemachine/api/specs.js';
 import type { LiveSettings } from '../live-settings.js';
 
 export const keyEventsSetting = 'notify-keyspace-events';
@@ -20,7 +19,7 @@ interface Parts {
 
 /** Returns the level from which members know all letters of this value. */
 export function levelOfKeyEvents(value: string): number {
-  return /[aocSTIV]/.test(value) ? redis8Level : firstLevel;
+  return /[aocSTIV]/.test(value) ? Level.redis8KeyEvents : firstLevel;
 }
 
 /** Returns what the log stores for this value. */

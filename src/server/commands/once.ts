@@ -2,9 +2,9 @@
 
 import { assert } from '../../errors.js';
 import type { Group } from '../../group/group.js';
+import { Level } from '../../levels.js';
 import type { Chance } from '../../ports.js';
 import { openSessionSpec } from '../../statemachine/api/sessions.js';
-import { attemptLevel } from '../../statemachine/api/specs.js';
 import type { Dispatcher } from '../dispatcher.js';
 import { type LocalSpec, local } from '../local-spec.js';
 import { newSecret } from '../once.js';
@@ -16,7 +16,7 @@ export interface OnceCommandParts {
   readonly group: Pick<Group, 'level'>;
 }
 
-const shared = { group: 'transactions', since: '7.2.4', level: attemptLevel } as const;
+const shared = { group: 'transactions', since: '7.2.4', level: Level.onceSessions } as const;
 
 export function onceCommands(parts: OnceCommandParts): readonly LocalSpec[] {
   return [

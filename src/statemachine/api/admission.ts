@@ -2,19 +2,11 @@
  * For code that decides before a write is logged whether it fits, and with which error it is
  * refused.
  */
-export {
-  budgetLevel,
-  memoryLimitSetting,
-  plannedMemorySetting,
-  realCostLevel,
-  workLimitSetting,
-} from '../bytes/budget.js';
+export { memoryLimitSetting, plannedMemorySetting, workLimitSetting } from '../bytes/budget.js';
 export { capacityText } from '../bytes/capacity-error.js';
 export {
-  capacityLevel,
   memoryCapacitySetting,
   memoryHeadroomSetting,
-  memoryLevel,
   valueTooLargeText,
 } from '../keyspace/state/capacity.js';
 export { CHARGE_OVERHEAD_BYTES } from '../keyspace/state/keyspace-state.js';

@@ -30,4 +30,3 @@ export {
   indexSetSpec,
   slotOfIndex,
 } from '../parts/indexes/indexes-part.js';
-export { indexesLevel } from '../specs/lacking-types.js';

@@ -3,7 +3,7 @@ export type { NextKey } from '../keyspace/eviction/eviction-preview.js';
 export { Keyspace } from '../keyspace/keyspace.js';
 export type { StreamedView } from '../keyspace/keyspace-view.js';
 export { DATABASES_MAX } from '../keyspace/records/databases.js';
-export { isImposed, wallDeadlineLevel } from '../keyspace/records/deadline.js';
+export { isImposed } from '../keyspace/records/deadline.js';
 export type {
   CommandName,
   DatabaseEvent,

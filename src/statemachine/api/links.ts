@@ -1,12 +1,6 @@
 /** For links between clusters: their settings, the homes of prefixes, and copied keys. */
 export { decodePrefix, encodePrefix, isPrefixText, startsWith } from '../bytes/prefixes.js';
-export {
-  Form,
-  formText,
-  keptCopiesLevel,
-  Mark,
-  memberCommands,
-} from '../parts/links/copied-keys.js';
+export { Form, formText, Mark, memberCommands } from '../parts/links/copied-keys.js';
 export { homeRefusal, mayWriteCopied } from '../parts/links/home-rules.js';
 export {
   type Home,
@@ -14,7 +8,6 @@ export {
   homePrefix,
   homeText,
   isHome,
-  linesLevel,
   linkPrefix,
   nextVersion,
   ownNameSetting,

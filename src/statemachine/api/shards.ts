@@ -39,7 +39,6 @@ export {
   otherShards,
   ownShard,
   ownSlots,
-  reclaimLevel,
   restoredError,
   type Shard,
   type ShardFacts,
@@ -72,7 +71,6 @@ export {
   type Sharing,
   type Stamp,
   type Standing,
-  sharingLevel,
   unblocked,
   unconfirmed,
 } from '../parts/shards/sharing.js';

@@ -1,7 +1,6 @@
 /** For code that describes a command, or asks for its keys and its level. */
 export {
   type AclCategory,
-  attemptLevel,
   fewArguments,
   fullName,
   isAlwaysQuick,
@@ -26,5 +25,4 @@ export {
   withKeysOfLevel,
 } from '../specs/key-arguments.js';
 export { lackingTypes, whyLacking } from '../specs/lacking-types.js';
-export { redis8Level } from '../specs/newer-options.js';
 export { allKeys, noKeys, oneKey, withKeyUses } from '../specs/spec-helpers.js';

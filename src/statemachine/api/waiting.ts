@@ -11,4 +11,4 @@ export {
 export type { HandOutListener } from '../parts/handed-out/hand-out-listener.js';
 export { type Handed, nodeOfProcess, processName } from '../parts/handed-out/handed-out.js';
 export { keepSpec } from '../parts/waited-names/waited-names-part.js';
-export { blockingLevel, timeoutIn, waitedPositions, wholeCommandLevel } from '../specs/blocking.js';
+export { timeoutIn, waitedPositions } from '../specs/blocking.js';

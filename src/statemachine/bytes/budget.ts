@@ -7,10 +7,6 @@
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { CapacityError } from './capacity-error.js';
 
-/** From this level on (levels.ts), the shared settings below limit each command. */
-export const budgetLevel = 9;
-/** From this level on, only real work and reachable memory count, and limits undo all of EXEC. */
-export const realCostLevel = 10;
 export const workLimitSetting = 'command-work-limit';
 export const memoryLimitSetting = 'command-memory-limit';
 /** What `command-memory-limit auto` stands for. The leader logs it (node/memory). */
@@ -35,7 +31,7 @@ type CountMemory = () => { readonly bytes: number; readonly steps: number };
 export class Budget {
   stepsMax = unlimited;
   bytesMax = unlimited;
-  /** True from `realCostLevel` on. */
+  /** True from `Level.realCosts` on. */
   countsRealCost = false;
   /** What the running script has counted. Both are 0 outside of scripts. */
   private steps = 0;
@@ -52,7 +48,7 @@ export class Budget {
   private isInTransaction = false;
   /** The work of the commands and scripts of the running transaction. */
   private transactionSteps = 0;
-  /** True if the transaction runs whole or not at all, as from `realCostLevel` on. */
+  /** True if the transaction runs whole or not at all, as from `Level.transactionUndo` on. */
   private isAtomic = false;
   /** Size of the counted replies of the running transaction, which are sent when it has ended. */
   private replyBytes = 0;

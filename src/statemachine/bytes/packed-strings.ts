@@ -8,7 +8,7 @@ import { CapacityError, capacityText } from './capacity-error.js';
 
 const firstCount = 64;
 const firstBytes = 1024;
-/** Below `realCostLevel`, each byte counts this many times. */
+/** Below `Level.realCosts`, each byte counts this many times. */
 const growthCopies = 3;
 /** An array grows in place up to this size (widened()). Beyond it, it is in memory twice. */
 const inPlaceBytesMax = 32 * 1024 * 1024;

@@ -1,7 +1,7 @@
 /** DUMP and RESTORE, which exchange the value of a key as an RDB payload of Redis. */
 
 import { agreedLimits, FAR_DUE_MAX_MS } from '../../agreed-limits.js';
-import { firstLevel, newestLevel } from '../../levels.js';
+import { firstLevel, Level, newestLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { growthMax } from '../bytes/lzf.js';
@@ -9,7 +9,7 @@ import { parseInt64 } from '../bytes/numbers.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
 import { deadlineAtWall } from '../keyspace/records/deadline.js';
 import { chargeIn, isTree } from '../keyspace/trees/collection.js';
-import { isDump, kindOfDump, openDump, revisedDumpLevel } from '../payloads/dump-format.js';
+import { isDump, kindOfDump, openDump } from '../payloads/dump-format.js';
 import { largerThanMemory } from '../specs/apply-write.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
 import { removeOrInvalidate } from '../specs/key-access.js';
@@ -100,7 +100,7 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (type !== null && isTree(type.code)) reader.budget = keyspace.budget;
   const value = type?.restore(reader, keyspace) ?? null;
   if (reader.isTooLong) return reply.error(keyspace.budget.noteLimit(tooLong));
-  if (type === null && context.level >= revisedDumpLevel) return reply.error(unsupported);
+  if (type === null && context.level >= Level.valkeyPayloads) return reply.error(unsupported);
   if (type === null || value === null) return reply.error(reader.refusal ?? 'ERR Bad data format');
   // The length of a payload says little about the memory that its members take.
   const { maxmemory } = keyspace;
@@ -136,7 +136,7 @@ function knownType({ level }: ReadContext, payload: Uint8Array): ValueType | nul
 /** Returns the level that all members need to restore the same value from a payload. */
 function levelOfDump(payload: Uint8Array): number {
   const isRevised = kindOfDump(payload, newestLevel()) !== payload[0];
-  return isRevised ? revisedDumpLevel : (typeOfDump(payload)?.level ?? firstLevel);
+  return isRevised ? Level.valkeyPayloads : (typeOfDump(payload)?.level ?? firstLevel);
 }
 
 /**

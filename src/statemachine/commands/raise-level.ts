@@ -4,7 +4,7 @@
  * A node that needs a level for a feature logs it with that number in the place of its name.
  */
 
-import { newestLevel } from '../../levels.js';
+import { Level, newestLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { SpecBase, WriteSpec } from '../specs/command-spec.js';
 import { noCheck, noKeys, writeSpec } from '../specs/spec-helpers.js';
@@ -19,7 +19,7 @@ export const raiseLevelSpec: WriteSpec = {
       group: 'cluster',
       flags: ['admin', 'noscript', 'no_multi'],
       since: '7.2.4',
-      level: 6,
+      level: Level.raiseLevelCommand,
       levelOf: (args) => Number(args.text(1)) || newestLevel(),
       summary: 'Ends an upgrade at once, and returns the level of the cluster.',
       syntax: '',

@@ -2,6 +2,8 @@
  * EVAL and its variants, FCALL, and the subcommands of SCRIPT and FUNCTION that change or read the
  * state that all nodes share.
  */
+
+import { Level } from '../../levels.js';
 import { Args } from '../../resp/args.js';
 import {
   type FieldValue,
@@ -32,8 +34,6 @@ import type {
 } from '../specs/command-spec.js';
 import { noCheck, noKeys, notAnInteger } from '../specs/spec-helpers.js';
 
-/** Members below this level do not know scripts. */
-const level = 3;
 /** Position of the argument with the number of keys. */
 const countAt = 2;
 
@@ -55,7 +55,7 @@ function base(described: Described): SpecBase {
     keys: scriptKeys,
     group: 'scripting',
     since: '2.6.0',
-    level,
+    level: Level.scripts,
     complexity: 'Depends on the script that is executed.',
     ...described,
   };
@@ -89,15 +89,12 @@ type Run = (
   reply: ReplySink,
 ) => void;
 
-/** From this level on (levels.ts), a read in the log uses the stored scripts as a write does. */
-const loggedReadsLevel = 9;
-
 /**
  * Returns true if all nodes must find the same scripts. Even one that only reads takes random
  * numbers and memory from the writes after it.
  */
 function isShared({ isApplied, level }: ReadContext, writes: ApplyContext | null): boolean {
-  return writes !== null || (isApplied && level >= loggedReadsLevel);
+  return writes !== null || (isApplied && level >= Level.storedScriptsInLoggedReads);
 }
 
 const evaluate: Run = (context, writes, args, reply) => {
@@ -400,15 +397,12 @@ function listOptions(args: Args): ListOptions | string {
   return found;
 }
 
-/** From this level on, the pattern of FUNCTION LIST matches capital letters too, as in Redis. */
-const anyCaseLevel = 5;
-
 function listLibraries(context: ReadContext, args: Args, reply: ReplySink): void {
   const options = listOptions(args);
   if (typeof options === 'string') return reply.error(options);
   const { store, functions } = scriptsOf(context);
   const { pattern, withCode } = options;
-  const ignoresCase = !context.isApplied || context.level >= anyCaseLevel;
+  const ignoresCase = !context.isApplied || context.level >= Level.functionListIgnoresCase;
   const bytesOf = (text: string) => latin1Bytes(ignoresCase ? text.toLowerCase() : text);
   const wanted = store.allLibraries.filter(({ name }) => {
     return pattern === null || globMatches(bytesOf(pattern), bytesOf(name));

@@ -1,5 +1,6 @@
 /** SORT and SORT_RO, for lists, sets and other values with members. */
 import { agreedLimits } from '../../agreed-limits.js';
+import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { comparedBytesPerStep } from '../bytes/budget.js';
@@ -13,12 +14,12 @@ import type {
   WriteSpec,
 } from '../specs/command-spec.js';
 import { wrongType } from '../specs/key-access.js';
-import { levelOfRead, redis8Level } from '../specs/newer-options.js';
+import { levelOfRead } from '../specs/newer-options.js';
 import { oneKey, readSpec, writeSpec } from '../specs/spec-helpers.js';
 import { sendStreamed } from '../values/streamed-replies.js';
 import { handleOf, storeTree } from '../values/tree-access.js';
 import type { Members } from '../values/value-type.js';
-import { chooseEncoding, growing, listLevel } from './lists/list-values.js';
+import { chooseEncoding, growing } from './lists/list-values.js';
 import { patternAt, type SortOptions, sortOptions, storedAt } from './sorting/sort-options.js';
 import { limited, Sorting, SortReply } from './sorting/sort-reply.js';
 import { sortingBytes, tooLarge } from './sorting/sorted-elements.js';
@@ -97,7 +98,7 @@ function sort(context: ReadContext, args: Args, reply: ReplySink, options: SortO
     );
   }
   const isLong = members.collection.tree.charge > agreedLimits.streamedPieceBytes;
-  const isFixed = context.scripts.isRunning && levelOfRead(context) >= redis8Level;
+  const isFixed = context.scripts.isRunning && levelOfRead(context) >= Level.redis8Replies;
   const used = isFixed ? withFixedOrder(options, members) : options;
   sendStreamed(new SortReply(new Sorting(context, args, used, members)), isLong, reply);
 }
@@ -138,7 +139,7 @@ const syntax =
 const group = 'generic' as const;
 const shared = {
   group: 'list',
-  level: listLevel,
+  level: Level.lists,
   acl: ['set', 'sortedset', 'dangerous'],
   complexity: 'O(N+M*log(M))',
 } as const;

@@ -6,6 +6,7 @@
  * commandCode), count u32 and length-prefixed arguments, or a finished reply.
  */
 
+import { Level } from '../../levels.js';
 import { limits } from '../../limits.js';
 import { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -14,7 +15,6 @@ import { textOfBytes } from '../bytes/latin1.js';
 import { commandCode, databaseOf, opcodeOf, varintBytesMax } from '../entries/batch-format.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
 import { databaseOfKey, keyLengthOf, keyWord } from '../keyspace/records/record-table.js';
-import { nonZeroVersionLevel } from '../keyspace/state/entries.js';
 import { wordAt } from '../keyspace/trees/nodes.js';
 import type { KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
 
@@ -43,7 +43,7 @@ function versionAt({ keyspace, clockMs, level }: ReadContext, slot: number): num
   const dueMs = keyspace.dueMs(slot);
   if (dueMs !== 0 && dueMs <= clockMs) return 0;
   // A key from a lower level may still have the version 0.
-  return keyspace.version(slot) || (level < nonZeroVersionLevel ? 0 : 2 ** 31);
+  return keyspace.version(slot) || (level < Level.nonZeroVersions ? 0 : 2 ** 31);
 }
 
 /** One argument of EXEC: a command, or a finished reply. */

@@ -4,6 +4,7 @@
  * call does a bounded amount of work and leaves the rest to later calls, equally on every replica.
  */
 import { agreedLimits } from '../../agreed-limits.js';
+import { Level } from '../../levels.js';
 import {
   type EvictionPolicy,
   postponementsMax,
@@ -12,12 +13,12 @@ import {
 } from './eviction/eviction.js';
 import type { KeptNames } from './eviction/kept-names.js';
 import { Int, Num, WALL_SHIFT_AT } from './memory/header.js';
-import { type NamedSlots, ownKeysLevel } from './orders/own-keys.js';
+import type { NamedSlots } from './orders/own-keys.js';
 import { byWall, imposed } from './records/deadline.js';
 import { ABSENT } from './records/record-table.js';
-import { capacityLevel, isLimited } from './state/capacity.js';
+import { isLimited } from './state/capacity.js';
 import type { Entries } from './state/entries.js';
-import { CHARGE_OVERHEAD_BYTES, type KeyspaceState, pacedLevel } from './state/keyspace-state.js';
+import { CHARGE_OVERHEAD_BYTES, type KeyspaceState } from './state/keyspace-state.js';
 
 /** Maximum number of keys moved in the wheel to find an expired key instead of a victim. */
 const CASCADE_PER_VICTIM = 64;
@@ -28,9 +29,6 @@ const POSTPONED_PER_CALL = 1024;
 
 /** The result of one step of eviction. */
 const Step = { stuck: 0, removed: 1, postponed: 2 } as const;
-
-/** Members below this level count only the number of all evicted keys (levels.ts). */
-const evictionKindsLevel = 6;
 
 export class SpaceReclaimer {
   private readonly nums: Float64Array;
@@ -53,7 +51,7 @@ export class SpaceReclaimer {
     this.forgetNew();
     if (this.ints[WALL_SHIFT_AT] !== 0) this.shiftDeadlines();
     this.expire();
-    if (this.state.level >= pacedLevel) this.free(agreedLimits.bytesFreedPerEntry);
+    if (this.state.level >= Level.pacedReclaiming) this.free(agreedLimits.bytesFreedPerEntry);
     else {
       const more = entryBytes / agreedLimits.entryBytesPerFreedBlock;
       this.state.graves.freeBlocks(agreedLimits.blocksFreedPerEntry + more);
@@ -66,7 +64,7 @@ export class SpaceReclaimer {
   /** Protects the keys of the write that begins until the limits hold again (rule 7). */
   beginWrite(named: NamedSlots): void {
     const { header, level, ownKeys } = this.state;
-    if (level < ownKeysLevel || !isLimited(header)) return;
+    if (level < Level.evictionSparesOwnKeys || !isLimited(header)) return;
     if (this.isFallingBehind) ownKeys.releaseAll();
     ownKeys.beginWrite(named, this.areEvictionsOwed);
   }
@@ -91,7 +89,7 @@ export class SpaceReclaimer {
   keepPace(): void {
     const { blocks, level } = this.state;
     const allocated = blocks.newBytes + blocks.newLongBytes;
-    if (allocated < agreedLimits.pacedBytesMin || level < pacedLevel) return;
+    if (allocated < agreedLimits.pacedBytesMin || level < Level.pacedReclaiming) return;
     this.expire(Math.ceil(blocks.newBytes / CHARGE_OVERHEAD_BYTES));
     // No key counts less than its overhead.
     if (this.shortage(0, 0) !== null) {
@@ -171,7 +169,7 @@ export class SpaceReclaimer {
 
   private expireMembers(slot: number, most: number): number {
     const { expiring, capacity, level } = this.state;
-    const allowed = level < capacityLevel ? most : Math.min(most, capacity.removableMembers);
+    const allowed = level < Level.nodeCapacities ? most : Math.min(most, capacity.removableMembers);
     if (allowed === 0) {
       // Shared nodes would have to be copied. Until pages are free, reads hide the members.
       this.entries.setMemberDue(slot, this.state.postponeTimers());
@@ -202,7 +200,7 @@ export class SpaceReclaimer {
   private shortage(bytes: number, keys: number): Shortage | null {
     const { header, capacity, level } = this.state;
     const set = shortageOf(header, this.nums[Num.usedBytes]! + bytes, this.ints[Int.size]! + keys);
-    if (set !== null || !isLimited(header) || level < capacityLevel) return set;
+    if (set !== null || !isLimited(header) || level < Level.nodeCapacities) return set;
     return capacity.isExceeded(keys) ? 'capacity' : null;
   }
 
@@ -220,7 +218,7 @@ export class SpaceReclaimer {
     if (slot === ABSENT) return Step.stuck;
     if (this.state.ownKeys.has(slot)) return this.postpone(slot);
     this.nums[Num.postponedInRow] = 0;
-    if (this.state.level >= evictionKindsLevel) this.countKindOf(slot);
+    if (this.state.level >= Level.evictionCountsByKind) this.countKindOf(slot);
     this.policy.evicting(slot);
     this.entries.drop(slot, 'evicted');
     this.nums[Num.evicted] = this.nums[Num.evicted]! + 1;

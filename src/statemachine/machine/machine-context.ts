@@ -2,13 +2,15 @@
  * The contexts in which commands run: one that may change the keyspace, for commands from the log,
  * and a read-only one for local reads.
  */
+
+import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import { ByteRange } from '../bytes/byte-ranges.js';
 import type { Prng } from '../bytes/prng.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
 import { ABSENT, type StreamedView } from '../keyspace/keyspace-view.js';
 import { DATABASES_MAX } from '../keyspace/records/databases.js';
-import { imposed, imposedLevel, isImposed } from '../keyspace/records/deadline.js';
+import { imposed, isImposed } from '../keyspace/records/deadline.js';
 import type { EventClass } from '../keyspace/records/key-listener.js';
 import { CHARGE_OVERHEAD_BYTES } from '../keyspace/state/keyspace-state.js';
 import type { Scripts } from '../scripts/scripts.js';
@@ -182,6 +184,6 @@ export class LogApplyContext implements ApplyContext {
   }
 
   private imposedIn(ms: number): number {
-    return this.level < imposedLevel ? this.nowMs + ms : imposed(this.nowMs + ms);
+    return this.level < Level.imposedDeadlines ? this.nowMs + ms : imposed(this.nowMs + ms);
   }
 }

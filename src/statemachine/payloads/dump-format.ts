@@ -2,7 +2,7 @@
  * The payload of DUMP and RESTORE, in the format of rdb.c of Redis: a byte for the kind of the
  * value, the value (dump-reader.ts), RDB version u16, and CRC-64 of everything before it.
  */
-import { newestLevel } from '../../levels.js';
+import { Level, newestLevel } from '../../levels.js';
 import { Crc64 } from '../bytes/crc64.js';
 import { parseInt64 } from '../bytes/numbers.js';
 import { DumpReader, Encoding } from './dump-reader.js';
@@ -20,11 +20,6 @@ export const dumpBytesMin = footerBytes + 1;
 const valkeyVersion = 80;
 const valkeyKindMin = 22;
 export const valkeyKinds = 0x100;
-/**
- * From this level of the cluster on (levels.ts), payloads of Valkey are known by their version, and
- * listpacks may have the lengths that Redis has written since 2026.
- */
-export const revisedDumpLevel = 5;
 /** Maximum length of a 32-bit integer with its sign. Longer strings are not parsed as integers. */
 const integerBytesMax = 11;
 
@@ -140,7 +135,7 @@ export function kindOfDump(payload: Uint8Array, level: number): number {
   const kind = payload[0]!;
   const at = payload.length - footerBytes;
   const version = payload[at]! | (payload[at + 1]! << 8);
-  return kindOf(kind, version >= valkeyVersion && level >= revisedDumpLevel);
+  return kindOf(kind, version >= valkeyVersion && level >= Level.valkeyPayloads);
 }
 
 /** Returns the number that a kind of value has here, given the one in a payload or file. */

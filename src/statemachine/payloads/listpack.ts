@@ -3,10 +3,9 @@
  * lists: total length u32, number of entries u16, entries, 0xff. An entry is an integer or a
  * string, followed by its length in a form that is read backwards.
  */
-import { newestLevel } from '../../levels.js';
+import { Level, newestLevel } from '../../levels.js';
 import { latin1Bytes } from '../bytes/latin1.js';
 import { parseInt64 } from '../bytes/numbers.js';
-import { revisedDumpLevel } from './dump-format.js';
 import { packedBytesMax } from './dump-reader.js';
 
 /** Each string takes at least two bytes. */
@@ -99,7 +98,7 @@ export function readListpack(
   if (view.getUint32(0, true) !== bytes.length || bytes.at(-1) !== endMark) return null;
   const strings: Uint8Array[] = [];
   const last = bytes.length - 1;
-  const forms = level >= revisedDumpLevel ? [groupsFrom, laterGroupsFrom] : [groupsFrom];
+  const forms = level >= Level.valkeyPayloads ? [groupsFrom, laterGroupsFrom] : [groupsFrom];
   let at = headBytes;
   while (at < last) {
     const entry = readEntry(bytes, at);

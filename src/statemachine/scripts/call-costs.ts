@@ -5,11 +5,11 @@
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
+import { Level } from '../../levels.js';
 import { comparedBytesPerStep, copiedBytesPerStep } from '../bytes/budget.js';
 import type { Machine } from '../lua/machine.js';
 import { ScriptEnd } from '../lua/value.js';
 import { isQuickCommand, type KeyspaceSpec } from '../specs/command-spec.js';
-import { exactOptionsLevel } from '../specs/key-arguments.js';
 import type { LuaSink } from './lua-reply.js';
 
 const readSteps = 20;
@@ -72,7 +72,7 @@ function stepsOf(spec: KeyspaceSpec | null, words: readonly string[], level: num
 /** Returns how many keys or members a scan visits at most. */
 function visitedBy(name: string, words: readonly string[], level: number): number {
   const option =
-    level < exactOptionsLevel
+    level < Level.exactOptionPositions
       ? words.findIndex((word, at) => at > 1 && word.toLowerCase() === 'count')
       : countOptionIn(words, name === 'scan' ? 2 : 3);
   const count = option < 0 ? 0 : Number(words[option + 1]);

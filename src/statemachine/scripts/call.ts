@@ -1,19 +1,17 @@
 /** Finds, checks and executes a command that a script sends. */
 
-import { firstLevel } from '../../levels.js';
+import { firstLevel, Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { intern } from '../lua/reachable.js';
 import { applyWrite, fullText } from '../specs/apply-write.js';
-import { blockingLevel } from '../specs/blocking.js';
 import {
   type ApplyContext,
   fullName,
   type KeyspaceSpec,
   type ReadContext,
 } from '../specs/command-spec.js';
-import { indexesLevel, whyLacking } from '../specs/lacking-types.js';
-import { newerLevel } from '../specs/newer-options.js';
+import { whyLacking } from '../specs/lacking-types.js';
 import { slotRefusalInScript } from '../specs/slot-guard.js';
 import { stepsOfChange } from './call-costs.js';
 import type { Rights, ScriptCall, ScriptHost, ScriptMessage } from './host.js';
@@ -57,26 +55,10 @@ const neverAllowed: ReadonlySet<string> = new Set(
   ).split(' '),
 );
 
-/** Scripts may send these commands from `blockingLevel` on. They do not wait there (Redis 7.2). */
+/** Scripts may send these from `Level.blockingCommands` on. They do not wait there (Redis 7.2). */
 const laterAllowed: ReadonlySet<string> = new Set(
   'blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin'.split(' '),
 );
-
-/**
- * From this level of the cluster on (levels.ts), functions with `...` have the variable `arg`,
- * commands get fractions in their shortest form, DEBUG PROTOCOL can be sent, and the length of the
- * arguments of commands counts as steps.
- */
-export const revisedLevel = 4;
-
-/**
- * From this level on, a script does not notice what ran before it: functions do not see KEYS and
- * ARGV of the last EVAL, and scripts have the same costs after one that uses coroutines.
- */
-export const separateLevel = 5;
-
-/** From this level of the cluster on, a script that is ended by its limits leaves no changes. */
-export const undoLevel = 5;
 
 /** Maximum number of names of commands that are remembered. */
 const knownMax = 1000;
@@ -139,7 +121,7 @@ const sample: Simple = (_run, words, reply) => {
 function simpleOf(name: string, words: readonly string[], level: number): Simple | null {
   if (Object.hasOwn(simple, name)) return simple[name]!;
   const isSample = name === 'debug' && words.length === 3 && words[1]!.toLowerCase() === 'protocol';
-  return isSample && level >= revisedLevel ? sample : null;
+  return isSample && level >= Level.debugProtocolInScripts ? sample : null;
 }
 
 /**
@@ -208,7 +190,7 @@ function isOutside(name: string, level: number): boolean {
 }
 
 function isForbidden(name: string, level: number): boolean {
-  return neverAllowed.has(name) || (level < blockingLevel && laterAllowed.has(name));
+  return neverAllowed.has(name) || (level < Level.blockingCommands && laterAllowed.has(name));
 }
 
 function refusalOf(rights: Rights, name: string, args: Args): string | null {
@@ -260,9 +242,10 @@ export function callCommand(
   }
   const spec = commands.specOf(words);
   if (spec !== null) return execute(run, spec, words, reply);
-  const why = commands.level >= newerLevel ? whyLacking(name, commands.level) : null;
+  const why =
+    commands.level >= Level.reasonsForMissingCommands ? whyLacking(name, commands.level) : null;
   // The server has commands of search, so they are not unknown.
-  const isOfServer = commands.level >= indexesLevel && name.startsWith('ft.');
+  const isOfServer = commands.level >= Level.searchIndexes && name.startsWith('ft.');
   if (why !== null) return `${isOfServer ? notAllowed : unknown}: ${why}`;
   // XREAD has this error until all members know streams.
   return isForbidden(name, commands.level) || name === 'xread' ? notAllowed : unknown;
@@ -294,7 +277,7 @@ function execute(
     return fullText(writes.keyspace);
   }
   if (run.host.isWatched) show(run, fullName(spec), args);
-  if (!effects.hasWritten && writes.level >= undoLevel) {
+  if (!effects.hasWritten && writes.level >= Level.scriptUndo) {
     writes.keyspace.beginUndoable();
     writes.parts.beginUndoable();
   }

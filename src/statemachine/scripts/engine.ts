@@ -6,8 +6,9 @@
 
 import { agreedLimits } from '../../agreed-limits.js';
 import { isFailedAllocation } from '../../errors.js';
+import { Level } from '../../levels.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { type Budget, realCostLevel } from '../bytes/budget.js';
+import type { Budget } from '../bytes/budget.js';
 import { CapacityError } from '../bytes/capacity-error.js';
 import { type Environment, environmentOf } from '../lua/library/environment.js';
 import { define } from '../lua/library/library.js';
@@ -22,18 +23,10 @@ import {
   textOfError,
   type Value,
 } from '../lua/value.js';
-import { redis8Level } from '../specs/newer-options.js';
 import { borrowedBytes } from '../specs/reply-limit.js';
-import {
-  type FindCommand,
-  revisedLevel,
-  ScriptCommands,
-  type ScriptRun,
-  separateLevel,
-  undoLevel,
-} from './call.js';
+import { type FindCommand, ScriptCommands, type ScriptRun } from './call.js';
 import { replyValue } from './lua-reply.js';
-import { clockLevel, osLibrary } from './os-library.js';
+import { osLibrary } from './os-library.js';
 import { CommandFault, plainErrors, RedisLibrary } from './redis-library.js';
 import { measureResult } from './result-size.js';
 import type { Given } from './script-args.js';
@@ -51,10 +44,6 @@ export interface Cost {
   readonly memoryBytes: number;
 }
 
-/** From this level on (levels.ts), `server` is another name of `redis`, as in Valkey. */
-const serverNameLevel = 6;
-/** From this level on, an unexpected exception undoes its script and has this fixed reply. */
-const faultLevel = 9;
 const faultText = 'ERR internal error in a script; see the log of the node';
 /** Approximate memory of an operation in compiled code, with its position for error messages. */
 const placeBytes = 130;
@@ -83,9 +72,9 @@ export class Engine {
     private readonly budget: Budget,
     private readonly onFault: (error: unknown) => void,
   ) {
-    const machine = new Machine(level >= revisedLevel, budget, level >= realCostLevel);
+    const machine = new Machine(level >= Level.luaArgTable, budget, level >= Level.boundedLua);
     this.machine = machine;
-    this.environment = environmentOf(machine, level >= redis8Level);
+    this.environment = environmentOf(machine, level >= Level.cjsonArrayMetatables);
     this.redis = new RedisLibrary({
       machine,
       commands: new ScriptCommands(find, level),
@@ -95,7 +84,7 @@ export class Engine {
     this.globals = globals;
     this.nameApi(globals, this.redis.table);
     const running = () => this.running;
-    if (level >= clockLevel) globals.set('os', osLibrary(machine, running));
+    if (level >= Level.osClockInScripts) globals.set('os', osLibrary(machine, running));
     globals.set('pcall', plainErrors(globals.get('pcall')));
     this.guard(globals);
     // The order of the globals must not depend on whether a script has run.
@@ -106,7 +95,7 @@ export class Engine {
   /** Gives the table with `call` and the other functions its names among these globals. */
   nameApi(globals: Table, api: Table): void {
     globals.set('redis', api);
-    if (this.level >= serverNameLevel) globals.set('server', api);
+    if (this.level >= Level.serverAliasInScripts) globals.set('server', api);
   }
 
   /** Makes the table read-only, and makes reading a missing name an error. */
@@ -157,10 +146,10 @@ export class Engine {
     let replyBytes = 0;
     const { frame } = machine;
     // A transaction borrows for all its replies together.
-    const borrows = this.level >= realCostLevel && budget.isCommandAlone;
+    const borrows = this.level >= Level.realCosts && budget.isCommandAlone;
     const spareBytes = () => (borrows ? borrowedBytes(running!.context.keyspace) : 0);
     // While a library is loaded, LibraryMemory keeps all its tables.
-    budget.beginScript(running !== null && this.level >= realCostLevel ? this.countMemory : null);
+    budget.beginScript(running !== null && this.level >= Level.realCosts ? this.countMemory : null);
     try {
       const value = work();
       if (running !== null && budget.isLimited)
@@ -172,7 +161,7 @@ export class Engine {
       redis.end(error instanceof LuaError ? error.value : undefined);
       if (!(error instanceof LuaError || isLimit(error))) return this.fail(error, name, running);
       const what = this.textOf(error as Error);
-      const isUndone = running !== null && this.level >= undoLevel && isLimit(error);
+      const isUndone = running !== null && this.level >= Level.scriptUndo && isLimit(error);
       if (isLimit(error) || error instanceof StackOverflow) budget.noteLimit(what);
       if (isUndone) this.undo(running);
       else this.keep(running);
@@ -185,7 +174,7 @@ export class Engine {
       budget.replied(replyBytes);
       // Nothing that the script compiled itself is left.
       machine.keepPlaces(places);
-      if (this.level >= separateLevel) machine.hasCoroutines = false;
+      if (this.level >= Level.isolatedScripts) machine.hasCoroutines = false;
       // SELECT only applies until the end of the script.
       if (running !== null) running.context.database = database;
     }
@@ -199,14 +188,14 @@ export class Engine {
 
   /** Sets the globals KEYS and ARGV for EVAL. Functions, which have none, pass null. */
   setArguments(given: Given | null): void {
-    if (given === null && this.level < separateLevel) return;
+    if (given === null && this.level < Level.isolatedScripts) return;
     this.globals.set('KEYS', given === null ? undefined : listOf(given.keys));
     this.globals.set('ARGV', given === null ? undefined : listOf(given.values));
   }
 
   /** Empties KEYS and ARGV, unless later functions can see them. */
   releaseArguments(): void {
-    if (this.level >= separateLevel) this.setArguments({ keys: [], values: [], bytes: 0 });
+    if (this.level >= Level.isolatedScripts) this.setArguments({ keys: [], values: [], bytes: 0 });
   }
 
   /** Writes the result of run(). */
@@ -222,7 +211,7 @@ export class Engine {
   private fail(error: unknown, name: string, running: ScriptRun | null): Failure {
     const isOfCommand = error instanceof CommandFault;
     const cause = isOfCommand ? error.cause : error;
-    const isUndone = this.level >= faultLevel;
+    const isUndone = this.level >= Level.scriptUndoAfterException;
     if (isFailedAllocation(cause) || (isOfCommand && !isUndone)) throw cause;
     this.onFault(cause);
     if (isUndone) this.undo(running);
@@ -234,7 +223,7 @@ export class Engine {
   private keep(running: ScriptRun | null): void {
     if (running === null) return;
     const { writes, effects, host, outbox } = running;
-    if (effects.hasWritten && this.level >= undoLevel) {
+    if (effects.hasWritten && this.level >= Level.scriptUndo) {
       writes!.keyspace.keepChanges();
       writes!.parts.keepChanges();
     }

@@ -7,8 +7,6 @@ import type { Machine } from '../lua/machine.js';
 import type { Table } from '../lua/table.js';
 import type { ScriptRun } from './call.js';
 
-/** From this level of the cluster on (levels.ts), scripts have this table. */
-export const clockLevel = 5;
 /** About as many steps as a processor executes in a second. */
 const stepsPerSecond = 50_000_000;
 

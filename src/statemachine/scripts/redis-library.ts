@@ -1,6 +1,7 @@
 /** The table `redis` for scripts, and the changes that Redis makes to functions of Lua. */
 
 import { agreedLimits } from '../../agreed-limits.js';
+import { Level } from '../../levels.js';
 import { textOfFraction } from '../../resp/double-text.js';
 import { comparedBytesPerStep } from '../bytes/budget.js';
 import { CapacityError } from '../bytes/capacity-error.js';
@@ -21,24 +22,17 @@ import {
   ScriptEnd,
   type Value,
 } from '../lua/value.js';
-import { newerLevel, redis8Level } from '../specs/newer-options.js';
-import {
-  callCommand,
-  revisedLevel,
-  type ScriptCommands,
-  type ScriptRun,
-  undoLevel,
-} from './call.js';
+import { callCommand, type ScriptCommands, type ScriptRun } from './call.js';
 import { CallCosts } from './call-costs.js';
 import { LuaSink, tableWith } from './lua-reply.js';
 
-/** The version of Redis that scripts see, before and from `revisedLevel` on. */
+/** The version of Redis that scripts see, before and from `Level.redisVersionInScripts` on. */
 const earlierVersion = { REDIS_VERSION: '7.2.4', REDIS_VERSION_NUM: 0x00070204 };
 const version = { REDIS_VERSION: '7.4.0', REDIS_VERSION_NUM: 0x00070400 };
 /** Stack space that a command may need. */
 const commandStackBytes = 100_000;
 /**
- * Steps that every call costs below `undoLevel`, for finding the command and converting its
+ * Steps that every call costs below `Level.scriptUndo`, for finding the command and converting its
  * arguments and reply.
  */
 const callSteps = 20;
@@ -68,14 +62,14 @@ export class RedisLibrary {
   readonly table = new Table();
   /** The protocol set by redis.setresp(). */
   protocol: 2 | 3 = 2;
-  /** Null below `undoLevel`. */
+  /** Null below `Level.scriptUndo`. */
   private readonly costs: CallCosts | null;
   /** The newest error of a command, until it is known whether the script replies with it. */
   private lastError: { readonly table: Table; readonly text: string } | null = null;
 
   constructor(private readonly parts: RedisLibraryParts) {
     const { commands, machine } = parts;
-    this.costs = commands.level >= undoLevel ? new CallCosts(machine, commands.level) : null;
+    this.costs = commands.level >= Level.scriptUndo ? new CallCosts(machine, commands.level) : null;
     define(machine, this.table, {
       call: (given) => this.call(given, true),
       pcall: (given) => this.call(given, false),
@@ -109,7 +103,7 @@ export class RedisLibrary {
       REPL_SLAVE: 2,
       REPL_REPLICA: 2,
       REPL_ALL: 3,
-      ...(commands.level >= revisedLevel ? version : earlierVersion),
+      ...(commands.level >= Level.redisVersionInScripts ? version : earlierVersion),
     };
     for (const [name, value] of Object.entries(constants)) this.table.set(name, value);
   }
@@ -154,11 +148,11 @@ export class RedisLibrary {
       machine.steps--;
       // Redis 8 writes all digits of such integers, and -0 as 0.
       const isWhole = Number.isInteger(value) && Math.abs(value) <= 2 ** 62;
-      if (isWhole && this.parts.commands.level >= newerLevel) {
+      if (isWhole && this.parts.commands.level >= Level.wholeNumbersFromScripts) {
         return String(Number.isSafeInteger(value) ? value : BigInt(value));
       }
       const isFraction = Number.isFinite(value) && !Number.isInteger(value);
-      const isShort = isFraction && this.parts.commands.level >= revisedLevel;
+      const isShort = isFraction && this.parts.commands.level >= Level.shortFractionsFromScripts;
       return isShort ? textOfFraction(value) : textOfNumber(value, argumentDigits);
     });
   }
@@ -178,7 +172,7 @@ export class RedisLibrary {
       if (this.costs !== null) this.costs.calling(commands.sent(words), words, length);
       else {
         machine.steps -= callSteps;
-        if (commands.level >= revisedLevel) machine.worked(length);
+        if (commands.level >= Level.stepsForArguments) machine.worked(length);
       }
       // A command must not be interrupted by a stack overflow, so the space is checked before.
       if (machine.stackLeft < commandStackBytes) throw machine.overflow();
@@ -268,7 +262,7 @@ export class RedisLibrary {
     given.machine.budget.work(lengthOf(words) / comparedBytesPerStep);
     const name = commands.nameOf(words);
     if (name === null) throw this.failure('Invalid command passed to redis.acl_check_cmd()');
-    if (commands.level >= redis8Level && commands.hasWrongCount(words)) {
+    if (commands.level >= Level.redis8Replies && commands.hasWrongCount(words)) {
       throw this.failure('Wrong number of args for redis.acl_check_cmd()');
     }
     const running = run();

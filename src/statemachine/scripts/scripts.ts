@@ -3,10 +3,10 @@
  * node executes equally, or a read at one node.
  */
 import { assert } from '../../errors.js';
-import { firstLevel } from '../../levels.js';
+import { firstLevel, Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { type Budget, realCostLevel } from '../bytes/budget.js';
+import type { Budget } from '../bytes/budget.js';
 import { equalBytes } from '../bytes/byte-ranges.js';
 import { latin1Bytes } from '../bytes/latin1.js';
 import { sha1Hex } from '../bytes/sha1.js';
@@ -155,7 +155,7 @@ export class Scripts implements KnownScripts {
     const script = this.sentBefore(args, at) ?? this.compile(args.text(at));
     if (typeof script === 'string') return script;
     this.byLength.set(script.source.length, script);
-    const isCached = !isLoaded && this.clusterLevel >= realCostLevel;
+    const isCached = !isLoaded && this.clusterLevel >= Level.evalScriptMarks;
     if (keeps) this.store.add(script.sha, script.source, this.budget.bytesMax, isCached);
     return script;
   }

@@ -3,13 +3,12 @@
  * transaction.
  */
 
+import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { ABSENT, type StreamedView } from '../keyspace/keyspace-view.js';
 import { Kept } from '../keyspace/records/record-table.js';
-import { capacityLevel } from '../keyspace/state/capacity.js';
 import { CHARGE_OVERHEAD_BYTES, chargeFor } from '../keyspace/state/keyspace-state.js';
-import { guardedFillsLevel } from '../keyspace/state/removal-history.js';
 import type { ApplyContext, ReadContext, SpecBase, WriteSpec } from './command-spec.js';
 import { heldBytes } from './key-access.js';
 import { keyPositions } from './key-arguments.js';
@@ -22,17 +21,14 @@ export const largerThanMemory = `${outOfMemory}: it is larger by itself.`;
 /** Returns the error for a write that needs memory when no key may be evicted. */
 export function fullText(keyspace: StreamedView): string {
   const { keptKeys, policy, level, capacity, budget } = keyspace;
-  const refusal = level < capacityLevel ? null : capacity.refusal;
+  const refusal = level < Level.nodeCapacities ? null : capacity.refusal;
   if (refusal !== null) return budget.noteLimit(refusal);
   if (keptKeys === 0 || policy === 'noeviction') return `${outOfMemory}.`;
-  const kept = level < guardedFillsLevel ? 'queues' : 'queues, NOEVICT';
+  const kept = level < Level.guardedFills ? 'queues' : 'queues, NOEVICT';
   return budget.noteLimit(
     `${outOfMemory}: ${keptKeys} keys of ${kept} or keep-prefixes are never evicted.`,
   );
 }
-
-/** Members below this level execute whatever the leader accepted. */
-const refusedFromLevel = 2;
 
 /**
  * Returns false if the value that the command produces could not be stored even without other keys.
@@ -99,12 +95,13 @@ export function applyWrite(
   if (error !== null) return reply.error(error);
   if (context.isAdmitted) spec.apply(context, args, reply);
   else {
-    const fits = context.level < refusedFromLevel || hasRoom(context, spec, args);
+    const fits = context.level < Level.refusalAboveMaxmemory || hasRoom(context, spec, args);
     if (!fits) return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
     if (!context.returnsElements && !fitsBesideKept(context, spec, args)) {
       return reply.error(fullText(context.keyspace));
     }
-    if (context.level < capacityLevel || context.returnsElements) spec.apply(context, args, reply);
+    if (context.level < Level.nodeCapacities || context.returnsElements)
+      spec.apply(context, args, reply);
     else applyWithinCapacity(context, spec, args, reply);
   }
   context.keyspace.keepPace();

@@ -7,15 +7,6 @@ import { numeralAt } from '../lua/numbers.js';
 import type { WriteSpec } from './command-spec.js';
 import { keyPositions, useOfKey } from './key-arguments.js';
 
-/** Members below this level do not know these commands. */
-export const blockingLevel = 5;
-
-/**
- * Members below this level run a command for a client that has waited only if its first key has
- * elements. They also store nil for every error at the time-out of a numbered command.
- */
-export const wholeCommandLevel = 6;
-
 /** Returns the positions of the keys whose elements the command removes or delivers. */
 export function waitedPositions(spec: WriteSpec, args: Args): number[] {
   if (spec.waiting!.reads !== undefined) return keyPositions(spec, args);

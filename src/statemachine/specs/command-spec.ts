@@ -4,7 +4,7 @@
  * src/server with the same base type.
  */
 
-import { firstLevel } from '../../levels.js';
+import { firstLevel, Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type {
@@ -206,15 +206,12 @@ export interface SpecBase {
   readonly isSecret?: (args: Args, at: number) => boolean;
 }
 
-/** From this level on, members store the answers to attempts (parts/once/sessions.ts). */
-export const attemptLevel = 3;
-
 /** Returns the level that all members must have before the command may be logged. */
 export function neededLevel(
   { level = firstLevel, levelOf }: Pick<SpecBase, 'level' | 'levelOf'>,
   args: Args,
 ): number {
-  const least = args.attempt === null ? level : Math.max(level, attemptLevel);
+  const least = args.attempt === null ? level : Math.max(level, Level.onceSessions);
   return levelOf === undefined ? least : Math.max(least, levelOf(args));
 }
 

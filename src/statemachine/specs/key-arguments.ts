@@ -2,9 +2,9 @@
  * Finds the keys among the arguments of a command, and how it uses them, by its key specification.
  */
 
+import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import { parseInt64 } from '../bytes/numbers.js';
-import { guardedFillsLevel } from '../keyspace/state/removal-history.js';
 import type { KeySpec, KeyUse, SpecBase } from './command-spec.js';
 
 /** Returns the positions of the keys among the arguments; the command name has position 0. */
@@ -38,9 +38,6 @@ function keysAfterWord({ behind, skipped }: KeySpec, args: Args, count: number) 
   return { first: 0, length: 0 };
 }
 
-/** Members below this level take a name or a pattern for an option if it is the same word. */
-export const exactOptionsLevel = 6;
-
 /**
  * Returns the command with the search for keys that all members use at this level. Use it where the
  * keys decide the state or the reply of a logged command. All other code needs the real keys.
@@ -49,11 +46,11 @@ export function withKeysOfLevel<Spec extends Pick<SpecBase, 'keys'>>(
   spec: Spec,
   level: number,
 ): Spec {
-  if (level < guardedFillsLevel && spec.keys.guardsAt !== undefined) {
+  if (level < Level.guardedFills && spec.keys.guardsAt !== undefined) {
     const { guardsAt: _guardsAt, ...keys } = spec.keys;
     return { ...spec, keys };
   }
-  if (level >= exactOptionsLevel || spec.keys.skipped === undefined) return spec;
+  if (level >= Level.exactOptionPositions || spec.keys.skipped === undefined) return spec;
   const { skipped: _skipped, ...keys } = spec.keys;
   return { ...spec, keys };
 }

@@ -2,6 +2,8 @@
  * The types of Redis 8 that tgcache does not have, with their commands. These get an error that
  * says so, and rules of users may name them.
  */
+
+import { Level } from '../../levels.js';
 import type { AclCategory } from './command-spec.js';
 
 export interface LackingType {
@@ -18,15 +20,12 @@ export interface LackingType {
   readonly partlyFrom?: number;
 }
 
-/** Members below this level know no search indexes (levels.ts). */
-export const indexesLevel = 7;
-
 export const lackingTypes: readonly LackingType[] = [
   {
     name: 'search',
     category: 'search',
     prefix: 'ft.',
-    partlyFrom: indexesLevel,
+    partlyFrom: Level.searchIndexes,
     reads:
       '_list aggregate cursor dictdump explain explaincli hybrid info profile search spellcheck ' +
       'sugget suglen syndump tagvals',

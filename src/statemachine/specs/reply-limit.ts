@@ -3,8 +3,8 @@
  * only transactions and commands that return something for each of many arguments can reach it.
  */
 import { agreedLimits } from '../../agreed-limits.js';
+import { Level } from '../../levels.js';
 import { nullSink, type ReplySink } from '../../resp/reply-sink.js';
-import { realCostLevel } from '../bytes/budget.js';
 import { CapacityError, refusalIn } from '../bytes/capacity-error.js';
 import type { StreamedView } from '../keyspace/keyspace-view.js';
 import type { ApplyContext, ReadSpec, WriteSpec } from './command-spec.js';
@@ -62,7 +62,8 @@ export function limitedRead(each: PerArgument, read: ReadSpec['read']): ReadSpec
 export function limitedWrite(each: PerArgument, apply: WriteSpec['apply']): WriteSpec['apply'] {
   return (context, args, reply) => {
     // Clients that have waited get no more than `answerBytes`.
-    const isLimited = context.level >= realCostLevel && !Number.isFinite(context.answerBytes);
+    const isLimited =
+      context.level >= Level.writeReplyLimit && !Number.isFinite(context.answerBytes);
     const bytesMax = isLimited ? args.count * agreedLimits[each] : 0;
     const held = holdReply(context.keyspace, bytesMax, 'write', reply);
     if (held === null) return apply(context, args, reply);

@@ -3,6 +3,7 @@
  * transaction the random numbers come from the log.
  */
 import { agreedLimits } from '../../agreed-limits.js';
+import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { parseInt64 } from '../bytes/numbers.js';
@@ -24,8 +25,6 @@ const listedMax = 20_000;
 const listedShare = 1 / 16;
 /** Maximum number of expired members found in a row before all live ones are listed. */
 const triesMax = 2000;
-/** Members below this level choose in logged commands by visiting all (levels.ts). */
-const quickLevel = 5;
 
 export interface RandomWanted {
   /** Negative if a member may be returned several times. */
@@ -106,7 +105,7 @@ export function admitsPicks(
 }
 
 function choosesByVisit({ isApplied, level }: ReadContext): boolean {
-  return isApplied && level < quickLevel;
+  return isApplied && level < Level.directRandomMembers;
 }
 
 /** The places of the members of an open collection that have not expired. */

@@ -1,5 +1,6 @@
 /** The cursor and the options of SCAN, HSCAN and similar commands. */
 import { agreedLimits } from '../../agreed-limits.js';
+import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import { parseInt64 } from '../bytes/numbers.js';
 import { notAnInteger, syntaxError } from '../specs/spec-helpers.js';
@@ -16,12 +17,9 @@ export function parseCursor(text: string): number | null {
   return sign === '-' && digits !== '' ? Number.MAX_SAFE_INTEGER : Number(digits);
 }
 
-/** From this level on, a scan also ends after a certain number of bytes. */
-const boundedFromLevel = 5;
-
 /** Returns the total length of the visited names and values after which a scan ends. */
 export function scanBytesMax(level: number): number {
-  return level < boundedFromLevel ? Number.POSITIVE_INFINITY : agreedLimits.scanBytesMax;
+  return level < Level.scanByteLimit ? Number.POSITIVE_INFINITY : agreedLimits.scanBytesMax;
 }
 
 export interface ScanOptions {

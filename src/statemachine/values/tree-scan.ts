@@ -2,6 +2,8 @@
  * HSCAN and similar commands. The cursor is the hash of a member, which is valid on every replica.
  * A member that exists throughout is returned exactly once.
  */
+
+import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { LimitedGlob } from '../bytes/glob.js';
@@ -17,8 +19,6 @@ import {
   scanOptions,
 } from './scan-options.js';
 
-/** From this level on, only collections that are compact in Redis are returned at once. */
-const pagedFromLevel = 5;
 /** Cursors are hashes of 31 bits. */
 const cursorMax = 2 ** 31 - 1;
 
@@ -57,7 +57,7 @@ export function replyScan(
   let next = 0;
   if (scanned !== null && options !== null && cursor <= cursorMax) {
     const { items, isCompact } = scanned;
-    const isPaged = !isCompact && level >= pagedFromLevel;
+    const isPaged = !isCompact && level >= Level.pagedCollectionScans;
     const bytesMax = scanBytesMax(level);
     const glob = options.pattern && new LimitedGlob(options.pattern, keyspace.budget);
     let bytes = 0;

@@ -1,7 +1,8 @@
 /** Generates docs/reference/commands.md from the table of commands of a node. */
+
+import { Level } from '../../../src/levels.js';
 import { lackingCommands, laterCommands } from '../../../src/server/acl/later-commands.js';
 import type { AnySpec, CommandTable } from '../../../src/server/command-table.js';
-import { indexesLevel } from '../../../src/statemachine/api/entries.js';
 import { lackingTypes, whyLacking } from '../../../src/statemachine/specs/lacking-types.js';
 import { alternatives, notes, sections } from './command-notes.js';
 import { code, contents, page, plain, table } from './markdown.js';
@@ -45,7 +46,7 @@ function notesOf({ name }: Entry): string {
 function levelsTable(entries: readonly Entry[]): string {
   // The commands of search run at one node, and the entries that they log have the level.
   const levelOf = ({ spec, group }: Entry) =>
-    group === 'search' ? indexesLevel : (spec.level ?? 1);
+    group === 'search' ? Level.searchIndexes : (spec.level ?? 1);
   const later = entries.filter((entry) => entry.group !== 'tgcache' && levelOf(entry) > usualLevel);
   const rows = [...new Set(later.map(levelOf))]
     .sort((a, b) => a - b)

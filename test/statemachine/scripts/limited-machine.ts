@@ -1,8 +1,9 @@
 /** A state machine with limits for the work and the memory of one command. */
-import { realCostLevel } from '../../../src/statemachine/bytes/budget.js';
+
+import { Level } from '../../../src/levels.js';
 import { CommandMachine } from '../command-machine.js';
 
-export function limitedMachine(bytes: number, steps = 0, level = realCostLevel): CommandMachine {
+export function limitedMachine(bytes: number, steps = 0, level = Level.realCosts): CommandMachine {
   return new CommandMachine([
     ['maxmemory-policy', 'allkeys-tlru'],
     ['level', String(level)],

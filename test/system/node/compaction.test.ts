@@ -1,7 +1,6 @@
 /** A whole cluster gives memory back by itself, while no client writes. */
 import { expect, it } from 'vitest';
-import { newestLevel } from '../../../src/levels.js';
-import { compactionLevel } from '../../../src/statemachine/keyspace/compaction/compaction.js';
+import { Level, newestLevel } from '../../../src/levels.js';
 import { type Cluster, pass, startCluster, until } from '../../harness/scenario/index.js';
 import { startMixed } from '../../harness/scenario/situations.js';
 
@@ -50,7 +49,7 @@ it('a paused follower does not hold up compaction, and then reaches the same sta
 });
 
 it('compaction waits until the level rises, which an operator can ask for', async () => {
-  const cluster = await startMixed(compactionLevel - 1);
+  const cluster = await startMixed(Level.compaction - 1);
   await fragment(cluster);
   await pass(6000);
   expect(Math.min(...allocated(cluster))).toBeGreaterThan(24 * MiB);
@@ -64,7 +63,7 @@ it('compaction waits until the level rises, which an operator can ask for', asyn
   await cluster.ready();
   // The hour in which nodes can go back to their previous version is not cut short by itself.
   await pass(6000);
-  expect(cluster.leader.group.level).toBe(compactionLevel - 1);
+  expect(cluster.leader.group.level).toBe(Level.compaction - 1);
   expect(await cluster.followers[0]!.command('TGCACHE', 'RAISE-LEVEL')).toBe(newestLevel());
   await until(() => Math.max(...allocated(cluster)) < 12 * MiB);
   await cluster.equalDigest();

@@ -2,12 +2,12 @@
  * Event ids, cursors and the moments of counts mean something only in the shard that gave them out,
  * and a load balancer may choose another one for the next request. So they end with a label.
  */
+
+import { Level } from '../../../levels.js';
 import type { Exchange } from '../exchange.js';
 import { HttpError } from '../http-error.js';
 import { atChosenShard } from './requests.js';
 
-/** Members below this level would refuse a position with a label (levels.ts). */
-const labelsLevel = 9;
 const labelForm = /@[0-9a-f]{8}$/;
 
 const labelOf = ({ id }: { readonly id: string }) => `@${id.slice(0, 8)}`;
@@ -16,7 +16,7 @@ const labelOf = ({ id }: { readonly id: string }) => `@${id.slice(0, 8)}`;
 export function ownLabel({ server: { group } }: Exchange): string {
   const { state } = group.state.shards;
   const isAlone = state === null || state.shards.length === 1;
-  return isAlone || group.level < labelsLevel ? '' : labelOf(state);
+  return isAlone || group.level < Level.labelledPositions ? '' : labelOf(state);
 }
 
 export function withoutLabel(position: string): string {

@@ -3,6 +3,7 @@
 import type { Origin, Refusal, SessionReadSpec } from '../../../group/group.js';
 import { seenBy } from '../../../group/nodes.js';
 import { noAuth, refusalText } from '../../../group/refusals.js';
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import { ReplyBuffer } from '../../../resp/reply-buffer.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
@@ -10,7 +11,7 @@ import { commandOf } from '../../../resp/words.js';
 import type { Client } from '../../../server/clients/client.js';
 import { type LocalSpec, local } from '../../../server/local-spec.js';
 import type { Server } from '../../../server/server.js';
-import { indexesLevel, slotOfIndex } from '../../../statemachine/api/entries.js';
+import { slotOfIndex } from '../../../statemachine/api/entries.js';
 import { refusalOfSlot, slotOfPrefix } from '../../../statemachine/api/shards.js';
 import type { Indexes, NamedIndex } from '../index/indexes.js';
 import { searchLimits } from '../limits.js';
@@ -90,7 +91,7 @@ export class Call {
     return named;
   }
 
-  refusalText(refusal: Refusal, level = indexesLevel): string {
+  refusalText(refusal: Refusal, level = Level.searchIndexes): string {
     const spec = { ...this.spec, level };
     return refusalText(refusal, seenBy(this.client, this.parts.group), spec, noArguments);
   }

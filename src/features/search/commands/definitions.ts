@@ -1,8 +1,9 @@
 /** FT.CREATE and FT.DROPINDEX, which change the stored definitions. */
 import { LogWriter } from '../../../group/log-writer.js';
+import { Level } from '../../../levels.js';
 import type { Word } from '../../../resp/words.js';
 import { keyspaceSpecs } from '../../../statemachine/api/commands.js';
-import { indexesLevel, indexSetSpec } from '../../../statemachine/api/entries.js';
+import { indexSetSpec } from '../../../statemachine/api/entries.js';
 import type { KeyspaceSpec } from '../../../statemachine/api/specs.js';
 import { keyName } from '../documents.js';
 import type { NamedIndex } from '../index/indexes.js';
@@ -69,10 +70,10 @@ async function replace(
   call: Call,
   known: string,
   text: string,
-  level = indexesLevel,
+  level = Level.searchIndexes,
 ): Promise<boolean> {
   const words = [Buffer.from(call.name, 'latin1'), known, text];
-  if (level > indexesLevel) words.push(String(level));
+  if (level > Level.searchIndexes) words.push(String(level));
   return (await write(call, indexSetSpec, words, level)) === '1';
 }
 
@@ -80,7 +81,7 @@ async function write(
   call: Call,
   spec: KeyspaceSpec,
   words: readonly Word[],
-  level = indexesLevel,
+  level = Level.searchIndexes,
 ): Promise<string> {
   const outcome = await new LogWriter(call.parts.group, call.parts.clock).write(spec, words);
   if ('refusal' in outcome) throw new SearchError(call.refusalText(outcome.refusal, level));

@@ -2,8 +2,9 @@
  * One field of one index: its definition, and what the index keeps of it. Each type is a subclass,
  * and has a line in the table of syntax/definition.ts.
  */
+
+import { Level } from '../../../levels.js';
 import type { Fields } from '../../../resp/reply-fields.js';
-import { indexesLevel } from '../../../statemachine/api/entries.js';
 import { type KeyReader, type KeyType, Locator } from '../documents.js';
 import { SearchError, unsupported } from '../search-error.js';
 import type { Steps } from '../steps.js';
@@ -19,8 +20,6 @@ import type { Condition, IndexView } from './condition.js';
 export const FIELDS_MAX = 128;
 /** Texts are ordered by this many bytes at their start. */
 const SORTED_BYTES_MAX = 256;
-/** Members below this level know no GEO, INDEXEMPTY or INDEXMISSING, and only FLOAT32. */
-export const moreFieldsLevel = 8;
 
 export type Flag =
   | 'CASESENSITIVE'
@@ -62,7 +61,7 @@ export abstract class Field<Values = unknown> {
   readonly secondMark: string;
   flags: readonly Flag[] = [];
   /** The level that all members need before an index may have this field. */
-  level = indexesLevel;
+  level = Level.searchIndexes;
   /** A number is sorted by what the index keeps, and a text by what its key holds. */
   readonly sortsAs: 'text' | 'number' | null = 'text';
 
@@ -128,7 +127,7 @@ export abstract class Field<Values = unknown> {
       this.sortsAs === 'number' || this.place.keyType === 'JSON' || given.has('CASESENSITIVE');
     if (given.has('SORTABLE') && isUnchanged) given.add('UNF');
     this.flags = allowed.filter((flag) => given.has(flag));
-    if (this.has('INDEXEMPTY') || this.has('INDEXMISSING')) this.level = moreFieldsLevel;
+    if (this.has('INDEXEMPTY') || this.has('INDEXMISSING')) this.level = Level.extendedSearchFields;
   }
 }
 

@@ -1,4 +1,6 @@
 /** GEO: positions such as `13.4,52.5`, within a radius as in `@place:[13 52 50 km]`. */
+
+import { Level } from '../../../levels.js';
 import {
   angleOf,
   distanceBetween,
@@ -14,7 +16,7 @@ import { SortedNumbers } from '../store/sorted-numbers.js';
 import { type Arguments, badArgument, parseNumber } from '../syntax/arguments.js';
 import type { QueryScanner } from '../syntax/query-scanner.js';
 import { type Condition, nothing } from './condition.js';
-import { Field, type FieldPlace, moreFieldsLevel, type SharedTerms } from './field.js';
+import { Field, type FieldPlace, type SharedTerms } from './field.js';
 import { Range } from './range.js';
 
 const POSITION_BYTES_MAX = 128;
@@ -23,7 +25,7 @@ const TOLERANCE = 1e-6;
 
 export class GeoField extends Field<readonly Position[]> {
   readonly type = 'GEO';
-  override level = moreFieldsLevel;
+  override level = Level.extendedSearchFields;
   private readonly latitudes = new SortedNumbers(this.place.meter);
   private readonly longitudes = new Doubles(this.place.meter);
 

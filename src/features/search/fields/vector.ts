@@ -1,10 +1,12 @@
 /** VECTOR. A search for near vectors yields distances, so it is no condition: see run/. */
+
+import { Level } from '../../../levels.js';
 import { checkPath, type KeyReader } from '../documents.js';
 import { SearchError, unsupported } from '../search-error.js';
 import { type Vector, VectorBuffer, type VectorType, vectorTypes } from '../store/vector-buffer.js';
 import { type Metric, Vectors } from '../store/vectors.js';
 import { type Arguments, badArgument } from '../syntax/arguments.js';
-import { Field, type FieldPlace, moreFieldsLevel } from './field.js';
+import { Field, type FieldPlace } from './field.js';
 
 const DIMENSIONS_MAX = 32_768;
 /** These tune a graph or its memory. An exact scan has no use for them. */
@@ -37,7 +39,7 @@ export class VectorField extends Field<Vector | 'none'> {
         this.tuning.set(name, args.number(name));
       }
       // An older member refuses a newer type also if a second TYPE replaces it.
-      if (type !== null && type !== 'FLOAT32') this.level = moreFieldsLevel;
+      if (type !== null && type !== 'FLOAT32') this.level = Level.extendedSearchFields;
     }
     if (type === null || metric === null || dimensions < 1 || dimensions > DIMENSIONS_MAX) {
       throw badArgument(

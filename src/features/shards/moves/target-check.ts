@@ -1,9 +1,11 @@
 /** Finds out whether another shard can take keys of this one as they are. */
+
+import { Level } from '../../../levels.js';
 import type { Server } from '../../../server/server.js';
 import { comparable } from '../../../settings/shard-settings.js';
 import { raiseLevelSpec } from '../../../statemachine/api/commands.js';
 import { indexBytesSetting } from '../../../statemachine/api/entries.js';
-import { allSlots, reclaimLevel } from '../../../statemachine/api/shards.js';
+import { allSlots } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
 import type { PeerConnection } from '../peers/peer-connections.js';
 import type { Answers, Space, TargetFacts } from '../peers/questions.js';
@@ -90,10 +92,10 @@ export async function checkTarget(
       );
     }
   }
-  if (mayEvict && Math.min(own.level, facts.level) < reclaimLevel) {
+  if (mayEvict && Math.min(own.level, facts.level) < Level.evictingMoves) {
     throw new MoveFailure(
-      `ERR a move that evicts needs level ${reclaimLevel} in both shards: upgrade their nodes, ` +
-        'and send TGCACHE RAISE-LEVEL to both',
+      `ERR a move that evicts needs level ${Level.evictingMoves} in both shards: ` +
+        'upgrade their nodes, and send TGCACHE RAISE-LEVEL to both',
     );
   }
   const apartMs = Math.round(Math.max(beforeMs - facts.unixMs, facts.unixMs - own.unixMs));

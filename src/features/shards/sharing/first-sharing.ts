@@ -1,6 +1,7 @@
 /** `TGCACHE SHARD SHARE`: the users, tokens and settings of this shard become those of all. */
 
 import { type SettingPairs, userPrefix } from '../../../group/group.js';
+import { Level } from '../../../levels.js';
 import { passwordIsShared } from '../../../server/acl/acl.js';
 import { lastRulesPrefix } from '../../../server/acl/repeated-rules.js';
 import { tokenPrefix } from '../../../server/acl/tokens.js';
@@ -8,7 +9,7 @@ import { historyPrefix } from '../../../server/acl/user-history.js';
 import { userNameOf } from '../../../server/acl/user-settings.js';
 import { keyEventsSetting, sharedKeyEvents } from '../../../server/commands/key-events-setting.js';
 import type { Server } from '../../../server/server.js';
-import { otherShards, type Shard, sharingLevel } from '../../../statemachine/api/shards.js';
+import { otherShards, type Shard } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
 import type { OwnFacts } from '../own-facts.js';
 import { isUnknownQuestion } from '../peers/peer-connections.js';
@@ -38,7 +39,7 @@ type Unshared = Questions['unshared']['answer'];
 export function unsharedOf({ store, facts, group }: FirstSharingParts): Unshared {
   const olderNodes = group
     .nodes()
-    .flatMap(({ id, level }) => (level !== null && level < sharingLevel ? [id] : []));
+    .flatMap(({ id, level }) => (level !== null && level < Level.sharedUsers ? [id] : []));
   const { standing, settings } = store;
   return { standing, settings, olderNodes, requirepass: facts.requirepass };
 }
@@ -80,7 +81,9 @@ async function askUnshared({ peers }: FirstSharingParts, shard: Shard): Promise<
 }
 
 const levelError = (where: string, what: string) =>
-  new ShardError(`ERR shared users need level ${sharingLevel}, but ${where} ${what}: upgrade it`);
+  new ShardError(
+    `ERR shared users need level ${Level.sharedUsers}, but ${where} ${what}: upgrade it`,
+  );
 
 function checkLevel(where: string, { olderNodes }: Unshared): void {
   if (olderNodes.length === 0) return;

@@ -5,6 +5,7 @@
 
 import { blockedUsersSetting, type SettingPairs, userPrefix } from '../../../group/group.js';
 import { changeRefusal } from '../../../group/refusals.js';
+import { Level } from '../../../levels.js';
 import { Args } from '../../../resp/args.js';
 import { passwordIsShared } from '../../../server/acl/acl.js';
 import { lastRulesPrefix } from '../../../server/acl/repeated-rules.js';
@@ -26,7 +27,6 @@ import {
   type Stamp,
   type Standing,
   sharesUsers,
-  sharingLevel,
 } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
 import type { OwnFacts } from '../own-facts.js';
@@ -167,12 +167,14 @@ export class SharedStore {
   /** Throws unless all members of this cluster can share. They cannot be downgraded afterwards. */
   async raiseLevel(): Promise<void> {
     const { group, log } = this.parts;
-    if (group.level >= sharingLevel) return;
-    await log.write(raiseLevelSpec, String(sharingLevel)).catch((cause: unknown) => {
+    if (group.level >= Level.sharedUsers) return;
+    await log.write(raiseLevelSpec, String(Level.sharedUsers)).catch((cause: unknown) => {
       const { code, reason } = expected(cause);
       if (code !== 'ERR') throw cause;
       const older = reason.slice(reason.indexOf(':') + 2);
-      throw new ShardError(`ERR shared users need level ${sharingLevel}, but ${older}`, { cause });
+      throw new ShardError(`ERR shared users need level ${Level.sharedUsers}, but ${older}`, {
+        cause,
+      });
     });
   }
 }

@@ -1,7 +1,7 @@
 /** Puts the parts of sharing together, and answers the questions of other shards about it. */
 
+import { Level } from '../../../levels.js';
 import type { Server } from '../../../server/server.js';
-import { sharingLevel } from '../../../statemachine/api/shards.js';
 import type { OwnFacts } from '../own-facts.js';
 import type { PeerConnection, PeerConnections } from '../peers/peer-connections.js';
 import type { Answers, Questions } from '../peers/questions.js';
@@ -55,7 +55,8 @@ export function createSharing(server: Server, given: Given) {
     ifShareable<Answer>(details: Questions['setup']['details'], answer: () => Answer): Answer {
       if (!store.isShared || details?.canShare) return answer();
       throw new ShardError(
-        `ERR these shards share their users, which needs level ${sharingLevel}: upgrade this node`,
+        `ERR these shards share their users, which needs level ${Level.sharedUsers}: ` +
+          'upgrade this node',
       );
     },
   };

@@ -13,8 +13,6 @@ import { type Layer, layerAt, layerBytes, Option, type Shape, writeLayer } from 
 import { MemberBits } from './member-bits.js';
 
 export const bloomCode = 14;
-/** The level of the cluster (levels.ts) that has Bloom filters. */
-export const bloomLevel = 6;
 
 export const numberBytes = 4;
 /** Eight blocks fill a node, and each can be changed in place. */

@@ -1,9 +1,11 @@
 /** The type of Bloom filters. */
+
+import { Level } from '../../../levels.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import { moduleKind } from '../../payloads/module-values.js';
 import type { ValueType } from '../../values/value-type.js';
 import { elements } from '../lists/list-values.js';
-import { BloomFilter, bloomCode, bloomLevel } from './bloom-filter.js';
+import { BloomFilter, bloomCode } from './bloom-filter.js';
 import {
   bloomName,
   dumpFilter,
@@ -25,7 +27,7 @@ export const bloomType: ValueType = {
   code: bloomCode,
   name: bloomName,
   module: 'bf',
-  level: bloomLevel,
+  level: Level.bloomFilters,
   commands: [...bloomWrites, ...bloomReads, ...chunkCommands],
   isQueue: false,
   // Equal filters have equal items, so the digests of links take these as the members.

@@ -1,11 +1,12 @@
 /** What the commands for filters share: how they are described, and how they change a filter. */
 import { agreedLimits } from '../../../agreed-limits.js';
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { fullText, largerThanMemory } from '../../specs/apply-write.js';
 import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
 import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js';
-import { BloomFilter, blockBytes, bloomCode, bloomLevel, chargeOfLayer } from './bloom-filter.js';
+import { BloomFilter, blockBytes, bloomCode, chargeOfLayer } from './bloom-filter.js';
 import { type Layer, sumOf } from './layers.js';
 
 export const notFound = 'ERR not found';
@@ -17,7 +18,7 @@ const tooLarge =
 
 export const wrongCount = (name: string) => `ERR wrong number of arguments for '${name}' command`;
 
-export const described = { group: 'bf', level: bloomLevel, since: '8.0.0' } as const;
+export const described = { group: 'bf', level: Level.bloomFilters, since: '8.0.0' } as const;
 export const describedWrite = {
   ...described,
   flags: ['denyoom'],

@@ -5,10 +5,10 @@
 
 import { agreedLimits } from '../../../agreed-limits.js';
 import { assert } from '../../../errors.js';
+import { Level } from '../../../levels.js';
 import { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { nullSink } from '../../../resp/reply-sink.js';
-import { realCostLevel } from '../../bytes/budget.js';
 import { refusalIn } from '../../bytes/capacity-error.js';
 import { databaseOf, opcodeOf } from '../../entries/batch-format.js';
 import { stepsOfChange } from '../../scripts/call-costs.js';
@@ -40,7 +40,7 @@ export class TransactionRun {
 
   run(reply: ReplySink): void {
     const { keyspace, level } = this.context;
-    const isAtomic = this.writes === null || level >= realCostLevel;
+    const isAtomic = this.writes === null || level >= Level.transactionUndo;
     keyspace.budget.beginTransaction(isAtomic);
     try {
       if (isAtomic) this.runAtomically(reply);
@@ -51,7 +51,7 @@ export class TransactionRun {
     }
   }
 
-  /** Below `realCostLevel`, a command at a limit fails alone. */
+  /** Below `Level.transactionUndo`, a command at a limit fails alone. */
   private runOneByOne(reply: ReplySink): void {
     const { args, context } = this;
     reply.array(args.count - 2);

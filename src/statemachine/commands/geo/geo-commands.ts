@@ -1,5 +1,6 @@
 /** The commands for positions, which are members of sorted sets with special scores. */
 
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { collectAll } from '../../bytes/capacity-error.js';
@@ -28,7 +29,6 @@ import {
   growing,
   openSortedSet,
   sortedSetCode,
-  sortedSetLevel,
 } from '../sorted-sets/sorted-set-values.js';
 import { type AddOptions, addMembers } from '../sorted-sets/zadd.js';
 import { distanceBetween } from './distances.js';
@@ -180,7 +180,7 @@ function searchAndStore(form: SearchForm, event: string) {
   };
 }
 
-const described = { group: 'geo', level: sortedSetLevel, flags: [] } as const;
+const described = { group: 'geo', level: Level.sortedSets, flags: [] } as const;
 const searchComplexity = 'O(N+log(M))';
 const area =
   '[FROMMEMBER member | FROMLONLAT longitude latitude] ' +

@@ -1,8 +1,9 @@
 /** The arguments of GEOSEARCH, GEORADIUS and their variants. */
 
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
-import { levelOfParser, newerLevel } from '../../specs/newer-options.js';
+import { levelOfParser } from '../../specs/newer-options.js';
 import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
 import type { Area } from './distances.js';
 import { boxAt, positionAt, radiusAt, type Size } from './geo-arguments.js';
@@ -136,7 +137,8 @@ class OptionReader {
     const { args, at, set } = this;
     const left = args.count - at - 1;
     const isCircle = this.size?.isCircle;
-    if (args.is(at, 'BYPOLYGON') && left > 1 && this.level >= newerLevel) return this.polygon();
+    if (args.is(at, 'BYPOLYGON') && left > 1 && this.level >= Level.redis8Options)
+      return this.polygon();
     if (this.vertices !== null) return syntaxError;
     if (args.is(at, 'FROMMEMBER') && left > 0 && !this.hasCenter) {
       this.at++;

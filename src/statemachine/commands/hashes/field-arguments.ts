@@ -1,5 +1,6 @@
 /** The arguments that the commands for the expiry of fields have in common. */
 
+import { Level } from '../../../levels.js';
 import { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -9,7 +10,7 @@ import { DEADLINE_MAX_MS } from '../../keyspace/trees/member-deadlines.js';
 import { machineLimits } from '../../limits.js';
 import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
 import { ofType } from '../../specs/key-access.js';
-import { levelIf, newerLevel } from '../../specs/newer-options.js';
+import { levelIf } from '../../specs/newer-options.js';
 import { integerAt, notAnInteger } from '../../specs/spec-helpers.js';
 import { type ExpireUnit, inSeconds, isAbsolute } from '../../values/expire-time.js';
 import { Encoding, finds, hashCode } from './hash-values.js';
@@ -50,7 +51,7 @@ function lateOptionIn(args: Args, { first, words, step }: OptionForm) {
 
 /** Returns the arguments with the options before FIELDS. Redis 8.8 also takes them afterwards. */
 export function withOptionsFirst(args: Args, form: OptionForm, level: number): Args {
-  const found = level < newerLevel ? null : lateOptionIn(args, form);
+  const found = level < Level.redis8Options ? null : lateOptionIn(args, form);
   if (found === null) return args;
   const { fields, late } = found;
   const ordered = new Args(args.count);

@@ -1,4 +1,6 @@
 /** The commands that read and change when the fields of a hash expire: HEXPIRE, HTTL and others. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { HashItems } from '../../keyspace/trees/hash-items.js';
@@ -9,7 +11,6 @@ import type {
   ReadSpec,
   WriteSpec,
 } from '../../specs/command-spec.js';
-import { redis8Level } from '../../specs/newer-options.js';
 import { noCheck, oneKey, readSpec, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { dueOf, type ExpireUnit } from '../../values/expire-time.js';
 import {
@@ -22,19 +23,12 @@ import {
   timeError,
   withOptionsFirst,
 } from './field-arguments.js';
-import {
-  type ChangedFields,
-  changeHash,
-  finds,
-  hashLevel,
-  openHash,
-  shrinking,
-} from './hash-values.js';
+import { type ChangedFields, changeHash, finds, openHash, shrinking } from './hash-values.js';
 import { conditionsError, noFieldCount } from './option-errors.js';
 
 const described = {
   group: 'hash',
-  level: hashLevel,
+  level: Level.hashes,
   since: '7.4.0',
   complexity: 'O(N)',
 } as const;
@@ -58,7 +52,7 @@ function fieldsAt(args: Args, level: number): number {
   const condition = conditionOf(args);
   if (condition === null) return 3;
   let at = 4;
-  while (level >= redis8Level && at < args.count && args.is(at, condition)) at++;
+  while (level >= Level.redis8Replies && at < args.count && args.is(at, condition)) at++;
   return at;
 }
 
@@ -89,7 +83,7 @@ function hexpire(
   const args = withOptionsFirst(given, form, level);
   const argumentError = () =>
     timeError(args, 2, unit, command, context) ??
-    (level < redis8Level
+    (level < Level.redis8Replies
       ? fieldsError(args, fieldsAt(args, level), noFieldCount)
       : conditionsError(given, form));
   if (!isValid(context, args, reply, argumentError)) return;

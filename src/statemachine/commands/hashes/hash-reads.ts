@@ -1,4 +1,6 @@
 /** The commands that read hashes: HGET, HGETALL, HSCAN and others. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { HashItems } from '../../keyspace/trees/hash-items.js';
@@ -9,9 +11,9 @@ import { replyItem, replyItems } from '../../values/item-replies.js';
 import { LivePlaces, randomWanted, replyRandom } from '../../values/random-members.js';
 import { scanOptions } from '../../values/scan-options.js';
 import { replyScan } from '../../values/tree-scan.js';
-import { Encoding, finds, HashStrings, hashLevel, openHash, replyValue } from './hash-values.js';
+import { Encoding, finds, HashStrings, openHash, replyValue } from './hash-values.js';
 
-const described = { group: 'hash', level: hashLevel, since: '2.0.0' } as const;
+const described = { group: 'hash', level: Level.hashes, since: '2.0.0' } as const;
 /** The keys of commands that return no part of the value. */
 const keys = withKeyUses(oneKey, 'RO');
 
@@ -88,9 +90,6 @@ function hrandfield(context: ReadContext, args: Args, reply: ReplySink): void {
   replyItem(context.keyspace, hash.tree, strings, reply);
 }
 
-/** From this level of the cluster on, transactions and scripts can use HSCAN with NOVALUES. */
-const noValuesLevel = 5;
-
 function hscan(context: ReadContext, args: Args, reply: ReplySink): void {
   const open = () => {
     const hash = openHash(context, args, reply);
@@ -98,7 +97,7 @@ function hscan(context: ReadContext, args: Args, reply: ReplySink): void {
     const isCompact = hash.encoding !== Encoding.hashtable;
     return { items: hash, tree: hash.tree, strings: new HashStrings(hash, 'both'), isCompact };
   };
-  const knowsNoValues = !context.isApplied || context.level >= noValuesLevel;
+  const knowsNoValues = !context.isApplied || context.level >= Level.hscanNoValues;
   replyScan(context, args, reply, open, knowsNoValues ? 'fields' : 'members');
 }
 
@@ -204,7 +203,7 @@ export const hashReads: readonly ReadSpec[] = [
       since: '2.8.0',
       summary: 'Iterates over the fields and values of a hash.',
       syntax: 'key cursor [MATCH pattern] [COUNT count] [NOVALUES]',
-      levelOf: (args) => (omitsValues(args) ? noValuesLevel : hashLevel),
+      levelOf: (args) => (omitsValues(args) ? Level.hscanNoValues : Level.hashes),
     },
     hscan,
   ),

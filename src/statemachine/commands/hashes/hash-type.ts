@@ -1,5 +1,6 @@
 /** The type of hashes, with its encodings in Redis and its format in DUMP and RESTORE. */
 
+import { Level } from '../../../levels.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import { HashItems, shiftFieldDeadline } from '../../keyspace/trees/hash-items.js';
@@ -19,7 +20,7 @@ import {
   restoreFields,
 } from './hash-payload.js';
 import { hashReads } from './hash-reads.js';
-import { Encoding, HashStrings, hashCode, hashLevel } from './hash-values.js';
+import { Encoding, HashStrings, hashCode } from './hash-values.js';
 import { hashWrites } from './hash-writes.js';
 import { valuesWithExpiry } from './values-with-expiry.js';
 
@@ -83,7 +84,7 @@ const memberCommands: MemberCommands = {
 export const hashType: ValueType = {
   code: hashCode,
   name: 'hash',
-  level: hashLevel,
+  level: Level.hashes,
   commands: [...hashWrites, ...hashReads, ...fieldExpiry, ...valuesWithExpiry],
   isQueue: false,
   shiftTimes: shiftFieldDeadline,

@@ -12,8 +12,6 @@ import { type ItemStrings, replyItem } from '../../values/item-replies.js';
 import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js';
 
 export const hashCode = 8;
-/** Members below this level do not know hashes (levels.ts). */
-export const hashLevel = 4;
 
 /** Collection.encoding of hashes, by the names of Redis. */
 export const Encoding = { listpack: 0, hashtable: 1, listpackex: 2 } as const;

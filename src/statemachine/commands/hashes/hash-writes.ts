@@ -1,4 +1,6 @@
 /** The commands that change hashes: HSET, HDEL, HINCRBY and others. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { latin1Bytes } from '../../bytes/latin1.js';
@@ -12,16 +14,9 @@ import { addInt64, type Int64, parseInt64 } from '../../bytes/numbers.js';
 import type { HashItems } from '../../keyspace/trees/hash-items.js';
 import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
 import { noCheck, notAnInteger, oneKey, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
-import {
-  type ChangedFields,
-  changeHash,
-  hashLevel,
-  setField,
-  shrinking,
-  updateField,
-} from './hash-values.js';
+import { type ChangedFields, changeHash, setField, shrinking, updateField } from './hash-values.js';
 
-const described = { group: 'hash', level: hashLevel, flags: ['denyoom', 'fast'] } as const;
+const described = { group: 'hash', level: Level.hashes, flags: ['denyoom', 'fast'] } as const;
 const updates = withKeyUses(oneKey, 'RW update');
 const zero: LongDouble = { mantissa: 0n, exponent: 0 };
 

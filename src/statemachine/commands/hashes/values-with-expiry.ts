@@ -1,12 +1,13 @@
 /** The commands that set, read or delete fields of a hash with their TTLs: HSETEX and others. */
 
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { HashItems } from '../../keyspace/trees/hash-items.js';
 import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
-import { levelOfParser, newerLevel, redis8Level } from '../../specs/newer-options.js';
+import { levelOfParser } from '../../specs/newer-options.js';
 import { limitedWrite } from '../../specs/reply-limit.js';
 import { noCheck, oneKey, syntaxError, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { dueOf, type ExpireUnit, unitAt } from '../../values/expire-time.js';
@@ -24,7 +25,6 @@ import {
   type ChangedFields,
   changeHash,
   finds,
-  hashLevel,
   replyValue,
   setField,
   shrinking,
@@ -34,7 +34,7 @@ import { optionsError } from './option-errors.js';
 
 const described = {
   group: 'hash',
-  level: hashLevel,
+  level: Level.hashes,
   since: '8.0.0',
   complexity: 'O(N)',
 } as const;
@@ -72,7 +72,7 @@ function setOptions(args: Args, level: number): SetOptions | string {
   };
   for (let at = 2; at < args.count; at++) {
     const ofKey = args.is(at, 'NX') ? 'NX' : args.is(at, 'XX') ? 'XX' : null;
-    if (ofKey !== null && level >= newerLevel) {
+    if (ofKey !== null && level >= Level.redis8Options) {
       if ((found.ofKey ?? ofKey) !== ofKey) return syntaxError;
       found.ofKey = ofKey;
       continue;
@@ -166,7 +166,8 @@ function hgetex(context: ApplyContext, given: Args, reply: ReplySink): void {
   const args = withOptionsFirst(given, getForm, context.level);
   const unit = unitAt(args, 2);
   const argumentError = () => {
-    if (context.level >= redis8Level) return optionsError(given, getForm, 'hgetex', context);
+    if (context.level >= Level.redis8Replies)
+      return optionsError(given, getForm, 'hgetex', context);
     const ofTime = unit === null ? null : timeError(args, 3, unit, 'hgetex', context);
     return ofTime ?? fieldsError(args, readFieldsAt(args));
   };
@@ -226,7 +227,7 @@ export const valuesWithExpiry: readonly WriteSpec[] = [
         'PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]',
     },
     (args, level) => {
-      if (level >= redis8Level) return optionsError(args, setForm, 'hsetex');
+      if (level >= Level.redis8Replies) return optionsError(args, setForm, 'hsetex');
       const options = checkedSet(args, level);
       return typeof options === 'string' ? options : null;
     },

@@ -1,4 +1,6 @@
 /** PFADD, PFCOUNT, PFMERGE and PFDEBUG. Their values are strings. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
@@ -27,9 +29,12 @@ import {
   registerCount,
 } from './hyperloglog.js';
 
-/** Members below this level do not know these commands (levels.ts). */
-const level = 4;
-const shared = { group: 'hyperloglog', level, since: '2.8.9', complexity: 'O(N)' } as const;
+const shared = {
+  group: 'hyperloglog',
+  level: Level.hyperLogLogs,
+  since: '2.8.9',
+  complexity: 'O(N)',
+} as const;
 
 /** Steps for one pass over all registers. */
 const mergeSteps = 1500;

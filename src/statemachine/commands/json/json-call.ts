@@ -3,6 +3,7 @@
  * it, so a Refusal from any depth becomes its only reply.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -18,9 +19,7 @@ import { Selection } from './selection.js';
 import { LimitRefusal, Refusal, Work } from './work.js';
 
 export const jsonCode = 13;
-/** Members below this level know no documents (levels.ts). */
-export const jsonLevel = 6;
-export const described = { group: 'json', level: jsonLevel, flags: [] } as const;
+export const described = { group: 'json', level: Level.json, flags: [] } as const;
 
 export const noKey = "ERR could not perform this operation on a key that doesn't exist";
 export const noPath = 'ERR Path does not exist';

@@ -2,6 +2,8 @@
  * The type of documents, with its format in DUMP and RESTORE. It writes version 3, one string of
  * JSON, which the modules of Redis and Valkey all read. Redis writes version 4 from 8.8 on.
  */
+
+import { Level } from '../../../levels.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { MutableTrees, StreamedView } from '../../keyspace/keyspace-view.js';
 import { DumpWriter } from '../../payloads/dump-format.js';
@@ -17,7 +19,7 @@ import { handleOf } from '../../values/tree-access.js';
 import type { JsonForm, ValueType } from '../../values/value-type.js';
 import { parseCbor } from './cbor.js';
 import { Editor } from './editor.js';
-import { jsonCode, jsonLevel } from './json-call.js';
+import { jsonCode } from './json-call.js';
 import { memberCommands } from './json-links.js';
 import { jsonReads } from './json-reads.js';
 import { compact } from './json-text.js';
@@ -114,7 +116,7 @@ export const jsonType: ValueType = {
   code: jsonCode,
   name,
   module: 'ReJSON',
-  level: jsonLevel,
+  level: Level.json,
   commands: [...jsonWrites, ...jsonReads],
   isQueue: false,
   hasOwnOrder: true,

@@ -1,13 +1,15 @@
 /** BLPOP, BLMOVE and the other commands that wait until a list has elements. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
-import { blockingLevel, timeoutError } from '../../specs/blocking.js';
+import { timeoutError } from '../../specs/blocking.js';
 import type { Waiting, WriteSpec } from '../../specs/command-spec.js';
 import { twoKeys, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { checkMultiplePop, firstKeyIn, popCount, popsFirstEnd } from '../../values/multiple-pop.js';
 import { checkMove, ends, lmpop, move, takeElements } from './list-removals.js';
 import { changeList, listCode, shrinking } from './list-values.js';
 
-const described = { group: 'list', level: blockingLevel, acl: ['blocking'] } as const;
+const described = { group: 'list', level: Level.blockingCommands, acl: ['blocking'] } as const;
 const moved = withKeyUses(twoKeys, 'RW access delete', 'RW insert');
 const moves: Waiting = { type: listCode, timeoutAt: -1, targetAt: 2, undoneBy: () => null };
 

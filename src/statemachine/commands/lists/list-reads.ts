@@ -1,4 +1,6 @@
 /** The commands that read lists: LRANGE, LINDEX, LLEN. LPOS is in list-search.ts. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { ReadContext, ReadSpec } from '../../specs/command-spec.js';
@@ -11,9 +13,9 @@ import {
 } from '../../specs/spec-helpers.js';
 import { replyItem, replyItems } from '../../values/item-replies.js';
 import { lpos } from './list-search.js';
-import { elements, listLevel, openList, rangeOf } from './list-values.js';
+import { elements, openList, rangeOf } from './list-values.js';
 
-const described = { group: 'list', level: listLevel } as const;
+const described = { group: 'list', level: Level.lists } as const;
 const slow = { ...described, flags: [], complexity: 'O(N)' } as const;
 
 function llen(context: ReadContext, args: Args, reply: ReplySink): void {

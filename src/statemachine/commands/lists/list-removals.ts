@@ -1,4 +1,6 @@
 /** The commands that remove elements of lists, or move them to another list. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
@@ -24,13 +26,12 @@ import {
   elements,
   isElement,
   listCode,
-  listLevel,
   rangeOf,
   shrinking,
   stepsOfSearch,
 } from './list-values.js';
 
-const described = { group: 'list', level: listLevel, flags: [] } as const;
+const described = { group: 'list', level: Level.lists, flags: [] } as const;
 const notPositive = 'ERR value is out of range, must be positive';
 
 function removeRange(context: ApplyContext, list: ListItems, from: number, count: number): void {

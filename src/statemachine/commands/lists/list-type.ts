@@ -1,4 +1,6 @@
 /** The type of lists, with its encodings in Redis and its format in DUMP and RESTORE. */
+
+import { Level } from '../../../levels.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import { ListItems } from '../../keyspace/trees/list-items.js';
@@ -12,7 +14,7 @@ import { newTree } from '../../values/tree-access.js';
 import type { ValueType } from '../../values/value-type.js';
 import { blockingListPops } from './blocking-pops.js';
 import { listReads } from './list-reads.js';
-import { chooseEncoding, Encoding, elements, listCode, listLevel } from './list-values.js';
+import { chooseEncoding, Encoding, elements, listCode } from './list-values.js';
 import { listWrites } from './list-writes.js';
 
 /**
@@ -74,7 +76,7 @@ function stringsIn(payload: DumpReader): readonly Uint8Array[] | null {
 export const listType: ValueType = {
   code: listCode,
   name: 'list',
-  level: listLevel,
+  level: Level.lists,
   commands: [...listWrites, ...listReads, ...blockingListPops],
   isQueue: true,
   hasOwnOrder: true,

@@ -10,8 +10,6 @@ import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js
 
 /** The code of the type, as stored in the keyspace. */
 export const listCode = 11;
-/** Members below this level do not know lists (levels.ts). */
-export const listLevel = 4;
 
 /** Collection.encoding of lists, by the names of Redis. */
 export const Encoding = { listpack: 0, quicklist: 1 } as const;

@@ -1,4 +1,6 @@
 /** The commands that change lists. Those that remove elements are in list-removals.ts. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
@@ -14,9 +16,9 @@ import {
   writeSpec,
 } from '../../specs/spec-helpers.js';
 import { listRemovals } from './list-removals.js';
-import { changeList, isElement, listLevel, stepsOfSearch } from './list-values.js';
+import { changeList, isElement, stepsOfSearch } from './list-values.js';
 
-const described = { group: 'list', level: listLevel } as const;
+const described = { group: 'list', level: Level.lists } as const;
 
 /** LPUSH and RPUSH, or with `onlyIfHeld` LPUSHX and RPUSHX. */
 function push(atStart: boolean, onlyIfHeld: boolean): WriteSpec['apply'] {

@@ -1,6 +1,6 @@
 /**
  * What a union, an intersection or a difference asks of the budget before it begins. From
- * `realCostLevel` on that is little, as the merge counts what it does.
+ * `Level.realCosts` on that is little, as the merge counts what it does.
  */
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { type Budget, comparedBytesPerStep } from '../../bytes/budget.js';

@@ -1,4 +1,6 @@
 /** The commands that read sets: SMEMBERS, SISMEMBER, SINTER and others. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -15,9 +17,9 @@ import { MergedCount, MergedMembers } from './merged-replies.js';
 import type { Operation } from './operands.js';
 import { areLarge, resultOf, visitResult } from './set-algebra.js';
 import { SetMerge } from './set-merge.js';
-import { findSets, openSet, setLevel } from './set-values.js';
+import { findSets, openSet } from './set-values.js';
 
-const described = { group: 'set', level: setLevel } as const;
+const described = { group: 'set', level: Level.sets } as const;
 const slow = { ...described, flags: [], complexity: 'O(N)' } as const;
 /** The keys of commands that return no member. */
 const keys = withKeyUses(oneKey, 'RO');

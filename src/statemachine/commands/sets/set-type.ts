@@ -1,4 +1,6 @@
 /** The type of sets, with its encodings in Redis and its format in DUMP and RESTORE. */
+
+import { Level } from '../../../levels.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { latin1Bytes } from '../../bytes/latin1.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -14,7 +16,7 @@ import { newTree } from '../../values/tree-access.js';
 import type { MemberCommands, ValueType } from '../../values/value-type.js';
 import { HashStrings } from '../hashes/hash-values.js';
 import { setReads } from './set-reads.js';
-import { addMember, setCode, setLevel } from './set-values.js';
+import { addMember, setCode } from './set-values.js';
 import { setWrites } from './set-writes.js';
 
 /** The first byte of a DUMP payload: members as strings, as sorted integers, or in a listpack. */
@@ -122,7 +124,7 @@ const memberCommands: MemberCommands = {
 export const setType: ValueType = {
   code: setCode,
   name: 'set',
-  level: setLevel,
+  level: Level.sets,
   commands: [...setWrites, ...setReads],
   isQueue: false,
   openMembers: (keyspace, slot) => {

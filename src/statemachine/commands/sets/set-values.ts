@@ -12,8 +12,6 @@ import { areLarge, stepsOfSearches } from './set-algebra.js';
 
 /** The code of the type, as stored in the keyspace. */
 export const setCode = 9;
-/** Members below this level do not know sets (levels.ts). */
-export const setLevel = 4;
 
 export const growing: TreeKind = { code: setCode, event: 's', grows: true };
 /** The kind for commands that need no more memory. */

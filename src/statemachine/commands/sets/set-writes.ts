@@ -1,4 +1,6 @@
 /** The commands that change sets: SADD, SREM, SPOP, SINTERSTORE and others. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -29,9 +31,9 @@ import {
 } from './operands.js';
 import { areLarge, mainPart, resultOf, visitResult } from './set-algebra.js';
 import { SetMerge } from './set-merge.js';
-import { addMember, findSets, growing, setCode, setLevel, shrinking } from './set-values.js';
+import { addMember, findSets, growing, setCode, shrinking } from './set-values.js';
 
-const described = { group: 'set', level: setLevel } as const;
+const described = { group: 'set', level: Level.sets } as const;
 
 function sadd(context: ApplyContext, args: Args, reply: ReplySink): void {
   changeTree(context, args, reply, growing, context.keyspace.collection(SetItems), (set) => {

@@ -1,13 +1,19 @@
 /** BZPOPMIN, BZPOPMAX and BZMPOP, which wait until a sorted set has members. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
-import { blockingLevel, timeoutError } from '../../specs/blocking.js';
+import { timeoutError } from '../../specs/blocking.js';
 import type { Waiting, WriteSpec } from '../../specs/command-spec.js';
 import { writeSpec } from '../../specs/spec-helpers.js';
 import { checkMultiplePop, firstKeyIn, popCount } from '../../values/multiple-pop.js';
 import { ends, takeMembers, zmpop } from './removals.js';
 import { changeSortedSet, shrinking, sortedSetCode } from './sorted-set-values.js';
 
-const described = { group: 'sorted-set', level: blockingLevel, acl: ['blocking'] } as const;
+const described = {
+  group: 'sorted-set',
+  level: Level.blockingCommands,
+  acl: ['blocking'],
+} as const;
 const waiting: Waiting = { type: sortedSetCode, timeoutAt: -1, undoneBy: () => 'zadd' };
 
 function pop(isMax: boolean): WriteSpec['apply'] {

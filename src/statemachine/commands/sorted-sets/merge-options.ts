@@ -1,7 +1,7 @@
 /** The arguments of ZUNION, ZINTER, ZDIFF, ZINTERCARD and the commands that store their results. */
 
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
-import { newerLevel } from '../../specs/newer-options.js';
 import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
 import type { Operation } from '../sets/operands.js';
 import type { Aggregate } from '../sets/set-merge.js';
@@ -62,7 +62,7 @@ export function mergeOptions(
       if (weights.some(Number.isNaN)) return 'ERR weight value is not a float';
       at += keyCount;
     } else if (hasWeights && left >= 1 && args.is(at, 'AGGREGATE')) {
-      isCounted = level >= newerLevel && args.is(at + 1, 'COUNT');
+      isCounted = level >= Level.redis8Options && args.is(at + 1, 'COUNT');
       const found = isCounted ? 'SUM' : Object.keys(aggregates).find((it) => args.is(at + 1, it));
       if (found === undefined) return syntaxError;
       aggregate = aggregates[found]!;

@@ -1,4 +1,6 @@
 /** The commands that remove members of sorted sets: ZREM, ZREMRANGEBYSCORE, ZPOPMIN and others. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
@@ -22,10 +24,9 @@ import {
   removeRange,
   replyMembers,
   shrinking,
-  sortedSetLevel,
 } from './sorted-set-values.js';
 
-const described = { group: 'sorted-set', level: sortedSetLevel } as const;
+const described = { group: 'sorted-set', level: Level.sortedSets } as const;
 
 function zrem(context: ApplyContext, args: Args, reply: ReplySink): void {
   changeSortedSet(context, args, reply, shrinking, (set) => {

@@ -1,26 +1,21 @@
 /** The commands that read sorted sets: ZSCORE, ZRANK, ZRANGE, ZSCAN and others. */
 
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import { textOfDouble } from '../../../resp/double-text.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
 import { textOfNumber } from '../../lua/numbers.js';
 import type { ReadContext, ReadSpec } from '../../specs/command-spec.js';
-import { levelOfParser, levelOfRead, newerLevel } from '../../specs/newer-options.js';
+import { levelOfParser, levelOfRead } from '../../specs/newer-options.js';
 import { oneKey, readSpec, syntaxError, withKeyUses } from '../../specs/spec-helpers.js';
 import { randomWanted, replyRandom } from '../../values/random-members.js';
 import { scanOptions } from '../../values/scan-options.js';
 import { replyScan } from '../../values/tree-scan.js';
 import { type FixedRange, parseLimits, type RangeKind, wantedRange } from './member-ranges.js';
-import {
-  Encoding,
-  MemberStrings,
-  openSortedSet,
-  replyMembers,
-  sortedSetLevel,
-} from './sorted-set-values.js';
+import { Encoding, MemberStrings, openSortedSet, replyMembers } from './sorted-set-values.js';
 
-const described = { group: 'sorted-set', level: sortedSetLevel } as const;
+const described = { group: 'sorted-set', level: Level.sortedSets } as const;
 const slow = { ...described, flags: [] } as const;
 
 /** Returns NaN if there is no such member. */
@@ -122,7 +117,7 @@ function zrandmember(context: ReadContext, args: Args, reply: ReplySink): void {
 /** As in Redis, the scores of large sets have 17 digits here. */
 const longText = (score: number) => textOfNumber(score, 17);
 
-const scanned = (level: number) => (level < newerLevel ? 'members' : 'scores');
+const scanned = (level: number) => (level < Level.redis8Options ? 'members' : 'scores');
 
 function zscan(context: ReadContext, args: Args, reply: ReplySink): void {
   const open = () => {

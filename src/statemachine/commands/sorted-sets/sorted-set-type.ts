@@ -1,4 +1,6 @@
 /** The type of sorted sets, with its encodings in Redis and its format in DUMP and RESTORE. */
+
+import { Level } from '../../../levels.js';
 import { textOfDouble } from '../../../resp/double-text.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { latin1Bytes } from '../../bytes/latin1.js';
@@ -17,13 +19,7 @@ import { blockingSortedSetPops } from './blocking-pops.js';
 import { sortedSetRemovals } from './removals.js';
 import { parseScore } from './scores.js';
 import { sortedSetReads } from './sorted-set-reads.js';
-import {
-  addMember,
-  Encoding,
-  MemberStrings,
-  sortedSetCode,
-  sortedSetLevel,
-} from './sorted-set-values.js';
+import { addMember, Encoding, MemberStrings, sortedSetCode } from './sorted-set-values.js';
 import { sortedSetResults } from './stored-results.js';
 import { zaddCommands } from './zadd.js';
 
@@ -141,7 +137,7 @@ const memberCommands: MemberCommands = {
 export const sortedSetType: ValueType = {
   code: sortedSetCode,
   name: 'zset',
-  level: sortedSetLevel,
+  level: Level.sortedSets,
   commands: [
     ...zaddCommands,
     ...sortedSetReads,

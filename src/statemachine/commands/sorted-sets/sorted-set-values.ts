@@ -8,8 +8,6 @@ import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js
 
 /** The code of the type, as stored in the keyspace. */
 export const sortedSetCode = 10;
-/** Members below this level do not know sorted sets (levels.ts). */
-export const sortedSetLevel = 4;
 
 /** Collection.encoding of sorted sets, by the names of Redis. */
 export const Encoding = { listpack: 0, skiplist: 1 } as const;

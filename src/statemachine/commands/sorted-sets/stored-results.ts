@@ -1,5 +1,6 @@
 /** ZRANGESTORE, and ZUNION, ZINTER and ZDIFF with the commands that store their results. */
 
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { comparedBytesPerStep } from '../../bytes/budget.js';
@@ -34,13 +35,7 @@ import { setCode } from '../sets/set-values.js';
 import { type WantedRange, wantedRange } from './member-ranges.js';
 import { keysWanted, type MergeOptions, type MergeUse, mergeOptions } from './merge-options.js';
 import { MergedScores, mergeAndSort, ScoredMembers, sorting } from './scored-members.js';
-import {
-  addMember,
-  Encoding,
-  growing,
-  sortedSetCode,
-  sortedSetLevel,
-} from './sorted-set-values.js';
+import { addMember, Encoding, growing, sortedSetCode } from './sorted-set-values.js';
 
 /** Results of fewer members are created at once. */
 const fewMembers = 1000;
@@ -232,7 +227,7 @@ function copyRange(source: SortedSetItems, wanted: WantedRange, result: SortedSe
   }
 }
 
-const described = { group: 'sorted-set', level: sortedSetLevel, flags: [] } as const;
+const described = { group: 'sorted-set', level: Level.sortedSets, flags: [] } as const;
 const sourceKeys: KeySpec = { first: 2, last: -1, step: 1, countAt: 1 };
 const storeKeys: KeySpec = {
   first: 3,

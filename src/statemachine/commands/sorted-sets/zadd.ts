@@ -1,11 +1,13 @@
 /** ZADD and ZINCRBY. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
 import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
 import { oneKey, syntaxError, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { notAFloat, parseScore } from './scores.js';
-import { changeSortedSet, chooseEncoding, growing, sortedSetLevel } from './sorted-set-values.js';
+import { changeSortedSet, chooseEncoding, growing } from './sorted-set-values.js';
 
 const notANumber = 'ERR resulting score is not a number (NaN)';
 
@@ -170,7 +172,7 @@ const zincrbyOptions: AddOptions = {
 
 const described = {
   group: 'sorted-set',
-  level: sortedSetLevel,
+  level: Level.sortedSets,
   flags: ['denyoom', 'fast'],
   since: '1.2.0',
 } as const;

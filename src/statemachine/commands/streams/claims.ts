@@ -1,4 +1,6 @@
 /** XCLAIM and XAUTOCLAIM, with which a consumer takes over pending entries of others. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -24,11 +26,11 @@ import {
   storedMs,
 } from './group-values.js';
 import { idAt, intervalStart, invalidId } from './stream-id-arguments.js';
-import { streamLevel, wallMs } from './stream-values.js';
+import { wallMs } from './stream-values.js';
 
 const described = {
   group: 'stream',
-  level: streamLevel,
+  level: Level.streams,
   keys: withKeyUses(oneKey, 'RW update'),
 } as const;
 

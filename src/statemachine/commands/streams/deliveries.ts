@@ -1,5 +1,6 @@
 /** XREADGROUP, which delivers entries to the consumers of a group. */
 
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
@@ -30,7 +31,7 @@ import {
 } from './group-values.js';
 import { type ReadOptions, readOptionsIn } from './read-options.js';
 import { idAt, invalidId } from './stream-id-arguments.js';
-import { streamCode, streamLevel, wallMs } from './stream-values.js';
+import { streamCode, wallMs } from './stream-values.js';
 
 const meaningless = (id: string) =>
   `ERR The ${id} ID is meaningless in the context of XREADGROUP: you want to read the history of ` +
@@ -282,7 +283,7 @@ const xreadgroupSpec: WriteSpec = {
     -7,
     {
       group: 'stream',
-      level: streamLevel,
+      level: Level.streams,
       acl: ['blocking'],
       flags: ['blocking', 'movablekeys'],
       keys: withKeyUses(keysOfGroupRead, 'RO access'),

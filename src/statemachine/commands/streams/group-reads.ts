@@ -1,6 +1,7 @@
 /** XPENDING and XINFO, which describe streams and their consumer groups. */
 
 import { agreedLimits } from '../../../agreed-limits.js';
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
@@ -29,9 +30,9 @@ import { replyEntries, replyPicked } from './entry-replies.js';
 import { entriesMax, lagOf, type OpenGroup, openGroup, pieceEntries } from './group-values.js';
 import { SteppedReply } from './stepped-reply.js';
 import { intervalEnd, intervalStart } from './stream-id-arguments.js';
-import { openStream, streamLevel } from './stream-values.js';
+import { openStream } from './stream-values.js';
 
-const described = { group: 'stream', level: streamLevel, since: '5.0.0', flags: [] } as const;
+const described = { group: 'stream', level: Level.streams, since: '5.0.0', flags: [] } as const;
 
 const replyName = (reply: ReplySink, name: Uint8Array) => reply.bulk(name, 0, name.length);
 

@@ -1,5 +1,6 @@
 /** Helpers with which the commands for consumer groups find and change them. */
 
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
@@ -13,7 +14,6 @@ import type { StreamId } from '../../keyspace/trees/stream-ids.js';
 import { StreamItems } from '../../keyspace/trees/stream-items.js';
 import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
 import { lookUp, ofType } from '../../specs/key-access.js';
-import { newerLevel } from '../../specs/newer-options.js';
 import { changeStream, shrinking, streamCode } from './stream-values.js';
 
 /**
@@ -26,12 +26,6 @@ export const entriesMax = 10_000;
 /** Number of pending entries that are read together, as few of them may be wanted. */
 export const pieceEntries = 100;
 
-/**
- * From this level on, `entries-read` of a group includes entries that were trimmed before it got
- * them, and is never more than the stream has had.
- */
-const exactReadLevel = 6;
-
 /** The time that is stored for consumers and pending entries. */
 export const storedMs = ({ nowMs }: ReadContext) => Math.floor(nowMs);
 
@@ -40,7 +34,9 @@ export const deliveriesMax = 2n ** 63n - 1n;
 
 /** Returns the number of deliveries after one more. */
 export const onceMore = ({ level }: ReadContext, deliveries: bigint) =>
-  deliveries === deliveriesMax && level >= newerLevel ? deliveries : deliveries + 1n;
+  deliveries === deliveriesMax && level >= Level.releasedStreamEntries
+    ? deliveries
+    : deliveries + 1n;
 
 /** Returns true if an entry is released, or was not delivered during this time. */
 export const isIdle = ({ consumer, deliveredMs }: Pending, nowMs: number, minIdleMs: number) =>
@@ -152,7 +148,7 @@ export function readWith(
 ): bigint | null {
   // Before the first entry, others may have been trimmed. At the last one the number is certain,
   // which also corrects groups that were miscounted at an earlier level.
-  const countsAgain = level >= exactReadLevel && (lastId < firstId || id === stream.lastId);
+  const countsAgain = level >= Level.exactEntriesRead && (lastId < firstId || id === stream.lastId);
   const isNext = read !== null && !countsAgain && !hasGaps(stream, lastId);
   return isNext ? read + 1n : addedUpTo(stream, firstId, id);
 }
@@ -163,7 +159,7 @@ export function boundedRead(
   { added }: StreamItems,
   read: bigint | null,
 ): bigint | null {
-  return level >= exactReadLevel && read !== null && read > added ? added : read;
+  return level >= Level.exactEntriesRead && read !== null && read > added ? added : read;
 }
 
 /** Returns how many entries the group has not read yet, or null if that is unknown. */

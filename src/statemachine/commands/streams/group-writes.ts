@@ -1,10 +1,10 @@
 /** XGROUP, XACK and XACKDEL. */
 import { agreedLimits } from '../../../agreed-limits.js';
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { capacityText } from '../../bytes/capacity-error.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { capacityLevel } from '../../keyspace/state/capacity.js';
 import type { Group } from '../../keyspace/trees/stream-groups.js';
 import { ID_MAX, type StreamId } from '../../keyspace/trees/stream-ids.js';
 import type { StreamItems } from '../../keyspace/trees/stream-items.js';
@@ -20,10 +20,10 @@ import {
 import { boundedRead, changeGroup, consumerFor } from './group-values.js';
 import { acknowledge, deleteEntry, groupSteps } from './references.js';
 import { idAt, idsFrom, invalidId } from './stream-id-arguments.js';
-import { changeStream, growing, shrinking, streamLevel } from './stream-values.js';
+import { changeStream, growing, shrinking } from './stream-values.js';
 import { type DeletedIds, Deletion, deletedIdsIn } from './stream-writes.js';
 
-const described = { group: 'stream', level: streamLevel, since: '5.0.0' } as const;
+const described = { group: 'stream', level: Level.streams, since: '5.0.0' } as const;
 
 // XGROUP
 
@@ -75,7 +75,7 @@ function create(context: ApplyContext, args: Args, reply: ReplySink): void {
       return null;
     }
     const most = agreedLimits.streamNumberMax;
-    if (context.level >= capacityLevel && stream.groups.next > most) {
+    if (context.level >= Level.nodeCapacities && stream.groups.next > most) {
       const refusal = capacityText(`at most ${most} groups are ever created in one stream`);
       reply.error(context.keyspace.budget.noteLimit(refusal));
       return null;

@@ -1,4 +1,6 @@
 /** Producers whose messages are added once: IDMP of XADD, XIDMPRECORD and XCFGSET. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
@@ -11,7 +13,6 @@ import {
   usualSettings,
 } from '../../keyspace/trees/stream-producers.js';
 import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
-import { newerLevel } from '../../specs/newer-options.js';
 import {
   integerAt,
   notAnInteger,
@@ -117,7 +118,7 @@ function xcfgset(context: ApplyContext, args: Args, reply: ReplySink): void {
 
 const described = {
   group: 'stream',
-  level: newerLevel,
+  level: Level.streamProducers,
   keys: withKeyUses(oneKey, 'RW update'),
 } as const;
 

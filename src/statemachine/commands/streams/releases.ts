@@ -1,10 +1,11 @@
 /** XNACK, with which a consumer gives pending entries back, so that others claim them at once. */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import type { StreamId } from '../../keyspace/trees/stream-ids.js';
 import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
-import { newerLevel } from '../../specs/newer-options.js';
 import {
   integerAt,
   notAnInteger,
@@ -76,7 +77,7 @@ export const releases: readonly WriteSpec[] = [
     -7,
     {
       group: 'stream',
-      level: newerLevel,
+      level: Level.releasedStreamEntries,
       keys: withKeyUses(oneKey, 'RW update'),
       since: '8.8.0',
       complexity: 'O(N) with N IDs.',

@@ -5,6 +5,7 @@
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
+import { Level } from '../../../levels.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { latin1Bytes, latin1Text } from '../../bytes/latin1.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -24,7 +25,6 @@ import type { StreamItems } from '../../keyspace/trees/stream-items.js';
 import { dumpedLength, dumpedString, dumpedTime, dumpedWide } from '../../payloads/dump-format.js';
 import type { DumpReader } from '../../payloads/dump-reader.js';
 import { listpackOf, readListpack } from '../../payloads/listpack.js';
-import { newerLevel } from '../../specs/newer-options.js';
 import { replyPayload } from '../../values/dumped-items.js';
 import type { ItemStrings } from '../../values/item-replies.js';
 import { dumpedProducers, readProducers } from './producer-payload.js';
@@ -315,7 +315,7 @@ export function readFacts(
   for (let left = facts.groups; left !== 0; left--) {
     if (left < 0 || !readGroup(payload, stream, estimate, wallAheadMs)) return false;
   }
-  const hasProducers = payload.kind >= Kind.produced && payload.level >= newerLevel;
+  const hasProducers = payload.kind >= Kind.produced && payload.level >= Level.streamProducers;
   return !hasProducers || readProducers(payload, stream.producers);
 }
 
@@ -356,7 +356,7 @@ function readGroup(
     const consumer = groups.addConsumer(group, consumerName.slice(), seenMs, activeMs);
     if (!readPending(payload, group, consumer, pending, groups)) return false;
   }
-  if (payload.kind === Kind.released && payload.level >= newerLevel) {
+  if (payload.kind === Kind.released && payload.level >= Level.releasedStreamEntries) {
     if (!readPending(payload, group, null, pending, groups)) return false;
   } else if (payload.kind === Kind.released && pending.size > 0) {
     const consumer =

@@ -1,6 +1,7 @@
 /** The commands that read the entries of streams. */
 
 import { agreedLimits } from '../../../agreed-limits.js';
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT, type StreamedView } from '../../keyspace/keyspace-view.js';
@@ -21,9 +22,9 @@ import {
 import { after, type EntryRange, replyEntries } from './entry-replies.js';
 import { isFeed, type ReadOptions, readOptionsIn } from './read-options.js';
 import { idAt, intervalEnd, intervalStart, invalidId } from './stream-id-arguments.js';
-import { openStream, streamCode, streamLevel } from './stream-values.js';
+import { openStream, streamCode } from './stream-values.js';
 
-const described = { group: 'stream', level: streamLevel, since: '5.0.0' } as const;
+const described = { group: 'stream', level: Level.streams, since: '5.0.0' } as const;
 
 function xlen(context: ReadContext, args: Args, reply: ReplySink): void {
   const stream = openStream(context, args, reply);

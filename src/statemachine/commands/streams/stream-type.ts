@@ -1,5 +1,6 @@
 /** The type of streams, with its form in DUMP, RESTORE and JSON, and what links send of it. */
 
+import { Level } from '../../../levels.js';
 import { latin1Bytes, latin1Text } from '../../bytes/latin1.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import { StreamBlock } from '../../keyspace/trees/stream-block.js';
@@ -32,7 +33,7 @@ import {
   repeatedNameBytes,
 } from './stream-payload.js';
 import { streamReads } from './stream-reads.js';
-import { streamCode, streamLevel } from './stream-values.js';
+import { streamCode } from './stream-values.js';
 import { streamWrites } from './stream-writes.js';
 
 function open(keyspace: StreamedView, slot: number): StreamItems {
@@ -195,7 +196,7 @@ function tailFrom(stream: StreamItems, first: StreamId, sent: Set<string>): Word
 export const streamType: ValueType = {
   code: streamCode,
   name: 'stream',
-  level: streamLevel,
+  level: Level.streams,
   isQueue: true,
   shiftTimes: shiftGroupTimes,
   openMembers: (keyspace, slot) => ({

@@ -7,8 +7,6 @@ import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js
 
 /** The code of the type, as stored in the keyspace. */
 export const streamCode = 12;
-/** Members below this level do not know streams (levels.ts). */
-export const streamLevel = 5;
 
 /** Streams in commands that may need more memory. */
 export const growing: TreeKind = { code: streamCode, event: 't', grows: true };

@@ -1,5 +1,6 @@
 /** The commands that change the entries of streams. */
 
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
@@ -25,17 +26,10 @@ import {
 import { duplicateOf, remember } from './producers.js';
 import { deleteEntry, groupSteps, type References, referencesAt } from './references.js';
 import { idAt, idsFrom, invalidId, type NewId, newIdAt } from './stream-id-arguments.js';
-import {
-  changeStream,
-  fieldsFrom,
-  growing,
-  shrinking,
-  streamLevel,
-  wallMs,
-} from './stream-values.js';
+import { changeStream, fieldsFrom, growing, shrinking, wallMs } from './stream-values.js';
 import { type TrimOptions, trim, trimOptionsIn } from './trim-options.js';
 
-const described = { group: 'stream', level: streamLevel } as const;
+const described = { group: 'stream', level: Level.streams } as const;
 
 // XADD
 

@@ -1,11 +1,10 @@
 /** The options of XADD and XTRIM, most of which remove the oldest entries. */
-import { newestLevel } from '../../../levels.js';
+import { Level, newestLevel } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { DropNodes } from '../../keyspace/trees/item-tree.js';
 import type { StreamId } from '../../keyspace/trees/stream-ids.js';
 import type { StreamItems } from '../../keyspace/trees/stream-items.js';
 import type { ApplyContext } from '../../specs/command-spec.js';
-import { newerLevel } from '../../specs/newer-options.js';
 import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
 import {
   forgetBetween,
@@ -64,7 +63,7 @@ export function trimOptionsIn(
     const more = args.count - 1 - at;
     const references = referencesAt(args, at);
     const names = args.is(at, 'IDMP') ? 2 : args.is(at, 'IDMPAUTO') ? 1 : 0;
-    if (names > 0 && more >= names && isAdd && level >= newerLevel) {
+    if (names > 0 && more >= names && isAdd && level >= Level.streamProducers) {
       const fault = producerFault(args, at, found);
       if (fault !== null) return `ERR syntax error, ${fault}`;
       found.producerAt = at;

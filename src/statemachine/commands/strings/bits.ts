@@ -1,6 +1,7 @@
 /** The commands SETBIT, GETBIT, BITCOUNT, BITPOS and BITOP. */
 
 import { agreedLimits } from '../../../agreed-limits.js';
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { comparedBytesPerStep } from '../../bytes/budget.js';
@@ -8,7 +9,7 @@ import { parseInt64 } from '../../bytes/numbers.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
 import { removeOrInvalidate } from '../../specs/key-access.js';
-import { levelIf, levelOfRead, newerLevel, redis8Level } from '../../specs/newer-options.js';
+import { levelIf, levelOfRead } from '../../specs/newer-options.js';
 import {
   notAnInteger,
   oneKey,
@@ -84,19 +85,19 @@ const wholeValue: BitRange = { from: 0, to: -1, inBits: false };
  */
 function countRange(args: Args, level: number): BitRange | null | string {
   if (args.count === 2) return wholeValue;
-  if ((args.count === 3 && level < newerLevel) || args.count > 5) return syntaxError;
+  if ((args.count === 3 && level < Level.redis8Options) || args.count > 5) return syntaxError;
   const from = integerAt(args, 2);
   const to = args.count === 3 ? -1 : integerAt(args, 3);
   if (from === null || to === null) return notAnInteger;
   const inBits = countsInBits(args, 4);
-  if (inBits === null && level >= redis8Level) return syntaxError;
+  if (inBits === null && level >= Level.redis8Replies) return syntaxError;
   if (from < 0 && to < 0 && from > to) return null;
   return inBits === null ? syntaxError : { from, to, inBits };
 }
 
 /** Returns true for the error of a range, unless that is only reported if the key is a string. */
 function failsAtOnce(context: ReadContext, range: BitRange | string | null): boolean {
-  return typeof range === 'string' && levelOfRead(context) >= redis8Level;
+  return typeof range === 'string' && levelOfRead(context) >= Level.redis8Replies;
 }
 
 function bitCount(context: ReadContext, args: Args, reply: ReplySink): void {
@@ -193,7 +194,7 @@ const isOneOf = (names: readonly string[], args: Args) => names.some((name) => a
 
 function checkBitOp(args: Args, level: number): string | null {
   const operation = bitOperations.find((name) => args.is(1, name));
-  const isTooNew = level < newerLevel && isOneOf(newerOperations, args);
+  const isTooNew = level < Level.redis8Options && isOneOf(newerOperations, args);
   if (operation === undefined || isTooNew) return syntaxError;
   if (args.count === 4 && isOneOf(ofFirst, args)) {
     return `ERR BITOP ${operation} must be called with at least two source keys.`;

@@ -1,14 +1,12 @@
 /** DELIFEQ, DELEX, MSETEX and DIGEST, for compare-and-set and compare-and-delete without WATCH. */
 
-import { firstLevel } from '../../../levels.js';
+import { firstLevel, Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { guardedFillsLevel } from '../../keyspace/state/removal-history.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
 import { invalidateAbsent, removeKey, wrongType } from '../../specs/key-access.js';
-import { redis8Level } from '../../specs/newer-options.js';
 import {
   noCheck,
   oneKey,
@@ -43,7 +41,7 @@ const isGuarded = (args: Args) => args.count === 4 && args.is(2, 'IFUNCHANGED');
 function checkDelEx(args: Args, level: number): string | null {
   if (args.count === 2) return null;
   if (args.count !== 4) return "ERR wrong number of arguments for 'delex' command";
-  if (level >= guardedFillsLevel && isGuarded(args)) return checkPosition(args, 3);
+  if (level >= Level.guardedFills && isGuarded(args)) return checkPosition(args, 3);
   return conditionAt(args, 2) === null ? invalidCondition : null;
 }
 
@@ -56,7 +54,7 @@ function delEx(context: ApplyContext, args: Args, reply: ReplySink): void {
   }
   if (args.count === 4) {
     if (!isString(context, slot)) {
-      return reply.error(context.level < redis8Level ? wrongType : notString);
+      return reply.error(context.level < Level.redis8Replies ? wrongType : notString);
     }
     const holds = isGuarded(args)
       ? isUnchangedSince(context, args, 1, 3)
@@ -148,7 +146,7 @@ export const conditionalCommands: readonly KeyspaceSpec[] = [
       syntax:
         'key [IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest | ' +
         'IFUNCHANGED position]',
-      levelOf: (args) => (isGuarded(args) ? guardedFillsLevel : firstLevel),
+      levelOf: (args) => (isGuarded(args) ? Level.guardedFills : firstLevel),
     },
     checkDelEx,
     delEx,

@@ -3,14 +3,12 @@
  * of the work, which depends only on the state and the entry, so all replicas do the same.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
+import { Level } from '../../../levels.js';
 import { Num } from '../memory/header.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
 import { BlockCompaction } from './block-compaction.js';
 import { RecordCompaction } from './record-compaction.js';
 import { type Budget, Steps } from './steps.js';
-
-/** Members below this level compact nothing, and cannot read a compacted snapshot (levels.ts). */
-export const compactionLevel = 6;
 
 export class Compaction {
   private readonly blocks: BlockCompaction;
@@ -25,7 +23,7 @@ export class Compaction {
   /** True if further entries, even empty ones, would have work to do. */
   get isOwed(): boolean {
     const { level, index, ghosts } = this.state;
-    if (level < compactionLevel) return false;
+    if (level < Level.compaction) return false;
     return this.blocks.isOwed || this.records.isOwed || index.isOversized || ghosts.isOversized;
   }
 
@@ -35,7 +33,7 @@ export class Compaction {
    * with writes.
    */
   advance(passedMs: number, entryBytes: number): number {
-    if (this.state.level < compactionLevel) return 0;
+    if (this.state.level < Level.compaction) return 0;
     this.blocks.followShrinking();
     this.records.followShrinking();
     if (!this.isOwed) return 0;

@@ -5,8 +5,8 @@
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
+import { Level } from '../../../levels.js';
 import { Int } from '../memory/header.js';
-import { ownKeysLevel } from '../orders/own-keys.js';
 import { ABSENT, Queue } from '../records/record-table.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
 import type { EvictionPolicy, Previewed } from './eviction.js';
@@ -66,7 +66,9 @@ export class DuePolicy implements EvictionPolicy {
   /** During a sweep, the keys on probation may be those of another policy. */
   private get hasPostponed(): boolean {
     const { probation, header, level } = this.state;
-    return probation.count > 0 && header.ints[Int.sweepAt]! < 0 && level >= ownKeysLevel;
+    return (
+      probation.count > 0 && header.ints[Int.sweepAt]! < 0 && level >= Level.evictionSparesOwnKeys
+    );
   }
 
   /** Puts back keys that are no longer protected, beginning with those that were first in order. */

@@ -6,9 +6,6 @@
 import { type Header, Int, Num } from '../memory/header.js';
 import { Field, type RecordTable } from '../records/record-table.js';
 
-/** Members below this level may evict a key for the write that stored it (levels.ts). */
-export const ownKeysLevel = 7;
-
 /** The keys in the arguments of the running write, which it may not have changed yet. */
 export interface NamedSlots {
   has(slot: number): boolean;

@@ -8,11 +8,7 @@
  * A deadline is *imposed* if no client asked for one, and `default-ttl` or `max-ttl` gave it to the
  * key. It is marked by being a quarter of a millisecond lower, and ends when the key becomes kept.
  */
-/** Members below this level do not know deadlines by the wall clock (levels.ts). */
-export const wallDeadlineLevel = 2;
-
-/** Members below this level give kept keys a TTL too, and mark no deadline as imposed. */
-export const imposedLevel = 6;
+import { Level } from '../../../levels.js';
 
 /** Up to this number, halves are represented exactly. */
 const wallMsMax = 2 ** 51;
@@ -22,7 +18,7 @@ export function deadlineAtWall(
   { level, wallAheadMs }: { readonly level: number; readonly wallAheadMs: number },
   wallMs: number,
 ): number {
-  if (level < wallDeadlineLevel) return wallMs;
+  if (level < Level.wallClockDeadlines) return wallMs;
   // So far in the future, the kind of the deadline makes no difference.
   if (wallMs > wallMsMax) return wallMs - wallAheadMs;
   return byWall(Math.max(-wallMsMax, wallMs) - wallAheadMs);

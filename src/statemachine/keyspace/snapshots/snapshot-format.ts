@@ -7,7 +7,7 @@
 
 import { agreedLimits } from '../../../agreed-limits.js';
 import { TgError } from '../../../errors.js';
-import { compactionLevel } from '../compaction/compaction.js';
+import { Level } from '../../../levels.js';
 import {
   COMPACTED_NUM_COUNT,
   EARLY_NUM_COUNT,
@@ -18,26 +18,24 @@ import {
 } from '../memory/header.js';
 import { classBytes } from '../memory/size-classes.js';
 import { LARGE_META_WORDS, PAGE_META_WORDS, PageMeta, SLAB_PAGE_BYTES } from '../memory/slab.js';
-import { ownKeysLevel } from '../orders/own-keys.js';
 import { PAGE_SLOTS, RECORD_BYTES } from '../records/record-pages.js';
 import { Kind, META_PAGE_BYTES, TABLE_PAGE_BYTES } from '../state/keyspace-state.js';
 
 /** The letters "TGKS". */
 export const SNAPSHOT_MAGIC = 0x534b4754;
 /**
- * The versions of the format. The second one, which clusters use from `regionsLevel` on
- * (levels.ts), ends the header with a word that has a bit for each region (Kind) of the snapshot.
+ * The versions of the format. The second one, which clusters use from `Level.snapshotRegions` on,
+ * ends the header with a word that has a bit for each region (Kind) of the snapshot.
  * The third one has the numbers of compaction in the header, and after that word one for each page
  * of records: its length if it is packed, otherwise 0. The fourth one adds the numbers that
  * protect the keys of a write from its evictions.
  */
 export const Version = { first: 1, withRegions: 2, compacted: 3, withOwnKeys: 4 } as const;
-const regionsLevel = 4;
 
 export function versionAt(level: number): number {
-  if (level >= ownKeysLevel) return Version.withOwnKeys;
-  if (level >= compactionLevel) return Version.compacted;
-  return level >= regionsLevel ? Version.withRegions : Version.first;
+  if (level >= Level.evictionSparesOwnKeys) return Version.withOwnKeys;
+  if (level >= Level.compaction) return Version.compacted;
+  return level >= Level.snapshotRegions ? Version.withRegions : Version.first;
 }
 
 /** Returns how many of the header's `nums` a snapshot of this version has. */

@@ -11,11 +11,6 @@ import { type BlockStore, SLAB_PAGE_BYTES } from '../memory/slab.js';
 import type { Graves } from '../trees/graves.js';
 import { chargeOf } from '../trees/item-tree.js';
 
-/** Members below this level apply every write, and evict nothing for a capacity (levels.ts). */
-export const capacityLevel = 6;
-
-/** From this level on, the two shared settings below limit the data. */
-export const memoryLevel = 8;
 export const memoryCapacitySetting = 'memory-capacity';
 export const memoryHeadroomSetting = 'memory-headroom';
 
@@ -213,7 +208,7 @@ export class Capacity {
     return capacityText(`used_memory is at most ${agreedLimits.chargedBytesMax}, also with copies`);
   }
 
-  /** The error with which a leader protects members below `capacityLevel`, or null. */
+  /** The error with which a leader protects members below `Level.nodeCapacities`, or null. */
   get earlyRefusal(): string | null {
     return this.pagesToGrow > 0 ? this.lastRefusal : noFreePage;
   }

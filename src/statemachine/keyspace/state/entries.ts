@@ -6,6 +6,7 @@
 
 import { FAR_DUE_MAX_MS } from '../../../agreed-limits.js';
 import { assert } from '../../../errors.js';
+import { Level } from '../../../levels.js';
 import { type ByteRange, copyBytes } from '../../bytes/byte-ranges.js';
 import { Int, Num } from '../memory/header.js';
 import { isByWall, isImposed } from '../records/deadline.js';
@@ -29,16 +30,11 @@ import type { SharedPrefixes } from './shared-prefixes.js';
 
 /** Blocks up to this size are kept even if the entry becomes much shorter. */
 const KEPT_BLOCK_BYTES = 64;
-/** Members below this level limit due times to DUE_MAX_MS (levels.ts). */
-const farDueLevel = 2;
 
 function staysIn(capacity: number, needed: number): boolean {
   const wasteful = capacity > KEPT_BLOCK_BYTES && needed * 4 < capacity * 3;
   return needed <= capacity && !wasteful;
 }
-
-/** From this level on (levels.ts), no key gets the version 0, which stands for an absent one. */
-export const nonZeroVersionLevel = 10;
 
 export class Entries {
   constructor(
@@ -94,7 +90,7 @@ export class Entries {
   changed(slot: number): void {
     const { records, header } = this.state;
     let changes = (header.ints[Int.changes]! + 1) | 0;
-    if (changes === 0 && this.state.level >= nonZeroVersionLevel) changes = 1;
+    if (changes === 0 && this.state.level >= Level.nonZeroVersions) changes = 1;
     header.ints[Int.changes] = changes;
     records.set(slot, Field.version, changes);
     if (this.listener !== null) this.reportChange(slot, this.listener);
@@ -197,7 +193,7 @@ export class Entries {
     const dueMs = Math.ceil(deadline) + (byWall ? this.state.owedShiftMs(slot) : 0);
     const due = deadline === 0 ? 0 : Math.min(Math.max(1, dueMs), DUE_MAX_MS);
     const before = records.dueMs(slot);
-    const isFar = dueMs > DUE_MAX_MS && this.state.level >= farDueLevel;
+    const isFar = dueMs > DUE_MAX_MS && this.state.level >= Level.farDeadlines;
     const wasFar = records.isDueFar(slot);
     const imposed = isImposed(deadline);
     const isSameKind =

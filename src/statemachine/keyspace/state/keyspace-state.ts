@@ -6,7 +6,7 @@
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
-import { firstLevel } from '../../../levels.js';
+import { firstLevel, Level } from '../../../levels.js';
 import { machineLimits } from '../../limits.js';
 import { type Header, Int, Num, newHeader, WALL_SHIFT_AT } from '../memory/header.js';
 import { type OpenViews, PagedInts, PagedRegion } from '../memory/paged-region.js';
@@ -82,9 +82,6 @@ export const CHARGE_OVERHEAD_BYTES = 56;
 export function chargeFor(keyBytes: number, valueBytes: number): number {
   return keyBytes + valueBytes + CHARGE_OVERHEAD_BYTES;
 }
-
-/** From this level on, each write frees at least as much as it allocates (levels.ts). */
-export const pacedLevel = 5;
 
 const DEFAULT_POLICY = 'allkeys-tlru';
 
@@ -236,7 +233,7 @@ export class KeyspaceState {
   dropTree(root: number, charge: number): void {
     const { nodes, graves } = this;
     if (nodes.isShared(root) || nodes.level(root) === 0) nodes.dismiss(root);
-    else graves.add(root, this.level >= pacedLevel ? charge : null);
+    else graves.add(root, this.level >= Level.pacedReclaiming ? charge : null);
   }
 
   /** Returns where the value of the slot begins. */

@@ -20,6 +20,7 @@
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import { nullSink, type ReplySink } from '../../../resp/reply-sink.js';
 import { slotOf, tagOfSlot } from '../../bytes/hash-slot.js';
@@ -29,7 +30,7 @@ import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { KEY_BYTES_MAX } from '../../keyspace/records/record-table.js';
 import { ScriptArgs } from '../../scripts/script-args.js';
 import { applyWrite } from '../../specs/apply-write.js';
-import { blockingLevel, waitedPositions, wholeCommandLevel } from '../../specs/blocking.js';
+import { waitedPositions } from '../../specs/blocking.js';
 import {
   type ApplyContext,
   neededLevel,
@@ -67,7 +68,7 @@ const described = {
   group: 'server',
   flags: ['noscript', 'no_multi', 'skip_slowlog'],
   since: '7.2.4',
-  level: blockingLevel,
+  level: Level.blockingCommands,
 } as const;
 
 export function isError(answer: string): boolean {
@@ -127,7 +128,8 @@ function answerOnce(context: ApplyContext, args: Args, spec: WriteSpec): string 
   const holds = isHeld(spec, context.level);
   if (holds && !sessions.makeRoomToHold(context.nowMs)) return `-${noSpaceToWait}\r\n`;
   const found = answerOf(context, args, spec);
-  const isNothing = found === null || (isError(found) && context.level < wholeCommandLevel);
+  const isNothing =
+    found === null || (isError(found) && context.level < Level.wholeBlockedCommands);
   const isOver = args.is(3, Wait.ends) && isNothing;
   const answer = isOver ? nilAnswer : found;
   if (answer !== null) sessions.keep(answer);
@@ -145,7 +147,7 @@ class WholeAnswer extends AnswerRecorder {
 /** Values of other types do not end a wait. Only a new command reports them as an error. */
 function wakesUp(context: ApplyContext, args: Args, spec: WriteSpec): boolean {
   const { type, reads } = spec.waiting!;
-  const isOld = context.level < wholeCommandLevel;
+  const isOld = context.level < Level.wholeBlockedCommands;
   if (args.is(3, Wait.new) || reads !== undefined || (isOld && args.is(3, Wait.ends))) return true;
   const command = args.from(commandAt);
   return waitedPositions(spec, command).some((key) => {

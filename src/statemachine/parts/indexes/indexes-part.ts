@@ -3,15 +3,15 @@
  * As in Redis, a flush deletes the definitions. Each node derives the indexes themselves.
  */
 
+import { Level } from '../../../levels.js';
 import { slotOf } from '../../bytes/hash-slot.js';
 import { latin1Bytes } from '../../bytes/latin1.js';
 import type { DatabaseWatcher, WriteSpec } from '../../specs/command-spec.js';
-import { indexesLevel } from '../../specs/lacking-types.js';
 import { noCheck, oneKey, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import type { Part } from '../part.js';
 import type { SharedSettingsMap } from '../shared-settings.js';
 
-/** No node logs these settings below `indexesLevel`. */
+/** No node logs these settings below `Level.searchIndexes`. */
 export const indexPrefix = 'index:';
 export const indexBytesSetting = 'search-bytes';
 
@@ -85,7 +85,7 @@ export class IndexDefinitions implements DatabaseWatcher {
 /**
  * Has the arguments of replace(), and replies with its result. The name counts as a key, so that a
  * shard refuses the command unless it serves that slot. If the definition needs more than
- * `indexesLevel`, that level follows, because the state machine does not parse definitions.
+ * `Level.searchIndexes`, that level follows, because the state machine does not parse definitions.
  */
 export const indexSetSpec: WriteSpec = {
   ...writeSpec(
@@ -97,8 +97,8 @@ export const indexSetSpec: WriteSpec = {
       group: 'server',
       flags: ['fast', 'noscript', 'no_multi'],
       since: '7.2.4',
-      level: indexesLevel,
-      levelOf: (args) => (args.count > 4 ? Number(args.text(4)) : indexesLevel),
+      level: Level.searchIndexes,
+      levelOf: (args) => (args.count > 4 ? Number(args.text(4)) : Level.searchIndexes),
       summary: 'Creates or deletes the definition of an index.',
     },
     noCheck,

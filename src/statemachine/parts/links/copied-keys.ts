@@ -11,7 +11,7 @@
  * applied only if the key exists, because the other members may have been evicted here.
  */
 
-import { firstLevel } from '../../../levels.js';
+import { firstLevel, Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import { nullSink } from '../../../resp/reply-sink.js';
 import { ByteRange } from '../../bytes/byte-ranges.js';
@@ -36,9 +36,6 @@ export const Mark = {
   imposed: 'imposed',
 } as const;
 
-/** Members below this level ignore marks, and what a former home has kept (levels.ts). */
-export const keptCopiesLevel = 6;
-
 /** The commands that a large value is changed with. */
 export const memberCommands: ReadonlySet<string> = new Set(
   valueTypes.flatMap((type) => type.memberCommands?.names ?? []),
@@ -59,7 +56,7 @@ export function applyCopied(context: ApplyContext, args: Args, at: number): bool
   if (!(number >= 0 && number < DATABASES_MAX)) return true;
   context.database = number;
   const { keyspace, nowMs } = context;
-  const marks = context.level < keptCopiesLevel ? [] : words;
+  const marks = context.level < Level.protectedCopies ? [] : words;
   const due = deadlineOf(context, Number(dueMs), marks);
   const key = at + 1;
   if (form === Form.members) {
@@ -140,7 +137,7 @@ function applyMembers(context: ApplyContext, args: Args, key: number, due: numbe
   const held = keyspace.find(args.bytes, start, end, database);
   if (held === ABSENT) return true;
   const known = keyspace.deadline(held);
-  const isOtherKind = context.level >= keptCopiesLevel && isImposed(due) !== isImposed(known);
+  const isOtherKind = context.level >= Level.protectedCopies && isImposed(due) !== isImposed(known);
   if (Math.ceil(due) !== Math.ceil(known) || isOtherKind) {
     keyspace.setDue(held, due);
     context.notify('g', due === 0 ? 'persist' : 'expire', args, key);

@@ -1,16 +1,13 @@
 /** Finds out whether a command writes keys under linked prefixes (homes.ts). */
-import { newestLevel } from '../../../levels.js';
+import { Level, newestLevel } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import { encodePrefix, startsWith } from '../../bytes/prefixes.js';
 import type { SpecBase, WriteGuard, WriteSpec } from '../../specs/command-spec.js';
 import { keyPositions, useOfKey } from '../../specs/key-arguments.js';
-import { type Homes, type LinkedPrefix, linesLevel } from './homes.js';
+import type { Homes, LinkedPrefix } from './homes.js';
 
 /** Commands that change databases as a whole. */
 const wholeDatabases: ReadonlySet<string> = new Set(['flushall', 'flushdb', 'swapdb']);
-
-/** Members below this level let XREADGROUP change the groups of a stream with another home. */
-const groupReadLevel = 6;
 
 export class HomeGuard implements WriteGuard {
   constructor(private readonly homes: Homes) {}
@@ -55,7 +52,8 @@ function writtenOf(
   if (spec.group === 'scripting' || spec.keys.first === 0) return undefined;
   // As in Redis, XREADGROUP needs only the permission to read, although it changes the group.
   const changesGroup =
-    level >= groupReadLevel && (spec as Partial<WriteSpec>).waiting?.reads !== undefined;
+    level >= Level.groupReadsOnlyAtHome &&
+    (spec as Partial<WriteSpec>).waiting?.reads !== undefined;
   for (const [nth, index] of keyPositions(spec, args).entries()) {
     if (!changesGroup && useOfKey(spec, args, nth).startsWith('RO')) continue;
     const [start, end] = [args.start(index), args.end(index)];
@@ -68,7 +66,7 @@ function writtenOf(
 function notHome({ prefix, home, servers, epoch }: LinkedPrefix, level: number): string {
   const where = servers === null ? '' : ` at ${servers}`;
   const keys = `keys that begin with '${encodePrefix(prefix)}'`;
-  const isPending = epoch === 0 && level >= linesLevel;
+  const isPending = epoch === 0 && level >= Level.homeLineages;
   const doubt = isPending ? ' or come through it: the link is pending' : '';
   return `NOTHOME ${keys} are written in the cluster '${home}'${where}${doubt}`;
 }

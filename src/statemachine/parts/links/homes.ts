@@ -19,8 +19,6 @@ export const linkPrefix = 'link:';
 
 /** The setting that counts the changes of links and homes. Each of them depends on the last. */
 export const versionSetting = 'link-version';
-/** Members below this level keep no lines, and apply batches under any version (levels.ts). */
-export const linesLevel = 7;
 
 export const nextVersion = (version: string) => String(Number(version) + 1);
 
@@ -32,7 +30,7 @@ export interface Home {
    * learned the home, and `home` is its source then.
    */
   readonly epoch: number;
-  /** The history to which the epoch belongs. Homes from before `linesLevel` have none. */
+  /** The history to which the epoch belongs. Homes from before `Level.homeLineages` have none. */
   readonly line?: string | undefined;
   /** The link that wrote the keys last, while `via` does not say so. */
   readonly link?: string | undefined;

@@ -12,19 +12,20 @@
  * that these keys are not forgotten if the link is interrupted, and this cluster does not become a
  * home.
  */
+
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { isPrefixText } from '../../bytes/prefixes.js';
 import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
 import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
-import { applyCopied, Form, keptCopiesLevel, levelOfCopied } from './copied-keys.js';
+import { applyCopied, Form, levelOfCopied } from './copied-keys.js';
 import {
   type Home,
   homeIn,
   homePrefix,
   homeText,
   isHome,
-  linesLevel,
   nextVersion,
   ownNameSetting,
   versionSetting,
@@ -33,8 +34,6 @@ import { keepAsLastHome } from './kept-at-home.js';
 import { LinkState, positionPrefix } from './link-state.js';
 import { isStorable, jsonIn, jsonText } from './stored-texts.js';
 
-/** Members below this level know no links (levels.ts). */
-const level = 4;
 /** The error of both commands if a setting has another value by now. */
 export const changedError = 'CHANGED another node has changed the links';
 /** The error of LINK-APPLY if the link has come further, or was removed. */
@@ -95,7 +94,7 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (String(before?.batch ?? 0) !== args.text(2)) return reply.error(otherBatchError);
   const next = jsonIn(args.text(3)) as NextPosition | null;
   if (next === null || !isStorable(setting, '')) return reply.error(noPosition);
-  const hasLines = context.level >= linesLevel && next.version !== undefined;
+  const hasLines = context.level >= Level.homeLineages && next.version !== undefined;
   if (hasLines && next.version !== links.get(versionSetting)) return reply.error(changedError);
   // A whole copy does not name the absent keys that the other cluster has deleted.
   if (next.copies !== null && next.copies !== 'keep') keyspace.history.fence();
@@ -157,7 +156,7 @@ function applyHomes(
     const text = links.get(setting);
     const isOwn = home === links.get(ownNameSetting);
     if (!hasLines && !wasAccepted(sent, homeIn(text), isOwn)) continue;
-    const takesOver = isOwn && context.level >= keptCopiesLevel;
+    const takesOver = isOwn && context.level >= Level.protectedCopies;
     if (takesOver && !hasAll) continue;
     const found = isOwn
       ? { home, epoch, via: [], since: context.entryIndex }
@@ -170,7 +169,8 @@ function applyHomes(
 }
 
 /**
- * Returns whether a home replaces the known one below `linesLevel`, where batches have no version.
+ * Returns whether a home replaces the known one below `Level.homeLineages`, where batches have no
+ * version.
  * The logs of releases up to 0.5.0 need this to lead to the same state.
  */
 function wasAccepted({ home, epoch }: Home, known: Home | null, isOwn: boolean): boolean {
@@ -182,7 +182,7 @@ const described = {
   keys: noKeys,
   group: 'cluster',
   since: '7.2.4',
-  level,
+  level: Level.links,
 } as const;
 
 export const linkSetSpec: WriteSpec = {
@@ -217,7 +217,7 @@ export const linkApplySpec: WriteSpec = {
       summary: 'Writes keys that a link has copied.',
       isQuick: (args) => args.byteLength <= quickBytesMax,
       levelOf(args) {
-        let needed = level;
+        let needed = Level.links;
         for (let key = firstKey; key < args.count; key += argumentsOfKey) {
           needed = Math.max(needed, levelOfCopied(args, key));
         }

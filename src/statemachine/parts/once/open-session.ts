@@ -1,6 +1,6 @@
 /** TGCACHE SESSION as it is logged. The client's node has generated the secret. */
 
-import { attemptLevel } from '../../specs/command-spec.js';
+import { Level } from '../../../levels.js';
 import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
 import { noSpaceToHold } from './held-answers.js';
 import { Sessions } from './sessions.js';
@@ -15,7 +15,7 @@ export const openSessionSpec = {
       group: 'server',
       flags: ['fast', 'noscript', 'no_multi'],
       since: '7.2.4',
-      level: attemptLevel,
+      level: Level.onceSessions,
       summary: 'Returns the name of a new session, whose writes TGCACHE ONCE does exactly once.',
       syntax: '',
     },

@@ -1,5 +1,6 @@
 /** The rules of the source of a move. It never takes given slots back without the target. */
 import { agreedLimits } from '../../../agreed-limits.js';
+import { Level } from '../../../levels.js';
 import { highestEpoch, withOwner } from './owners.js';
 import {
   Answer,
@@ -10,7 +11,6 @@ import {
   ownSlots,
   type RuleFacts,
   type Ruling,
-  reclaimLevel,
   restoredError,
   type ShardNews,
   type ShardState,
@@ -84,7 +84,7 @@ export function begin(
     return [state, Answer.outdated];
   }
   const slots = firstSlots(move.left, slotsMax);
-  const epoch = 1 + (level < reclaimLevel ? highestEpoch(state.owners) : topEpoch(state));
+  const epoch = 1 + (level < Level.shardRepairs ? highestEpoch(state.owners) : topEpoch(state));
   const giving = { step, slots, epoch, move: move.name, to: move.to, isGiven: false };
   return [{ ...state, steps: step, giving }, Answer.ok];
 }
@@ -118,7 +118,7 @@ export function close(
   const { giving } = state;
   if (giving?.step !== step) return [state, Answer.outdated];
   if (!isTaken) {
-    const isRenewed = epoch !== undefined && level >= reclaimLevel;
+    const isRenewed = epoch !== undefined && level >= Level.shardRepairs;
     const owners = isRenewed
       ? withOwner(state.owners, giving.slots, epoch, state.id)
       : state.owners;

@@ -1,5 +1,6 @@
 /** The rules by which a cluster becomes a shard, learns about the others, and leaves them. */
 
+import { Level } from '../../../levels.js';
 import { servedSlots, withFailedMoves } from './giving.js';
 import { isNewer, type Owners, outranks, overlay, type Run, slotsOf } from './owners.js';
 import {
@@ -10,7 +11,6 @@ import {
   ownSlots,
   type RuleFacts,
   type Ruling,
-  reclaimLevel,
   restoredError,
   type Shard,
   type ShardFacts,
@@ -98,7 +98,7 @@ function withContested(state: ShardState, news: ShardNews, facts: RuleFacts): Sh
 
 /** Takes in news of any age. News never grants a slot, and never deletes the keys of one. */
 export function learn(state: ShardState, { news }: Told, facts: RuleFacts): Ruling {
-  const isLevel7 = facts.level < reclaimLevel;
+  const isLevel7 = facts.level < Level.shardRepairs;
   const sender = shardOf(state, news.id);
   const ahead = sender === null ? 0 : ownShard(news).repairs - sender.repairs;
   // A repair brings a removed shard back if only its backup has the keys of a slot.

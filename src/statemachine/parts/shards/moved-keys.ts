@@ -14,6 +14,8 @@
  * The facts are marks u8, the deadline f64 if there is one, and the handle of a tree. Numbers are
  * those of lengths.ts. A text follows its length. Items follow their length plus one, and end at 0.
  */
+
+import { Level } from '../../../levels.js';
 import { copyBytes } from '../../bytes/byte-ranges.js';
 import { typeOfCode } from '../../commands/value-types.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
@@ -22,7 +24,6 @@ import { HANDLE_BYTES, isTree, rootIn } from '../../keyspace/trees/collection.js
 import { chargeOf } from '../../keyspace/trees/item-tree.js';
 import { writeLength } from '../../keyspace/trees/lengths.js';
 import { leavesOf, type Splices } from '../../keyspace/trees/tree-changes.js';
-import { reclaimLevel } from './shard-state.js';
 
 export const RecordKind = {
   gone: 0,
@@ -187,7 +188,7 @@ export class MovedKeys {
       (keyspace.kept(record) === Kept.waitedFor ? KeyMark.kept : 0) |
       (keyspace.kept(record) === Kept.untilDue ? untilDueMarks : 0) |
       (keyspace.isEdited(record) ? KeyMark.edited : 0) |
-      (keyspace.level < reclaimLevel ? 0 : this.evictionMarks(record));
+      (keyspace.level < Level.evictingMoves ? 0 : this.evictionMarks(record));
     if (deadline !== 0) {
       this.view.setFloat64(this.length, deadline + this.shiftMs, true);
       this.length += 8;

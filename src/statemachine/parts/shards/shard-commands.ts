@@ -11,6 +11,7 @@
 
 import { agreedLimits } from '../../../agreed-limits.js';
 import { TgError } from '../../../errors.js';
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import { HASH_SLOTS } from '../../bytes/hash-slot.js';
 import { SlotUse } from '../../keyspace/state/served-slots.js';
@@ -23,13 +24,11 @@ import { assertOwnership } from './invariants.js';
 import { type Beginning, disableError, firstState } from './membership.js';
 import { highestEpoch } from './owners.js';
 import { type RuleName, rules } from './rules.js';
-import { Answer, heldSlots, reclaimLevel, type ShardState, topEpoch } from './shard-state.js';
+import { Answer, heldSlots, type ShardState, topEpoch } from './shard-state.js';
 import { Shards, slotTable } from './shards.js';
 import { storeMovedKeys } from './store-moved-keys.js';
 import { type InStep, settle, store } from './taking.js';
 
-/** Members below this level know no shards (levels.ts). */
-export const shardsLevel = 7;
 export const noShardError = "ERR this cluster is no shard: see 'tgcache-node shard enable'";
 
 /** Returns why the cluster cannot become a shard, or null. */
@@ -60,7 +59,7 @@ function end(shards: Shards, state: ShardState): string {
   const error = disableError(state);
   if (error !== null) return error;
   const skipped = state.isRestored ? agreedLimits.shardEpochsSkipped : 0;
-  const isLevel7 = shards.keyspace.level < reclaimLevel;
+  const isLevel7 = shards.keyspace.level < Level.shardRepairs;
   const epoch = isLevel7 ? highestEpoch(state.owners) : topEpoch(state) + skipped;
   shards.formerEpoch = Math.max(shards.formerEpoch, epoch);
   shards.use(null);
@@ -148,7 +147,7 @@ function command(opcode: number, name: string, run: Run, ...flags: CommandFlag[]
     keys: noKeys,
     group: 'cluster',
     since: '7.2.4',
-    level: shardsLevel,
+    level: Level.shards,
     flags: ['noscript', 'no_multi', 'skip_monitor', 'skip_slowlog', ...flags],
     summary: 'Changes the state of a shard.',
     isQuick: (args: Args) => args.byteLength <= quickBytesMax,
@@ -163,15 +162,15 @@ function command(opcode: number, name: string, run: Run, ...flags: CommandFlag[]
 
 export const shardBeginSpec: WriteSpec = {
   ...command(475, 'shard-begin', begin),
-  levelOf: (args) => (args.count > 2 ? reclaimLevel : shardsLevel),
+  levelOf: (args) => (args.count > 2 ? Level.shardRepairs : Level.shards),
 };
 export const shardEndSpec = command(476, 'shard-end', ofShard(end));
 export const shardRuleSpec: WriteSpec = {
   ...command(477, 'shard-rule', ofShard(applyRule)),
   levelOf: (args) =>
     args.count > 1 && ['meet', 'reclaim', 'share'].includes(args.text(1))
-      ? reclaimLevel
-      : shardsLevel,
+      ? Level.shardRepairs
+      : Level.shards,
 };
 export const shardStoreSpec = command(478, 'shard-store', ofShard(storeBatch), 'denyoom');
 export const shardSweepSpec = command(479, 'shard-sweep', ofShard(sweep));

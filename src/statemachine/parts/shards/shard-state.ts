@@ -5,9 +5,6 @@
 import { highestEpoch, type Owners, runOf, slotsOf } from './owners.js';
 import type { SlotRanges } from './slot-ranges.js';
 
-/** Members below this level know no contested slots, evicting moves or `reclaim` (levels.ts). */
-export const reclaimLevel = 8;
-
 export interface ShardNode {
   readonly id: string;
   readonly host: string;

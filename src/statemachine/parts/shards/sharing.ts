@@ -5,9 +5,6 @@
 import { type Census, heirIn, knownShards, membersIn, wasReplaced } from './census.js';
 import { ownShard, type Shard, type ShardNews, shardOf } from './shard-state.js';
 
-/** Members below this level do not share users (levels.ts). */
-export const sharingLevel = 8;
-
 /** Names one state of all that is shared. Equal stamps mean equal contents. */
 export interface Stamp {
   /** Grows whenever the ordering role is passed on. 0 until the shard has got a state. */

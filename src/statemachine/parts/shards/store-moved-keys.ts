@@ -1,5 +1,6 @@
 /** Stores a batch of keys from another shard (moved-keys.ts). No client sees them yet. */
 import { TgError } from '../../../errors.js';
+import { Level } from '../../../levels.js';
 import { ByteRange, viewOf } from '../../bytes/byte-ranges.js';
 import { typeOfCode } from '../../commands/value-types.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
@@ -9,7 +10,6 @@ import type { ItemTree } from '../../keyspace/trees/item-tree.js';
 import { lengthBytes, readLength } from '../../keyspace/trees/lengths.js';
 import { handleOf } from '../../values/tree-access.js';
 import { KeyMark, RecordKind, USES_SHIFT, untilDueMarks } from './moved-keys.js';
-import { reclaimLevel } from './shard-state.js';
 
 /** The items of a value of any type, without their meaning. */
 class BareItems extends Collection {}
@@ -209,7 +209,7 @@ class BatchReader {
     if ((this.marks & untilDueMarks) === untilDueMarks) this.keyspace.keepUntilDue(record);
     else if (this.marks & KeyMark.kept) this.keyspace.keepKey(record);
     if (this.marks & KeyMark.edited) this.keyspace.markEdited(record);
-    if (this.marks & KeyMark.counted && this.keyspace.level >= reclaimLevel) {
+    if (this.marks & KeyMark.counted && this.keyspace.level >= Level.evictingMoves) {
       this.keyspace.setUses(record, this.marks >>> USES_SHIFT, (this.marks & KeyMark.proven) !== 0);
     }
   }

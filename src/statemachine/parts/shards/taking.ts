@@ -2,6 +2,8 @@
  * The rules of the target of a move. Its log decides whether a step is taken or refused, and it
  * remembers that until the same source begins a later step.
  */
+
+import { Level } from '../../../levels.js';
 import { withOwner } from './owners.js';
 import {
   Answer,
@@ -11,7 +13,6 @@ import {
   ownSlots,
   type RuleFacts,
   type Ruling,
-  reclaimLevel,
   restoredError,
   type ShardState,
   type Step,
@@ -79,7 +80,7 @@ export function expect(before: ShardState, wanted: WantedStep, facts: RuleFacts)
   if (overlaps(slots, slotsWithKeys(state))) return [state, Answer.busy];
   const { evicted, wallAheadMs, protection, level } = facts;
   const taking: Taking = { step, slots, epoch, phase: 'copying', batches: 0, evicted, wallAheadMs };
-  const mayEvict = wanted.mayEvict === true && level >= reclaimLevel;
+  const mayEvict = wanted.mayEvict === true && level >= Level.evictingMoves;
   return [withTaking(state, from, mayEvict ? { ...taking, protection } : taking), Answer.ok];
 }
 
@@ -105,7 +106,7 @@ function advance(
     return taking.protection === facts.protection ? next(taking) : settle(state, message);
   }
   // Before the first batch, an eviction cannot have taken a key of the step.
-  if (taking.batches === 0 && facts.level >= reclaimLevel) {
+  if (taking.batches === 0 && facts.level >= Level.evictingMoves) {
     return next({ ...taking, evicted: facts.evicted });
   }
   return taking.evicted === facts.evicted ? next(taking) : [settle(state, message)[0], Answer.full];

@@ -3,8 +3,8 @@
  * these keys. Nodes log KEEP with such names, and HAND-OUT adds the keys of its command.
  */
 
+import { Level } from '../../../levels.js';
 import type { KeptNames } from '../../keyspace/eviction/kept-names.js';
-import { blockingLevel } from '../../specs/blocking.js';
 import type { WriteSpec } from '../../specs/command-spec.js';
 import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
 import type { Part } from '../part.js';
@@ -20,7 +20,7 @@ export const keepSpec: WriteSpec = {
       group: 'server',
       flags: ['noscript', 'no_multi', 'skip_slowlog'],
       since: '7.2.4',
-      level: blockingLevel,
+      level: Level.blockingCommands,
       summary: 'Never evicts keys, because clients have waited for them.',
     },
     noCheck,

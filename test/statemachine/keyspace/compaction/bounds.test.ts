@@ -1,9 +1,9 @@
 /** Memory and snapshots follow the keys that are there, for every type and every way to shrink. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { agreedLimits } from '../../../../src/agreed-limits.js';
+import { Level } from '../../../../src/levels.js';
 import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { encodeLevel, encodeSettings } from '../../../../src/statemachine/entries/batch-format.js';
-import { compactionLevel } from '../../../../src/statemachine/keyspace/compaction/compaction.js';
 import { Steps } from '../../../../src/statemachine/keyspace/compaction/steps.js';
 import type { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { Int, SIZE_CLASSES } from '../../../../src/statemachine/keyspace/memory/header.js';
@@ -118,12 +118,12 @@ describe('19 of 20 keys go', () => {
   itLong(
     'below level 6 nothing moves; a snapshot of that time shrinks when the level rises',
     () => {
-      const old = filled('lists', compactionLevel - 1);
+      const old = filled('lists', Level.compaction - 1);
       deleteMost(old);
       expect(sizesOf(old).snapshot).toBeGreaterThan(20 * MiB);
       const machine = restored(old);
       for (const one of [old, machine]) {
-        one.replay(encodeLevel(one.nowMs, 0, compactionLevel));
+        one.replay(encodeLevel(one.nowMs, 0, Level.compaction));
         expectBounds(one);
       }
       expect(machine.state().equals(old.state())).toBe(true);

@@ -3,14 +3,13 @@
  * more level and a command of that level.
  */
 import { ownBundle } from '../../../../cmd/bundle.js';
-import { type Level, levels, newestLevel } from '../../../../src/levels.js';
+import { thisBuild } from '../../../../src/levels.js';
 import { stringCommands } from '../../../../src/statemachine/commands/strings/strings.js';
 import type { KeyspaceSpec } from '../../../../src/statemachine/specs/command-spec.js';
 import { noCheck, writeSpec } from '../../../../src/statemachine/specs/spec-helpers.js';
 
 ownBundle.isWanted = false;
-const level = newestLevel() + 1;
-(levels as Level[]).push({ level, brought: 'SHOUT' });
+const level = ++thisBuild.level;
 
 const shout = writeSpec(
   500,
