@@ -299,7 +299,7 @@ export interface Operations {
   write(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null;
   /**
    * Like write(), for what a leader has decided and what holds only in its own term. The command is
-   * never forwarded, and no WriteFollower is called for it.
+   * never forwarded, and no WriteTrigger is called for it.
    */
   writeAsLeader(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null;
   /**
@@ -403,21 +403,21 @@ export interface WriteHold {
 }
 
 /** Adds commands to the log directly after those of clients. */
-export interface WriteFollower {
+export interface WriteTrigger {
   /**
    * Called on the leader when a write is in the forming entry, also for clients of other nodes.
    * What it passes to `writeAsLeader` follows in the same entry. It is not called for a write that
    * fills the entry.
    */
-  follow(spec: SpecBase, args: Args, database: number): void;
+  afterWrite(spec: SpecBase, args: Args, database: number): void;
 }
 
 /** The places at which the server and the features take part in the path of commands. */
 export interface GroupHooks {
   /** Makes writes wait until the hold is released. */
   holdWrites(gate: WriteGate): WriteHold;
-  /** Adds or removes a follower of writes. */
-  followWrites(follower: WriteFollower, isUsed: boolean): void;
+  /** Adds or removes a trigger. */
+  useWriteTrigger(trigger: WriteTrigger, isUsed: boolean): void;
   /**
    * Registers a callback for an election of this node before which it knew no leader, as after all
    * nodes were down. It is called before any write is accepted, with the last index of the log.

@@ -46,11 +46,11 @@ export async function withShadow(
   try {
     await fill(path.resolve(dir), shadow).catch(async (error: unknown) => {
       // A running node replaces its files all the time.
-      await refuseRunning(dir, shadow);
+      await refuseLockedOriginal(dir, shadow);
       throw readFailed(dir, error);
     });
-    await refuseRunning(dir, shadow);
-    await read(shadow).finally(() => refuseRunning(dir, shadow));
+    await refuseLockedOriginal(dir, shadow);
+    await read(shadow).finally(() => refuseLockedOriginal(dir, shadow));
   } catch (error) {
     if (error instanceof Error) error.message = error.message.replaceAll(shadow, dir);
     throw error;
@@ -105,7 +105,8 @@ function isWritable(file: string): Promise<boolean> {
   );
 }
 
-async function refuseRunning(dir: string, shadow: string): Promise<void> {
+/** Unlike `refuseRunning`, it opens no database in `dir`, because that would write there. */
+async function refuseLockedOriginal(dir: string, shadow: string): Promise<void> {
   for (const name of databaseNames) {
     const lock = path.join(dir, name, 'LOCK');
     if (isOpenHere(path.join(dir, name))) throw nodeRuns(dir);

@@ -1,8 +1,9 @@
 /** Tells readers which shard has answered, because positions of two logs cannot be compared. */
+
 import type { Group } from '../../group/group.js';
 import { redisShardId } from '../../group/nodes.js';
 import type { Args } from '../../resp/args.js';
-import { slotOf, tokenEpoch } from '../../statemachine/api/shards.js';
+import { isAlone, slotOf, tokenEpoch } from '../../statemachine/api/shards.js';
 
 export class ShardLabel {
   private known = { own: '', shown: '' };
@@ -26,10 +27,9 @@ export class ShardLabel {
    */
   suffixFor(args: Args, at: number): string {
     const { state, formerEpoch, keyspace } = this.group.state.shards;
-    const isAlone = state === null || state.shards.length === 1;
-    if (isAlone && (args.count !== at + 2 || args.text(at) !== args.text(at + 1))) return '';
+    if (isAlone(state) && (args.count !== at + 2 || args.text(at) !== args.text(at + 1))) return '';
     const slot = slotOf(args.bytes, args.start(at), args.end(at));
-    if (!isAlone) return keyspace.slots.shard!.positionSuffix(slot);
+    if (!isAlone(state)) return keyspace.slots.shard!.positionSuffix(slot);
     const epoch = state === null ? formerEpoch : tokenEpoch(state, slot);
     return epoch > 1 ? `@@${epoch}` : '';
   }

@@ -6,7 +6,7 @@
  * from the nodes.
  */
 
-import type { WriteFollower } from '../../group/group.js';
+import type { WriteTrigger } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
@@ -124,7 +124,7 @@ function countClaim({ key, count, target }: Claim, sign: 1 | -1): void {
   if (target !== undefined) target.claimed -= sign;
 }
 
-export class WaitQueue implements HandOutListener, WriteFollower {
+export class WaitQueue implements HandOutListener, WriteTrigger {
   private readonly waits = new Map<string, QueuedWait>();
   /** The same waits by the process of their node. */
   private readonly processes = new Map<string, Set<QueuedWait>>();
@@ -383,7 +383,7 @@ export class WaitQueue implements HandOutListener, WriteFollower {
     const { group, listeners } = this.parts;
     const isUsed = this.waits.size > 0;
     listeners.use(this, isUsed);
-    group.hooks.followWrites(this, isUsed);
+    group.hooks.useWriteTrigger(this, isUsed);
   }
 
   private slotOf({ bytes, database }: WaitedKey): number {
@@ -411,7 +411,7 @@ export class WaitQueue implements HandOutListener, WriteFollower {
   // Serving
 
   /** Serves clients directly after a write that adds elements. */
-  follow(spec: SpecBase, args: Args, database: number): void {
+  afterWrite(spec: SpecBase, args: Args, database: number): void {
     const addition = spec.container === undefined ? additions.get(spec.name) : undefined;
     if (addition === undefined) return;
     const variants = this.keys.get(args.text(addition.key));

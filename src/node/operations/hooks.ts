@@ -7,9 +7,9 @@ import type {
   GroupHooks,
   Origin,
   ReadTracker,
-  WriteFollower,
   WriteGate,
   WriteHold,
+  WriteTrigger,
 } from '../../group/group.js';
 import type { LogIndex } from '../../raft/types.js';
 import type { KeyListener } from '../../statemachine/api/keys.js';
@@ -20,7 +20,7 @@ import type { ChangeSignal } from '../consensus/change-signal.js';
 export class Hooks implements GroupHooks {
   /** The lists are replaced and not changed, because a callback may remove itself. */
   gates: readonly WriteGate[] = [];
-  followers: readonly WriteFollower[] = [];
+  triggers: readonly WriteTrigger[] = [];
   meter: ExecutionMeter | null = null;
   applyingOrigin: Origin | null = null;
   readTracker: ReadTracker | null = null;
@@ -46,10 +46,10 @@ export class Hooks implements GroupHooks {
     };
   }
 
-  followWrites(follower: WriteFollower, isUsed: boolean): void {
-    const { followers } = this;
-    if (followers.includes(follower) === isUsed) return;
-    this.followers = isUsed ? [...followers, follower] : followers.filter((f) => f !== follower);
+  useWriteTrigger(trigger: WriteTrigger, isUsed: boolean): void {
+    const { triggers } = this;
+    if (triggers.includes(trigger) === isUsed) return;
+    this.triggers = isUsed ? [...triggers, trigger] : triggers.filter((other) => other !== trigger);
   }
 
   onFirstElection(run: (lastIndex: LogIndex) => void): void {

@@ -26,7 +26,7 @@ export interface ProposerOptions {
   readonly randomU32: () => number;
   readonly state: Pick<AppliedState, 'machine'>;
   readonly consensus: Pick<Consensus, 'stamp' | 'propose'>;
-  readonly hooks: Pick<Hooks, 'followers'>;
+  readonly hooks: Pick<Hooks, 'triggers'>;
   readonly entryMemory: EntryMemory;
   readonly queue: OperationQueue;
   readonly reads: WaitingReads;
@@ -66,12 +66,12 @@ export class Proposer {
   writeReceived(commands: ReceivedCommands, bytes: Uint8Array): void {
     this.reads.readBatch.run();
     this.queue.pushReceived(commands, bytes);
-    const { followers } = this.options.hooks;
+    const { triggers } = this.options.hooks;
     // As in write(), nothing can follow a long command in the same batch.
     if (this.queue.batchIsFull) this.proposeBatch();
-    else if (followers.length > 0) {
+    else if (triggers.length > 0) {
       const take = (opcode: number, args: Args, database: number) => {
-        for (const follower of followers) follower.follow(specByOpcode(opcode), args, database);
+        for (const trigger of triggers) trigger.afterWrite(specByOpcode(opcode), args, database);
       };
       new PayloadReader().countCommands(bytes, () => true, take);
     }

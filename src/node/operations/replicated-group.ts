@@ -118,9 +118,9 @@ export class ReplicatedGroup implements Group {
       return this.forward(origin, spec, args);
     if (refusal !== null) return refusal;
     if (!this.options.proposer.write(origin, spec, args)) return null;
-    const { followers } = this.hooks;
-    for (let at = 0; at < followers.length; at++)
-      followers[at]!.follow(spec, args, origin.database);
+    const { triggers } = this.hooks;
+    for (let at = 0; at < triggers.length; at++)
+      triggers[at]!.afterWrite(spec, args, origin.database);
     return null;
   }
 

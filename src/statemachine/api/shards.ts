@@ -50,7 +50,7 @@ export {
   silentShards,
   tokenEpoch,
 } from '../parts/shards/shard-state.js';
-export { allSlots, mapRefusalOf, slotTable } from '../parts/shards/shards.js';
+export { allSlots, isAlone, mapRefusalOf, slotTable } from '../parts/shards/shards.js';
 export {
   activeOrderer,
   appointed,

@@ -9,7 +9,7 @@ import { Kept } from '../keyspace/records/record-table.js';
 import { isTree } from '../keyspace/trees/collection.js';
 import { machineLimits } from '../limits.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext, WriteSpec } from '../specs/command-spec.js';
-import { copyValue, invalidateAbsent, lookUp, removeKey } from '../specs/key-access.js';
+import { copyValue, lookUp, removeOrInvalidate } from '../specs/key-access.js';
 import {
   allKeys,
   noCheck,
@@ -37,11 +37,8 @@ function del(context: ApplyContext, args: Args, reply: ReplySink): void {
   let deleted = 0;
   for (let index = 1; index < args.count; index++) {
     const slot = context.peek(args, index);
-    if (slot === ABSENT) invalidateAbsent(context, args, index);
-    else {
-      removeKey(context, args, index, slot);
-      deleted++;
-    }
+    removeOrInvalidate(context, args, index, slot);
+    if (slot !== ABSENT) deleted++;
   }
   reply.integer(deleted);
 }

@@ -4,6 +4,7 @@
  */
 
 import { Level } from '../../../levels.js';
+import { isAlone } from '../../../statemachine/api/shards.js';
 import type { Exchange } from '../exchange.js';
 import { HttpError } from '../http-error.js';
 import { atChosenShard } from './requests.js';
@@ -15,8 +16,7 @@ const labelOf = ({ id }: { readonly id: string }) => `@${id.slice(0, 8)}`;
 /** Returns what this node appends to a position. It is empty until there is a second shard. */
 export function ownLabel({ server: { group } }: Exchange): string {
   const { state } = group.state.shards;
-  const isAlone = state === null || state.shards.length === 1;
-  return isAlone || group.level < Level.labelledPositions ? '' : labelOf(state);
+  return isAlone(state) || group.level < Level.labelledPositions ? '' : labelOf(state!);
 }
 
 export function withoutLabel(position: string): string {

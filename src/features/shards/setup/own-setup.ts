@@ -20,7 +20,11 @@ const digestOf = (text: string) => createHash('sha256').update(text).digest('hex
 /** A library never changes, but is replaced. */
 const libraryDigests = new WeakMap<object, string>();
 
-export function ownSetup({ group, sharedSettings, settings }: SetupParts): Setup {
+export function ownSetup(parts: SetupParts): Setup {
+  return { ...commonSetup(parts), limits: ownLimits(parts) };
+}
+
+function commonSetup({ group, sharedSettings, settings }: SetupParts): Setup {
   const inForce = (name: string) => {
     if (!settings.isClusterWide(name)) return settings.redisValue(name) ?? '';
     // Empty settings are not stored.
@@ -33,7 +37,6 @@ export function ownSetup({ group, sharedSettings, settings }: SetupParts): Setup
       if (!libraryDigests.has(library)) libraryDigests.set(library, digestOf(library.source));
       return [library.name, libraryDigests.get(library)!];
     }),
-    limits: ownLimits({ sharedSettings }),
   };
 }
 
@@ -44,6 +47,5 @@ export function ownLimits({ sharedSettings }: Pick<Server, 'sharedSettings'>): S
 
 /** It leaves out the limits, so that it equals that of older releases. */
 export function setupDigest(parts: SetupParts): string {
-  const { settings, libraries } = ownSetup(parts);
-  return digestOf(JSON.stringify({ settings, libraries }));
+  return digestOf(JSON.stringify(commonSetup(parts)));
 }

@@ -1,4 +1,4 @@
-/** The code of the type, as stored in the keyspace. */
+/** Helpers with which the commands for hashes find, read and change them. */
 
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
@@ -11,6 +11,7 @@ import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
 import { type ItemStrings, replyItem } from '../../values/item-replies.js';
 import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js';
 
+/** The code of the type, as stored in the keyspace. */
 export const hashCode = 8;
 
 /** Collection.encoding of hashes, by the names of Redis. */

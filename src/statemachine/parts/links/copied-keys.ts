@@ -23,7 +23,7 @@ import { byWall, deadlineAtWall, imposed, isImposed } from '../../keyspace/recor
 import { isTree } from '../../keyspace/trees/collection.js';
 import { openDump } from '../../payloads/dump-format.js';
 import { type ApplyContext, neededLevel } from '../../specs/command-spec.js';
-import { invalidateAbsent, removeKey } from '../../specs/key-access.js';
+import { removeOrInvalidate } from '../../specs/key-access.js';
 import { stringBytesMax } from '../../specs/spec-helpers.js';
 import { unpackWords } from './packed-words.js';
 
@@ -92,9 +92,7 @@ function deadlineOf({ keyspace }: ApplyContext, wallMs: number, marks: readonly 
 
 function removeCopy(context: ApplyContext, args: Args, key: number): void {
   // Clusters that copy from here may still have a key that was evicted, and peek() tells them.
-  const slot = context.peek(args, key);
-  if (slot === ABSENT) invalidateAbsent(context, args, key);
-  else removeKey(context, args, key, slot);
+  removeOrInvalidate(context, args, key, context.peek(args, key));
 }
 
 function restoreCopy(context: ApplyContext, args: Args, key: number, due: number): void {

@@ -26,7 +26,8 @@ export function slotTable(slots: SlotRanges): Uint8Array {
   return table;
 }
 
-const isAlone = (state: ShardState | null) => state === null || state.shards.length === 1;
+/** Returns whether the cluster is no shard, or the only one. */
+export const isAlone = (state: ShardState | null) => state === null || state.shards.length === 1;
 
 export class Shards {
   /** Null unless the cluster is a shard. */
