@@ -27,6 +27,38 @@ export interface FeedEntry {
   readonly timeMs: number | null;
   /** The id of the shard in a mark. Null in other entries, and without shards. */
   readonly shard: string | null;
+  /** The fills and evictions of the event `packed`, for unpack(). Null in other entries. */
+  readonly packed: { readonly index: number; readonly changes: Buffer } | null;
+}
+
+const packedHeadBytes = 12;
+/** An ID ends with three digits that identify the log. Unpacked positions get them too. */
+const logs = 1000;
+
+/** Calls `take` for each change of a packed entry. Its key lacks the first `prefixBytes`. */
+export function unpack(
+  { packed, position: { nth, shard } }: Pick<FeedEntry, 'packed' | 'position'>,
+  prefixBytes: number,
+  take: (key: string, event: string, position: LogPosition) => void,
+): void {
+  const { index, changes } = packed!;
+  // One conversion serves all keys that are ASCII.
+  const text = changes.toString('latin1');
+  for (let at = 0; at < changes.length; ) {
+    const start = at + packedHeadBytes + prefixBytes;
+    const word = changes.readUInt32LE(at + 8);
+    const end = at + packedHeadBytes + (word >>> 1);
+    let bits = 0;
+    for (let each = start; each < end; each++) bits |= changes[each]!;
+    const key = bits < 128 ? text.slice(start, end) : changes.toString('utf8', start, end);
+    const position = {
+      index: index + changes.readUInt32LE(at),
+      nth: changes.readUInt32LE(at + 4) * logs + (nth % logs),
+      shard,
+    };
+    take(key, word % 2 === 1 ? 'evicted' : 'set', position);
+    at = end;
+  }
 }
 
 /** Parses an answer of XREAD: `[[stream, entries]]`, or a map in RESP3. */
@@ -70,6 +102,8 @@ function feedEntryOf(
   let event = 'state';
   let [key, value]: [Buffer | null, Buffer | null] = [null, null];
   let shard: string | null = null;
+  let changes: Buffer | null = null;
+  let index = Number.NaN;
   let type: string | null = null;
   let [ttlMs, timeMs]: [number | null, number | null] = [null, null];
   for (let at = 0; at + 1 < fields.length; at += 2) {
@@ -82,8 +116,22 @@ function feedEntryOf(
     else if (equalsText(name, 'ttl')) ttlMs = Number(content.toString('latin1'));
     else if (equalsText(name, 'time')) timeMs = Number(content.toString('latin1'));
     else if (equalsText(name, 'shard')) shard = content.toString('latin1');
+    else if (equalsText(name, 'index')) index = Number(content.toString('latin1'));
+    else if (equalsText(name, 'changes')) changes = content;
   }
-  return { id, position, event, key, value, type, ttlMs, timeMs, shard };
+  if (changes !== null && !(Number.isInteger(index) && isWhole(changes)))
+    throw unknownFormat(fields);
+  const packed = changes === null ? null : { index, changes };
+  return { id, position, event, key, value, type, ttlMs, timeMs, shard, packed };
+}
+
+/** Returns true if the bytes end with the end of a packed change. */
+function isWhole(changes: Buffer): boolean {
+  let at = 0;
+  while (at + packedHeadBytes <= changes.length) {
+    at += packedHeadBytes + (changes.readUInt32LE(at + 8) >>> 1);
+  }
+  return at === changes.length;
 }
 
 /**

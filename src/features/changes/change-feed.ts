@@ -370,7 +370,11 @@ export class ChangeFeed implements KeyListener {
   /** Returns true if the reader needs no more attention until there is a change for it. */
   private letFollow(reader: Reader): boolean {
     if (!(reader instanceof FeedRead) || !reader.isWaiting) return false;
-    if (!this.followers!.add(reader, this.ring!.last)) return false;
+    if (!this.followers!.add(reader, this.ring!.last)) {
+      // Nothing else would release its delayed changes.
+      if (reader.firstDelayed !== null) reader.endSoon();
+      return false;
+    }
     this.readers.delete(reader);
     return true;
   }
@@ -459,6 +463,20 @@ export class ChangeFeed implements KeyListener {
     this.ring!.add(this.parts.group.appliedIndex + 1, this.noted, bytes, start, end);
   }
 
+  filled(): void {
+    this.ring!.markAsFill();
+  }
+
+  invalidated(bytes: Uint8Array, start: number, end: number, database: number): void {
+    this.followers!.releaseFor(bytes, start, end, database);
+    this.deliverSoon();
+  }
+
+  fenced(): void {
+    this.followers!.releaseAll();
+    this.deliverSoon();
+  }
+
   databases(event: DatabaseEvent, database: number, otherDatabase: number): void {
     this.removedBytes = null;
     this.check(event, ABSENT, database, otherDatabase);
@@ -488,6 +506,10 @@ export class ChangeFeed implements KeyListener {
     if (this.undoableFrom.length > 0) this.undoableFrom.length = 0;
     if (!this.isNoting) return;
     this.isNoting = false;
+    this.deliverSoon();
+  }
+
+  private deliverSoon(): void {
     if (this.othersRead) this.replicateNow();
     if (this.hasNews || (this.readers.size === 0 && !this.followers!.isUsed)) return;
     this.hasNews = true;

@@ -25,7 +25,14 @@ const At = { index: 0, timeMs: 1, ttlMs: 2, valueBytes: 3 } as const;
 /** Positions of the 4-byte numbers that follow. */
 const Word = { place: 8, keyBytes: 9, version: 10, heldBytes: 11 } as const;
 /** Positions of the single bytes that follow. */
-const Byte = { event: 48, database: 49, otherDatabase: 50, type: 51, isWhole: 52 } as const;
+const Byte = {
+  event: 48,
+  database: 49,
+  otherDatabase: 50,
+  type: 51,
+  isWhole: 52,
+  mayWait: 53,
+} as const;
 const headBytes = 56;
 
 /** The type code for deleted keys. No type of values has it. */
@@ -210,6 +217,12 @@ export class ChangeRing {
     if (keepsEvent) newest.bytes[at + Byte.event] = event;
   }
 
+  /** Notes that the newest change is a fill, unless its key is gone again. */
+  markAsFill(): void {
+    const { newest, newestAt: at } = this;
+    if (at >= 0 && newest.bytes[at + Byte.type] !== gone) newest.bytes[at + Byte.mayWait] = 1;
+  }
+
   private write(piece: Piece, at: number, noted: RecordedChange): void {
     const { numbers, bytes, words } = piece;
     words[at / 4 + Word.version] = noted.version;
@@ -220,6 +233,7 @@ export class ChangeRing {
     bytes[at + Byte.database] = noted.database;
     bytes[at + Byte.otherDatabase] = noted.otherDatabase;
     bytes[at + Byte.type] = noted.type ?? gone;
+    bytes[at + Byte.mayWait] = noted.event === 'evicted' ? 1 : 0;
   }
 
   private numberOf(event: string): number {
@@ -352,6 +366,11 @@ export class Cursor {
 
   get isWhole(): boolean {
     return this.piece.bytes[this.at + Byte.isWhole] === 1;
+  }
+
+  /** True for an eviction, and for a guarded fill of an absent key. Neither changes a row. */
+  get mayWait(): boolean {
+    return this.piece.bytes[this.at + Byte.mayWait] === 1;
   }
 
   get isGone(): boolean {

@@ -5,6 +5,9 @@
  *
  * A near cache reads again and again. So for each prefix the position of its newest change is
  * remembered: if a read continues at a later one, it need not search the changes in between.
+ *
+ * A read with DELAYFILLS collects fills and evictions, but they do not end it. Its client may still
+ * have the value of an evicted key, so deleting an absent key under its prefix releases them.
  */
 
 import { PrefixIndex } from '../../server/prefix-index.js';
@@ -19,6 +22,8 @@ interface Watched {
   readonly reads: Set<FeedRead>;
   /** Later changes did not concern the prefix, up to the position that all reads have reached. */
   changed: Position;
+  /** Changes up to this position are no longer delayed. */
+  released: Position;
   /** Whether a read has begun since the last call of forgetUnused(). */
   isUsed: boolean;
 }
@@ -42,6 +47,8 @@ export class FeedFollowers {
   private readonly reads = new Map<FeedRead, Follower>();
   /** Reads that are answered when they have all changes. */
   private readonly ready = new Set<FeedRead>();
+  /** Prefixes that were released since their reads were last checked. */
+  private readonly releasing = new Set<Watched>();
 
   /** `fail` ends a read after an exception in its work. */
   constructor(
@@ -80,7 +87,36 @@ export class FeedFollowers {
     if (watched === null || isAfter(watched.changed, after)) return false;
     watched.reads.add(read);
     this.reads.set(read, { watched, after });
+    this.check(read, watched);
     return true;
+  }
+
+  /** Ends the delay of all changes so far, under the prefixes of this key. */
+  releaseFor(bytes: Uint8Array, start: number, end: number, database: number): void {
+    const index = this.databases[database];
+    if (index === undefined || index.size === 0) return;
+    const length = Math.min(end - start, index.longest);
+    const text = Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString('latin1');
+    index.find(text, this.release);
+  }
+
+  releaseAll(): void {
+    for (const index of this.databases) {
+      for (const [, watched] of index?.entries() ?? []) this.release(watched);
+    }
+  }
+
+  private readonly release = (watched: Watched): void => {
+    watched.released = this.ring.last;
+    this.releasing.add(watched);
+  };
+
+  /** Has a read answered in this run or the next, unless it has only changes that may wait. */
+  private check(read: FeedRead, { released }: Watched): void {
+    const { hasNews, firstDelayed, byteLength } = read;
+    const isReleased = firstDelayed !== null && !isAfter(firstDelayed, released);
+    const isLarge = byteLength * this.reads.size > changeLimits.delayedBytesMax;
+    if (hasNews || isReleased || isLarge) this.ready.add(read);
   }
 
   /** Continues after the newest change. Nothing is known about those before it. */
@@ -105,7 +141,12 @@ export class FeedFollowers {
     }
     if (this.watchedCount >= changeLimits.feedPrefixesMax) this.forgetUnused();
     if (this.watchedCount >= changeLimits.feedPrefixesMax) return null;
-    const watched = { reads: new Set<FeedRead>(), changed: this.reached, isUsed: true };
+    const watched = {
+      reads: new Set<FeedRead>(),
+      changed: this.reached,
+      released: this.ring.last,
+      isUsed: true,
+    };
     index.set(name, watched);
     this.watchedCount++;
     return watched;
@@ -155,16 +196,24 @@ export class FeedFollowers {
         this.compare(this.next);
         if (this.recipients.length === 0) this.next.step();
       } else {
-        for (const each of this.ready) this.finish(each);
+        this.finishReady();
         break;
       }
     }
     return work;
   }
 
+  private finishReady(): void {
+    for (const watched of this.releasing) {
+      for (const read of watched.reads) this.check(read, watched);
+    }
+    this.releasing.clear();
+    for (const read of this.ready) this.finish(read);
+  }
+
   /** True if run() has more to do. */
   get hasMore(): boolean {
-    return this.next.isLost || this.next.isAtChange || this.ready.size > 0;
+    return this.next.isLost || this.next.isAtChange || this.ready.size + this.releasing.size > 0;
   }
 
   /** Finds the reads that want the change. */
@@ -191,7 +240,7 @@ export class FeedFollowers {
     try {
       const work = read.take(this.next);
       // A full read has answered already. One without permission for the key has nothing to answer.
-      if (this.reads.has(read) && read.entries.count > 0) this.ready.add(read);
+      if (this.reads.has(read)) this.check(read, follower.watched);
       return work;
     } catch (error) {
       this.fail(read, error);

@@ -13,11 +13,13 @@ import { remainingTtlMs } from '../../server/remaining-ttl.js';
 import { equalBytes } from '../../statemachine/api/bytes.js';
 import { ABSENT, type StreamedView } from '../../statemachine/api/keys.js';
 import { isTree } from '../../statemachine/api/values.js';
+import type { Position } from './change.js';
 import type { Ending, Reader } from './change-reader.js';
 import type { Cursor } from './change-ring.js';
 import { FeedEntries } from './feed-entries.js';
 import { behindAll, type FeedPlace, feedId, fromBegin, isLoading, markBehind } from './feed-id.js';
 import { changeLimits } from './limits.js';
+import { PackedChanges } from './packed-changes.js';
 
 export interface FeedWanted {
   /** Only keys with this prefix are wanted. */
@@ -27,6 +29,10 @@ export interface FeedWanted {
   readonly hasValues: boolean;
   /** Maximum number of entries, not counting a mark. */
   readonly countMax: number;
+  /** Whether fills and evictions wait for another change, or for the time limit of the read. */
+  readonly delaysFills: boolean;
+  /** Whether each run of them becomes one entry. */
+  readonly packsFills: boolean;
 }
 
 export interface FeedReadParts {
@@ -74,6 +80,12 @@ export class FeedRead implements Reader {
   /** Number of changes in the answer, and the cursors of the newest ones. */
   changes = 0;
   private readonly newest: Cursor[] = [];
+  /** The position of the first change that may wait. Null if the answer has none. */
+  firstDelayed: Position | null = null;
+  /** True if the answer has a change that must not wait. */
+  hasNews = false;
+  /** The changes after the last entry. Null if there are none. */
+  private packed: PackedChanges | null = null;
 
   constructor(
     readonly wanted: FeedWanted,
@@ -121,7 +133,7 @@ export class FeedRead implements Reader {
     // Entries that were collected are still sent. The next read receives the reason why the stream
     // ended. After an exception the last entry may be half written.
     const isValid = why !== 'failed' && this.refusal === null;
-    if (isValid && this.entries.count > 0) return this.close(null);
+    if (isValid && this.byteLength > 0) return this.close(null);
     this.entries.drop();
     this.close(why);
   }
@@ -138,7 +150,7 @@ export class FeedRead implements Reader {
     if (!cursor.isAtChange && !this.isFull) work += this.readExistingKeys(workMax - work);
     this.checked += work;
     if (!cursor.isAtChange && this.slot === null) {
-      if (this.isDue || this.entries.count > 0) this.endComplete();
+      if (this.isDue || this.hasNews) this.endComplete();
       else this.checked = 0;
     } else if (this.isFull) this.endPartial();
     return work;
@@ -156,9 +168,15 @@ export class FeedRead implements Reader {
     this.endComplete();
   }
 
+  /** The size of the answer so far. */
+  get byteLength(): number {
+    return this.entries.byteLength + (this.packed?.length ?? 0);
+  }
+
   private get isFull(): boolean {
     const { feedEntriesMax, feedBytesMax, feedChecksMax } = changeLimits;
-    const { count, byteLength } = this.entries;
+    const { byteLength } = this;
+    const count = this.entries.count + (this.packed === null ? 0 : 1);
     const countMax = Math.min(this.wanted.countMax, feedEntriesMax);
     return count >= countMax || byteLength >= feedBytesMax || this.checked >= feedChecksMax;
   }
@@ -178,6 +196,7 @@ export class FeedRead implements Reader {
 
   private consider(change: Cursor): number {
     if (!this.wants(change)) return this.skip();
+    if (this.wanted.packsFills && change.mayWait && this.slot === null) return this.pack(change);
     if (!change.isWhole || change.event !== 'swapdb') return this.giveChange(change);
     this.end('too-old');
     return 1;
@@ -225,9 +244,8 @@ export class FeedRead implements Reader {
     if (isRead && slot === ABSENT) return this.skip();
     const ttlMs = hasValue ? cursor.ttlMs : null;
     const fields = 2 + (isWhole ? 0 : 1) + (hasValue ? 1 : 0) + (ttlMs === null ? 0 : 1);
-    const { index, place } = cursor.position;
+    const { index, place } = this.note(cursor);
     const before = entries.byteLength;
-    this.newest[this.changes++ % newestMax] = cursor.clone();
     this.begin({ index, place, due: this.due }, fields);
     entries.field('event', cursor.event);
     const valueStart = keyStart + keyBytes;
@@ -240,11 +258,39 @@ export class FeedRead implements Reader {
     return workOf(entries.byteLength - before);
   }
 
+  private pack(cursor: Cursor): number {
+    const position = this.note(cursor);
+    this.packed ??= new PackedChanges(position);
+    this.packed.add(cursor, position);
+    this.skipped = 0;
+    return 2 + Math.floor(cursor.keyBytes / bytesPerWork);
+  }
+
+  private givePacked(): void {
+    const { packed, entries } = this;
+    if (packed === null) return;
+    this.packed = null;
+    this.begin({ index: packed.last.index, place: packed.last.place, due: 0 }, 3);
+    entries.field('event', 'packed');
+    entries.field('index', String(packed.first.index));
+    entries.bytes('changes', packed.bytes, 0, packed.length);
+  }
+
+  /** Counts a change of the answer, and returns its position. */
+  private note(cursor: Cursor): Position {
+    const { position } = cursor;
+    if (this.wanted.delaysFills && cursor.mayWait) this.firstDelayed ??= position;
+    else this.hasNews = true;
+    this.newest[this.changes++ % newestMax] = cursor.clone();
+    return position;
+  }
+
   private get due(): number {
     return this.slot === null ? 0 : this.slot + 1;
   }
 
   private begin(place: FeedPlace, fields: number): void {
+    this.givePacked();
     this.entries.begin(feedId(place, this.parts.log), fields);
     this.last = place;
     this.skipped = 0;
@@ -303,6 +349,7 @@ export class FeedRead implements Reader {
    */
   private endComplete(): void {
     this.hasAll = true;
+    this.givePacked();
     this.giveEvent('mark', markBehind(this.last, this.parts.group.appliedIndex));
     this.close(null);
   }
@@ -331,6 +378,7 @@ export class FeedRead implements Reader {
   }
 
   private close(why: Ending | null): void {
+    if (why === null) this.givePacked();
     this.isEnded = true;
     this.parts.onEnd();
     this.resolve(why);

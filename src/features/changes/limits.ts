@@ -44,6 +44,8 @@ export const changeLimits = {
   feedEntriesMax: 10_000,
   feedBytesMax: 1 * MiB,
   feedChecksMax: 100_000,
+  /** Maximum size of the delayed changes of all waiting reads. Each read has an equal share. */
+  delayedBytesMax: 4 * MiB,
 } as const;
 
 assert(

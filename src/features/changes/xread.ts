@@ -1,10 +1,11 @@
 /**
  * XREAD of feeds, which each node creates from the changes to keys: `tgcache:changes:PREFIX`, and
- * `tgcache:changed-keys:PREFIX` without values.
+ * `tgcache:changed-keys:PREFIX` without values. The second takes `DELAYFILLS [PACKED]`.
  */
 
 import type { Group } from '../../group/group.js';
 import { feedRefusalCause, noAuth } from '../../group/refusals.js';
+import { newestLevel } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -51,6 +52,7 @@ const refusals: Readonly<Record<Exclude<NoReader, 'not-now'> | Ending, string>> 
 const onlyOneFeed =
   'ERR XREAD of changes reads one stream at a time: read tgcache:changes: and ' +
   'tgcache:changed-keys: apart from each other and from other streams';
+const onlyChangedKeys = 'ERR DELAYFILLS works only with the stream tgcache:changed-keys:PREFIX';
 const noId = 'ERR Invalid stream ID specified as stream command argument';
 
 interface Asked {
@@ -87,14 +89,23 @@ function xread(parts: XreadParts, client: Client, args: Args, reply: ReplySink):
 // Arguments
 
 function askedIn(args: Args, database: number): Asked | string {
-  const options = readOptionsIn(args, false);
+  const delaysFills = args.is(1, 'DELAYFILLS');
+  const packsFills = delaysFills && args.is(2, 'PACKED');
+  const firstAt = 1 + Number(delaysFills) + Number(packsFills);
+  const options = readOptionsIn(args, false, newestLevel(), firstAt);
   if (typeof options === 'string') return options;
   const { keysAt, streams, most: countMax, blockMs } = options;
   if (streams > 1) return onlyOneFeed;
   const [stream, id] = [args.text(keysAt), args.text(keysAt + 1)];
-  const [begin, hasValues] = feedOf(stream)!;
+  const [begin, hasValues] = feedOf(stream) ?? ['', true];
+  if (delaysFills && hasValues) return onlyChangedKeys;
   const prefix = latin1Bytes(stream.slice(begin.length));
-  return { stream, id, blockMs, wanted: { prefix, database, hasValues, countMax } };
+  return {
+    stream,
+    id,
+    blockMs,
+    wanted: { prefix, database, hasValues, countMax, delaysFills, packsFills },
+  };
 }
 
 // Reply

@@ -72,6 +72,15 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
     removed(bytes, start, end, why, valueBytes) {
       for (const listener of listeners) listener.removed?.(bytes, start, end, why, valueBytes);
     },
+    filled() {
+      for (const listener of listeners) listener.filled?.();
+    },
+    invalidated(bytes, start, end, database) {
+      for (const listener of listeners) listener.invalidated?.(bytes, start, end, database);
+    },
+    fenced() {
+      for (const listener of listeners) listener.fenced?.();
+    },
     undoable(depth) {
       for (const listener of listeners) listener.undoable?.(depth);
     },

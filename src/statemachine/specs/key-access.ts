@@ -36,7 +36,9 @@ export function removeKey(context: ApplyContext, args: Args, index: number, slot
 
 /** Call when a command would have removed the key, had it existed. Older fills are refused then. */
 export function invalidateAbsent(context: ApplyContext, args: Args, index: number): void {
-  context.keyspace.invalidate(args.bytes, args.start(index), args.end(index), context.database);
+  const { keyspace, database } = context;
+  keyspace.invalidate(args.bytes, args.start(index), args.end(index), database);
+  keyspace.listener?.invalidated?.(args.bytes, args.start(index), args.end(index), database);
 }
 
 /** Removes a key, which may be absent. */

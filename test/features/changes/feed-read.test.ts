@@ -71,7 +71,14 @@ class Nodes {
   /** Starts a read at each node that waits for keys that nobody writes. */
   async waitForOthers(): Promise<void> {
     for (const { feed } of this.worlds) {
-      const wanted = { prefix: Buffer.from('other'), database, hasValues: false, countMax: 1 };
+      const wanted = {
+        prefix: Buffer.from('other'),
+        database,
+        delaysFills: false,
+        packsFills: false,
+        hasValues: false,
+        countMax: 1,
+      };
       const read = await feed.read(wanted, anybody, null);
       if (typeof read !== 'string') feed.resume(read);
     }
@@ -152,7 +159,14 @@ async function readOnce(
   id: string,
 ): Promise<Entry[]> {
   const countMax = draw.of([1, 2, 5, 1000]);
-  const wanted = { prefix: Buffer.from(prefix), database, hasValues: true, countMax };
+  const wanted = {
+    prefix: Buffer.from(prefix),
+    database,
+    delaysFills: false,
+    packsFills: false,
+    hasValues: true,
+    countMax,
+  };
   const read = await world.feed.read(wanted, anybody, placeOfId(id, 0) as FeedPlace);
   if (typeof read === 'string') return [];
   if (draw.below(2) === 0) read.endSoon();
@@ -244,7 +258,7 @@ it('the TTL of a current key is the remaining one, however old the newest entry 
   log.run('SET', 'k', 'v', 'PX', '60000');
   log.run('SET', 'late', 'v', 'PX', '5000');
   world.idleMs = 9000;
-  const wanted = { database, hasValues: true, countMax: 10 };
+  const wanted = { database, delaysFills: false, packsFills: false, hasValues: true, countMax: 10 };
   const ttlOf = async (name: string) => {
     const read = await feed.read({ ...wanted, prefix: Buffer.from(name) }, anybody, fromBegin);
     if (typeof read === 'string') throw new Error(read);
@@ -261,7 +275,14 @@ it('the TTL of a current key is the remaining one, however old the newest entry 
 it('a change costs only the reads that it concerns', async () => {
   const world = new FeedWorld();
   const readOf = async (prefix: string, from: FeedPlace | null = null) => {
-    const wanted = { prefix: Buffer.from(prefix), database, hasValues: false, countMax: 10 };
+    const wanted = {
+      prefix: Buffer.from(prefix),
+      database,
+      delaysFills: false,
+      packsFills: false,
+      hasValues: false,
+      countMax: 10,
+    };
     const read = (await world.feed.read(wanted, anybody, from)) as FeedRead;
     world.feed.resume(read);
     return read;

@@ -38,18 +38,19 @@ export interface ReadOptions {
 const onlyForGroups = (option: string) =>
   `ERR The ${option} option is only supported by XREADGROUP. You called XREAD instead.`;
 
-/** Returns an error text if the arguments are wrong. */
+/** Returns an error text if the arguments are wrong. The options begin at `firstAt`. */
 export function readOptionsIn(
   args: Args,
   isGroup: boolean,
   level = newestLevel(),
+  firstAt = 1,
 ): ReadOptions | string {
   let most = Number.POSITIVE_INFINITY;
   let blockMs: number | null = null;
   let groupAt = 0;
   let noAck = false;
   let claimMs: number | null = null;
-  for (let at = 1; at < args.count; at++) {
+  for (let at = firstAt; at < args.count; at++) {
     const more = args.count - 1 - at;
     if (more > 0 && args.is(at, 'BLOCK')) {
       blockMs = integerAt(args, ++at);

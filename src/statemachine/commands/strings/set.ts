@@ -153,6 +153,7 @@ function storeSet(context: ApplyContext, args: Args, options: StringOptions, slo
   if (unit !== null) {
     setExpiring(context, args, 1, 2, dueOf(context, args, expireAt, unit));
   } else setPair(context, args, 1, 2, keepTtl && slot !== ABSENT ? keyspace.deadline(slot) : 0);
+  if (options.positionAt !== 0 && slot === ABSENT) keyspace.listener?.filled?.();
   const stored = options.noEvict ? context.peek(args, 1) : ABSENT;
   if (stored !== ABSENT) keyspace.keepUntilDue(stored);
 }

@@ -46,6 +46,12 @@ export interface KeyListener {
   ): void;
   /** A new value replaces the whole value of a key. The event of the command follows. */
   overwritten?(key: Uint8Array, database: number, isOtherType: boolean): void;
+  /** The key of the last event was absent, and a guarded fill has stored it. */
+  filled?(): void;
+  /** A command would have removed this key, had it existed. No event follows. */
+  invalidated?(bytes: Uint8Array, start: number, end: number, database: number): void;
+  /** A fence has invalidated the absent keys under some prefix. No event follows. */
+  fenced?(): void;
   /** Names the fields of a hash that the event just reported is about. */
   fieldEvent?(name: string, key: Uint8Array, database: number, fields: readonly Uint8Array[]): void;
   /** A command has changed a consumer group, perhaps without an event. */

@@ -81,6 +81,7 @@ export const fenceSpec: WriteSpec = {
     noCheck,
     ({ keyspace }, args, reply) => {
       keyspace.history.fence(args.view(2));
+      keyspace.listener?.fenced?.();
       reply.ok();
     },
   ),

@@ -1,0 +1,35 @@
+/**
+ * Encodes a run of fills and evictions as one value. Every near cache gets each of them, and an
+ * entry of its own costs it several times as much. Each change has these fields, little-endian:
+ *
+ *   4 bytes   its index in the log, minus that of the first change
+ *   4 bytes   its number within that entry
+ *   4 bytes   twice the length of its key, plus 1 for an eviction
+ *   the key
+ */
+import { copyBytes } from '../../statemachine/api/bytes.js';
+import type { Position } from './change.js';
+import type { Cursor } from './change-ring.js';
+
+const headBytes = 12;
+
+export class PackedChanges {
+  bytes = Buffer.allocUnsafe(1024);
+  length = 0;
+  last: Position;
+
+  constructor(readonly first: Position) {
+    this.last = first;
+  }
+
+  add({ bytes, keyStart, keyBytes, isGone }: Cursor, position: Position): void {
+    const at = this.length;
+    this.length += headBytes + keyBytes;
+    if (this.length > this.bytes.length) this.bytes = Buffer.concat([this.bytes], 2 * this.length);
+    this.bytes.writeUInt32LE(position.index - this.first.index, at);
+    this.bytes.writeUInt32LE(position.place, at + 4);
+    this.bytes.writeUInt32LE(2 * keyBytes + Number(isGone), at + 8);
+    copyBytes(this.bytes, at + headBytes, bytes, keyStart, keyStart + keyBytes);
+    this.last = position;
+  }
+}
