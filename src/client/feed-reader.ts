@@ -9,6 +9,7 @@
  * too long is closed, and the next one goes to another node.
  */
 import { elapsedMs } from './clock.js';
+import { isTooNew } from './connect/outcome.js';
 import {
   type Command,
   codeOf,
@@ -67,6 +68,8 @@ export interface FeedOptions {
    * together.
    */
   readonly restMs: number;
+  /** Lets fills and evictions wait for another change, at most for `idleMs`. */
+  readonly delaysFills?: boolean;
 }
 
 interface Request {
@@ -107,6 +110,8 @@ export class FeedReader {
   private failures = 0;
   /** True if the last connection was closed because it was silent. */
   private wasSilent = false;
+  /** False if that is not wanted, or the node of the connection is too old for it. */
+  private delaysFills = false;
   private connection: OwnConnection | null = null;
   /** The next request if it was already sent while the current answer is processed. */
   private nextQuestion: Request | null = null;
@@ -135,9 +140,10 @@ export class FeedReader {
    * Builds the request for the entries after `id`. `blockMs` is how long the server may wait for a
    * change, or null to answer at once.
    */
-  static command(stream: Buffer, id: string, blockMs: number | null): Command {
+  static command(stream: Buffer, id: string, blockMs: number | null, delaysFills = false): Command {
+    const delay = delaysFills && blockMs !== null ? ['DELAYFILLS', 'PACKED'] : [];
     const block = blockMs === null ? [] : ['BLOCK', String(blockMs)];
-    return ['XREAD', 'COUNT', String(entriesMax), ...block, 'STREAMS', stream, id];
+    return ['XREAD', ...delay, 'COUNT', String(entriesMax), ...block, 'STREAMS', stream, id];
   }
 
   private async run(): Promise<void> {
@@ -164,6 +170,7 @@ export class FeedReader {
     const connection = driver.open(address, Math.ceil(silenceMs));
     this.connection = connection;
     this.wasSilent = false;
+    this.delaysFills = this.options.delaysFills === true;
     try {
       // The first request does not block, so that its answer proves the state at once.
       await this.read(connection, null);
@@ -184,9 +191,11 @@ export class FeedReader {
     this.nextQuestion = null;
     const reply = await answer.catch((error: unknown) => {
       if (codeOf(error) === 'TOOOLD' && this.next !== from) return 'TOOOLD';
-      throw error;
+      if (!this.delaysFills || !isTooNew(error)) throw error;
+      this.delaysFills = false;
+      return noReply;
     });
-    if (this.isClosed) return;
+    if (this.isClosed || reply === noReply) return;
     if (reply === 'TOOOLD') {
       this.next = from;
       return this.user.restart();
@@ -217,7 +226,7 @@ export class FeedReader {
 
   private request(connection: OwnConnection, blockMs: number | null): Request {
     const sentAtMs = elapsedMs();
-    const command = FeedReader.command(this.options.stream, this.next, blockMs);
+    const command = FeedReader.command(this.options.stream, this.next, blockMs, this.delaysFills);
     const answer = this.ask(connection, command);
     // Avoids an unhandled rejection if the connection is closed before the answer is awaited.
     answer.catch(() => {});
@@ -241,7 +250,7 @@ export class FeedReader {
    * cluster.
    */
   private measureLag(received: readonly FeedEntry[]): void {
-    const [first, last] = [received[0]!, received.at(-1)!];
+    const [first, last] = [received.find(({ packed }) => packed === null)!, received.at(-1)!];
     if (first === last || first.timeMs === null || last.timeMs === null) return;
     const ms = Math.max(0, last.timeMs - first.timeMs);
     this.lagMs = this.lagMs === null ? ms : this.lagMs + (ms - this.lagMs) / 10;

@@ -14,7 +14,7 @@ export class Keyspace {
   readonly fills: FillSupport;
   /** The time limit of one command in ms. */
   readonly timeoutMs: number;
-  private readonly prefixBytes: number;
+  readonly prefixBytes: number;
 
   constructor(
     private readonly sender: CommandSender,
@@ -61,7 +61,11 @@ export class Keyspace {
 
   /** Reverses fullKey(). */
   keyOf(fullKey: Buffer): string {
-    const key = fullKey.toString('utf8', this.prefixBytes);
+    return this.bareKey(fullKey.toString('utf8', this.prefixBytes));
+  }
+
+  /** Does the same for a key whose prefix is cut off already. */
+  bareKey(key: string): string {
     if (!this.directory.isSharded || !isOwnKey(key)) return key;
     const bare = key.replace(/^\0\{\d+\}|\0\{\d+\}$/, '');
     return this.fullKey(bare) === this.prefix + key ? bare : key;

@@ -69,3 +69,8 @@ export function atLeast1(count: number, name: string): number {
   if (Number.isFinite(count) && count >= 1) return Math.floor(count);
   throw new RangeError(`${name} must be a number of at least 1: ${count}`);
 }
+
+export function checkBoolean(value: boolean, name: string): boolean {
+  if (typeof value === 'boolean') return value;
+  throw new TypeError(`${name} must be true or false: ${String(value)}`);
+}

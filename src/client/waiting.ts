@@ -18,13 +18,52 @@ export function pause(ms: number, keepsProcess = true): Promise<void> {
 export function orAborted<T>(value: Promise<T>, signal: AbortSignal | null): Promise<T> {
   if (signal === null) return value;
   return new Promise((resolve, reject) => {
-    const abort = () => reject(signal.reason);
     // In both cases a later rejection of the value is handled below.
-    if (signal.aborted) abort();
-    else signal.addEventListener('abort', abort, { once: true });
-    const end = () => signal.removeEventListener('abort', abort);
-    value.then(resolve, reject).finally(end);
+    const waiters = signal.aborted ? null : waitersOf(signal).add(reject);
+    if (waiters === null) reject(signal.reason);
+    value.then(
+      (result) => {
+        waiters?.delete(reject);
+        resolve(result);
+      },
+      (error: unknown) => {
+        waiters?.delete(reject);
+        reject(error);
+      },
+    );
   });
+}
+
+/**
+ * All waits for a signal share one listener. Node.js warns of many listeners, and adding one takes
+ * time for each of the others.
+ */
+class Waiters {
+  private readonly rejects = new Set<(reason: unknown) => void>();
+
+  constructor(private readonly signal: AbortSignal) {}
+
+  add(reject: (reason: unknown) => void): this {
+    if (this.rejects.size === 0) this.signal.addEventListener('abort', this, { once: true });
+    this.rejects.add(reject);
+    return this;
+  }
+
+  delete(reject: (reason: unknown) => void): void {
+    this.rejects.delete(reject);
+    if (this.rejects.size === 0) this.signal.removeEventListener('abort', this);
+  }
+
+  handleEvent(): void {
+    for (const reject of this.rejects) reject(this.signal.reason);
+  }
+}
+
+const waitersBySignal = new WeakMap<AbortSignal, Waiters>();
+
+function waitersOf(signal: AbortSignal): Waiters {
+  if (!waitersBySignal.has(signal)) waitersBySignal.set(signal, new Waiters(signal));
+  return waitersBySignal.get(signal)!;
 }
 
 /**

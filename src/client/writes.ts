@@ -21,13 +21,19 @@ export interface EntryOptions<T = unknown> {
    */
   readonly ttl?: Duration | ((value: T) => Duration | undefined);
   /**
+   * The largest share, from 0 to below 1, by which the TTL is shortened at random, so that values
+   * that were stored together do not expire together. By default the `jitter` of the near cache
+   * applies, or 0.
+   */
+  readonly jitter?: number;
+  /**
    * The tags of the value. `invalidateTags` deletes all values that have a given tag. By default
    * the `tags` of the near cache apply, or none.
    */
   readonly tags?: readonly string[];
 }
 
-export const entryOptions = ['ttl', 'tags'] as const satisfies (keyof EntryOptions)[];
+export const entryOptions = ['ttl', 'jitter', 'tags'] as const satisfies (keyof EntryOptions)[];
 const entryOptionsSet: ReadonlySet<string> = new Set(entryOptions);
 
 /** The TTL in ms, or null for no expiry, or a function that computes it from the value. */
@@ -36,6 +42,7 @@ export type Ttl = number | null | ((value: unknown) => number | null);
 /** The TTL and the tags of values in the cluster. */
 export interface Expiry {
   readonly ttl: Ttl;
+  readonly jitter: number;
   readonly tags: readonly string[];
 }
 
@@ -211,7 +218,7 @@ export class Writes<T> {
 
 /** The number of keys that one SCAN examines. */
 const scanCount = '1000';
-const noExpiry: Expiry = { ttl: null, tags: [] };
+const noExpiry: Expiry = { ttl: null, jitter: 0, tags: [] };
 
 /** Parses the options of a write. `caller` is the function that got them, for errors. */
 export function parseEntryOptions<T>(
@@ -224,11 +231,17 @@ export function parseEntryOptions<T>(
 }
 
 /** Returns the TTL and tags of the options. `usual` applies where an option is missing. */
-export function expiryOf<T>({ ttl, tags }: EntryOptions<T>, usual: Expiry): Expiry {
+export function expiryOf<T>(options: EntryOptions<T>, usual: Expiry): Expiry {
+  const { ttl, jitter = usual.jitter, tags } = options;
+  if (typeof jitter !== 'number' || !(jitter >= 0 && jitter < 1)) {
+    throw new RangeError(
+      `jitter must be a share from 0 to below 1, such as 0.1: ${String(jitter)}`,
+    );
+  }
   if (tags !== undefined && !Array.isArray(tags)) {
     throw new TypeError(`tags must be a list: use ['${String(tags)}']`);
   }
-  return { ttl: ttlOf(ttl, usual.ttl), tags: tags ?? usual.tags };
+  return { ttl: ttlOf(ttl, usual.ttl), jitter, tags: tags ?? usual.tags };
 }
 
 function ttlOf<T>(ttl: EntryOptions<T>['ttl'], usual: Ttl): Ttl {
@@ -240,14 +253,22 @@ function ttlOf<T>(ttl: EntryOptions<T>['ttl'], usual: Ttl): Ttl {
   };
 }
 
-export function ttlMsFor(ttl: Ttl, value: unknown): number | null {
+function ttlMsFor(ttl: Ttl, value: unknown): number | null {
   return typeof ttl === 'function' ? ttl(value) : ttl;
 }
 
 /** Returns the TTL in the cluster of a value that may be returned for `staleMs` after its `ttl`. */
-export function storedMsFor(ttl: Ttl, staleMs: number, value: unknown): number | null {
+export function storedMsFor(
+  { ttl, jitter }: Pick<Expiry, 'ttl' | 'jitter'>,
+  staleMs: number,
+  value: unknown,
+): number | null {
   const ttlMs = ttlMsFor(ttl, value);
-  return ttlMs === null ? null : ttlMs + staleMs;
+  return ttlMs === null ? null : withJitter(ttlMs, jitter) + staleMs;
+}
+
+export function withJitter(ttlMs: number, jitter: number): number {
+  return jitter === 0 ? ttlMs : Math.ceil(ttlMs * (1 - jitter * Math.random()));
 }
 
 export function expiryArguments(ttlMs: number | null): string[] {

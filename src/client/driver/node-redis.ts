@@ -164,7 +164,8 @@ function singleConnection(
       reconnectStrategy: false,
       socketTimeout: undefined,
     },
-    commandOptions: undefined,
+    // The users of the connection have time limits of their own.
+    commandOptions: { timeout: undefined },
     clientSideCache: undefined,
     emitInvalidate: false,
     maintNotifications: 'disabled',

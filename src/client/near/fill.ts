@@ -11,7 +11,7 @@ import { TgcacheError } from '../errors.js';
 import { parseReadPosition } from '../log-position.js';
 import { slotOf } from '../shards/hash-slots.js';
 import { loadKey, missKey, noValueMarker, tagKey, type Versions, withTags } from '../tagged.js';
-import { expiryArguments } from '../writes.js';
+import { expiryArguments, withJitter } from '../writes.js';
 import type { Lease } from './lease.js';
 import type { NearStore, ReadValue } from './near-store.js';
 import type { LoadPlan } from './options.js';
@@ -25,6 +25,11 @@ export class Fill<T> {
   private position: string;
   /** The same for the note that there is nothing to load. Null if its key has changed. */
   private notePosition: string | null;
+  readonly needsLease: boolean;
+  /** The keys of the versions that the fill names. */
+  private readonly versionKeys: readonly string[];
+  /** The value that was read may have other tags than this load. Each of them outdates the read. */
+  private readonly tagKeys: readonly string[];
 
   private constructor(
     private readonly store: NearStore<T>,
@@ -39,6 +44,13 @@ export class Fill<T> {
   ) {
     this.position = found.answer.positionTextOf(key);
     this.notePosition = this.position;
+    this.needsLease = guardKey === loadKey(key);
+    const ofTags = plan.tags.map(tagKey);
+    this.versionKeys = guardKey === null || this.needsLease ? ofTags : [guardKey, ...ofTags];
+    this.tagKeys =
+      found.versions.size === 0
+        ? ofTags
+        : Array.from(new Set([...plan.tags, ...found.versions.keys()]), tagKey);
   }
 
   static async read<T>(
@@ -48,25 +60,21 @@ export class Fill<T> {
     watch: Watch,
   ): Promise<Fill<T>> {
     const { keyspace } = store;
-    await keyspace.directory.known();
+    if (!keyspace.directory.wasAnswered) await keyspace.directory.known();
     const common = keyspace.guardKeyOf(key);
     const isGuarded = await keyspace.fills.isAvailableFor(keyspace.fullKey(common));
     const guardKey = isGuarded && !plan.isShared && !plan.keepsLeases ? common : loadKey(key);
-    const wanted = { tags: plan.tags, withExpiry: plan.staleMs > 0 };
+    const [tags, withExpiry] = [plan.tags, plan.staleMs > 0];
     try {
-      const all = { ...wanted, withMiss: plan.missMs !== null, ownKeys: [guardKey] };
+      const all = { tags, withExpiry, withMiss: plan.missMs !== null, ownKeys: [guardKey] };
       const found = await store.readWatched(key, all, watch);
       return new Fill(store, key, plan, watch, found, isGuarded, guardKey);
     } catch (error) {
       if (!isRefused(error)) throw error;
-      const found = await store.readWatched(key, wanted, watch);
+      const found = await store.readWatched(key, { tags, withExpiry }, watch);
       if (found.value === undefined) store.trouble(error as Error);
       return new Fill(store, key, plan, watch, found, false, null);
     }
-  }
-
-  get needsLease(): boolean {
-    return this.guardKey === loadKey(this.key);
   }
 
   /** The value of the guard, or null if it was absent. */
@@ -76,7 +84,10 @@ export class Fill<T> {
 
   /** True if the feed has reported a change that outdates the read. */
   get hasChanged(): boolean {
-    return [this.key, ...this.versionKeys, ...this.tagKeys].some((key) => this.hasKeyChanged(key));
+    const hasChanged = (key: string) => this.hasKeyChanged(key);
+    return (
+      hasChanged(this.key) || this.versionKeys.some(hasChanged) || this.tagKeys.some(hasChanged)
+    );
   }
 
   hasKeyChanged(key: string): boolean {
@@ -137,12 +148,15 @@ export class Fill<T> {
     const [reply] = await Promise.all([
       stored.catch((error) => this.explain(error)),
       store.tags.extendAll(versions, ttlMs),
+      // The feeds delay a fill, so the end of the lease must come with it to wake the waiters.
+      this.isGuarded ? lease?.release() : null,
     ]);
     if (reply === null) return;
     const { answer } = found;
     if (this.isGuarded) {
       const { shard } = answer.positionOf(key);
-      const position = { ...parseReadPosition(String(reply)).position, shard };
+      const { index, nth } = parseReadPosition(String(reply)).position;
+      const position = { index, nth, shard };
       store.filled(
         key,
         { value, raw, versions, dueMs, isMissing: false, answer, position },
@@ -160,7 +174,8 @@ export class Fill<T> {
   async storeNothing(): Promise<void> {
     const { store, key, versions, notePosition } = this;
     const { raw } = this.found;
-    const { missMs } = this.plan;
+    const missMs =
+      this.plan.missMs === null ? null : withJitter(this.plan.missMs, this.plan.jitter);
     const writes: Promise<unknown>[] = [];
     if (raw !== null) {
       const condition = this.isGuarded ? ['IFUNCHANGED', this.position] : ['IFEQ', raw];
@@ -176,16 +191,6 @@ export class Fill<T> {
     }
     await Promise.all(writes);
     if (raw !== null) store.forget(key);
-  }
-
-  private get versionKeys(): readonly string[] {
-    const ofTags = this.plan.tags.map(tagKey);
-    return this.guardKey === null || this.needsLease ? ofTags : [this.guardKey, ...ofTags];
-  }
-
-  /** The value that was read may have other tags than this load. Each of them outdates the read. */
-  private get tagKeys(): readonly string[] {
-    return Array.from(new Set([...this.plan.tags, ...this.found.versions.keys()]), tagKey);
   }
 
   private get versions(): Versions {
@@ -208,15 +213,12 @@ export class Fill<T> {
   private condition(position: string): readonly string[] {
     const { fullKey, directory } = this.store.keyspace;
     const ownerOf = (key: string) => directory.ownerOf(slotOf(fullKey(key)));
-    const ofTags = this.tagKeys.filter(
-      (key) => !directory.isSharded || ownerOf(key) === ownerOf(this.key),
-    );
-    const guards = [this.guardKey!, ...ofTags].flatMap((key) => [
-      'GUARD',
-      fullKey(key),
-      this.textOf(key)!,
-    ]);
-    return ['IFUNCHANGED', position, ...guards];
+    const words = ['IFUNCHANGED', position, 'GUARD', fullKey(this.guardKey!), this.guard!];
+    for (const key of this.tagKeys) {
+      if (directory.isSharded && ownerOf(key) !== ownerOf(this.key)) continue;
+      words.push('GUARD', fullKey(key), this.textOf(key)!);
+    }
+    return words;
   }
 
   private set(

@@ -35,6 +35,7 @@ export class Lease {
   private readonly ttlMs: number;
   /** The last attempt to take it. Null if the cluster certainly does not have this token. */
   private attempt: Promise<unknown> | null = null;
+  private releasing: Promise<unknown> = Promise.resolve();
   private renewing: NodeJS.Timeout | undefined;
 
   constructor(
@@ -64,13 +65,13 @@ export class Lease {
   }
 
   /** Ends the lease if it has this token, also if the answer to take() is late or lost. */
-  async release(): Promise<void> {
+  release(): Promise<unknown> {
     const { attempt } = this;
     clearInterval(this.renewing);
     this.attempt = null;
-    if (attempt === null) return;
-    await Promise.allSettled([attempt]);
-    await this.keyspace.write(['DELEX', this.fullKey, 'IFEQ', this.token]);
+    const end = () => this.keyspace.write(['DELEX', this.fullKey, 'IFEQ', this.token]);
+    if (attempt !== null) this.releasing = attempt.then(end, end);
+    return this.releasing;
   }
 
   /** Stores a value without a guarded fill, in place of `old`, which is null if there was none. */

@@ -5,35 +5,33 @@
  *   missing, it writes that and reads again.
  * - `waiting`: another process has the lease. After each change it is `reading` again.
  * - `loading`: the loader runs. Reads confirm regularly that nothing has invalidated the key.
+ * - `queued`: with `backgroundStore`, its callers have the result, which waits for other fills.
  * - `storing`: the result is on its way to the cluster, which may refuse it.
  * - `ended`: it has a result, has failed or was aborted. Its lease is released in any case.
  *
  * Without the cluster it goes from `reading` to `loading`, and stores nothing.
  */
 import { elapsedMs } from '../clock.js';
-import { TgcacheError } from '../errors.js';
 import { loadKey, noValueMarker, tagKey } from '../tagged.js';
-import { orAborted, orAfter } from '../waiting.js';
-import { storedMsFor } from '../writes.js';
+import { orAfter } from '../waiting.js';
+import { storedMsFor, withJitter } from '../writes.js';
 import { Fill } from './fill.js';
+import type { FillQueue } from './fill-queue.js';
 import { Lease } from './lease.js';
+import { loadTimeout, type Source } from './loader-calls.js';
 import type { NearStore, ReadValue } from './near-store.js';
 import type { LoadPlan } from './options.js';
 import type { Patience } from './patience.js';
+import { Stop } from './stop.js';
 import type { Watch } from './watches.js';
 
-type State = 'reading' | 'waiting' | 'loading' | 'storing' | 'ended';
-
-/**
- * A function that loads the value of a key. Its signal is aborted when no caller waits any more.
- */
-export type Loader<T> = (signal: AbortSignal) => Promise<T> | T;
+type State = 'reading' | 'waiting' | 'loading' | 'queued' | 'storing' | 'ended';
 
 export interface LoadParts<T> {
   readonly store: NearStore<T>;
   readonly patience: Patience;
   readonly encode: (value: T) => Buffer;
-  readonly onLoad: () => void;
+  readonly queue: FillQueue;
   /** Returns true if the loader of this key has just failed, so that a stale value will do. */
   readonly isSpared: (key: string) => boolean;
 }
@@ -56,10 +54,14 @@ export class Load<T> {
   readonly read = new Milestone();
   /** Resolves when a loader runs, here or in another process. `hardTimeout` counts from then. */
   readonly begun = new Milestone();
+  /** Resolves when the result is queued, or the load has ended. */
+  readonly answered = new Milestone();
+  /** True once callers may have the result although it is not stored. */
+  isInBackground = false;
   /** Resolves when the load has left nothing behind in the cluster. */
   readonly released: Promise<void>;
   private state: State = 'reading';
-  private readonly controller = new AbortController();
+  private readonly stop = new Stop();
   private callers = 0;
   private watch: Watch;
   /** The newest read. Null before the first one, and if the cluster has not answered. */
@@ -73,7 +75,7 @@ export class Load<T> {
   constructor(
     private readonly parts: LoadParts<T>,
     private readonly key: string,
-    private readonly loader: Loader<T | undefined>,
+    private readonly source: Source<T>,
     private readonly plan: LoadPlan,
   ) {
     this.watch = this.newWatch();
@@ -86,11 +88,13 @@ export class Load<T> {
     return this.fill?.found ?? null;
   }
 
-  /** Returns false if new callers need another load, as far as this process knows. */
-  takesCallers(): boolean {
-    if (this.state === 'ended' || this.controller.signal.aborted) return false;
+  /** Returns false if a new caller needs another load, as far as this process knows. */
+  takesCaller(plan: LoadPlan): boolean {
+    if (this.isInBackground && this.isUnwantedBy(plan)) return false;
+    if (this.state === 'ended' || this.stop.isStopped) return false;
     const { isWritten } = this.watch;
-    if (this.state === 'loading' && (isWritten || this.fill?.hasChanged)) this.invalidate();
+    const isUnsent = this.state === 'loading' || this.state === 'queued';
+    if (isUnsent && (isWritten || this.fill?.hasChanged)) this.invalidate();
     return !isWritten && !this.isInvalidated;
   }
 
@@ -98,18 +102,19 @@ export class Load<T> {
     this.callers++;
   }
 
-  leave(): void {
-    if (--this.callers === 0 && this.loaded === null) this.abort(undefined);
+  /** The last caller aborts the loader, with its own reason if it has one. */
+  leave(reason: unknown): void {
+    if (--this.callers === 0 && this.loaded === null) this.abort(reason);
   }
 
   abort(reason: unknown): void {
-    if (this.state !== 'ended') this.controller.abort(reason);
+    if (this.state !== 'ended') this.stop.stop(reason);
   }
 
   /** Returns false if the loader runs, and may lack an invalidation from before this time. */
   async confirmSince(sinceMs: number): Promise<boolean> {
     while (this.state === 'loading' && this.provenAtMs < sinceMs) {
-      if (!(await orAborted(this.confirm(), this.controller.signal))) return false;
+      if (!(await this.stop.race(this.confirm()))) return false;
     }
     return true;
   }
@@ -124,6 +129,7 @@ export class Load<T> {
       this.watch.close();
       this.read.reach();
       this.begun.reach();
+      this.answered.reach();
     }
   }
 
@@ -173,26 +179,23 @@ export class Load<T> {
     if (guard === lease.token || !this.plan.isShared) return 'ready';
     this.begin('waiting');
     const change = new Milestone();
-    this.watch.onChange = change.reach;
+    this.watch.onChange = () => change.reach();
     if (fill.hasChanged || fill.hasKeyChanged(loadKey(this.key))) change.reach();
-    await orAborted(orAfter(change.reached, retryMs, undefined), this.controller.signal);
+    await this.stop.race(orAfter(change.reached, retryMs, undefined));
     return 'waited';
   }
 
   private callLoader(): Promise<T | undefined> {
-    const { fill, loader } = this;
-    const { signal } = this.controller;
+    const { fill } = this;
     const { trouble } = this.parts.store;
-    signal.throwIfAborted();
+    this.stop.throwIfStopped();
     this.begin('loading');
     if (fill !== null && this.mayStore) {
       if (fill.needsLease) this.lease!.keep(fill.guard!, trouble);
       fill.extendVersions().catch(trouble);
       this.confirmTimer = setInterval(() => void this.confirm(), confirmEveryMs).unref();
     }
-    this.parts.onLoad();
-    // A loader that ignores the signal would otherwise keep its lease forever.
-    return orAborted(Promise.resolve(loader(signal)), signal);
+    return this.source.load(this.key, this.stop);
   }
 
   /**
@@ -200,20 +203,49 @@ export class Load<T> {
    */
   private async store(given: T | undefined): Promise<T | undefined> {
     const { key, plan, parts } = this;
-    const fill = this.mayStore && !this.fill!.hasChanged ? this.fill : null;
-    this.state = 'storing';
     clearInterval(this.confirmTimer);
     if (given === undefined) {
       this.loaded = { value: undefined };
-      if (fill !== null) await this.ask(() => fill.storeNothing());
+      await this.send(0, (fill) => fill.storeNothing());
       return undefined;
     }
     const bytes = parts.encode(given);
     const value = parts.store.decode(key, bytes);
-    const ttlMs = isMiss(given, plan) ? plan.missMs : storedMsFor(plan.ttl, plan.staleMs, given);
+    const ttlMs = isMiss(given, plan)
+      ? withJitter(plan.missMs!, plan.jitter)
+      : storedMsFor(plan, plan.staleMs, given);
     this.loaded = { value };
-    if (fill !== null) await this.ask(() => fill.storeValue(value, bytes, ttlMs, this.lease));
+    await this.send(bytes.length, (fill) => fill.storeValue(value, bytes, ttlMs, this.lease));
     return value;
+  }
+
+  private send(bytes: number, write: (fill: Fill<T>) => Promise<void>): Promise<unknown> | null {
+    const { fill, plan } = this;
+    const { queue, patience, store } = this.parts;
+    const isCurrent = () => this.mayStore && !fill!.hasChanged;
+    if (fill === null || !isCurrent()) return null;
+    this.stop.throwIfStopped();
+    const sendNow = () => {
+      this.state = 'storing';
+      return patience.ask(() => write(fill));
+    };
+    const sendLater = async () => isCurrent() && !this.watch.isWritten && sendNow();
+    const mayWait = plan.storesInBackground && !this.isUnwantedBy(plan);
+    const queued = mayWait ? queue.add(bytes, sendLater) : null;
+    if (queued === null) return this.stop.race(sendNow());
+    this.state = 'queued';
+    this.isInBackground = true;
+    // The near cache still has the miss, or the stale value.
+    store.forget(this.key);
+    // Other processes may be waiting for the lease.
+    if (fill.needsLease) queue.flush();
+    this.answered.reach();
+    return this.stop.race(queued);
+  }
+
+  /** Without `missTtl`, a missing row must be looked for again, even a moment later. */
+  private isUnwantedBy({ missMs }: LoadPlan): boolean {
+    return missMs === null && this.loaded!.value === undefined;
   }
 
   private begin(state: 'waiting' | 'loading'): void {
@@ -221,7 +253,7 @@ export class Load<T> {
     this.state = state;
     if (!this.begun.isReached && hardTimeoutMs !== null) {
       void orAfter(this.released, hardTimeoutMs, undefined).then(() => {
-        const isLate = this.state !== 'storing' && this.state !== 'ended';
+        const isLate = this.loaded === null && this.state !== 'ended';
         if (isLate) this.abort(loadTimeout(this.key, hardTimeoutMs));
       });
     }
@@ -260,9 +292,8 @@ export class Load<T> {
   }
 
   private ask<Result>(send: () => Promise<Result>): Promise<Result | null> {
-    const { signal } = this.controller;
-    signal.throwIfAborted();
-    return orAborted(this.parts.patience.ask(send), signal);
+    this.stop.throwIfStopped();
+    return this.stop.race(this.parts.patience.ask(send));
   }
 
   private newWatch(): Watch {
@@ -274,19 +305,15 @@ export class Load<T> {
 
 class Milestone {
   isReached = false;
-  private resolve = () => {};
+  private resolve!: () => void;
   readonly reached = new Promise<void>((resolve) => {
     this.resolve = resolve;
   });
 
-  readonly reach = (): void => {
+  reach(): void {
     this.isReached = true;
     this.resolve();
-  };
-}
-
-export function loadTimeout(key: string, ms: number): TgcacheError {
-  return new TgcacheError('LOAD_TIMEOUT', `the loader of ${key} took longer than ${ms} ms`);
+  }
 }
 
 /** Returns true if this is a value, or a cached miss, that need not be loaded again yet. */

@@ -7,11 +7,13 @@ import { elapsedMs } from '../clock.js';
 import { checkName } from '../names.js';
 import { orAborted, orAfter } from '../waiting.js';
 import type { Entry } from './entry.js';
-import { isAnswer, Load, type Loader, type LoadParts, loadTimeout } from './load.js';
+import { FillQueue } from './fill-queue.js';
+import { isAnswer, Load, type LoadParts } from './load.js';
+import { isLoadTimeout, loadTimeout, type Source } from './loader-calls.js';
 import type { LoadPlan } from './options.js';
 import { Patience } from './patience.js';
 
-export interface LoadsParts<T> extends Pick<LoadParts<T>, 'store' | 'encode' | 'onLoad'> {
+export interface LoadsParts<T> extends Pick<LoadParts<T>, 'store' | 'encode'> {
   readonly onStale: () => void;
   /** Called with the error of a loader whose callers got an old value. */
   readonly onLoaderError: (error: Error) => void;
@@ -26,7 +28,7 @@ const timedOut = Symbol('timed out');
 
 interface Call<T> {
   readonly key: string;
-  readonly loader: Loader<T | undefined>;
+  readonly source: Source<T>;
   readonly plan: LoadPlan;
   /** The result must include all invalidations that were acknowledged by this time. */
   readonly sinceMs: number;
@@ -42,17 +44,23 @@ export class Loads<T> {
   private readonly newest = new Map<string, Load<T>>();
   private readonly all = new Set<Load<T>>();
   private readonly sparedUntilMs = new Map<string, number>();
+  private readonly queue = new FillQueue();
   private closedBy: Error | null = null;
 
   constructor(private readonly parts: LoadsParts<T>) {
     const patience = new Patience(parts.store);
-    this.loadParts = { ...parts, patience, isSpared: (key) => this.isSpared(key) };
+    this.loadParts = {
+      ...parts,
+      patience,
+      queue: this.queue,
+      isSpared: (key) => this.isSpared(key),
+    };
   }
 
   /** `near` is the entry of the key, if it has one within `maxStaleness`. */
   get(
     key: string,
-    loader: Loader<T | undefined>,
+    source: Source<T>,
     plan: LoadPlan,
     near: Entry | undefined,
   ): Promise<T | undefined> {
@@ -62,25 +70,32 @@ export class Loads<T> {
     for (const tag of plan.tags) checkName(tag, 'tag');
     const nowMs = elapsedMs();
     const sinceMs = nowMs - this.parts.store.promiseMs;
-    const call = { key, loader, plan, sinceMs, isRefresh: false, dueMs: null };
+    const call = { key, source, plan, sinceMs, isRefresh: false, dueMs: null };
     const isStale = near?.value !== undefined && nowMs < near.dueMs;
     return isStale
       ? this.newOrOld(call, near.value as T, null)
       : this.follow(call, this.loadFor(call));
   }
 
-  /** Ends all loads. Resolves when their leases are released. */
-  close(reason: Error): Promise<unknown> {
-    this.closedBy = reason;
-    for (const load of this.all) load.abort(reason);
-    return Promise.all([...this.all].map(({ released }) => released));
+  /** Call before a read. It must follow the fill of a value that callers already have. */
+  storeNow(key: string): void {
+    if (this.newest.get(key)?.isInBackground) this.queue.flush();
   }
 
-  private loadFor({ key, loader, plan }: Call<T>): Load<T> {
+  /** Ends all loads. Resolves when queued fills are stored and leases are released. */
+  close(reason: Error): Promise<unknown> {
+    this.closedBy = reason;
+    this.queue.flush();
+    for (const load of this.all) load.abort(reason);
+    return Promise.all([this.queue.ended(), ...Array.from(this.all, ({ released }) => released)]);
+  }
+
+  private loadFor({ key, source, plan }: Call<T>): Load<T> {
     if (this.closedBy !== null) throw this.closedBy;
     const running = this.newest.get(key);
-    if (running?.takesCallers()) return running;
-    const load = new Load(this.loadParts, key, loader, plan);
+    if (running?.takesCaller(plan)) return running;
+    const load = new Load(this.loadParts, key, source, plan);
+    source.expect?.(load.begun.reached);
     this.newest.set(key, load);
     this.all.add(load);
     void load.released.then(() => {
@@ -101,10 +116,12 @@ export class Loads<T> {
     for (let load = first; ; load = this.loadFor(call)) {
       load.enter();
       load.isRefresh ||= isRefresh;
+      let timeout: unknown;
       try {
         await orAborted(load.read.reached, signal);
         if (load.provenAtMs >= sinceMs || (await orAborted(load.confirmSince(sinceMs), signal))) {
-          const { found } = load;
+          // A stale value must not follow the new one.
+          const found = load.isInBackground ? null : load.found;
           if (!isRefresh && found?.value !== undefined && load.provenAtMs >= sinceMs) {
             if (isAnswer(found, plan)) return found.value;
             // A load without `staleFor` has not asked how old the value is.
@@ -115,19 +132,30 @@ export class Loads<T> {
           if (load.provenAtMs >= sinceMs && !isUnwantedMiss) return value;
         }
         this.retire(call.key, load);
+      } catch (error) {
+        if (isLoadTimeout(error)) timeout = error;
+        throw error;
       } finally {
-        load.leave();
+        load.leave(timeout);
       }
     }
   }
 
+  /** A call for which the result is too old waits for the fill, which its next read finds. */
+  private resultOf({ plan, sinceMs }: Call<T>, load: Load<T>): Promise<T | undefined> {
+    if (!plan.storesInBackground) return load.result;
+    return load.answered.reached.then(() =>
+      load.isInBackground && load.provenAtMs >= sinceMs ? load.loaded!.value : load.result,
+    );
+  }
+
   private async resultInTime(call: Call<T>, load: Load<T>): Promise<T | undefined> {
     const { hardTimeoutMs } = call.plan;
-    if (hardTimeoutMs === null) return load.result;
+    if (hardTimeoutMs === null) return this.resultOf(call, load);
     await load.begun.reached;
     call.dueMs ??= elapsedMs() + hardTimeoutMs;
     const leftMs = Math.max(1, Math.ceil(call.dueMs - elapsedMs()));
-    const value = await orAfter(load.result, leftMs, timedOut);
+    const value = await orAfter(this.resultOf(call, load), leftMs, timedOut);
     if (value !== timedOut) return value;
     if (load.loaded !== null) return load.loaded.value;
     throw loadTimeout(call.key, hardTimeoutMs);
@@ -156,7 +184,8 @@ export class Loads<T> {
       if (this.closedBy !== null || this.isSpared(call.key)) return timedOut;
       if (this.sparedUntilMs.size >= sparedMax) this.sparedUntilMs.clear();
       this.sparedUntilMs.set(call.key, elapsedMs() + sparedMs);
-      this.parts.onLoaderError(error as Error);
+      if (!call.source.isReported) this.parts.onLoaderError(error as Error);
+      call.source.isReported = true;
       return timedOut;
     }
   }

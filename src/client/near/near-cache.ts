@@ -11,12 +11,15 @@ import { notifySafely } from '../listeners.js';
 import { checkName } from '../names.js';
 import { orAfter } from '../waiting.js';
 import { type EntryOptions, parseEntryOptions, storedMsFor, Writes } from '../writes.js';
+import { type BatchLoader, BatchSource } from './batch-source.js';
 import type { Entry } from './entry.js';
-import { isAnswer, type Loader } from './load.js';
+import { isAnswer } from './load.js';
+import { callLoader, type Loader, type Source } from './loader-calls.js';
 import { Loads } from './loads.js';
 import { checksPerPromise, NearStore } from './near-store.js';
 import {
   type LoadOptions,
+  type LoadPlan,
   loadPlanOf,
   type NearCacheOptions,
   type Plan,
@@ -32,6 +35,10 @@ export interface NearCacheStats {
   readonly misses: number;
   /** Number of calls of loaders. */
   readonly loads: number;
+  /** Number of these calls that have thrown an error or reached `hardTimeout`. */
+  readonly loadErrors: number;
+  /** Total time in ms of those that have ended. */
+  readonly loadMs: number;
   /** Number of old values that were returned because `staleFor` allows it. */
   readonly stale: number;
   /** Number of entries that were removed because of a change in the cluster. */
@@ -75,7 +82,7 @@ export interface NearCacheEvents {
 
 /** Maximum time in ms between two checks of the age of the cached values. */
 const checkMsMax = 10_000;
-/** Maximum time in ms for which `close` waits for writes and for the release of leases. */
+/** Maximum time in ms for which `close` waits for writes, fills and the release of leases. */
 const closeMsMax = 1000;
 
 /** Keeps values of the cluster in memory. Create it with `nearCache()`. */
@@ -89,6 +96,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     hits: 0,
     misses: 0,
     loads: 0,
+    loadErrors: 0,
+    loadMs: 0,
     stale: 0,
     invalidations: 0,
     evictions: 0,
@@ -117,7 +126,6 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     this.loads = new Loads({
       store: this.store,
       encode: (value) => this.writes.encode(value),
-      onLoad: () => this.counts.loads++,
       onStale: () => this.counts.stale++,
       onLoaderError: trouble,
     });
@@ -164,12 +172,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
    * commands.
    */
   async getMany(keys: readonly string[]): Promise<Map<string, T>> {
-    const values = await Promise.all(keys.map((key) => this.get(key)));
-    const found = new Map<string, T>();
-    for (const [at, value] of values.entries()) {
-      if (value !== undefined) found.set(keys[at]!, value);
-    }
-    return found;
+    return mapOf(keys, await Promise.all(keys.map((key) => this.get(key))));
   }
 
   /**
@@ -211,17 +214,49 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   getOrLoad(key: string, load: Loader<T>, options: LoadOptions<T> = {}): Promise<T | undefined> {
     const entry = this.store.fresh(key);
     const isUsual = options.staleFor === undefined && entry?.value !== undefined;
-    if (!isUsual || !isAnswer(entry, this.plan.loads)) return this.load(key, load, options, entry);
+    if (!isUsual || !isAnswer(entry, this.plan.loads))
+      return this.loadOne(key, load, options, entry);
     this.counts.hits++;
     return entry.promised as Promise<T>;
+  }
+
+  /**
+   * Does what `getOrLoad` does for several keys, with one call of `load` for all that are missing
+   * and not being loaded already. Returns the keys that have a value, in the given order.
+   */
+  getManyOrLoad<L>(
+    this: Untyped<T>,
+    keys: readonly string[],
+    load: BatchLoader<L>,
+    options?: LoadOptions<L>,
+  ): Promise<Map<string, L>>;
+  getManyOrLoad(
+    keys: readonly string[],
+    load: BatchLoader<T>,
+    options?: LoadOptions<T>,
+  ): Promise<Map<string, T>>;
+  async getManyOrLoad(
+    keys: readonly string[],
+    load: BatchLoader<T>,
+    options: LoadOptions<T> = {},
+  ): Promise<Map<string, T>> {
+    this.checkOpen();
+    if (!Array.isArray(keys)) throw new TypeError('getManyOrLoad(): the keys must be an array');
+    const distinct = [...new Set<string>(keys)];
+    for (const key of distinct) checkName(key, 'key');
+    const plan = loadPlanOf(options, 'getManyOrLoad', this.plan.loads);
+    const source = new BatchSource(load, this.counts);
+    const values = distinct.map(async (key) => this.load(key, source, plan, this.store.fresh(key)));
+    return mapOf(distinct, await Promise.all(values));
   }
 
   /** Stores a value in the cluster. Resolves when the write is acknowledged. */
   async set(key: string, value: T, options: EntryOptions<T> = {}): Promise<void> {
     this.checkOpen();
-    const { ttl, tags } = parseEntryOptions(options, 'set', this.plan.loads);
+    const expiry = parseEntryOptions(options, 'set', this.plan.loads);
+    const { tags } = expiry;
     const bytes = this.writes.encode(value);
-    const ttlMs = storedMsFor(ttl, this.plan.loads.staleMs, value);
+    const ttlMs = storedMsFor(expiry, this.plan.loads.staleMs, value);
     const write = () => this.writes.set(key, bytes, ttlMs, tags);
     if (tags.length === 0) return this.store.writeOwn(key, bytes, ttlMs, write);
     try {
@@ -246,8 +281,9 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const given = parseEntryOptions(options, 'update', usual);
     const ttl = options.ttl === undefined ? null : given.ttl;
     const tags = options.tags ?? null;
+    this.loads.storeNow(key);
     try {
-      return await this.updates.update(key, change, { ttl, tags, usual });
+      return await this.updates.update(key, change, { ttl, jitter: given.jitter, tags, usual });
     } finally {
       this.store.written([key]);
     }
@@ -294,7 +330,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
 
   /**
    * Closes the cache and frees its memory. Calls that wait for a loader, and all later calls, fail
-   * with the code `CLOSED`. Writes in flight get a second to end. The client stays open.
+   * with the code `CLOSED`. Writes and queued fills get a second to end. The client stays open.
    */
   async close(): Promise<void> {
     clearInterval(this.checkTimer);
@@ -318,17 +354,28 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const old = this.staleWhileDisconnected(key);
     if (old !== null) return old.value as T | undefined;
     this.counts.misses++;
+    this.loads.storeNow(key);
     return (await this.store.read(key, this.plan.loads)).value;
   }
 
-  private async load(
+  private async loadOne(
     key: string,
     load: Loader<T>,
     options: LoadOptions<T>,
     entry: Entry | undefined,
   ): Promise<T | undefined> {
     this.checkOpen();
-    const plan = loadPlanOf(options, this.plan.loads);
+    const plan = loadPlanOf(options, 'getOrLoad', this.plan.loads);
+    const source: Source<T> = { load: (_, stop) => callLoader(load, stop, this.counts) };
+    return await this.load(key, source, plan, entry);
+  }
+
+  private load(
+    key: string,
+    source: Source<T>,
+    plan: LoadPlan,
+    entry: Entry | undefined,
+  ): Promise<T | undefined> | T | undefined {
     if (entry !== undefined && isAnswer(entry, plan)) {
       this.counts.hits++;
       return entry.value as T | undefined;
@@ -336,7 +383,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const old = this.staleWhileDisconnected(key);
     if (old !== null && old.value !== undefined) return old.value as T;
     this.counts.misses++;
-    return this.loads.get(key, load, plan, entry);
+    return this.loads.get(key, source, plan, entry);
   }
 
   /**
@@ -383,6 +430,14 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     this.isConnected = connected;
     notifySafely(() => this.emit(connected ? 'connected' : 'disconnected'));
   }
+}
+
+function mapOf<T>(keys: readonly string[], values: readonly (T | undefined)[]): Map<string, T> {
+  const found = new Map<string, T>();
+  for (const [at, value] of values.entries()) {
+    if (value !== undefined) found.set(keys[at]!, value);
+  }
+  return found;
 }
 
 /**

@@ -12,7 +12,7 @@ import type { Driver } from '../driver/driver.js';
 import { KnownNodes } from '../driver/known-nodes.js';
 import { ErrorReporter } from '../error-reporter.js';
 import { TgcacheError } from '../errors.js';
-import type { FeedEntry } from '../feed-entries.js';
+import { type FeedEntry, unpack } from '../feed-entries.js';
 import { frozen } from '../frozen.js';
 import { Keyspace } from '../keyspace.js';
 import { isAfter, type LogPosition, logStart } from '../log-position.js';
@@ -155,7 +155,7 @@ export class NearStore<T> implements FeedsUser {
     };
     const nodes = new KnownNodes(driver);
     this.sender = new CommandSender(driver, nodes);
-    const feed = { driver, nodes, stream, from: '$', ...times } as const;
+    const feed = { driver, nodes, stream, from: '$', delaysFills: true, ...times } as const;
     this.feeds = new ShardFeeds(feed, this.sender.directory, this);
     this.keyspace = new Keyspace(this.sender, fullPrefix);
     this.tags = new TagVersions(this.keyspace);
@@ -265,10 +265,9 @@ export class NearStore<T> implements FeedsUser {
       const keys = [key, ...Array.from(asked, tagKey), ...notes, ...(wanted.ownKeys ?? [])];
       watch.add(keys);
       const reading = this.reads.read(keys);
-      const [answer, dueMs] = await Promise.all([
-        reading,
-        wanted.withExpiry ? this.dueMs(key) : Number.NaN,
-      ]);
+      const [answer, dueMs] = wanted.withExpiry
+        ? await Promise.all([reading, this.dueMs(key)])
+        : [await reading, Number.NaN];
       const raw = answer.value(key);
       const hasNote = wanted.withMiss && String(answer.value(loadKey(key))) === noValueMarker;
       const stored = raw ?? (hasNote ? answer.value(missKey(key)) : null);
@@ -445,6 +444,7 @@ export class NearStore<T> implements FeedsUser {
     for (const each of received) {
       const { event, key, position } = each;
       if (event === 'mark') this.settle(position, sentAtMs);
+      else if (event === 'packed') unpack(each, this.keyspace.prefixBytes, this.takePacked);
       else if (key !== null) this.takeChange(this.keyspace.keyOf(key), event, position);
       else if (event !== 'place') this.takeFlush(position);
     }
@@ -487,6 +487,9 @@ export class NearStore<T> implements FeedsUser {
     this.deleteBefore(position);
     this.tags.forgetAll();
   }
+
+  private readonly takePacked = (key: string, event: string, position: LogPosition): void =>
+    this.takeChange(this.keyspace.bareKey(key), event, position);
 
   private takeChange(key: string, event: string, position: LogPosition): void {
     if (isOwnKey(key)) return this.takeOwnChange(key, event, position);

@@ -1,10 +1,10 @@
 /** The options of near caches, with their defaults. */
 import { type Codec, checkCodec, codecs } from '../codecs.js';
 import { type Duration, milliseconds } from '../duration.js';
-import { atLeast1, refuseOther, refuseUnknown } from '../option-checks.js';
+import { atLeast1, checkBoolean, refuseOther, refuseUnknown } from '../option-checks.js';
 import { type EntryOptions, type Expiry, entryOptions, expiryOf } from '../writes.js';
 
-/** Options of `getOrLoad`. Those that are missing are taken from the near cache. */
+/** Options of `getOrLoad` and `getManyOrLoad`. Missing ones are taken from the near cache. */
 export interface LoadOptions<T = unknown> extends EntryOptions<T> {
   /**
    * How long it is remembered that the loader returned `undefined`, and how long a `null` that it
@@ -32,6 +32,11 @@ export interface LoadOptions<T = unknown> extends EntryOptions<T> {
    * all processes of the `cluster`.
    */
   readonly singleFlight?: 'process' | 'cluster';
+  /**
+   * Returns a loaded value at once, and stores it within 20 ms together with others. Until then,
+   * other processes may load it too. The default is false.
+   */
+  readonly backgroundStore?: boolean;
   /**
    * Aborts this call. The signal of the loader is aborted when no caller waits for it any more. By
    * default there is no signal.
@@ -82,6 +87,7 @@ export interface LoadPlan extends Expiry {
   /** Null if loaders may take any time. */
   readonly hardTimeoutMs: number | null;
   readonly isShared: boolean;
+  readonly storesInBackground: boolean;
   readonly keepsLeases: boolean;
   readonly signal: AbortSignal | null;
 }
@@ -103,6 +109,7 @@ const sharedOptions = [
   'timeout',
   'hardTimeout',
   'singleFlight',
+  'backgroundStore',
 ] as const;
 const loadOptions: ReadonlySet<string> = new Set([
   ...sharedOptions,
@@ -127,7 +134,6 @@ export function planOf<T>(options: NearCacheOptions<T>): Plan<T> {
   const { prefix = '', codec = codecs.json as Codec<T>, maxStaleness = '1s' } = options;
   const { maxEntries = 100_000, maxBytes = 64 * 1024 * 1024 } = options;
   const { whenDisconnected = 'read-through', leases = false } = options;
-  if (typeof leases !== 'boolean') throw new TypeError(`leases must be true or false: ${leases}`);
   checkCodec(codec);
   if (typeof whenDisconnected !== 'object') {
     refuseOther(whenDisconnected, ['read-through', 'fail'], 'whenDisconnected');
@@ -147,21 +153,23 @@ export function planOf<T>(options: NearCacheOptions<T>): Plan<T> {
         : whenDisconnected,
     loads: planWith(options, {
       ttl: null,
+      jitter: 0,
       tags: [],
       missMs: null,
       staleMs: 0,
       timeoutMs: 0,
       hardTimeoutMs: null,
       isShared: false,
-      keepsLeases: leases,
+      storesInBackground: false,
+      keepsLeases: checkBoolean(leases, 'leases'),
       signal: null,
     }),
   };
 }
 
-/** Parses the options of `getOrLoad`. `usual` applies where an option is missing. */
-export function loadPlanOf<T>(options: LoadOptions<T>, usual: LoadPlan): LoadPlan {
-  refuseUnknown(options, loadOptions, 'getOrLoad');
+/** Parses the options of the function `caller`. `usual` applies where an option is missing. */
+export function loadPlanOf<T>(options: LoadOptions<T>, caller: string, usual: LoadPlan): LoadPlan {
+  refuseUnknown(options, loadOptions, caller);
   return planWith(options, usual);
 }
 
@@ -170,14 +178,19 @@ function planWith<T>(options: LoadOptions<T>, usual: LoadPlan): LoadPlan {
   if (singleFlight !== undefined) {
     refuseOther(singleFlight, ['process', 'cluster'], 'singleFlight');
   }
+  const { backgroundStore = usual.storesInBackground } = options;
+  const { ttl, jitter, tags } = expiryOf(options, usual);
   return {
-    ...expiryOf(options, usual),
+    ttl,
+    jitter,
+    tags,
     missMs: missTtl === undefined ? usual.missMs : milliseconds(missTtl, 'missTtl'),
     staleMs: staleFor === undefined ? usual.staleMs : milliseconds(staleFor, 'staleFor'),
     timeoutMs: timeout === undefined ? usual.timeoutMs : milliseconds(timeout, 'timeout'),
     hardTimeoutMs:
       hardTimeout === undefined ? usual.hardTimeoutMs : milliseconds(hardTimeout, 'hardTimeout'),
     isShared: singleFlight === undefined ? usual.isShared : singleFlight === 'cluster',
+    storesInBackground: checkBoolean(backgroundStore, 'backgroundStore'),
     keepsLeases: usual.keepsLeases,
     signal: signal ?? null,
   };

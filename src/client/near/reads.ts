@@ -8,6 +8,7 @@ import type { Reply } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 import type { Keyspace } from '../keyspace.js';
 import { type LogPosition, parseReadPosition } from '../log-position.js';
+import { checkName } from '../names.js';
 
 export interface Answer {
   readonly sentAtMs: number;
@@ -31,7 +32,7 @@ export class Reads {
   /** Reads all keys of a slot at the same log position. Without shards, that holds for all. */
   async read(keys: readonly string[]): Promise<Answer> {
     // An invalid name must not make the reads of others fail.
-    for (const key of keys) this.keyspace.fullKey(key);
+    for (const key of keys) checkName(key, 'key');
     // Neither must a shard that is down.
     const name = this.keyspace.directory.isSharded ? keys[0]! : '';
     const next = this.nextBatches.get(name);

@@ -15,6 +15,7 @@ export type Change<T> = (old: T | undefined) => Promise<T | undefined> | T | und
 export interface UpdatePlan {
   /** The new TTL. Null keeps the TTL of an existing value. */
   readonly ttl: Ttl;
+  readonly jitter: number;
   /** The new tags. Null keeps the tags of an existing value. */
   readonly tags: readonly string[] | null;
   /** The TTL and tags of a key that did not exist, where none are given. */
@@ -92,11 +93,12 @@ export class Updates<T> {
     key: string,
     { value: old, raw, versions, dueMs }: ReadValue<T>,
     value: T,
-    { ttl, tags, usual }: UpdatePlan,
+    { ttl, jitter, tags, usual }: UpdatePlan,
   ): Promise<boolean> {
     const isThere = old !== undefined;
     const { keyspace } = this.store;
-    const newTtlMs = storedMsFor(ttl ?? (isThere ? null : usual.ttl), usual.staleMs, value);
+    const expiry = { ttl: ttl ?? (isThere ? null : usual.ttl), jitter };
+    const newTtlMs = storedMsFor(expiry, usual.staleMs, value);
     const keepsTtl = isThere && newTtlMs === null;
     const leftMs = Number.isFinite(dueMs) ? Math.max(1, Math.ceil(dueMs - elapsedMs())) : null;
     const newTags = tags ?? (isThere ? null : usual.tags);

@@ -67,7 +67,8 @@ export class Watches {
   }
 
   changed(key: string, position: LogPosition): void {
-    for (const watch of this.byKey.get(key) ?? []) watch.changed(key, position);
+    const watches = this.byKey.get(key);
+    if (watches !== undefined) for (const watch of watches) watch.changed(key, position);
   }
 
   flushed(position: LogPosition): void {

@@ -20,7 +20,7 @@ import { Keyspace } from '../keyspace.js';
 import { notifySafely } from '../listeners.js';
 import { atLeast1, refuseUnknown } from '../option-checks.js';
 import { TagVersions } from '../tag-versions.js';
-import { type EntryOptions, parseEntryOptions, ttlMsFor, Writes } from '../writes.js';
+import { type EntryOptions, parseEntryOptions, storedMsFor, Writes } from '../writes.js';
 import { CatchUp } from './catch-up.js';
 import { type ReplicaChange, ReplicaState } from './state.js';
 
@@ -189,8 +189,13 @@ export class Replica<T>
   /** Stores a value in the cluster. Resolves when the value is visible here. */
   async set(key: string, value: T, options: EntryOptions<T> = {}): Promise<void> {
     if (this.closedBy !== null) throw this.closedBy;
-    const { ttl, tags } = parseEntryOptions(options, 'set');
-    await this.writes.set(key, this.writes.encode(value), ttlMsFor(ttl, value), tags);
+    const expiry = parseEntryOptions(options, 'set');
+    await this.writes.set(
+      key,
+      this.writes.encode(value),
+      storedMsFor(expiry, 0, value),
+      expiry.tags,
+    );
     await this.untilVisible();
   }
 

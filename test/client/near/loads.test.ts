@@ -16,25 +16,6 @@ beforeEach(hostApplications);
 const slowly = (ms: number, value?: unknown) => () => pass(ms).then(() => value);
 const never = () => new Promise(() => {});
 
-it.each([[[]], [['users']]])('a miss with the tags %j is one read and one write', async (tags) => {
-  const node = await startNode();
-  const [cache, other] = [await cacheAt(node, { tags }), await cacheAt(node, { tags })];
-  await cache.getOrLoad('first', () => 1);
-  await other.getOrLoad('second', () => 1);
-  const spies = [
-    vi.spyOn(CommandSender.prototype, 'read'),
-    vi.spyOn(CommandSender.prototype, 'write'),
-  ];
-  for (const spy of spies) onTestFinished(() => spy.mockRestore());
-  await cache.getOrLoad('k', () => 'row');
-  await pass(1100);
-  expect(spies.map(({ mock }) => mock.calls.map(([[name]]) => name))).toEqual([
-    ['TGCACHE'],
-    ['SET'],
-  ]);
-  expect([cache.peek('k'), cache.peek('first')]).toEqual(['row', 1]);
-});
-
 it('a fill is not kept if its own entry of the log deletes the key again', async () => {
   const client = await connectTo(await startNode());
   const cache = nearCache(client);

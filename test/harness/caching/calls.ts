@@ -7,6 +7,8 @@ import { intended, keys, type Process, prefix, type World } from './world.js';
 const slackMs = { calm: 150, faults: 12_000 };
 const outageCodes = ['TIMEOUT', 'UNCERTAIN', 'UNREACHABLE'];
 
+type Rows = Map<string, Found>;
+
 export class Calls {
   /** The calls and loaders that have not settled. */
   readonly open = new Set<{ readonly what: string }>();
@@ -81,30 +83,49 @@ export class Calls {
     );
     const caller = new AbortController();
     if (abortMs < never) setTimeout(() => caller.abort(intended), abortMs);
-    const run = async (what: string) => {
-      const check = this.expectation(process, key, what);
-      check(
-        await process.cache.getOrLoad(key, this.loader(process, key), {
-          ...options,
-          signal: caller.signal,
-        }),
-      );
+    const all = { ...options, signal: caller.signal };
+    const isMany = world.oneIn(4) && world.isCurrent;
+    // The keys of one call share their tags.
+    const others = keys.filter((each) => String(world.tagsOf(each)) === String(options.tags));
+    const wanted = isMany ? [key, ...others.filter(() => !world.oneIn(4))] : [key];
+    const loadRows = this.loader(process);
+    const loadRow = (signal: AbortSignal) => {
+      const rows = loadRows([key], signal);
+      return rows instanceof Map ? rows.get(key) : rows.then((loaded) => loaded.get(key));
     };
-    this.start(process, `getOrLoad(${key}, ${JSON.stringify(options)})`, run, limitMs);
+    const run = async (what: string) => {
+      const checks = wanted.map((each) => this.expectation(process, each, what));
+      const found = isMany
+        ? await process.cache.getManyOrLoad(wanted, loadRows, all)
+        : new Map([[key, await process.cache.getOrLoad(key, loadRow, all)]]);
+      for (const [at, check] of checks.entries()) check(found.get(wanted[at]!));
+    };
+    const name = isMany ? 'getManyOrLoad' : 'getOrLoad';
+    this.start(process, `${name}(${wanted}, ${JSON.stringify(options)})`, run, limitMs);
   }
 
-  private loader(process: Process, key: string) {
+  private loader(process: Process) {
     const { world } = this;
-    return (signal: AbortSignal): Found | Promise<Found> => {
+    const { loaders } = process;
+    return (missing: string[], signal: AbortSignal): Rows | Promise<Rows> => {
       if (process.isClosed) world.violate(2, `a loader of ${process.name} starts after close()`);
-      const row = this.database.read(key) ?? world.pick(undefined, undefined, null);
-      const end = (): Found => {
-        if (world.oneIn(12)) throw intended;
-        return world.oneIn(20) ? { version: -1, poison: world.pick('encode', 'decode') } : row;
+      loaders.calls++;
+      const rows: Rows = new Map(
+        missing.map((key) => [
+          key,
+          this.database.read(key) ?? world.pick(undefined, undefined, null),
+        ]),
+      );
+      const end = (): Rows => {
+        const fails = world.oneIn(12);
+        if (!signal.aborted) loaders[fails ? 'failed' : 'succeeded']++;
+        if (fails) throw intended;
+        if (!world.oneIn(20)) return rows;
+        return rows.set(missing[0]!, { version: -1, poison: world.pick('encode', 'decode') });
       };
       const ms = world.pick(0, 2, 5, 10, 30, 100, 400, 2500);
       const loading = {
-        what: `${process.name} loads ${key} as ${JSON.stringify(row)} in ${ms} ms`,
+        what: `${process.name} loads ${JSON.stringify([...rows])} in ${ms} ms`,
       };
       world.tell(loading.what);
       if (ms === 0) return end();

@@ -4,14 +4,15 @@
  *
  * 1. A call that begins `maxStaleness` after an invalidation was acknowledged gets no older row.
  * 2. Each call settles within its time limits and heeds its signal. No rejection is unhandled. The
- *    writes of one cache to one key keep their order.
+ *    writes of one cache to one key keep their order. The statistics count each call of a loader.
  * 3. Without invalidation or eviction, a key is loaded once in its TTL, and reads become near hits.
+ *    Keys that are missing together need one call of the loader.
  * 4. No lease outlives its load, and the keys of the library are hidden and expire.
  */
 import * as current from '../../../src/client/index.js';
 import { now, pass, until } from '../scenario/index.js';
 import { Calls } from './calls.js';
-import { intended, type Library, type Options, World } from './world.js';
+import { intended, type Library, type Options, type Process, prefix, World } from './world.js';
 
 /** Returns the violations of the rules. */
 export async function checkCaching(
@@ -82,6 +83,17 @@ async function runCalls(world: World): Promise<void> {
     return now() > Math.min(endMs, busyAtMs + quietMs);
   });
   for (const { what } of calls.open) world.violate(2, `${what} never settles`);
+  if (world.isCurrent) checkStats(world);
+}
+
+function checkStats(world: World): void {
+  for (const { name, cache, loaders } of world.processes) {
+    const { loads, loadErrors, loadMs } = cache.stats;
+    const { calls, failed, succeeded } = loaders;
+    const hasErrors = loadErrors >= failed && loadErrors <= calls - succeeded;
+    if (loads === calls && hasErrors && loadMs >= 0 && loadMs <= calls * 2501) continue;
+    world.violate(2, `${name} counts ${JSON.stringify([cache.stats, loaders])}`);
+  }
 }
 
 async function checkLeases(world: World): Promise<void> {
@@ -123,7 +135,10 @@ async function checkHits(world: World): Promise<void> {
   });
   await Promise.all(callers);
   if (slowLoads > 1) world.violate(3, `callers have not shared a load, but made ${slowLoads}`);
-  const endMs = now() + ttlMs - 200;
+  const endMs = now() + ttlMs * (1 - (options.jitter ?? 0)) - 200;
+  const many = world.isCurrent
+    ? await loadMany(world, world.pick(...caches), ttlMs + Number(options.staleFor ?? 0))
+    : [];
   await Promise.all([
     world.pick(...caches).getOrLoad('loaded', () => row),
     world.pick(...caches).getOrLoad('null', () => null),
@@ -134,7 +149,7 @@ async function checkHits(world: World): Promise<void> {
   await pass(100);
   for (let round = 0; now() < endMs; round++) {
     for (const cache of caches) {
-      const reads = ['slow', 'loaded', 'null', 'missing', 'set', 'updated'].map((key) => {
+      const reads = ['slow', 'loaded', 'null', 'missing', 'set', 'updated', ...many].map((key) => {
         const { hits } = cache.stats;
         const read = cache.getOrLoad(key, () => void world.violate(3, `'${key}' is loaded again`));
         if (round > 0 && cache.stats.hits === hits) world.violate(3, `'${key}' is no near hit`);
@@ -148,6 +163,23 @@ async function checkHits(world: World): Promise<void> {
       .getOrLoad(`new${round}`, () => row, { ttl: longestTtlMs / 3 ** Math.max(0, 3 - round) });
     await pass(450);
   }
+}
+
+/** Loads several keys, and asks for them again at once. Returns their names. */
+async function loadMany(world: World, cache: Process['cache'], ttlMs: number): Promise<string[]> {
+  const keys = ['many0', 'many1', 'many2'];
+  let calls = 0;
+  const load = (missing: string[]) => {
+    calls++;
+    return new Map(missing.map((key) => [key, { version: 0 }]));
+  };
+  await cache.getManyOrLoad(keys, load);
+  await cache.getManyOrLoad(keys, load);
+  if (calls !== 1) world.violate(3, `three keys needed ${calls} calls of the loader`);
+  if (!(await cache.has(keys[0]!))) world.violate(3, 'a loaded value cannot be read');
+  const leftMs = await world.plain.pTTL(prefix + keys[0]);
+  if (leftMs > ttlMs) world.violate(4, `a value has the TTL ${leftMs}`);
+  return keys;
 }
 
 const longestTtlMs = 540_000;

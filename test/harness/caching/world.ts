@@ -18,6 +18,8 @@ export interface Process {
   readonly options: Options & { readonly maxStaleness: number };
   /** How much older its values may be in an outage, by the choice of the application. */
   readonly outageMs: number;
+  /** The calls of its loaders, and how many of them have certainly failed or succeeded. */
+  readonly loaders: { calls: number; failed: number; succeeded: number };
   isClosed: boolean;
 }
 
@@ -54,8 +56,8 @@ export class World {
   constructor(
     private readonly seed: number,
     private readonly library: Library,
-    /** False for a library that lacks the option `leases`. */
-    private readonly knowsLeases: boolean,
+    /** False for a library that lacks the calls and options that came after 0.8.0. */
+    readonly isCurrent: boolean,
   ) {
     this.below = stream(seed, 1);
     this.hasFaults = this.oneIn(2);
@@ -110,6 +112,8 @@ export class World {
       ...(this.oneIn(4) && { timeout: this.pick(20, 400) }),
       ...(this.oneIn(4) && { hardTimeout: this.pick(100, 1000) }),
       ...(this.oneIn(3) && { singleFlight: this.pick('process', 'cluster', 'cluster') }),
+      ...(this.oneIn(2) && this.isCurrent && { backgroundStore: !this.oneIn(4) }),
+      ...(this.oneIn(4) && this.isCurrent && { jitter: this.pick(0.1, 0.5) }),
     };
   }
 
@@ -125,7 +129,7 @@ export class World {
       maxEntries,
       maxStaleness: this.pick(100, 300, 1000),
       whenDisconnected: outageMs > 0 ? { staleFor: outageMs } : this.pick('read-through', 'fail'),
-      ...(this.oneIn(6) && this.knowsLeases && { leases: true }),
+      ...(this.oneIn(6) && this.isCurrent && { leases: true }),
       ...given,
     } as const;
     const cache = this.library.nearCache(
@@ -137,6 +141,7 @@ export class World {
       cache,
       options,
       outageMs,
+      loaders: { calls: 0, failed: 0, succeeded: 0 },
       isClosed: false,
     };
     const throws = this.oneIn(4);

@@ -1,11 +1,14 @@
 /** The seeded check of caching finds bugs against each of its rules. */
 import { expect, it, onTestFinished } from 'vitest';
+import { BatchSource } from '../../../../src/client/near/batch-source.js';
 import { Fill } from '../../../../src/client/near/fill.js';
+import { FillQueue } from '../../../../src/client/near/fill-queue.js';
 import { Lease } from '../../../../src/client/near/lease.js';
 import { Loads } from '../../../../src/client/near/loads.js';
 import { NearStore } from '../../../../src/client/near/near-store.js';
 import { TagVersions } from '../../../../src/client/tag-versions.js';
 import { WriteOrder } from '../../../../src/client/write-order.js';
+import { FeedRead } from '../../../../src/features/changes/feed-read.js';
 import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { RemovalHistory } from '../../../../src/statemachine/keyspace/state/removal-history.js';
 import { checkCaching } from '../../../harness/caching/check.js';
@@ -45,6 +48,9 @@ const bugs: readonly (readonly [rule: number, name: string, Plant])[] = [
       withArgument(1, () => 'del'),
     ),
   ],
+  [1, 'packed changes are left out', replace(FeedRead, 'pack', () => () => 1)],
+  [3, 'a batch does not wait for its keys', replace(BatchSource, 'expect', doNothing)],
+  [3, 'queued fills are dropped', replace(FillQueue, 'add', doNothing)],
   [4, 'leases are not released', replace(Lease, 'release', doNothing)],
   [
     4,

@@ -1,0 +1,101 @@
+/**
+ * Gives the loads of one `getManyOrLoad` their values with one call of its loader. That call waits
+ * until each of them has read its key, but never for another loader, which may be waiting for this
+ * one. A key that the other loader then fails to deliver gets a further call.
+ */
+import { callLoader, type LoaderCounts, type Source } from './loader-calls.js';
+import { Stop } from './stop.js';
+
+/**
+ * A function that loads the values of several keys. It leaves out those that have none. Its signal
+ * is aborted when no caller waits for any of them.
+ */
+export type BatchLoader<T> = (
+  keys: string[],
+  signal: AbortSignal,
+) => Promise<ReadonlyMap<string, T | undefined>> | ReadonlyMap<string, T | undefined>;
+
+interface Request<T> {
+  readonly key: string;
+  readonly resolve: (value: T | undefined) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+class Batch<T> {
+  readonly requests = new Set<Request<T>>();
+  /** Null until the loader is called. */
+  stop: Stop | null = null;
+}
+
+export class BatchSource<T> implements Source<T> {
+  private next = new Batch<T>();
+  /** The number of loads that may still join the next batch. */
+  private expected = 0;
+  private isScheduled = false;
+
+  constructor(
+    private readonly loader: BatchLoader<T>,
+    private readonly counts: LoaderCounts,
+  ) {}
+
+  expect(begun: Promise<void>): void {
+    this.expected++;
+    void begun.then(() => {
+      this.expected--;
+      this.schedule();
+    });
+  }
+
+  load(key: string, stop: Stop): Promise<T | undefined> {
+    const batch = this.next;
+    this.schedule();
+    return new Promise((resolve, reject) => {
+      const request = { key, resolve, reject };
+      batch.requests.add(request);
+      stop.onStop((reason) => {
+        reject(reason);
+        const wasLast = batch.requests.delete(request) && batch.requests.size === 0;
+        if (wasLast) batch.stop?.stop(reason);
+      });
+    });
+  }
+
+  private schedule(): void {
+    if (this.isScheduled || this.expected > 0) return;
+    this.isScheduled = true;
+    process.nextTick(() => {
+      this.isScheduled = false;
+      if (this.expected === 0 && this.next.requests.size > 0) void this.run(this.next);
+    });
+  }
+
+  private async run(batch: Batch<T>): Promise<void> {
+    const { requests } = batch;
+    const { loader, counts } = this;
+    this.next = new Batch();
+    batch.stop = new Stop();
+    const keys = [...new Set(Array.from(requests, ({ key }) => key))];
+    const load = async (signal: AbortSignal) => checkValues(await loader(keys, signal));
+    try {
+      const values = await callLoader(load, batch.stop, counts);
+      for (const { key, resolve } of requests) resolve(values.get(key));
+    } catch (error) {
+      for (const { reject } of requests) reject(error);
+    }
+    requests.clear();
+  }
+}
+
+/** Values in another form would look like missing rows, which `missTtl` would even cache. */
+function checkValues<T>(values: ReadonlyMap<string, T>): ReadonlyMap<string, T> {
+  if (typeof values?.get !== 'function' || typeof values.keys !== 'function') {
+    throw new TypeError('getManyOrLoad(): the loader must return a Map from keys to values');
+  }
+  for (const key of values.keys()) {
+    if (typeof key === 'string') continue;
+    throw new TypeError(
+      `getManyOrLoad(): the loader's Map has a key of type ${typeof key}: use strings`,
+    );
+  }
+  return values;
+}

@@ -1,0 +1,50 @@
+/** Calls the loaders of the application, and counts their time and errors. */
+import { TgcacheError } from '../errors.js';
+import type { Stop } from './stop.js';
+
+/**
+ * A function that loads the value of a key. Its signal is aborted when no caller waits any more.
+ */
+export type Loader<T> = (signal: AbortSignal) => Promise<T> | T;
+
+export interface LoaderCounts {
+  loads: number;
+  loadErrors: number;
+  loadMs: number;
+}
+
+/** Where the loads of a call get their values. */
+export interface Source<T> {
+  /** Called for each new load. `begun` resolves when it has called load(), waits or has ended. */
+  expect?(begun: Promise<void>): void;
+  /** Rejects as soon as the load is stopped. */
+  load(key: string, stop: Stop): Promise<T | undefined>;
+  /** True once an error of its loader was emitted as an event. */
+  isReported?: boolean;
+}
+
+export async function callLoader<T>(
+  loader: Loader<T>,
+  stop: Stop,
+  counts: LoaderCounts,
+): Promise<T> {
+  const beganMs = performance.now();
+  counts.loads++;
+  try {
+    // A loader that ignores the signal would otherwise keep its lease forever.
+    return await stop.race(Promise.resolve(loader(stop.signal)));
+  } catch (error) {
+    if (!stop.isStopped || isLoadTimeout(stop.reason)) counts.loadErrors++;
+    throw error;
+  } finally {
+    counts.loadMs += performance.now() - beganMs;
+  }
+}
+
+export function loadTimeout(key: string, ms: number): TgcacheError {
+  return new TgcacheError('LOAD_TIMEOUT', `the loader of ${key} took longer than ${ms} ms`);
+}
+
+export function isLoadTimeout(error: unknown): boolean {
+  return error instanceof TgcacheError && error.code === 'LOAD_TIMEOUT';
+}

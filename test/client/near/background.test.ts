@@ -1,0 +1,105 @@
+/** The option `backgroundStore`. */
+import { beforeEach, expect, it } from 'vitest';
+import { type NearCache, nearCache } from '../../../src/client/index.js';
+import { fillQueueLimits } from '../../../src/client/near/fill-queue.js';
+import { itLong } from '../../harness/quick.js';
+import { hostApplications } from '../../harness/scenario/applications.js';
+import { now, pass, startNode } from '../../harness/scenario/index.js';
+import { cacheAt, clientKinds, clientOf } from '../application.js';
+
+beforeEach(hostApplications);
+
+/** Returns just after a batch of fills has left. */
+async function start(options = {}) {
+  const node = await startNode();
+  const cache = await cacheAt(node, { backgroundStore: true, ...options });
+  await cache.getOrLoad('first', () => 1);
+  await pass(41 - (Date.now() % 20));
+  return { node, cache };
+}
+
+it('returns values at once, loads them once, and stores them in one entry', async () => {
+  const { node, cache } = await start();
+  const index = async () => Number(((await node.command('TGCACHE', 'GET', 'x')) as string[])[0]);
+  const before = await index();
+  for (const key of ['a', 'b', 'c']) {
+    const loadedAtMs = await cache.getOrLoad(key, now);
+    expect([now(), await cache.getOrLoad(key, () => 0)]).toEqual([loadedAtMs, loadedAtMs]);
+  }
+  expect(await node.command('EXISTS', 'p:a', 'p:b', 'p:c')).toBe(0);
+  await pass(25);
+  expect(await node.command('EXISTS', 'p:a', 'p:b', 'p:c')).toBe(3);
+  expect([await index(), cache.peek('a')]).toEqual([before + 1, expect.any(Number)]);
+});
+
+it('lets get and update see a value that is not stored yet', async () => {
+  const { cache } = await start();
+  await cache.getOrLoad('a', () => 1);
+  expect(await cache.get('a')).toBe(1);
+  await cache.getOrLoad('b', () => 1);
+  expect(await cache.update('b', (old) => Number(old) + 1)).toBe(2);
+});
+
+const writes: Record<string, (cache: NearCache<unknown>) => Promise<unknown>> = {
+  set: (cache) => cache.set('k', 'new'),
+  delete: (cache) => cache.delete('k'),
+  clear: (cache) => cache.clear('k'),
+  invalidateTags: (cache) => cache.invalidateTags('t'),
+};
+
+it.each(Object.keys(writes))('%s cancels a fill', async (name) => {
+  const { cache } = await start({ tags: ['t'] });
+  await cache.getOrLoad('k', () => 'old');
+  await writes[name]!(cache);
+  expect(await cache.getOrLoad('k', () => 'new')).toBe('new');
+  await pass(50);
+  expect(await cache.get('k')).toBe('new');
+});
+
+it('does not cache a missing row for callers without missTtl', async () => {
+  const { cache } = await start();
+  for (const [key, options] of Object.entries({ a: {}, b: { missTtl: 1000 } })) {
+    await cache.getOrLoad(key, () => undefined, options);
+    expect(await cache.getOrLoad(key, () => 'row')).toBe('row');
+  }
+});
+
+it('returns no stale value after the new one', async () => {
+  const { cache } = await start({ ttl: 100, staleFor: '1h' });
+  await pass(200);
+  expect(await cache.getOrLoad('first', () => 2, { timeout: 100 })).toBe(2);
+  expect(await cache.getOrLoad('first', () => 3)).toBe(2);
+});
+
+itLong.each([
+  [fillQueueLimits.fillsMax, 1],
+  [4, fillQueueLimits.bytesMax / 4 - 2],
+])('makes callers wait after %i fills of %i bytes', async (count, bytes) => {
+  const { node, cache } = await start();
+  let answers = 0;
+  const loaded = pass(50).then(() => node.pause());
+  const load = () => loaded.then(() => 'x'.repeat(bytes));
+  const calls = Array.from({ length: count + 2 }, (_, at) =>
+    cache.getOrLoad(`k${at}`, load).then(() => answers++),
+  );
+  await pass(150);
+  expect(answers).toBe(count);
+  node.resume();
+  await Promise.all(calls);
+  await cache.close();
+  expect(await node.command('KEYS', 'p:k*')).toHaveLength(count + 2);
+});
+
+it.each(clientKinds)('close stores the fills, but waits only a second, with %s', async (kind) => {
+  const node = await startNode();
+  const client = await clientOf(kind, node);
+  const [one, other] = [1, 2].map(() => nearCache(client, { backgroundStore: true }));
+  await one!.getOrLoad('a', () => 1);
+  await one!.close();
+  expect(await node.command('EXISTS', 'a')).toBe(1);
+  await other!.getOrLoad('b', () => 1);
+  node.pause();
+  const beganMs = now();
+  await other!.close();
+  expect(now() - beganMs).toBeCloseTo(1000, -2);
+});
