@@ -1,6 +1,6 @@
 /**
  * The tiers of tests, by folder; test/README.md says what belongs where. The scripts of
- * package.json choose a tier with `--project`, and `npx vitest run FILE` runs a file of any tier.
+ * package.json choose a tier with `TESTS`, and `npx vitest run FILE` runs a file of any tier.
  */
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { compiledModules } from './test/harness/compiled-modules.ts';
@@ -12,7 +12,7 @@ type Options = NonNullable<Project['test']>;
 const root = import.meta.dirname;
 /** Coverage is measured on the source, with nothing left out. */
 if (process.argv.includes('--coverage')) delete process.env.TESTS;
-/** `quick`, `system`, `release` or `full` in the scripts of package.json, which all build first. */
+/** A tier, or `full`, in the scripts of package.json, which all build first. */
 const form = process.env.TESTS;
 
 /** They replace modules or their exports, which only vite can do, each in a process of its own. */
@@ -79,11 +79,11 @@ const shared = {
   setupFiles: ['test/harness/restore.ts', 'test/harness/scenario/hooks.ts'],
 };
 
-/** The files that the gate leaves out. */
-const leftOut =
-  form === 'system' ? listTestFiles(root).filter((file) => tierOf(file) === 'release') : [];
+/** Tiers share projects, so the command of one tier leaves out the files of the others. */
+const isOneTier = form === 'quick' || form === 'slow' || form === 'system';
+const leftOut = isOneTier ? listTestFiles(root).filter((file) => tierOf(file) !== form) : [];
 
-/** Returns the options of a project of the quick tier. */
+/** Returns the options of a project of the quick and slow tiers. */
 const quick = (name: string, include: string[], exclude: string[] = []): Options => ({
   name,
   include,

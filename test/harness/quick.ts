@@ -1,7 +1,7 @@
-/** What `npm test` does less of. All other ways to run a test leave nothing out. */
+/** What `npm test` and `npm run test:slow` do less of. All other runs leave nothing out. */
 import { describe, it, type TestOptions } from 'vitest';
 
-const isQuick = process.env.TESTS === 'quick';
+const isQuick = process.env.TESTS === 'quick' || process.env.TESTS === 'slow';
 
 /** Returns a number of seeds, rounds or commands: `few` in `npm test`, and `usual` elsewhere. */
 export function quickOr(few: number, usual: number): number {

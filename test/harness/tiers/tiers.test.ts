@@ -5,7 +5,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { Results } from './results.js';
-import { gateFiles, listTestFiles, selectFiles, tierOf } from './tiers.js';
+import { gateFiles, listTestFiles, selectFiles, slowFiles, tierOf } from './tiers.js';
 
 const root = path.resolve(import.meta.dirname, '../../..');
 const files = listTestFiles(root);
@@ -22,6 +22,7 @@ it('each test file belongs to a tier, whose command runs it once', async () => {
   const inTier = (tier: string) => files.filter((file) => tierOf(file) === tier);
   expect(inTier('system')).toEqual([...gateFiles].sort());
   expect(await listRun('quick', 'quick*')).toEqual(inTier('quick'));
+  expect(await listRun('slow', 'quick*')).toEqual([...slowFiles].sort());
   expect(await listRun('system', 'system*')).toEqual(inTier('system'));
   expect(await listRun('release', '*')).toEqual(files);
 });

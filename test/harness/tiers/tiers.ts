@@ -23,8 +23,78 @@ export const gateFiles = Object.values(gate)
   .flat()
   .map((name) => `test/system/${name}.test.ts`);
 
-/** The tiers are those of `npm test`, `npm run test:system` and `npm run test:release`. */
-export function tierOf(file: string): 'quick' | 'system' | 'release' {
+/**
+ * The files, by folder, that `npm test` leaves to the gate, because each takes about two seconds or
+ * more even in its short form. The basic tests of each area stay in `npm test`.
+ */
+const slow = {
+  'admin/restore': ['history'],
+  client: ['endings', 'lost-answers', 'outage', 'rate-limit'],
+  'client/connect': ['line'],
+  'client/near': ['loads', 'seeds'],
+  'client/shards': ['tools'],
+  cluster: ['acl', 'leases', 'one-server', 'outages', 'received-snapshot', 'restore-from'],
+  'cluster/sim': ['busy-apply', 'forwarded-writes'],
+  'features/exporting': ['edits'],
+  'features/http': [
+    'answers',
+    'connections',
+    'ended-access',
+    'exceptions',
+    'key-import',
+    'members',
+  ],
+  'features/inspection': ['figures', 'jobs', 'leaders', 'log', 'near-caches', 'queues'],
+  'features/links': [
+    'explored-homes',
+    'explored-nesting',
+    'forgotten-home',
+    'home-returns',
+    'lines',
+    'link-client',
+    'random-changes',
+    'third-cluster',
+  ],
+  'features/search': ['documents', 'fuzz', 'indexes', 'phrases', 'properties'],
+  'features/shards': ['restores', 'second-secret'],
+  'features/shards/forwarding': ['guarantees'],
+  'features/shards/moves': ['moves', 'slot-copy'],
+  'features/waiting': ['certain-nil', 'ended-waits', 'group-waits', 'lost-nodes', 'order-of-keys'],
+  'harness/scenario': ['scenario'],
+  'harness/sim': ['requirements'],
+  'harness/tiers': ['tiers'],
+  'jepsen-lite': ['client'],
+  'move/live-import': ['large-values'],
+  'node/memory': ['cluster-memory'],
+  'node/shared-settings': ['held-level'],
+  'node/snapshots': ['spooled-view'],
+  'node/verify': ['repair'],
+  server: ['redis-8'],
+  'server/acl': ['late-checks', 'provisional', 'users-in-cluster'],
+  'server/clients': ['maintenance'],
+  'server/clients/memory': ['budget'],
+  'server/commands': ['client-control', 'introspection'],
+  'server/diagnosis': ['findings'],
+  'server/resp': ['long-replies'],
+  'statemachine/commands/exec': ['limits'],
+  'statemachine/commands/hashes': ['field-expiry-model'],
+  'statemachine/keyspace/compaction': ['bounds'],
+  'statemachine/keyspace/eviction': ['own-keys', 'preview'],
+  'statemachine/keyspace/state': ['streamed-reads'],
+  'statemachine/lua': ['hostile'],
+  'statemachine/scripts': ['budget', 'ended-scripts'],
+  'statemachine/specs': ['capacities', 'found-keys'],
+  storage: ['broken-log', 'damage', 'journal-buffer', 'journal-faults', 'layout', 'log-outline'],
+  transport: ['peer-tls', 'snapshot-stream'],
+};
+
+export const slowFiles = Object.entries(slow).flatMap(([folder, names]) =>
+  names.map((name) => `test/${folder}/${name}.test.ts`),
+);
+
+/** `npm test` runs the quick tier, and `npm run test:TIER` each of the others. */
+export function tierOf(file: string): 'quick' | 'slow' | 'system' | 'release' {
+  if (slowFiles.includes(file)) return 'slow';
   if (gateFiles.includes(file)) return 'system';
   return /^test\/(system|soak)\//.test(file) ? 'release' : 'quick';
 }
