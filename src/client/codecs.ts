@@ -2,6 +2,7 @@
  * Codecs: how values are converted to bytes and back. When a codec reads bytes that another codec
  * wrote, `decode` may throw, but it never returns a value that was not stored.
  */
+import { type CompressionOptions, compressorOf, inflatedLength } from './compression.js';
 import { richFromText, richToText } from './rich-json.js';
 
 /** Converts values of type `T` to the bytes that the cluster stores, and back. */
@@ -10,6 +11,11 @@ export interface Codec<T> {
   encode(value: T): Uint8Array;
   /** Returns the value of the bytes. Throws if `encode` of this codec cannot have written them. */
   decode(bytes: Uint8Array): T;
+  /**
+   * Returns the size in bytes that a near cache charges for the value of bytes that `decode` has
+   * accepted. Without this method it charges their length.
+   */
+  decodedSize?(bytes: Uint8Array): number;
 }
 
 /** A codec for values of any type. The caches and replicas that use it name the type. */
@@ -78,6 +84,19 @@ function msgpack(packer: Packer): AnyCodec {
   };
 }
 
+/** Returns a codec that compresses larger values of `inner`, and reads uncompressed ones too. */
+function compressed(inner: AnyCodec, options?: CompressionOptions): AnyCodec;
+function compressed<T>(inner: Codec<T>, options?: CompressionOptions): Codec<T>;
+function compressed<T>(inner: Codec<T>, options: CompressionOptions = {}): Codec<T> {
+  checkCodec(inner);
+  const { pack, unpack } = compressorOf(options);
+  return {
+    encode: (value) => pack(inner.encode(value)),
+    decode: (stored) => inner.decode(unpack(stored)),
+    decodedSize: inflatedLength,
+  };
+}
+
 /** Throws if an option is not a codec, for example the name of one. */
 export function checkCodec<T>(codec: Codec<T>): void {
   if (typeof codec?.encode === 'function' && typeof codec.decode === 'function') return;
@@ -96,4 +115,6 @@ export const codecs = {
   bytes,
   /** MessagePack: `codecs.msgpack(new Packr())` with the package msgpackr. */
   msgpack,
+  /** Compresses the larger values of another codec: `codecs.compressed(codecs.json)`. */
+  compressed,
 } as const;

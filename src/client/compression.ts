@@ -1,0 +1,102 @@
+/**
+ * Compresses the larger values of another codec. A compressed value is
+ *
+ *     0xC1 't' 'g' 'z', the inflated length in 32 bits (big-endian), a zlib stream (RFC 1950)
+ *
+ * and all other bytes are those of the inner codec. Neither UTF-8 nor MessagePack can begin with
+ * 0xC1, so readers without compression get an error and not a wrong value. Tags are appended to the
+ * result and cut off before it is decoded, whatever its last bytes are (tagged.ts).
+ */
+import { constants, deflateSync, inflateSync } from 'node:zlib';
+import { refuseUnknown } from './option-checks.js';
+
+/** Options of `codecs.compressed()`. */
+export interface CompressionOptions {
+  /** Minimum size in bytes of the values that are compressed. The default is 1,024. */
+  readonly minBytes?: number;
+  /**
+   * Maximum size in bytes of a value before compression. Larger values are neither written nor
+   * inflated. The default is 16 MiB.
+   */
+  readonly maxBytes?: number;
+  /** The level of zlib, from 1 (fastest) to 9 (smallest). The default is 6. */
+  readonly level?: number;
+}
+
+const knownOptions: ReadonlySet<string> = new Set([
+  'minBytes',
+  'maxBytes',
+  'level',
+] satisfies (keyof CompressionOptions)[]);
+
+const marker = Buffer.from('\xc1tgz', 'latin1');
+const headerBytes = marker.length + 4;
+const lengthMax = 2 ** 30;
+/** A value stays as it is unless it shrinks to this share, because each reader must inflate it. */
+const keptShareMax = 7 / 8;
+
+type Conversion = (bytes: Uint8Array) => Uint8Array;
+
+export function compressorOf(options: CompressionOptions): Record<'pack' | 'unpack', Conversion> {
+  refuseUnknown(options, knownOptions, 'codecs.compressed');
+  const { minBytes = 1024, maxBytes = 16 * 1024 * 1024, level = 6 } = options;
+  checkRange('minBytes', minBytes, 0, lengthMax);
+  checkRange('maxBytes', maxBytes, 1, lengthMax);
+  checkRange('level', level, 1, 9);
+  const checkLength = (length: number) => {
+    if (length <= maxBytes) return;
+    throw new RangeError(
+      `the value has ${length} bytes without compression, and codecs.compressed() allows ` +
+        `${maxBytes}: raise its maxBytes in all processes`,
+    );
+  };
+  return {
+    pack: (plain) => {
+      checkLength(plain.length);
+      // Such bytes would be mistaken for a compressed value if they were stored as they are.
+      if (hasHeader(plain)) return deflate(plain, level);
+      if (plain.length < minBytes) return plain;
+      const packed = deflate(plain, level);
+      return packed.length <= plain.length * keptShareMax ? packed : plain;
+    },
+    unpack: (bytes) => {
+      if (!hasHeader(bytes)) return bytes;
+      checkLength(inflatedLength(bytes));
+      return inflate(bytes);
+    },
+  };
+}
+
+function hasHeader(bytes: Uint8Array): boolean {
+  return bytes.length >= headerBytes && marker.every((byte, at) => bytes[at] === byte);
+}
+
+export function inflatedLength(bytes: Uint8Array): number {
+  if (!hasHeader(bytes)) return bytes.length;
+  return new DataView(bytes.buffer, bytes.byteOffset).getUint32(marker.length);
+}
+
+function deflate(plain: Uint8Array, level: number): Buffer {
+  const length = Buffer.allocUnsafe(4);
+  length.writeUInt32BE(plain.length);
+  return Buffer.concat([marker, length, deflateSync(plain, { level })]);
+}
+
+/** Stops at the length that the header names, however much the stream holds. */
+function inflate(bytes: Uint8Array): Buffer {
+  const length = inflatedLength(bytes);
+  // The result is a view of its chunk, so a larger chunk would hold memory that is not charged.
+  const chunkSize = Math.max(length + 1, constants.Z_MIN_CHUNK);
+  try {
+    const plain = inflateSync(bytes.subarray(headerBytes), { chunkSize, maxOutputLength: length });
+    if (plain.length !== length) throw new Error(`it has ${plain.length} of ${length} bytes`);
+    return plain;
+  } catch (cause) {
+    throw new Error(`the compressed value is damaged: ${(cause as Error).message}`, { cause });
+  }
+}
+
+function checkRange(name: string, value: number, least: number, most: number): void {
+  if (Number.isInteger(value) && value >= least && value <= most) return;
+  throw new RangeError(`${name} must be an integer from ${least} to ${most}: ${String(value)}`);
+}
