@@ -1,11 +1,13 @@
 /** The client library: everything that `import ... from 'tgcache'` exports. */
 
 export { type AnyCodec, type Codec, codecs, type Packer } from './codecs.js';
+export type { CompressionOptions } from './compression.js';
 export { type ConnectOptions, connect } from './connect/connect.js';
 export { UncertainError } from './connect/outcome.js';
 export type { RedisClient } from './driver/driver-of.js';
 export type { Duration } from './duration.js';
 export { type ErrorCode, TgcacheError } from './errors.js';
+export { type KeyvStore, type KeyvStoreOptions, keyvStore } from './keyv-store.js';
 export type { Lock } from './locks/lock.js';
 export { type AcquireOptions, type Locks, type LocksOptions, locks } from './locks/locks.js';
 export {

@@ -1,0 +1,28 @@
+/**
+ * Keyv's own tests of a store, against a real node. The suite depends on sqlite3 and never imports
+ * it, so `overrides` in package.json puts a small package in its place, which needs no compiler.
+ */
+import keyvTestSuite from '@keyv/test-suite';
+import { Keyv } from 'keyv';
+import { startLocal } from 'tgcache/testing';
+import * as vitest from 'vitest';
+import { connect, type KeyvStore, keyvStore } from '../../../src/client/index.js';
+
+let client: Awaited<ReturnType<typeof connect>>;
+const stores: KeyvStore[] = [];
+
+vitest.beforeAll(async () => {
+  const cluster = await startLocal({ nodes: 1 });
+  client = await connect({ servers: [...cluster.urls] });
+  return async () => {
+    await client.close();
+    await cluster.stop();
+  };
+});
+vitest.afterEach(() => Promise.all(stores.splice(0).map((store) => store.disconnect())));
+
+keyvTestSuite(vitest, Keyv, () => {
+  const store = keyvStore(client);
+  stores.push(store);
+  return store;
+});
