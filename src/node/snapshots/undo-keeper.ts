@@ -140,8 +140,18 @@ export class UndoKeeper {
 
   /** Deletes all copies but those of disputes. Resolves to false if that has failed. */
   async drop(): Promise<boolean> {
+    const { loss } = this;
     this.loss = null;
-    await this.enqueue(() => this.keep(this.spans.filter(isDisputed)));
+    await this.enqueue(async () => {
+      const dropped = [...this.spans, this.uncopied, loss].flatMap((each) =>
+        each !== null && !isDisputed(each) && this.isWanted(each) ? [each.through.index] : [],
+      );
+      await this.keep(this.spans.filter(isDisputed));
+      for (const index of new Set(dropped)) {
+        const text = 'this entry can no longer be undone: SAVE deletes the data that BGSAVE keeps';
+        this.options.logger.warn({ index }, text);
+      }
+    });
     this.uncopied = null;
     return this.spans.every(isDisputed);
   }

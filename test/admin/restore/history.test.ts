@@ -90,6 +90,19 @@ it.each<[string, (node: Node) => unknown]>([
   expect(node.disk.memory.undo.files.size).toBe(0);
 });
 
+it.each([true, false])('SAVE logs once that it ends that moment; copied: %s', async (isCopied) => {
+  const node = await startNode();
+  const warnings = () => node.log.filter(({ text }) => text.includes('undone: SAVE deletes'));
+  await node.command('SAVE');
+  await makeMistake(node);
+  if (isCopied) await snapshot(node);
+  expect(warnings()).toEqual([]);
+  for (const _ of [1, 2]) {
+    await node.command('SAVE');
+    expect(warnings()).toHaveLength(1);
+  }
+});
+
 it('that moment outlasts DEBUG RELOAD, which stores no snapshot', async () => {
   const node = await startNode();
   const { index, digest } = await makeMistake(node);
