@@ -49,7 +49,7 @@ export interface StateReportOptions {
   readonly state: AppliedState;
   readonly consensus: Consensus;
   readonly level: ClusterLevel;
-  readonly view: Pick<ClusterView, 'emptiedMajority'>;
+  readonly view: Pick<ClusterView, 'emptiedMajority' | 'ownHttpAddress'>;
   readonly logWatch: LogWatch;
   readonly memory: MemoryReport;
   /** Returns null until the node has a log. */
@@ -89,6 +89,7 @@ export class StateReport implements GroupReport {
       ['plain_text_peers', numbers.plainTextPeers],
       ['clock_ahead_ms', numbers.clockAheadMs],
       ['second_secret_peers', this.options.secondSecretPeers().join(',')],
+      ['http_address', this.options.view.ownHttpAddress ?? ''],
     ]);
   }
 

@@ -151,7 +151,7 @@ function fromInfo(endpoint: Endpoint, info: ReadonlyMap<string, string>): NodeSt
   return {
     node: info.get('node_id') || endpoint.id,
     address: formatHostPort(endpoint.address),
-    http: endpoint.http && formatHostPort(endpoint.http),
+    http: endpoint.http ? formatHostPort(endpoint.http) : info.get('http_address') || null,
     role: roleIn(info),
     leader: info.get('leader_id') || null,
     term: number('term'),

@@ -113,7 +113,7 @@ export class ClusterView {
     return [...ids].sort().map((id) => this.node(id, core, matched.get(id)));
   }
 
-  private get ownHttpAddress(): string | null {
+  get ownHttpAddress(): string | null {
     const { httpAdvertise } = this.config;
     return httpAdvertise === null ? null : formatHostPort(httpAdvertise);
   }
