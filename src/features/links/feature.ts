@@ -8,7 +8,7 @@ import { KeyLog } from './key-log.js';
 import { LinkChanges } from './link-changes.js';
 import { RunningLinks } from './link-clients.js';
 import { linkCommands } from './link-commands.js';
-import { linkFindings, linkInfo, linkMetrics } from './link-metrics.js';
+import { linkFindings, linkInfo, linkMetrics, linkNotices } from './link-metrics.js';
 import { LinkReaders, linkReaders as readersRequest } from './link-readers.js';
 import { linkStatuses } from './link-status.js';
 import { Links } from './links.js';
@@ -76,6 +76,7 @@ function create({ server, machine, logger }: FeatureHost): LinkParts {
     },
     info: [{ section: 'Links', fields: () => linkInfo(linkClients.statuses) }],
     findings: () => linkClients.statuses.flatMap(linkFindings),
+    notices: () => linkNotices(sharedSettings),
     checks: [() => changeRecorder.tick()],
     forget: (client) => linkReaders.forget(client),
     openFiles: () => keyLog.open(),

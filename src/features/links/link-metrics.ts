@@ -1,8 +1,10 @@
 /** Shows the incoming links in INFO, metrics and findings. Only the leader knows their state. */
 import { duration, finding } from '../../group/findings.js';
-import type { Finding, LinkStatus } from '../../group/node-reports.js';
+import type { Finding, LinkStatus, Notice } from '../../group/node-reports.js';
 import type { InfoFields } from '../../server/extension.js';
 import { counter, gauge, type Metric, type Sample, secondsOf } from '../http/metric.js';
+import type { Settings } from './link-settings.js';
+import { allStandings } from './standings.js';
 
 export function linkInfo(statuses: readonly LinkStatus[]): InfoFields {
   const seconds = (ms: number | null) => (ms === null ? -1 : Math.floor(ms / 1000));
@@ -22,6 +24,19 @@ export function linkFindings({ name, state, behindMs, server }: LinkStatus): Fin
   return state === 'follows' && (behindMs ?? 0) > behindMsMax
     ? is(`${duration(behindMs!)} behind`)
     : [];
+}
+
+/** Names the prefixes whose home another cluster has taken, while no link brings their keys. */
+export function linkNotices(settings: Settings): Notice[] {
+  return [...allStandings(settings)].flatMap(([prefix, { own, home, links }]) => {
+    if (home === null || home.home === own || links.length > 0) return [];
+    return {
+      check: 'missing-link',
+      nodes: [],
+      cause: `The keys under '${prefix}' are stale: no link copies them from their home.`,
+      remedy: `Add a link from '${home.home}' with link add --replace.`,
+    };
+  });
 }
 
 export function linkMetrics(statuses: readonly LinkStatus[]): Metric[] {
