@@ -90,6 +90,8 @@ export interface Extension {
   slotBytes?(): readonly { slot: number; bytes: number; isComplete: boolean }[];
   /** Returns the names of its indexes whose keys may be in several hash slots. */
   indexesAcrossSlots?(): readonly string[];
+  /** Returns true if a stopping node should wait for a further command of this client. */
+  awaitsCommand?(client: Client): boolean;
   /** Called when a client is closed. */
   forget?(client: Client): void;
   /** Called before clients can connect. */

@@ -28,6 +28,8 @@ interface ShutdownParts {
 const pauseMs = 50;
 /** Clients that do not pause are closed after this time. */
 const busyMsMax = 500;
+/** Maximum wait for the receipt of a job. Another shard passes on no job that is older. */
+const awaitedMsMax = 5000;
 
 /**
  * Ends the waits for jobs, and lets clients move to another node (maintenance.ts). Then stops
@@ -44,13 +46,14 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   parts.tracking.leave();
   maintenance.leave();
   const dismiss = (client: Client) => {
+    if (isAwaited(parts, client)) return;
     // A node that is still the leader has no other one to which a client could move.
     if (parts.group.isLeader || !maintenance.canLeave(client)) client.finish();
   };
   await blockingWrites?.dismissAll(dismiss, drainMs);
   await dismissAtPauses(parts, dismiss);
   await maintenance.drain();
-  for (const client of clients.values()) client.finish();
+  await finishAll(parts);
   const cancel = parts.clock.after(drainMs, () => {
     for (const client of [...clients.values()]) client.close();
   });
@@ -60,6 +63,26 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   // Until here the checks end waits, and log again what has failed.
   parts.checks.stop();
   parts.stats.loopDelay.watch(false);
+}
+
+function isAwaited({ extensions }: ShutdownParts, client: Client): boolean {
+  return extensions.all.some((extension) => extension.awaitsCommand?.(client));
+}
+
+/** Accepts no further commands, except those that an extension waits for. */
+async function finishAll(parts: ShutdownParts): Promise<void> {
+  const { clients, clock } = parts;
+  const untilMs = clock.monotonicMs() + awaitedMsMax;
+  const open = new Set(clients.values());
+  for (;;) {
+    for (const client of open) {
+      if (isAwaited(parts, client) && clock.monotonicMs() < untilMs) continue;
+      client.finish();
+      open.delete(client);
+    }
+    if (open.size === 0) return;
+    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+  }
 }
 
 /**

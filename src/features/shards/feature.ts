@@ -117,6 +117,7 @@ function create(host: FeatureHost): ShardParts {
     checks: [check, () => checks.endAbandoned(), forwarding.check],
     notices: () => shardName.notices(server.nodeId),
     findings: () => shardFindings(log, news),
+    awaitsCommand: (client) => forwarding.receiver.awaitsReceipt(client),
     forget: forwarding.forget,
     stop() {
       for (const part of [log, peers, forwarding]) part.stop();

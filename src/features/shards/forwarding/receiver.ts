@@ -58,11 +58,16 @@ export class Receiver {
     return reply.ok();
   }
 
+  /** Returns true if closing this client could return a job that its worker has received. */
+  awaitsReceipt(client: Client): boolean {
+    return this.sockets.get(client)?.awaitsReceipt === true;
+  }
+
   /** Call it periodically. It ends the blocking commands of senders that hang. */
   check(): void {
     for (const [client, atMs] of this.repliedAtMs) {
       const isLate = this.clock.monotonicMs() - atMs > shardLimits.receiptMsMax;
-      if (isLate && this.sockets.get(client)?.awaitsReceipt) client.close();
+      if (isLate && this.awaitsReceipt(client)) client.close();
     }
   }
 

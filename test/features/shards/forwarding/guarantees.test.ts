@@ -93,6 +93,34 @@ it('a stopping node passes on a job that cannot return', async () => {
   await stopped;
 });
 
+it.each(firstInQuick(1, [1500, 0, 700, 4500, 8000]))(
+  'a job comes once if its node stops, and the node of its worker pauses for %i ms',
+  async (pauseMs) => {
+    const { front, owner, c } = await start();
+    const { answer } = await worker(front, '/');
+    front.pause();
+    await owner.command('RPUSH', 'a', 'job');
+    const stopped = owner.stop();
+    await pass(pauseMs);
+    front.resume();
+    const isDelivered = (await answer).includes('"job"');
+    await stopped;
+    await owner.start();
+    await c.ready();
+    await pass(shardLimits.receiptMsMax);
+    expect(await owner.command('LLEN', 'a')).toBe(isDelivered ? 0 : 1);
+    expect(isDelivered).toBe(pauseMs < shardLimits.receiptMsMax / 2);
+  },
+);
+
+itLong('a worker without a job does not hold up the stop of the node of its queue', async () => {
+  const { front, owner } = await start();
+  await worker(front, '/');
+  const beganMs = now();
+  await owner.stop();
+  expect(now() - beganMs).toBeLessThan(1500);
+});
+
 itLong('a worker that CLIENT KILL has ended at its node takes no job', async () => {
   const { front, owner } = await start();
   const { answer } = await worker(front, '/');
