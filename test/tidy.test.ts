@@ -249,6 +249,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'node:crypto',
     'node:events',
     'node:timers/promises',
+    'node:zlib',
   ],
   'src/node/': [
     'src/node/',

@@ -99,6 +99,8 @@ it('returns no other value after a byte is changed or the end is lost', () => {
 it('refuses wrong arguments', () => {
   const create = (options: object) => () => codecs.compressed(codecs.json, options);
   expect(() => codecs.compressed('json' as never)).toThrow('codec must be an object');
+  // @ts-expect-error: it keeps the type of its inner codec.
+  expect(() => codecs.compressed(codecs.text).encode(1)).toThrow('not a string');
   expect(create({ minByte: 1 })).toThrow('use minBytes');
   expect(create({ level: 10 })).toThrow('level must be an integer from 1 to 9: 10');
   expect(create({ maxBytes: '1mb' })).toThrow('maxBytes must be an integer');

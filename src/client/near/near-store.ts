@@ -31,6 +31,7 @@ import {
   tagKey,
   tagOf,
   type Versions,
+  withTags,
 } from '../tagged.js';
 import { Entries } from './entries.js';
 import { Entry } from './entry.js';
@@ -327,9 +328,9 @@ export class NearStore<T> implements FeedsUser {
     this.watches.written(key);
     this.forget(key);
     if (own === null || bytes.length > ownBytesMax) return this.own.forget(key);
-    const charge = key.length + bytes.length + entryBytes;
     // The write has succeeded even if the codec cannot read it. The next read reports that.
     const { value, unreadable } = this.tryDecode(key, bytes);
+    const charge = this.chargeOf(key, value, withTags(bytes, noTags));
     const entry = new Entry(key, value, logStart, own.sentAtMs, charge, []);
     entry.dueMs = own.sentAtMs + (ttlMs ?? Number.POSITIVE_INFINITY);
     if (unreadable === null && this.own.done(own, entry)) this.entries.put(entry);
@@ -421,13 +422,22 @@ export class NearStore<T> implements FeedsUser {
     const before = this.entries.get(key);
     if (this.isUnfollowed(position) || ofTags?.some(this.isUnfollowed)) return false;
     if (before !== undefined && isAfter(before.position, position)) return true;
-    const charge = key.length + (raw?.length ?? 0) + entryBytes;
+    const charge = this.chargeOf(key, value, raw);
     const entry = new Entry(key, value, position, answer.sentAtMs, charge, tags, ofTags);
     entry.dueMs = kept.dueMs;
     entry.isMissing = isMissing;
     if (!this.entries.put(entry)) return false;
     this.tagged.add(entry);
     return true;
+  }
+
+  /** Returns about what an entry takes in memory, where its value is not compressed. */
+  private chargeOf(key: string, value: T | undefined, raw: Buffer | null): number {
+    const { codec } = this.parts;
+    const stored = key.length + (raw?.length ?? 0) + entryBytes;
+    if (codec.decodedSize === undefined || raw === null || value === undefined) return stored;
+    const bytes = parseStored(raw).value;
+    return stored - bytes.length + codec.decodedSize(bytes);
   }
 
   /** Returns true if changes after this position may never be reported. */
