@@ -120,8 +120,12 @@ function print(title: string, results: ReadonlyMap<Peer, readonly LoadResult[]>)
     const ratio = (figure: Figure) =>
       median(turns.map((turn, round) => figure(turn) / figure(floor![round]!))).toFixed(2);
     line(`  ${name}`, [
-      ...[plain(rate, 0), ratio(rate), plain(cpuOf(0)), ratio(cpuOf(0))],
-      ...[plain(cpuOf(1)), plain(cpuOf(2))],
+      plain(rate, 0),
+      ratio(rate),
+      plain(cpuOf(0)),
+      ratio(cpuOf(0)),
+      plain(cpuOf(1)),
+      plain(cpuOf(2)),
       plain((result) => result.cpuSecondsPerMillion),
       plain((result) => result.loadCpuSecondsPerMillion),
     ]);

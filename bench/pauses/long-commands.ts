@@ -51,7 +51,8 @@ const keys = (count: number) => inPieces(count, (from) => mset(names(keysAtOnce,
 const sortedSet = (key: string) =>
   inPieces(members, (from) =>
     encodeWords([
-      ...['ZADD', key],
+      'ZADD',
+      key,
       ...names(keysAtOnce, from).flatMap((name, at) => [
         String(((from + at) * 7919) % 1_000_003),
         name,

@@ -64,7 +64,9 @@ function cacheOf(keys: number, dimensions: number, aims: DataSet['aims']): DataS
     nearest('KNN 10, filter of 50 %', 10, 0.5, `(@at:[0 ${keys / 2}])`),
   ];
   return {
-    ...{ name: `vectors of ${dimensions}`, keys, aims },
+    name: `vectors of ${dimensions}`,
+    keys,
+    aims,
     definition:
       'SCHEMA prompt TEXT user TAG at NUMERIC ' +
       `v VECTOR FLAT 6 TYPE FLOAT32 DIM ${dimensions} DISTANCE_METRIC COSINE`,

@@ -30,8 +30,11 @@ export function benchBloomFilters(): void {
       found += machine.ask(['bf.mexists', 'k', ...itemsFrom('other', at)]).split(':1').length - 1;
     }
     return {
-      ...{ capacity, items: capacity * times, options: options.join(' ') },
-      ...{ 'asked for, %': percent(rate), 'false positives, %': percent(found / tries) },
+      capacity,
+      items: capacity * times,
+      options: options.join(' '),
+      'asked for, %': percent(rate),
+      'false positives, %': percent(found / tries),
     };
   });
   console.table(rows);

@@ -15,8 +15,12 @@ const some = <Part>(count: number, make: (at: number) => Part) =>
 
 /** About 100 bytes. */
 export const item = (id: number) => ({
-  ...{ id, name: `Product ${id}`, price: (id % 5000) + 0.99, stock: id % 40 },
-  ...{ tags: ['new', 'sale'], active: true },
+  id,
+  name: `Product ${id}`,
+  price: (id % 5000) + 0.99,
+  stock: id % 40,
+  tags: ['new', 'sale'],
+  active: true,
 });
 const named = (count: number, make: (at: number) => unknown) =>
   Object.fromEntries(some(count, (at) => [`user:${at}`, make(at)]));
@@ -109,7 +113,8 @@ async function memory(): Promise<void> {
     machine.apply(commands);
     const inRedis = await memoryInRedis(commands);
     rows[name] = {
-      ...{ 'bytes of JSON': text, 'in tgcache': Math.round(machine.memory / count) },
+      'bytes of JSON': text,
+      'in tgcache': Math.round(machine.memory / count),
       ...(inRedis === null ? {} : { 'in redis-server': Math.round(inRedis / count) }),
     };
   }

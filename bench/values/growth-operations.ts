@@ -49,58 +49,79 @@ const members = 10_000;
 const onValues: readonly Operation[] = [
   {
     name: 'HGET from n fields',
-    ...{ size: members, work: 1, fill: hash },
+    size: members,
+    work: 1,
+    fill: hash,
     run: (at, size) => one('HGET', 'hash', `field:${(at * 7919) % size}`),
   },
   {
     name: 'HRANDFIELD from n fields',
-    ...{ size: members, work: 1, fill: hash },
+    size: members,
+    work: 1,
+    fill: hash,
     run: () => one('HRANDFIELD', 'hash'),
   },
   {
     name: 'SRANDMEMBER, 10 of n members',
-    ...{ size: members, work: 1, fill: set('set') },
+    size: members,
+    work: 1,
+    fill: set('set'),
     run: () => one('SRANDMEMBER', 'set', '10'),
   },
   {
     name: 'ZRANK among n members',
-    ...{ size: members, work: 1, fill: sorted },
+    size: members,
+    work: 1,
+    fill: sorted,
     run: (at, size) => one('ZRANK', 'sorted', `member:${(at * 7919) % size}`),
   },
   {
     name: 'ZRANGE, 10 of n members',
-    ...{ size: members, work: 1, fill: sorted },
+    size: members,
+    work: 1,
+    fill: sorted,
     run: (_, size) => one('ZRANGE', 'sorted', `${size / 2}`, `${size / 2 + 9}`),
   },
   {
     name: 'LINDEX in the middle of n elements',
-    ...{ size: members, work: 1, fill: list },
+    size: members,
+    work: 1,
+    fill: list,
     run: (_, size) => one('LINDEX', 'list', `${size / 2}`),
   },
   {
     name: 'COPY and DEL of n fields',
-    ...{ size: members, work: 10, fill: hash },
+    size: members,
+    work: 10,
+    fill: hash,
     run: () => [...one('COPY', 'hash', 'copy'), ...one('DEL', 'copy')],
   },
   {
     name: 'HGETALL of n fields',
-    ...{ size: members, work: 10, fill: hash },
+    size: members,
+    work: 10,
+    fill: hash,
     run: () => one('HGETALL', 'hash'),
   },
   {
     name: 'SUNIONSTORE of two sets with n members',
-    ...{ size: members, work: 10 },
+    size: members,
+    work: 10,
     fill: (size) => [...set('a')(size), ...set('b')(size)],
     run: () => one('SUNIONSTORE', 'union', 'a', 'b'),
   },
   {
     name: 'SETRANGE of 1 in n bytes',
-    ...{ size: 1_000_000, work: 1, fill: string },
+    size: 1_000_000,
+    work: 1,
+    fill: string,
     run: (at, size) => one('SETRANGE', 'string', `${(at * 7919) % size}`, 'y'),
   },
   {
     name: 'BITCOUNT of n bytes',
-    ...{ size: 1_000_000, work: 10, fill: string },
+    size: 1_000_000,
+    work: 10,
+    fill: string,
     run: () => one('BITCOUNT', 'string'),
   },
 ];
@@ -114,17 +135,23 @@ function document(size: number): Buffer[] {
 const onDocuments: readonly Operation[] = [
   {
     name: 'JSON.GET of a field among n items',
-    ...{ size: 1000, work: 1, fill: document },
+    size: 1000,
+    work: 1,
+    fill: document,
     run: (at, size) => one('JSON.GET', 'shop', `$.items[${(at * 7919) % size}].name`),
   },
   {
     name: 'JSON.SET of one of n members',
-    ...{ size: 1000, work: 1, fill: document },
+    size: 1000,
+    work: 1,
+    fill: document,
     run: (at, size) => one('JSON.SET', 'shop', `$.named["Product ${(at * 7919) % size}"]`, `${at}`),
   },
   {
     name: 'JSON.ARRINSERT and ARRPOP amid n items',
-    ...{ size: 1000, work: 1, fill: document },
+    size: 1000,
+    work: 1,
+    fill: document,
     run: (_, size) => [
       ...one('JSON.ARRINSERT', 'shop', '$.items', `${size / 2}`, '{"id":0}'),
       ...one('JSON.ARRPOP', 'shop', '$.items', `${size / 2}`),
@@ -132,12 +159,16 @@ const onDocuments: readonly Operation[] = [
   },
   {
     name: 'JSON.GET with a filter on n items',
-    ...{ size: 1000, work: 10, fill: document },
+    size: 1000,
+    work: 10,
+    fill: document,
     run: () => one('JSON.GET', 'shop', '$.items[?(@.id == 7)].name'),
   },
   {
     name: 'JSON.GET of all n items',
-    ...{ size: 1000, work: 10, fill: document },
+    size: 1000,
+    work: 10,
+    fill: document,
     run: () => one('JSON.GET', 'shop'),
   },
 ];
@@ -151,7 +182,9 @@ const filter = (size: number) => [
 const onFilters: readonly Operation[] = [
   {
     name: 'BF.ADD to a filter for n items',
-    ...{ size: 1_000_000, work: 1, fill: filter },
+    size: 1_000_000,
+    work: 1,
+    fill: filter,
     run: (at) => one('BF.ADD', 'filter', `item:${at}`),
   },
 ];
@@ -159,17 +192,22 @@ const onFilters: readonly Operation[] = [
 const onKeys: readonly Operation[] = [
   {
     name: 'SCAN, a page of n keys',
-    ...{ size: 30_000, work: 1, fill: keys },
+    size: 30_000,
+    work: 1,
+    fill: keys,
     run: () => one('SCAN', '0', 'COUNT', '100'),
   },
   {
     name: 'GET /v1/keys, a page of n keys',
-    ...{ size: 30_000, work: 1, fill: keys },
+    size: 30_000,
+    work: 1,
+    fill: keys,
     run: () => '/v1/keys?count=100',
   },
   {
     name: 'GET /v1/keys, 10 names of n bytes',
-    ...{ size: 10_000, work: 10 },
+    size: 10_000,
+    work: 10,
     fill: (size) => [
       encodeCommand('FLUSHALL'),
       ...commands(10, (at) => ['SET', 'n'.repeat(size) + at, '']),
@@ -181,18 +219,23 @@ const onKeys: readonly Operation[] = [
 const onUsers: readonly Operation[] = [
   {
     name: 'ACL SETUSER beside n users',
-    ...{ size: 300, work: 1, fill: users },
+    size: 300,
+    work: 1,
+    fill: users,
     run: (at, size) => one(...userWords(at % size), `~more${at % 10}`),
   },
   {
     name: 'AUTH beside n users',
-    ...{ size: 300, work: 1 },
+    size: 300,
+    work: 1,
     fill: (size) => [...users(size), encodeWords([...userWords(0), '+@all'])],
     run: () => one('AUTH', 'user0', 'pw'),
   },
   {
     name: 'CONFIG SET beside n users',
-    ...{ size: 300, work: 1, fill: users },
+    size: 300,
+    work: 1,
+    fill: users,
     run: (at) => one('CONFIG', 'SET', 'maxmemory', `${1e9 + at}`),
   },
 ];
@@ -209,25 +252,29 @@ const script = (at: number) =>
 const onScripts: readonly Operation[] = [
   {
     name: 'FCALL from a library with n functions',
-    ...{ size: 100, work: 1 },
+    size: 100,
+    work: 1,
     fill: (size) => [loadLibrary('lib', numbers(size).map(register).join('\n'))],
     run: (at, size) => one('FCALL', `f${at % size}`, '1', 'count'),
   },
   {
     name: 'FUNCTION LOAD beside n libraries',
-    ...{ size: 100, work: 1 },
+    size: 100,
+    work: 1,
     fill: (size) => numbers(size).map((at) => loadLibrary(`lib${at}`, register(at))),
     run: (at, size) => [loadLibrary(`lib${at % size}`, `${register(at % size)} -- ${at}`)],
   },
   {
     name: 'EVAL of n scripts in turn',
-    ...{ size: 300, work: 1 },
+    size: 300,
+    work: 1,
     fill: (size) => commands(size, (at) => ['SCRIPT', 'LOAD', script(at)]),
     run: (at, size) => one('EVAL', script(at % size), '1', 'count', ''),
   },
   {
     name: 'SCRIPT LOAD beside n scripts',
-    ...{ size: 300, work: 1 },
+    size: 300,
+    work: 1,
     fill: (size) => commands(size, (at) => ['SCRIPT', 'LOAD', script(at)]),
     run: (at, size) => one('SCRIPT', 'LOAD', script(1e6 * size + at)),
   },
@@ -243,17 +290,22 @@ const hello = encodeCommand('HELLO', '3');
 const onConnections: readonly Operation[] = [
   {
     name: 'PUBLISH beside n channels',
-    ...{ size: 1000, work: 1, others: subscribe('SUBSCRIBE') },
+    size: 1000,
+    work: 1,
+    others: subscribe('SUBSCRIBE'),
     run: () => one('PUBLISH', 'other', 'text'),
   },
   {
     name: 'PUBLISH beside n patterns',
-    ...{ size: 1000, work: 10, others: subscribe('PSUBSCRIBE') },
+    size: 1000,
+    work: 10,
+    others: subscribe('PSUBSCRIBE'),
     run: () => one('PUBLISH', 'other', 'text'),
   },
   {
     name: 'SET beside n near caches of other keys',
-    ...{ size: 100, work: 1 },
+    size: 100,
+    work: 1,
     // The near cache of tgcache reads a stream of changes, that of Redis is notified.
     others: (size, isRedis) =>
       isRedis
@@ -261,16 +313,24 @@ const onConnections: readonly Operation[] = [
             (tracking) => Buffer.concat([hello, tracking]),
           )
         : perClient(size, (at) => [
-            ...['XREAD', 'BLOCK', '0', 'STREAMS', `tgcache:changed-keys:app${at}:`, '$'],
+            'XREAD',
+            'BLOCK',
+            '0',
+            'STREAMS',
+            `tgcache:changed-keys:app${at}:`,
+            '$',
           ]),
     run: (at) => one('SET', `other:${at % 100}`, 'value'),
   },
   {
     name: 'SET beside n tracked keys',
-    ...{ size: members, work: 1, fill: keys },
+    size: members,
+    work: 1,
+    fill: keys,
     others: (size) => [
       Buffer.concat([
-        ...[hello, encodeCommand('CLIENT', 'TRACKING', 'ON')],
+        hello,
+        encodeCommand('CLIENT', 'TRACKING', 'ON'),
         ...pieces(size, ['MGET'], (at) => [`key:${at}`]),
       ]),
     ],
@@ -278,23 +338,29 @@ const onConnections: readonly Operation[] = [
   },
   {
     name: 'PING beside n clients',
-    ...{ size: 100, work: 1, others: (size) => perClient(size, () => ['PING']) },
+    size: 100,
+    work: 1,
+    others: (size) => perClient(size, () => ['PING']),
     run: () => one('PING'),
   },
   {
     name: 'CLIENT LIST of n clients',
-    ...{ size: 100, work: 10, others: (size) => perClient(size, () => ['PING']) },
+    size: 100,
+    work: 10,
+    others: (size) => perClient(size, () => ['PING']),
     run: () => one('CLIENT', 'LIST'),
   },
   {
     name: 'SET beside n watched keys',
-    ...{ size: members, work: 1 },
+    size: members,
+    work: 1,
     others: (size) => [Buffer.concat([...pieces(size, ['WATCH'], (at) => [`key:${at}`])])],
     run: (at) => one('SET', `other:${at % 100}`, 'value'),
   },
   {
     name: 'EXEC of n commands',
-    ...{ size: 100, work: 10 },
+    size: 100,
+    work: 10,
     run: (_, size) => [
       encodeCommand('MULTI'),
       ...commands(size, (at) => ['SET', `key:${at}`, 'value']),
@@ -303,10 +369,13 @@ const onConnections: readonly Operation[] = [
   },
   {
     name: 'WATCH of n keys and EXEC',
-    ...{ size: 100, work: 10 },
+    size: 100,
+    work: 10,
     run: (_, size) => [
       ...pieces(size, ['WATCH'], (at) => [`key:${at}`]),
-      ...[encodeCommand('MULTI'), encodeCommand('PING'), encodeCommand('EXEC')],
+      encodeCommand('MULTI'),
+      encodeCommand('PING'),
+      encodeCommand('EXEC'),
     ],
   },
 ];

@@ -148,10 +148,16 @@ class SafeClient {
       [isSafe]: true,
       connect: () => this.connect(),
       duplicate: this.forDuplicates(),
-      ...{ close, destroy, disconnect: async () => destroy(), quit: close, QUIT: close },
+      close,
+      destroy,
+      disconnect: async () => destroy(),
+      quit: close,
+      QUIT: close,
       ref: () => this.keepProcess(true),
       unref: () => this.keepProcess(false),
-      ...{ monitor: refuse('MONITOR'), MONITOR: refuse('MONITOR'), reset: refuse('reset()') },
+      monitor: refuse('MONITOR'),
+      MONITOR: refuse('MONITOR'),
+      reset: refuse('reset()'),
       createPool: refuse('createPool()'),
     };
   }

@@ -7,9 +7,28 @@ import type { Kind, Repeat } from './operation.js';
 
 /** Commands that neither read nor write keys and can be executed twice without harm. */
 const harmless = new Set([
-  ...['client', 'cluster', 'command', 'config', 'echo', 'info', 'lastsave', 'latency', 'lolwut'],
-  ...['memory', 'module', 'object', 'ping', 'pubsub', 'readonly', 'readwrite', 'role', 'script'],
-  ...['select', 'time', 'unwatch', 'watch'],
+  'client',
+  'cluster',
+  'command',
+  'config',
+  'echo',
+  'info',
+  'lastsave',
+  'latency',
+  'lolwut',
+  'memory',
+  'module',
+  'object',
+  'ping',
+  'pubsub',
+  'readonly',
+  'readwrite',
+  'role',
+  'script',
+  'select',
+  'time',
+  'unwatch',
+  'watch',
 ]);
 /** Scripts may write. Redis has no flag for this. */
 const scripts = new Set(['eval', 'evalsha', 'fcall']);
@@ -17,15 +36,32 @@ const scripts = new Set(['eval', 'evalsha', 'fcall']);
 /** The kinds of commands that are used when the user has no permission to run COMMAND. */
 const blocking = new Set(['wait', 'waitaof', 'xread']);
 const blockingWrites = new Set([
-  ...['blpop', 'brpop', 'blmove', 'brpoplpush', 'blmpop', 'bzpopmin', 'bzpopmax', 'bzmpop'],
+  'blpop',
+  'brpop',
+  'blmove',
+  'brpoplpush',
+  'blmpop',
+  'bzpopmin',
+  'bzpopmax',
+  'bzmpop',
   'xreadgroup',
 ]);
 /** These change an index or a cursor, and cannot be numbered. */
 const indexWrites = ['ft.create', 'ft.dropindex', 'ft.cursor'];
 const unnumbered = new Set(['publish', 'spublish', 'acl', 'tgcache', ...indexWrites]);
 const reads = new Set([
-  ...['exists', 'get', 'getrange', 'mget', 'pttl', 'scan', 'strlen', 'ttl'],
-  ...['ft.search', 'ft.aggregate', 'ft.info', 'ft._list'],
+  'exists',
+  'get',
+  'getrange',
+  'mget',
+  'pttl',
+  'scan',
+  'strlen',
+  'ttl',
+  'ft.search',
+  'ft.aggregate',
+  'ft.info',
+  'ft._list',
 ]);
 /** The subcommands of near caches. A table from before an upgrade may lack them too. */
 const ofCaches: ReadonlyMap<string, Repeat> = new Map([

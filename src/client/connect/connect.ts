@@ -76,11 +76,30 @@ type None = Record<never, never>;
 const ownOptions = ['servers', 'preferred', 'zone', 'location', 'exactlyOnce'] as const;
 /** The options of node-redis. Later versions may have more. */
 const redisOptions = [
-  ...['clientInfoTag', 'clientSideCache', 'commandOptions', 'commandsQueueMaxLength'],
-  ...['credentialsProvider', 'database', 'disableClientInfo', 'disableOfflineQueue'],
-  ...['emitInvalidate', 'functions', 'maintEndpointType', 'maintNotifications'],
-  ...['maintRelaxedCommandTimeout', 'maintRelaxedSocketTimeout', 'modules', 'name', 'password'],
-  ...['pingInterval', 'readonly', 'RESP', 'scripts', 'socket', 'url', 'username'],
+  'clientInfoTag',
+  'clientSideCache',
+  'commandOptions',
+  'commandsQueueMaxLength',
+  'credentialsProvider',
+  'database',
+  'disableClientInfo',
+  'disableOfflineQueue',
+  'emitInvalidate',
+  'functions',
+  'maintEndpointType',
+  'maintNotifications',
+  'maintRelaxedCommandTimeout',
+  'maintRelaxedSocketTimeout',
+  'modules',
+  'name',
+  'password',
+  'pingInterval',
+  'readonly',
+  'RESP',
+  'scripts',
+  'socket',
+  'url',
+  'username',
 ];
 
 /** The default time limit of a command in ms. */
@@ -216,7 +235,9 @@ function connectionTo(
     socket: {
       ...(usesTls(socket) ? name : {}),
       ...socket,
-      ...{ host, port, reconnectStrategy: false },
+      host,
+      port,
+      reconnectStrategy: false,
     },
     disableOfflineQueue: true,
     // The pipeline enforces the time limit of each command.

@@ -10,8 +10,15 @@ const combiners: ReadonlyMap<string, Combine> = new Map<string, Combine>([
   ['keys', (lists) => lists.flat()],
   ['script exists', inAll],
   ...[
-    ...['flushall', 'flushdb', 'script load', 'script flush', 'tgcache fence'],
-    ...['function load', 'function delete', 'function flush', 'function restore'],
+    'flushall',
+    'flushdb',
+    'script load',
+    'script flush',
+    'tgcache fence',
+    'function load',
+    'function delete',
+    'function flush',
+    'function restore',
   ].map((name) => [name, first] as const),
 ]);
 

@@ -79,7 +79,12 @@ export class SlotLanes {
     const known = this.lanes.get(slot);
     if (known !== undefined) return known;
     const lane: Lane = {
-      ...{ slot, pipeline: null, sent: 0, isConfirmed: false, waiting: [], hasReturns: false },
+      slot,
+      pipeline: null,
+      sent: 0,
+      isConfirmed: false,
+      waiting: [],
+      hasReturns: false,
       settled: () => {
         lane.sent--;
         lane.isConfirmed = true;

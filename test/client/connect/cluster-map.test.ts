@@ -16,7 +16,9 @@ const nodes = [
 const asMap = [{ slots: [], nodes: nodes.map((node) => ({ endpoint: 'host', ...node })) }];
 /** As RESP2 has it. */
 const asList = asMap.map((shard) => [
-  ...['slots', [], 'nodes'],
+  'slots',
+  [],
+  'nodes',
   shard.nodes.map((node) => Object.entries(node).flat()),
 ]);
 

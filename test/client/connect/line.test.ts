@@ -43,7 +43,11 @@ function lineTo(answer: Answer, numbersWrites = true) {
   const servers = [parseAddress('one:1'), parseAddress('two:2')];
   const line = new CommandPipeline({
     map: new ClusterMap(() => servers, preference),
-    ...{ makeClient, numbersWrites, database: 0, queueMax: null, timeoutMs: 5000 },
+    makeClient,
+    numbersWrites,
+    database: 0,
+    queueMax: null,
+    timeoutMs: 5000,
     notify: () => {},
     isErrorReply: (error) => error instanceof ErrorReply,
     timeoutError: (text) => new Error(text),

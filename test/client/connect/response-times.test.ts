@@ -66,7 +66,10 @@ async function clientOf(nodes: readonly FakeNode[], forwards = true) {
   const traffic = { hold: () => () => {}, drained: async () => true, mustStay: false };
   const used: number[] = [];
   const route: Route = new Route({
-    ...{ map, makeClient, database: 0, traffic: { ...traffic, flow: () => {} } },
+    map,
+    makeClient,
+    database: 0,
+    traffic: { ...traffic, flow: () => {} },
     notify: (event) => event === 'ready' && used.push(route.address.port),
   });
   close = () => route.close(new Error('end'));

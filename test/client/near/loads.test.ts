@@ -335,10 +335,15 @@ describe('writes', () => {
   it('keep the order of their calls', async () => {
     const cache = await cacheAt(await startNode());
     await Promise.all([
-      ...[cache.set('a', 1), cache.delete('a')],
-      ...[cache.set('b', 1, { tags: ['b'] }), cache.set('b', 2), cache.update('b', (old) => [old])],
-      ...[cache.update('c', slowly(100, 1)), cache.clear('c')],
-      ...[cache.set('d', 1, { tags: ['d'] }), cache.invalidateTags('d')],
+      cache.set('a', 1),
+      cache.delete('a'),
+      cache.set('b', 1, { tags: ['b'] }),
+      cache.set('b', 2),
+      cache.update('b', (old) => [old]),
+      cache.update('c', slowly(100, 1)),
+      cache.clear('c'),
+      cache.set('d', 1, { tags: ['d'] }),
+      cache.invalidateTags('d'),
       cache.update('e', () => cache.delete('e').then(() => undefined)),
     ]);
     expect(await cache.getMany([...'abcde'])).toEqual(new Map([['b', [2]]]));

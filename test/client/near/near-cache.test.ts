@@ -271,8 +271,13 @@ describe('what a loader returns', () => {
   it('is waited for when the durations are too long for a timer', async () => {
     const long = '200d';
     const [one] = pair<number>({
-      ...{ ttl: 50, missTtl: long, staleFor: long, timeout: long, hardTimeout: long },
-      ...{ maxStaleness: long, whenDisconnected: { staleFor: long } },
+      ttl: 50,
+      missTtl: long,
+      staleFor: long,
+      timeout: long,
+      hardTimeout: long,
+      maxStaleness: long,
+      whenDisconnected: { staleFor: long },
     });
     const { load, called } = slowLoader<number>();
     // The second call has an old value, which it would return after `timeout`.

@@ -140,7 +140,12 @@ describe('a reader', () => {
       ['expired', 'c', null, null],
     ]);
     expect(changes.map(({ position }) => positionText(position))).toEqual([
-      ...['1-1', '2-1', '3-1', '3-2', '4-1', '5-1'],
+      '1-1',
+      '2-1',
+      '3-1',
+      '3-2',
+      '4-1',
+      '5-1',
     ]);
   });
 
