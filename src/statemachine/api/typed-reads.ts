@@ -20,6 +20,5 @@ export {
 export { replyNews, startOfRead } from '../commands/streams/stream-reads.js';
 export { checkPosition, isUnchangedSince } from '../commands/strings/guarded-fills.js';
 export { giveStrings } from '../commands/strings/strings.js';
-export { guardedFillsLevel } from '../keyspace/state/removal-history.js';
 export { HashItems } from '../keyspace/trees/hash-items.js';
 export { replyLimited } from '../specs/reply-limit.js';

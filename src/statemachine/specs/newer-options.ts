@@ -6,8 +6,6 @@ import { firstLevel, Level, newestLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReadContext } from './command-spec.js';
 
-export const newerLevel = Level.redis8Options;
-
 /** Returns the level whose options a read accepts. Only a logged one must be equal on all nodes. */
 export const levelOfRead = ({ isApplied, level }: Pick<ReadContext, 'isApplied' | 'level'>) =>
   isApplied ? level : newestLevel();

@@ -1,7 +1,7 @@
 /** What a seed chooses for one run: the nodes, the processes with their options, and the faults. */
 import { Redis } from 'ioredis';
 import type * as library from '../../../src/client/index.js';
-import { guardedFillsLevel } from '../../../src/statemachine/api/typed-reads.js';
+import { Level } from '../../../src/levels.js';
 import { hostApplications } from '../scenario/applications.js';
 import { type Cluster, now, pass, scenario, startCluster } from '../scenario/index.js';
 import { endOfMove, ownerOf, rangeOfKey, startShards } from '../scenario/shards.js';
@@ -91,7 +91,7 @@ export class World {
     const options = {
       seed: this.seed,
       set: { maxkeys: this.pick('0', '0', '4', '10') },
-      ...(!this.hasGuardedFills && { level: guardedFillsLevel - 1 }),
+      ...(!this.hasGuardedFills && { level: Level.guardedFills - 1 }),
     };
     this.clusters = this.oneIn(4)
       ? await startShards(2, { ...options, nodes: this.pick(1, 1, 3), isSpread: true })

@@ -1,7 +1,6 @@
 /** The arguments of XREAD and XREADGROUP. */
-import { newestLevel } from '../../../levels.js';
+import { Level, newestLevel } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
-import { newerLevel } from '../../specs/newer-options.js';
 import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
 
 /**
@@ -68,7 +67,7 @@ export function readOptionsIn(
       if (!isGroup) return onlyForGroups('GROUP');
       groupAt = at + 1;
       at += 2;
-    } else if (more > 0 && args.is(at, 'CLAIM') && level >= newerLevel) {
+    } else if (more > 0 && args.is(at, 'CLAIM') && level >= Level.redis8Options) {
       if (!isGroup) return onlyForGroups('CLAIM');
       claimMs = integerAt(args, ++at);
       if (claimMs === null) return 'ERR min-idle-time is not an integer or out of range';

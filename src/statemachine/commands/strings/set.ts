@@ -1,10 +1,9 @@
 /** SET and its variants: GETSET, SETNX, SETEX, PSETEX, MSET, MSETNX. */
 
-import { firstLevel } from '../../../levels.js';
+import { firstLevel, Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { guardedFillsLevel } from '../../keyspace/state/removal-history.js';
 import type { ApplyContext, KeySpec, WriteSpec } from '../../specs/command-spec.js';
 import { invalidateAbsent } from '../../specs/key-access.js';
 import {
@@ -88,7 +87,7 @@ export function setExpiring(
 }
 
 function levelOfOptions({ positionAt, noEvict }: StringOptions): number {
-  return positionAt !== 0 || noEvict ? guardedFillsLevel : firstLevel;
+  return positionAt !== 0 || noEvict ? Level.guardedFills : firstLevel;
 }
 
 function levelOfSet(args: Args): number {

@@ -6,14 +6,10 @@
  * While an entry is applied, things are only appended, so undoing a script cuts them off.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
-import { Level } from '../../../levels.js';
 import type { Budget } from '../../bytes/budget.js';
 import type { ByteRange } from '../../bytes/byte-ranges.js';
 import { startsWith } from '../../bytes/prefixes.js';
 import { IntRing } from '../memory/int-ring.js';
-
-/** Members below this level keep no history, and know no guarded fills (levels.ts). */
-export const guardedFillsLevel = Level.guardedFills;
 
 /** The entry `index` has invalidated all keys with this prefix, in all databases. */
 export interface Fence {

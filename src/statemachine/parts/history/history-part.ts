@@ -2,9 +2,11 @@
  * The history of removals as a part of the state, and TGCACHE FENCE. A snapshot has a line of JSON
  * with the fences and the lengths of the rings, followed by the bytes of the rings.
  */
+
+import { Level } from '../../../levels.js';
 import { latin1Bytes, latin1Text, textOfBytes } from '../../bytes/latin1.js';
 import { corrupt } from '../../keyspace/snapshots/snapshot-format.js';
-import { guardedFillsLevel, type RemovalHistory } from '../../keyspace/state/removal-history.js';
+import type { RemovalHistory } from '../../keyspace/state/removal-history.js';
 import type { WriteSpec } from '../../specs/command-spec.js';
 import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
 import type { Part, PartHost, PartView } from '../part.js';
@@ -73,7 +75,7 @@ export const fenceSpec: WriteSpec = {
       group: 'generic',
       flags: ['fast', 'noscript', 'no_multi'],
       since: '7.2.4',
-      level: guardedFillsLevel,
+      level: Level.guardedFills,
       summary:
         'Refuses all guarded fills under a prefix whose positions are older than this command.',
       syntax: 'prefix',
