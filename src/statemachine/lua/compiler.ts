@@ -58,7 +58,7 @@ export interface Site {
 const levelsMax = 200;
 const depthMax = 150;
 /** Maximum stack space for parsing a function, and the part that is always free in V8. */
-const parserBytesMax = 350_000;
+const parserBytesMax = 470_000;
 const freeParserBytesMax = 100_000;
 /** Stack space of the parser for each enclosing statement. */
 const blockBytes = 800;
@@ -137,6 +137,8 @@ export interface CompilerOptions {
   readonly isBounded: boolean;
   /** True if functions report what LibraryMemory must know. */
   readonly isLibrary: boolean;
+  /** Stack space for the parser of V8. A script that compiles a chunk has used some already. */
+  readonly parserBytesLeft: number;
 }
 
 /** @throws SyntaxFault */
@@ -267,7 +269,8 @@ class Compiler {
     const { registers, parserBytes: ownBytes } = stackUseOf(js);
     const parserBytes = ownBytes + this.level * blockBytes;
     this.scope.parserBytes = Math.max(this.scope.parserBytes, parserBytes);
-    if (parserBytes > parserBytesMax && this.options.isBounded) {
+    const { isBounded, parserBytesLeft } = this.options;
+    if (isBounded && parserBytes > Math.min(parserBytesMax, parserBytesLeft)) {
       throw new SyntaxFault('chunk has too many syntax levels', this.lineBefore, null);
     }
     this.scope.registers = Math.max(this.scope.registers, registers);
@@ -840,17 +843,21 @@ class Compiler {
       const method = this.name();
       const given = this.callArguments();
       const held = this.scope.takeTemporary();
-      const found = `index(${held}=${single(code)},${JSON.stringify(method)},`;
+      const object = `${held}=${single(code)}`;
+      // A call that can pause is a sequence. With the object as its first part, chains nest less.
+      const [before, table] = this.options.canPause ? [`${object},`, held] : ['', object];
+      const found = `index(${table},${JSON.stringify(method)},`;
       const js = `${found}${this.site(line, [code.name])})`;
       const self = plain(held, { depth: code.depth });
-      return this.called(this.held(js, { name: `method '${method}'` }), [self, ...given], line);
+      const callee = this.held(js, { name: `method '${method}'` });
+      return this.called(callee, [self, ...given], line, before);
     }
     if (!this.is('(') && !this.is('{') && kind !== 'string') return null;
     const given = this.callArguments();
     return this.called(code, given, line);
   }
 
-  private called(called: Code, given: readonly Code[], line: number): Code {
+  private called(called: Code, given: readonly Code[], line: number, before = ''): Code {
     const depth = Math.max(called.depth, deepest(given)) + 1;
     const site = this.site(line, [called.name]);
     const [callee, listed] = [single(called), this.listAsArguments(given, site)];
@@ -859,7 +866,7 @@ class Compiler {
     const slot = this.scope.takeSlot();
     const begun = `${slot}=pausing(${callee},${site})(${listed})`;
     this.scope.calls = true;
-    return plain(`(isPaused(${begun})?${slot}=yield*${slot}:${slot})`, more);
+    return plain(`(${before}${begun},isPaused(${slot})?${slot}=yield*${slot}:${slot})`, more);
   }
 
   private listAsArguments(given: readonly Code[], site: number): string {

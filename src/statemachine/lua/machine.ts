@@ -233,12 +233,25 @@ export class Machine {
    * `isLibrary` is true if the functions of the chunk are called several times (LibraryMemory).
    * @throws SyntaxFault
    */
-  compile(source: string, chunk: string, globals: Table, isLibrary = false): LuaFunction {
+  compile(
+    source: string,
+    chunk: string,
+    globals: Table,
+    isLibrary = false,
+    parserBytesLeft = Number.POSITIVE_INFINITY,
+  ): LuaFunction {
     // Functions that can pause are slower, so they are only compiled for chunks that use
     // coroutines.
     const canPause = this.hasCoroutines || source.includes('coroutine');
     const { hasArg, isBounded } = this;
-    const options = { firstSite: this.places.length, canPause, hasArg, isBounded, isLibrary };
+    const options = {
+      firstSite: this.places.length,
+      canPause,
+      hasArg,
+      isBounded,
+      isLibrary,
+      parserBytesLeft,
+    };
     const { js, sites } = compileChunk(source, options);
     for (const { line, names, isStatement } of sites) {
       this.places.push({ line, names, isStatement, chunk });

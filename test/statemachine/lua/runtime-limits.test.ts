@@ -73,6 +73,33 @@ itLong('long sources need no stack', () => {
   expect(evaluate(`local x if x then ${branches} else return 1 end`)).toBe(':1\r\n');
 });
 
+it.each([
+  ['f(', ')', 150],
+  ['o:m(', ', 1)', 150],
+  ['', ':m(o)', 150],
+  ['f{', '}', 75],
+  [`f(${'1,'.repeat(33)}`, ')', 150],
+])('%so%s can be nested as deeply as at level 9', (before, after, depthMax) => {
+  for (const at of [node, limitedMachine(0, 0, 9)]) {
+    for (const library of ['string', 'coroutine']) {
+      const nest = (depth: number) =>
+        `local o = {${library}, 7} local function f() return o end o.m = f ` +
+        `local x = ${before.repeat(depth)}o${after.repeat(depth)} return x[2]`;
+      expect(evaluate(nest(depthMax), at)).toBe(':7\r\n');
+      expect(evaluate(nest(depthMax + 1), at)).toMatch(/too many syntax levels/);
+    }
+  }
+});
+
+it('loadstring accepts less nesting when the script has used much of the stack', () => {
+  const source =
+    `local text = "return ('')${':lower()'.repeat(150)}" ` +
+    'local function f(n) local ok, why = loadstring(text) if not ok then return {n, why} end ' +
+    'local function down(k) return (k > 0 and down(k - 1) or f(n + 1)) end return down(50) end ' +
+    'return f(0)';
+  expect(evaluate(source)).toMatch(/^\*2\r\n:[1-9].*too many syntax levels/s);
+});
+
 itLong('the deepest source that is accepted can be called at the end of the stack', () => {
   const nestings = [
     (depth: number) => `${'type('.repeat(depth)}1${')'.repeat(depth)}`,
@@ -87,7 +114,8 @@ itLong('the deepest source that is accepted can be called at the end of the stac
         `${'for i = 1, 1 do '.repeat(blocks)}x = ${nested(depth)} ${'end '.repeat(blocks)}end ` +
         'local f f = setmetatable({}, {__call = function(_, n, ...) ' +
         'if n > 0 then f(n - 1, ...) else deep() end end}) ' +
-        'for n = 20, 1, -1 do if pcall(function() f(n, many(1000)) end) then return 1 end end';
+        'for n = 20, 1, -1 do if pcall(function() f(n, many(1000)) end) then return 1 end end ' +
+        'for n = 100, 0, -1 do if pcall(f, n) then return 1 end end';
       let depth = 0;
       for (let more = 128; more >= 1; more /= 2) {
         if (!/syntax levels/.test(evaluate(source(depth + more)))) depth += more;

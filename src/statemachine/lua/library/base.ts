@@ -46,6 +46,8 @@ function select(given: Arguments): Results {
 const loadSteps = 5000;
 /** Stack space for compiling a chunk with the maximum number of nested levels. */
 const loadBytes = 200_000;
+/** The parser of V8 has that space too, and most of what a node reserves beyond `stackBytes`. */
+const parserBytesMin = loadBytes + 150_000;
 /** Steps for throwing and catching an error. */
 const caughtSteps = 200;
 const unpackedMax = 8000;
@@ -224,7 +226,7 @@ function loadText(machine: Machine, globals: Table, source: string, name: string
   machine.keep(sizeOfSource(source));
   if (source.startsWith('\x1b')) return [undefined, `${chunk}: bad header in precompiled chunk`];
   try {
-    return machine.compile(source, chunk, globals);
+    return machine.compile(source, chunk, globals, false, parserBytesMin + machine.stackLeft);
   } catch (error) {
     if (!(error instanceof SyntaxFault)) throw error;
     const where = `${chunkName(named, nameBytes.compiling)}:${error.line}`;
