@@ -1,6 +1,6 @@
 /**
  * A client of a workload. It sends each operation once to one node and records it.
- * docs/consistency.md defines what a reply promises: refused operations certainly had no effect,
+ * docs/guarantees.md defines what a reply promises: refused operations certainly had no effect,
  * while a broken connection, a timeout or UNCERTAIN leaves the result unknown.
  */
 import type { Prng } from '../src/statemachine/api/bytes.js';

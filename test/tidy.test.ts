@@ -725,13 +725,13 @@ describe('documents', () => {
     expect(missing.map(({ name }) => name)).toEqual([]);
   });
 
-  it('docs/errors.md quotes messages as the program prints them', () => {
+  it('docs/reference/errors.md quotes messages as the program prints them', () => {
     const program = inFolder('src', 'cmd')
       .map(({ text }) => text)
       .join('\n')
       // A long message is written in several parts.
       .replace(/['"`] \+\s*['"`]/g, '');
-    const { text } = readText('docs/errors.md');
+    const { text } = readText('docs/reference/errors.md');
     const quoted = [...text.matchAll(/^\| ([^|]*)/gm)].flatMap(([, cell]) =>
       [...cell!.matchAll(/`([^`]+)`/g)].flatMap(([, message]) => message!.split('...')),
     );

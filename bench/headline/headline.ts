@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- headline`: measures all figures of the README and of docs/benchmarks.md in one
- * run, and writes them and the chart there.
+ * `npm run bench -- headline`: measures all figures of the README and of
+ * docs/reference/benchmarks.md in one run, and writes them and the chart there.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg } from 'node:os';
@@ -41,5 +41,5 @@ export async function benchHeadline(options: HeadlineOptions): Promise<void> {
     writeFileSync(file, withParts(readFileSync(file, 'utf8'), parts));
   }
   writeFileSync(path.join(root, 'docs/failover.svg'), failoverChart(headline));
-  console.log('Wrote README.md, docs/benchmarks.md and docs/failover.svg');
+  console.log('Wrote README.md, docs/reference/benchmarks.md and docs/failover.svg');
 }

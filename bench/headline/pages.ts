@@ -1,4 +1,4 @@
-/** Puts the results into the README and docs/benchmarks.md, between their markers. */
+/** Puts the results into the README and docs/reference/benchmarks.md, between their markers. */
 
 import { coresOf, type LoadResult, median, medianResult } from '../load/load-result.js';
 import { pairedRatio } from '../results/ratio.js';
@@ -116,7 +116,7 @@ export function partsOfPages(headline: Headline): Record<string, Record<string, 
   const turns = `Rounds for each rate: ${rounds}, of ${seconds} s each.`;
   return {
     'README.md': { everyday: everydaySentence(headline), ratios: `${ratioTable(rates)}\n\n${run}` },
-    'docs/benchmarks.md': {
+    'docs/reference/benchmarks.md': {
       run: `${run}\n${turns} Load average before: ${load}.`,
       everyday: everydayTable(headline),
       rates: resultTable(rates, thousandsOf),

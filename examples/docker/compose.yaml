@@ -13,7 +13,7 @@ x-node: &node
 
 x-settings: &settings
   TGCACHE_INITIAL_CLUSTER: n1=n1:17001,n2=n2:17001,n3=n3:17001
-  # A full cache evicts any key by default. For locks and jobs, see docs/eviction.md.
+  # A full cache evicts any key by default. For locks and jobs, see docs/operate/eviction.md.
   TGCACHE_MAXMEMORY: auto
   # Clients stay at the address that they were given, such as a published port.
   TGCACHE_MAINT_NOTIFICATIONS: "no"

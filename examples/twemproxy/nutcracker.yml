@@ -1,4 +1,4 @@
-# Spreads keys over the clusters behind haproxy.cfg. See docs/scaling.md.
+# Spreads keys over the clusters behind haproxy.cfg. See docs/scale/shards.md.
 cache:
   listen: 127.0.0.1:6400
   redis: true

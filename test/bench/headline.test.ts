@@ -58,7 +58,7 @@ it('replaces the figures of both pages', () => {
     '| SET, 50 clients | 0.5 (0.4–0.6) | 0.1 (0.08–0.12) | 12 (9.9–15) |',
   );
   expect(written('README.md')).toContain('GET takes 1 ms and the median SET 1.8 ms.');
-  const page = written('docs/benchmarks.md');
+  const page = written('docs/reference/benchmarks.md');
   expect(page).toContain('| tgcache | 0.025 | 1; 2.3 | 1.8; 2.3 |');
   expect(page).toContain(
     '| SET, 50 clients | 12 (9.9–15) | 25 (25–25) | 120 (120–120) | 1 (1–1) |',

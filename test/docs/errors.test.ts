@@ -1,4 +1,4 @@
-/** docs/errors.md and the program name the same errors. */
+/** docs/reference/errors.md and the program name the same errors. */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
 it('the page of errors says what to do for each message of level error', () => {
-  const errors = readFileSync(path.join(root, 'docs/errors.md'), 'utf8');
+  const errors = readFileSync(path.join(root, 'docs/reference/errors.md'), 'utf8');
   const files = ['src', 'cmd'].flatMap((folder) =>
     readdirSync(path.join(root, folder), { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith('.ts'))

@@ -24,9 +24,12 @@ function strayCommands(text: string): string[] {
 }
 
 describe('commands that no test runs', () => {
-  it.each(['install', 'moving', 'production'])('are not on the page %s', (name) => {
-    expect(strayCommands(TypedPage.read(`docs/${name}.md`).text)).toEqual([]);
-  });
+  it.each(['install', 'operate/migration', 'operate/production'])(
+    'are not on the page %s',
+    (name) => {
+      expect(strayCommands(TypedPage.read(`docs/${name}.md`).text)).toEqual([]);
+    },
+  );
 
   it('are found in sentences and in blocks of other languages', () => {
     const text = 'Run `npm\nci` or `npm start`.\n```\n$ ls\n```\n```sh\nnpm start -- --tls\n```\n';

@@ -7,7 +7,7 @@ import { shownKey } from '../rdb/shown-key.js';
 import { loseKey } from '../verdict/lost-keys.js';
 import type { Verdict } from '../verdict/verdict.js';
 
-/** The memory of a key in addition to its name and value (docs/eviction.md). */
+/** The memory of a key in addition to its name and value (docs/operate/eviction.md). */
 const keyBytes = 56;
 
 export class RdbContent {

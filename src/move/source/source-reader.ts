@@ -256,7 +256,7 @@ function stateIn(payload: Reply, time: Reply, nowMs: number | null, offsets: Off
   return { payload: payload as Buffer, due, offsets };
 }
 
-/** What a user may need at the source (docs/moving.md). */
+/** What a user may need at the source (docs/operate/migration.md). */
 const neededRights =
   '~* &* +psync +replconf +select +dump +pexpiretime +pttl +scan +command +function +info ' +
   '+acl|list +config|get +config|set +failover +client|pause +cluster|nodes +readonly ' +

@@ -161,7 +161,7 @@ function info(
 export const redisVersion = '7.4.0';
 
 const KiB = 1024;
-/** The memory that is charged for each key in addition to its bytes (docs/eviction.md). */
+/** The memory that is charged for each key in addition to its bytes (docs/operate/eviction.md). */
 const keyOverheadBytes = 56;
 
 function server(parts: InfoCommandParts): Fields {

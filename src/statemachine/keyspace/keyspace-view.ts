@@ -28,7 +28,7 @@ export interface KeyspaceView {
   readonly nowMs: number;
   /** Number of keys, including expired ones that are not removed yet (as DBSIZE in Redis). */
   readonly size: number;
-  /** Sum of all charges (docs/eviction.md). */
+  /** Sum of all charges (docs/operate/eviction.md). */
   readonly usedBytes: number;
   /** Limit for usedBytes; 0 means no limit. */
   readonly maxmemory: number;
@@ -56,7 +56,7 @@ export interface KeyspaceView {
   readonly wallAheadMs: number;
   /** The log's time by the wall clock, in Unix ms: that of the newest entry. */
   readonly unixMs: number;
-  /** Bytes that the key counts towards maxmemory (docs/eviction.md). */
+  /** Bytes that the key counts towards maxmemory (docs/operate/eviction.md). */
   charge(slot: number): number;
   /** Uses of the key, 0 to 3, or null if the policy does not count them. */
   useCount(slot: number): number | null;

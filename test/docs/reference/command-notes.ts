@@ -34,27 +34,28 @@ export const sections: readonly Section[] = [
   {
     title: 'JSON',
     group: 'json',
-    intro: 'Documents and paths follow Redis 8.8, with [differences](../compatibility.md#json).',
+    intro: 'Documents and paths follow Redis 8.8, with [differences](redis-compatibility.md#json).',
   },
   {
     title: 'Bloom filters',
     group: 'bf',
-    intro: 'Filters follow Redis 8, with [differences](../compatibility.md#bloom-filters).',
+    intro: 'Filters follow Redis 8, with [differences](redis-compatibility.md#bloom-filters).',
   },
   {
     title: 'Search',
     group: 'search',
-    intro: '[Search](../search.md) describes indexes, queries, and the differences from Redis.',
+    intro:
+      '[Search](../develop/search.md) describes indexes, queries, and the differences from Redis.',
   },
   {
     title: 'Transactions',
     group: 'transactions',
-    intro: 'A transaction [cannot contain](../compatibility.md#transactions) some commands.',
+    intro: 'A transaction [cannot contain](redis-compatibility.md#transactions) some commands.',
   },
   {
     title: 'Scripts',
     group: 'scripting',
-    intro: 'Scripts have [limits and differences](../compatibility.md#scripts) of their own.',
+    intro: 'Scripts have [limits and differences](redis-compatibility.md#scripts) of their own.',
   },
   { title: 'Publish and subscribe', group: 'pubsub' },
   { title: 'Connections', group: 'connection' },
@@ -103,9 +104,9 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ['pfcount', 'Does not store its result in the value, so any node can answer it.'],
   [
     'blpop brpop blmove blmpop brpoplpush bzpopmin bzpopmax bzmpop',
-    '[Waits](../queues.md) at any node.',
+    '[Waits](../develop/queues.md) at any node.',
   ],
-  ['xread xreadgroup', 'With `BLOCK` it [waits](../queues.md) at any node.'],
+  ['xread xreadgroup', 'With `BLOCK` it [waits](../develop/queues.md) at any node.'],
   ['xadd', '`*` takes the time of the cluster. No ID is used twice, also after a failover.'],
   ['xadd xtrim', 'With `~` it removes whole blocks of up to 25 entries.'],
   [
@@ -125,7 +126,8 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ['xautoclaim', 'Checks at most 10,000 entries; the next call continues.'],
   [
     'xread',
-    'Also reads [changes to keys](../watching.md), whose names begin with `tgcache:changes:` or ' +
+    'Also reads [changes to keys](../develop/watching-keys.md), whose names begin with ' +
+      '`tgcache:changes:` or ' +
       '`tgcache:changed-keys:`: one of them at a time, and not together with streams.',
   ],
   [
@@ -159,33 +161,39 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ['replicaof slaveof', 'Use [`tgcache-node member`](command-line.md#member).'],
   [
     'tgcache|get',
-    'It is linearizable at any node, whatever [`read-consistency`](../consistency.md) says.',
+    'It is linearizable at any node, whatever [`read-consistency`](../guarantees.md) says.',
   ],
   [
     'tgcache|forward',
     'So a client can stay at a near node. If the leader is lost with some of these writes, the ' +
       'connection closes, so that no later write overtakes one that failed.',
   ],
-  ['tgcache|session tgcache|once', 'See [Exactly once](../exactly-once.md).'],
-  ['tgcache|near', 'See [Watching keys](../watching.md).'],
-  ['tgcache|member tgcache|transfer-leader', 'See [Operating](../operating.md).'],
-  ['tgcache|raise-level', 'See [Upgrading](../upgrading.md).'],
-  ['tgcache|token', 'See [HTTP](../http.md).'],
+  ['tgcache|session tgcache|once', 'See [Exactly once](exactly-once-writes.md).'],
+  ['tgcache|near', 'See [Watching keys](../develop/watching-keys.md).'],
+  ['tgcache|member tgcache|transfer-leader', 'See [Operating](../operate/monitoring.md).'],
+  ['tgcache|raise-level', 'See [Upgrading](../operate/upgrading.md).'],
+  ['tgcache|token', 'See [HTTP](../develop/http.md).'],
   ['tgcache|edits', '[`export serve`](command-line.md#export-serve) sends it.'],
   [
     'tgcache|backup',
     '`NEXT` returns the next piece, an empty one if it is not ready yet, and nil after the last. ' +
-      '`DONE` reports that the [backup](../backups.md) is stored.',
+      '`DONE` reports that the [backup](../operate/backups.md) is stored.',
   ],
-  ['tgcache|shard-backup', '[`tgcache-node shard backup`](../backups.md#with-shards) sends it.'],
+  [
+    'tgcache|shard-backup',
+    '[`tgcache-node shard backup`](../operate/backups.md#with-shards) sends it.',
+  ],
   ['tgcache|link', '[`tgcache-node link`](command-line.md#link) sends it.'],
-  ['tgcache|link-wait', 'See [Regions](../regions.md).'],
+  ['tgcache|link-wait', 'See [Regions](../scale/regions.md).'],
   ['tgcache|link-read', 'Other clusters send it.'],
 ];
 
 /** What to use in place of commands that do not exist. A name also stands for its subcommands. */
 export const alternatives: readonly (readonly [names: string, instead: string])[] = [
   ['cluster failover sentinel', '[`tgcache-node member`](command-line.md#member) changes members'],
-  ['psync migrate restore-asking', '[Links](../regions.md), or [export and import](../moving.md)'],
+  [
+    'psync migrate restore-asking',
+    '[Links](../scale/regions.md), or [export and import](../operate/migration.md)',
+  ],
   ['cf. cms. topk. tdigest.', 'Bloom filters, HyperLogLogs, sorted sets'],
 ];

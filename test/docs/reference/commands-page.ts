@@ -8,7 +8,7 @@ import { alternatives, notes, sections } from './command-notes.js';
 import { code, contents, page, plain, table } from './markdown.js';
 
 const intro = `Commands, replies and error texts follow Redis unless a note says otherwise.
-[Redis compatibility](../compatibility.md) has the versions, and what differs for whole types.
+[Redis compatibility](redis-compatibility.md) has the versions, and what differs for whole types.
 \`COMMAND DOCS\` returns the arguments of a command.
 A write is refused if it would make one value larger than \`maxmemory\`.`;
 
@@ -135,7 +135,7 @@ export function commandsPage(commands: CommandTable): string {
     'These commands of Redis 8.8 and Valkey 9.1 get an error. Rules of users may still name them.',
     refusedTable(commands),
     '## In older clusters',
-    'These commands of Redis need a [cluster level](../older-clusters.md), as do some options.',
+    'These commands of Redis need a [cluster level](cluster-levels.md), as do some options.',
     levelsTable(entries),
   ]);
 }

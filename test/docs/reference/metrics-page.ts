@@ -3,13 +3,17 @@ import { pass, startCluster } from '../../harness/scenario/index.js';
 import { code, contents, page, plain, table } from './markdown.js';
 
 const intro = `Each node serves these at \`/metrics\` of its HTTP port, to users with \`+info\`.
-[Production](../production.md#alerts) sets up Prometheus and the alerts. A metric has no samples
-where it does not apply, and those about the data have none until a node has caught up.`;
+[Production](../operate/production.md#alerts) sets up Prometheus and the alerts. A metric has no
+samples where it does not apply, and those about the data have none until a node has caught up.`;
 
 /** A metric belongs to the first section that matches its name. */
 const sections: readonly (readonly [title: string, names: RegExp, intro?: string])[] = [
   ['Consensus and members', /^tgcache_(raft|lease|members|spare|replaced)/],
-  ['Queues', /^tgcache_(queue|returned_jobs)/, '[Queues](../queues.md#metrics) explains them.'],
+  [
+    'Queues',
+    /^tgcache_(queue|returned_jobs)/,
+    '[Queues](../develop/queues.md#metrics) explains them.',
+  ],
   ['Search', /^tgcache_search/],
   ['Shards', /^tgcache_shard/, 'Only leaders report moves and other shards.'],
   ['Links', /^tgcache_link/, 'Only the leader reports them.'],

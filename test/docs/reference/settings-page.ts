@@ -10,7 +10,8 @@ import {
 import { code, contents, page, plain, table } from './markdown.js';
 import { settingNotes } from './setting-notes.js';
 
-const intro = '[Configuration](../configuration.md) says where to set them, and with which units.';
+const intro =
+  '[Configuration](../operate/configuration.md) says where to set them, and with which units.';
 
 const changes = [
   ['live', '`CONFIG SET` changes it on the node that receives the command.'],

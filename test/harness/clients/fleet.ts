@@ -22,7 +22,7 @@ export interface ClientKind {
   readonly mayFail: RegExp;
 }
 
-/** Errors of a change of leader; docs/errors.md says what each promises. */
+/** Errors of a change of leader; docs/reference/errors.md says what each promises. */
 const documented = /^(UNCERTAIN|TRYAGAIN|CLUSTERDOWN|LOADING) /;
 const writesPerPhase = 10;
 const readsAtOnce = 50;

@@ -1,6 +1,6 @@
 /**
  * Clients that cache what they read, with CLIENT TRACKING, and empty their caches when their
- * connections break. They check the promises of docs/watching.md:
+ * connections break. They check the promises of docs/develop/watching-keys.md:
  *
  * - A connection gets the invalidation of a value no later than a new value of the key.
  * - A client that writes a key gets its invalidation together with the reply.

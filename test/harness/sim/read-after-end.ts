@@ -10,7 +10,7 @@ import { consistencies, type Profile, quietProfile, stream } from './profile.js'
 import type { SimNode } from './sim-node.js';
 import { Simulation } from './simulation.js';
 
-/** docs/consistency.md */
+/** docs/guarantees.md */
 const lateMsMax = (lifeMs: number) => 0.01 * lifeMs + 50;
 const rounds = 4;
 const keysPerRound = 3;

@@ -1,7 +1,7 @@
 /**
  * An administrator replaces the password and the keys of one user again and again, at any node, and
  * sometimes deletes it. At each node a client of that user tries the newest and earlier grants.
- * docs/access.md promises that an acknowledged change applies to all logins, writes and
+ * docs/operate/access.md promises that an acknowledged change applies to all logins, writes and
  * linearizable reads at every node. A node without a leader may accept an old login, but must not
  * run such a command for it.
  */

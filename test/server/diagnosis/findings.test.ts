@@ -100,7 +100,7 @@ it('counts the errors of the server however many codes scripts invent', async ()
   await node.command('SET', 'a', 1);
   await expect(node.command('SET', 'b', 1)).rejects.toThrow('OOM');
   expect((await node.info('errorstats')).get('errorstat_OOM')).toBe('count=1');
-  const [, section] = read('docs/errors.md').split(/## Redis protocol|## HTTP/);
+  const [, section] = read('docs/reference/errors.md').split(/## Redis protocol|## HTTP/);
   const codes = [...section!.matchAll(/^\| `([A-Z]+)[ `]/gm)].map(([, code]) => code!);
   for (const code of codes) node.server.stats.noteError(`${code} text`);
   expect([...node.server.stats.errorsByCode.keys()]).toEqual(expect.arrayContaining(codes));
@@ -178,6 +178,6 @@ it('the alerts give the remedies of their checks, and the manual lists all check
   ];
   expect(alerts.length).toBeGreaterThan(5);
   for (const [, check, action] of alerts) expect(action).toBe(remedies[check as Check]);
-  const page = read('docs/operating.md');
+  const page = read('docs/operate/monitoring.md');
   expect(checkNames.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
 });

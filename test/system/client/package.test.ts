@@ -62,7 +62,12 @@ describe('the installed package', () => {
   });
 
   it('contains the examples that the page of the client library links to', () => {
-    const file = path.join(project('links', []), 'node_modules', 'tgcache', 'docs/library.md');
+    const file = path.join(
+      project('links', []),
+      'node_modules',
+      'tgcache',
+      'docs/develop/nodejs-library.md',
+    );
     const [docs, page] = [path.dirname(file), readFileSync(file, 'utf8')];
     const links = page.match(/(?<=\]\()\.\.\/[^)#]+/g) ?? [];
     expect(links).not.toEqual([]);

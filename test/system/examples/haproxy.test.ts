@@ -1,4 +1,7 @@
-/** The configuration for HAProxy in docs/proxies.md, in front of servers that fail its checks. */
+/**
+ * The configuration for HAProxy in docs/operate/proxies.md, in front of servers that fail its
+ * checks.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -39,7 +42,7 @@ function echoes(socket: Socket): Promise<boolean> {
 it('bears two slow checks, avoids dead nodes, and leaves one that hangs', async () => {
   needs('haproxy');
   const ports = await freePorts(4);
-  const page = readFileSync(new URL('../../../docs/proxies.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/operate/proxies.md', import.meta.url), 'utf8');
   const [, shown = ''] = /```haproxy\n([\s\S]*?)```/.exec(page) ?? [];
   let next = 0;
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-haproxy-'));

@@ -24,7 +24,9 @@ import { needs } from '../../harness/processes/tools.js';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const readPage = (name: string) => readFileSync(path.join(root, name), 'utf8');
-const manual = readdirSync(path.join(root, 'docs')).filter((name) => name.endsWith('.md'));
+const manual = readdirSync(path.join(root, 'docs'), { recursive: true, encoding: 'utf8' })
+  .filter((name) => name.endsWith('.md'))
+  .sort();
 /** The first two start the clusters that the other pages use. */
 const pages = [
   ...new Set(['README.md', 'docs/install.md', ...manual.map((name) => `docs/${name}`)]),
@@ -46,7 +48,7 @@ it('commands are in blocks that are run below', () => {
 
 it('HAProxy accepts its configuration', () => {
   needs('haproxy');
-  const page = readPage('docs/proxies.md');
+  const page = readPage('docs/operate/proxies.md');
   const [, whole = ''] = /```haproxy\n([\s\S]*?)```/.exec(page) ?? [];
   for (const text of [whole, whole.replace('/readyz', '/readyz?role=leader')]) {
     const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-haproxy-'));

@@ -1,4 +1,7 @@
-/** Types each command of docs/moving.md, with the ports of this test, and checks its effect. */
+/**
+ * Types each command of docs/operate/migration.md, with the ports of this test, and checks its
+ * effect.
+ */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +15,7 @@ import { needs } from '../../harness/processes/tools.js';
 import { RunningCommand } from '../move/running-command.js';
 import { Side, startServer } from '../move/servers.js';
 
-const page = TypedPage.read('docs/moving.md');
+const page = TypedPage.read('docs/operate/migration.md');
 /** Maps each port that the page names to the one of this test. */
 const ports = new Map<string, number>();
 let dir: string;

@@ -1,6 +1,7 @@
 /**
- * Follows docs/production.md on fresh directories, which stand for three machines, and loses one of
- * them. Addresses become ports of this machine, and `systemctl` starts what the unit names.
+ * Follows docs/operate/production.md on fresh directories, which stand for three machines, and
+ * loses one of them. Addresses become ports of this machine, and `systemctl` starts what the unit
+ * names.
  */
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
@@ -28,7 +29,7 @@ import { freeBasePort, freePorts, program, waitFor } from '../../harness/process
 import { needs } from '../../harness/processes/tools.js';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
-const page = readFileSync(path.join(root, 'docs/production.md'), 'utf8');
+const page = readFileSync(path.join(root, 'docs/operate/production.md'), 'utf8');
 const run = promisify(execFile);
 
 let home: string;

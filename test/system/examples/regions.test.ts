@@ -1,11 +1,13 @@
-/** Runs the commands for links in docs/regions.md, with a cluster of one node in each region. */
+/**
+ * Runs the commands for links in docs/scale/regions.md, with a cluster of one node in each region.
+ */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { program, TestCluster } from '../../harness/processes/clusters.js';
 
-const page = readFileSync(new URL('../../../docs/regions.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../docs/scale/regions.md', import.meta.url), 'utf8');
 const commands = [...page.matchAll(/^tgcache-node (link .*)$/gm)].map(([, words]) => words!);
 
 it('the commands for links do what the page says', async () => {

@@ -1,4 +1,6 @@
-/** Runs the commands of docs/scaling.md with the files of examples/twemproxy, on free ports. */
+/**
+ * Runs the commands of docs/scale/shards.md with the files of examples/twemproxy, on free ports.
+ */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,7 +15,7 @@ import { missingAt, Writers } from '../../harness/processes/writers.js';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const example = 'examples/twemproxy';
-const page = readFileSync(path.join(root, 'docs/scaling.md'), 'utf8');
+const page = readFileSync(path.join(root, 'docs/scale/shards.md'), 'utf8');
 const [setUp = [], failover = []] = [...page.matchAll(/^```bash\n([\s\S]*?)\n```$/gm)]
   .slice(-2)
   .map(([, block]) => block!.split('\n'));

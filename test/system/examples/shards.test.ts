@@ -1,4 +1,4 @@
-/** Runs the commands with which docs/scaling.md grows and shrinks, while a client writes. */
+/** Runs the commands with which docs/scale/shards.md grows and shrinks, while a client writes. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,7 +25,7 @@ it('a cluster grows and shrinks without an error or a lost write', async () => {
     await Promise.all(readdirSync(cwd).map((dir) => run(`tgcache-node cluster stop --dir ${dir}`)));
     rmSync(cwd, { recursive: true });
   });
-  const lines = blocksOf(TypedPage.read('docs/scaling.md').text, 'bash')
+  const lines = blocksOf(TypedPage.read('docs/scale/shards.md').text, 'bash')
     .slice(0, 2)
     .flatMap(commandsOf);
   await Promise.all(lines.splice(0, 2).map(run));

@@ -1,4 +1,4 @@
-/** Types docs/three-shards.md into one shell after the other. The tests follow each other. */
+/** Types docs/scale/three-shards.md into one shell after the other. The tests follow each other. */
 import { execFile } from 'node:child_process';
 import {
   cpSync,
@@ -17,7 +17,7 @@ import { blocksOf, TypedPage } from '../../docs/typed-page.js';
 import { freeBasePort, program } from '../../harness/processes/clusters.js';
 import { needs } from '../../harness/processes/tools.js';
 
-const blocks = blocksOf(TypedPage.read('docs/three-shards.md').text, 'bash');
+const blocks = blocksOf(TypedPage.read('docs/scale/three-shards.md').text, 'bash');
 /** Each shard gets some of them. */
 const keys = Array.from({ length: 30 }, (_, nth) => `key:${nth}`);
 const ports = new Map<string, number>();

@@ -1,4 +1,4 @@
-/** Types the commands of docs/undo.md. */
+/** Types the commands of docs/operate/undo-a-mistake.md. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,7 @@ const valueAt = (key: string, round: string) => `${round} ${key}`.padEnd(1000);
 async function start(more = {}) {
   const cwd = mkdtempSync(path.join(tmpdir(), 'tgcache-undo-'));
   const port = await freeBasePort(3);
-  const page = TypedPage.read('docs/undo.md');
+  const page = TypedPage.read('docs/operate/undo-a-mistake.md');
   const env = { ...process.env, TGCACHE_ELECTION_TIMEOUT_MS: '5000', ...more };
   const type = async (line: string) => {
     const typed = line.replace('7001', String(port)).replace('tgcache-node', '"$0" "$1"');

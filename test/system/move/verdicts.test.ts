@@ -74,7 +74,10 @@ const openFiles = (pid: number) =>
   spawnSync('ls', ['-l', `/proc/${pid}/fd`], { encoding: 'utf8' }).stdout.split('\n');
 
 async function addMover(): Promise<void> {
-  const manual = readFileSync(new URL('../../../docs/moving.md', import.meta.url), 'utf8');
+  const manual = readFileSync(
+    new URL('../../../docs/operate/migration.md', import.meta.url),
+    'utf8',
+  );
   await source.run(/^ACL SETUSER mover .*/m.exec(manual)![0].replace('PASSWORD', 'secret'));
 }
 

@@ -113,7 +113,7 @@ it('shows a key truly to the user for on-call', async () => {
   const [node, browser] = await Promise.all([startRealNode(), startBrowser()]);
   const run = async (...args: readonly string[]) =>
     expect((await node.http('POST', '/', { body: JSON.stringify(args) })).status).toBe(200);
-  const manual = readFileSync(`${root}docs/access.md`, 'utf8');
+  const manual = readFileSync(`${root}docs/operate/access.md`, 'utf8');
   const rules = /SETUSER oncall ([^`]+)`/.exec(manual)![1]!.match(/[^\s'\\]+/g)!;
   await run('ACL', 'SETUSER', 'ann', ...rules);
   await run('SET', 'large', 'x'.repeat(100_000));

@@ -72,7 +72,7 @@ export const GRANULE_BYTES = 4 * KiB;
 const OWN_GRANULE_BYTES = 16 * KiB;
 export const META_PAGE_BYTES = 128 * KiB;
 export const TABLE_PAGE_BYTES = 256 * KiB;
-/** Charge of an entry in addition to its key and value (docs/eviction.md). */
+/** Charge of an entry in addition to its key and value (docs/operate/eviction.md). */
 export const CHARGE_OVERHEAD_BYTES = 56;
 
 /**

@@ -3,15 +3,15 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { advice, libraries } from './libraries.js';
 
-const page = readFileSync(new URL('../../../../docs/queues.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../../docs/develop/queues.md', import.meta.url), 'utf8');
 const plain = (name: string) => name.toLowerCase().replace('.', '-');
 
-it('docs/queues.md gives the advice', () => {
+it('docs/develop/queues.md gives the advice', () => {
   const { 'maxmemory-policy': policy, 'keep-prefixes': prefixes } = advice;
   expect(page).toContain(`config set maxmemory-policy ${policy} keep-prefixes "${prefixes}"`);
 });
 
-it('docs/queues.md gives the prefixes of each library', () => {
+it('docs/develop/queues.md gives the prefixes of each library', () => {
   const [table] = page.slice(page.indexOf('| library | `keep-prefixes` |')).split('\n\n');
   const rows = [...table!.matchAll(/^\| (.+?) \| `(.+?)` \|/gm)].slice(1);
   const given = rows.flatMap(([, names, prefixes]) =>

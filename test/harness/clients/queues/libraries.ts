@@ -17,7 +17,7 @@ type JobKind = 'plain' | 'delayed' | 'failing' | 'prioritised' | 'repeated';
 export interface QueueLibrary {
   readonly name: string;
   readonly kinds: readonly JobKind[];
-  /** The value of `keep-prefixes` that docs/queues.md gives for it. */
+  /** The value of `keep-prefixes` that docs/develop/queues.md gives for it. */
   readonly prefixes: string;
   /** Its keys that these prefixes do not cover, and that contain no jobs. */
   readonly otherKeys?: RegExp;
@@ -36,7 +36,7 @@ export interface QueueLibrary {
   readonly worker?: readonly string[];
 }
 
-/** The settings that docs/queues.md advises for the jobs of all libraries. */
+/** The settings that docs/develop/queues.md advises for the jobs of all libraries. */
 export const advice = {
   'maxmemory-policy': 'volatile-tlru',
   'keep-prefixes': 'arq: bull:',

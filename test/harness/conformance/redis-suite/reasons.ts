@@ -144,13 +144,13 @@ const reasons: readonly Reason[] = [
   {
     unit: 'unit/pubsub',
     test: /^Keyspace notifications: evicted events$/,
-    reason: 'eviction is by TLRU only (docs/eviction.md)',
+    reason: 'eviction is by TLRU only (docs/operate/eviction.md)',
   },
   { unit: 'unit/pause', test: /expires are skipped during client pause$/, reason: expiryIsLogged },
   {
     unit: 'unit/dump',
     test: /^RESTORE can set (LRU|LFU)$/,
-    reason: 'eviction is by TLRU only (docs/eviction.md)',
+    reason: 'eviction is by TLRU only (docs/operate/eviction.md)',
   },
   { unit: 'unit/introspection-2', test: /last access time of a key$/, reason: noIdleTime },
   {

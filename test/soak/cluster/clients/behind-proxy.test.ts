@@ -59,7 +59,10 @@ async function startWriters(url: string): Promise<Writer[]> {
 }
 
 function startProxy(cluster: TestCluster, port: number, httpPort: number): void {
-  const page = readFileSync(new URL('../../../../docs/proxies.md', import.meta.url), 'utf8');
+  const page = readFileSync(
+    new URL('../../../../docs/operate/proxies.md', import.meta.url),
+    'utf8',
+  );
   const text = /```haproxy\n([\s\S]*?)```/
     .exec(page)![1]!
     .replace(':6379', `:${port}`)

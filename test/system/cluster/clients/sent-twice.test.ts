@@ -1,6 +1,6 @@
 /**
- * The table of docs/clients.md: what clients do with commands whose connection closes before the
- * reply has come. The node has carried them out; whoever sends them again counts twice.
+ * The table of docs/develop/redis-clients.md: what clients do with commands whose connection closes
+ * before the reply has come. The node has carried them out; whoever sends them again counts twice.
  */
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { Redis as Upstash } from '@upstash/redis';

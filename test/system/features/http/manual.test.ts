@@ -12,7 +12,7 @@ beforeAll(async () => {
 afterAll(() => world.cluster.destroy());
 
 it('the commands of the page work as described', () => {
-  const page = readFileSync(new URL('../../../../docs/http.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../../docs/develop/http.md', import.meta.url), 'utf8');
   const [, commands] = /```sh\n(curl[^`]+)```/.exec(page) as unknown as readonly [string, string];
   const ports = ['n1', 'n2', 'n3'].map((id) => String(world.ports.get(id)));
   const fitted = commands.replace(/800([123])/g, (_, at) => ports[at - 1]!);
