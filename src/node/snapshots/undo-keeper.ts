@@ -169,7 +169,7 @@ export class UndoKeeper {
 
   private enqueue(
     step: () => Promise<void>,
-    failure = 'the data for undoing a flush could not be kept or deleted',
+    failure = 'a copy in the folder undo could not be kept or deleted',
   ): Promise<void> {
     this.steps++;
     this.work = this.work
@@ -203,7 +203,7 @@ export class UndoKeeper {
       } catch (error) {
         const isLasting = this.isStopped || error instanceof LastingFailure || isCorruption(error);
         if (isLasting || attempt === nodeLimits.undoAttemptsMax) throw error;
-        logger.warn({ error: String(error) }, 'the copy for undoing a flush failed: trying again');
+        logger.warn({ error: String(error) }, 'the copy to the folder undo failed: trying again');
       }
       await new Promise<void>((resolve) => clock.after(nodeLimits.undoRetryMs, resolve));
     }
@@ -294,10 +294,11 @@ export class UndoKeeper {
       const dropped = this.leastNeeded;
       const { index } = dropped.through;
       await this.keep(this.spans.filter((each) => each !== dropped));
-      this.options.logger.warn(
-        { index },
-        'this entry can no longer be undone: the disk is filling',
-      );
+      const what =
+        dropped.replaced === undefined
+          ? 'this entry can no longer be undone'
+          : `has deleted the copy of its ${dropped.replaced} data`;
+      this.options.logger.warn({ index }, `${what}: the disk is filling`);
     }
   }
 

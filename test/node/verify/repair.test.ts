@@ -187,6 +187,21 @@ it('a disputed node without space for a copy says so, and catches up', async () 
   expect(await findingsAt(n1)).toContain('the data of n3 was replaced');
 });
 
+it('a node whose disk fills says that its copy is deleted, and the dispute stays', async () => {
+  const { n1, n3 } = await startDispute();
+  await overwrite(n3, n1);
+  await pass(1500);
+  expect(await findingsAt(n3)).toContain('keeps a copy');
+  n3.disk.memory.undo.free = 0;
+  await pass(1500);
+  expect(await n3.disk.memory.undo.list()).toEqual([]);
+  expect(JSON.stringify(n3.log)).toContain('has deleted the copy of its disputed data');
+  expect(JSON.stringify(n3.log)).not.toContain('undone');
+  expect(await findingsAt(n3)).not.toContain('keeps a copy');
+  expect(await verify(n1)).toEqual(['disputed', 'disputed', 'disputed']);
+  expect(await findingsAt(n1)).toContain('the data of n3 was replaced');
+});
+
 itLong('a node that was down during the dispute keeps a copy too', async () => {
   onTestFinished(useLimits({ logWindowBytesMax: 1 }));
   const { n1, n3 } = await start();
