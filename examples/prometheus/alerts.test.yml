@@ -172,7 +172,7 @@ tests:
           - exp_labels: { severity: warning, instance: b, link: eu }
             exp_annotations:
               summary: The link eu is paused, interrupted, refused or 30 seconds behind
-              action: Run link list, which says why, and what to do if the lines differ.
+              action: Run link list, which says why, and what to do if the lineages differ.
       - eval_time: 19m
         alertname: TgcacheDiskFull
         exp_alerts:

@@ -84,7 +84,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The link {{ $labels.link }} is paused, interrupted, refused or 30 seconds behind"
-          action: Run link list, which says why, and what to do if the lines differ.
+          action: Run link list, which says why, and what to do if the lineages differ.
       - alert: TgcacheSlotsUnserved
         expr: max(tgcache_shard_unserved_slots) > 0
         for: 30s

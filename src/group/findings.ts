@@ -30,7 +30,7 @@ export const remedies = {
     'Raise maxclients and the limit of open files, or find the program that connects.',
   'full-disk': 'Free some space. A node with a full disk stops.',
   'memory-limit': 'Give the node more memory, or lower maxmemory.',
-  link: 'Run link list, which says why, and what to do if the lines differ.',
+  link: 'Run link list, which says why, and what to do if the lineages differ.',
   certificate: 'Replace its files. The node reads them again by itself.',
   backup: 'Check the disk with backup-dir, and read the reason in the log of the node.',
   clock: 'Correct it, and check that NTP works on this machine.',

@@ -434,18 +434,6 @@ const replicationRows: readonly Row[] = [
     doc: 'Reads after READONLY at a follower: like all other reads, or from local data.',
   },
   {
-    name: 'lost-pops',
-    default: 'return',
-    schema: oneOf('return', 'return-on-reset', 'drop'),
-    doc: 'Whether an element of BLPOP returns if its reply is not sent, or also after a reset.',
-  },
-  {
-    name: 'pubsub-counts',
-    default: 'cluster',
-    schema: oneOf('cluster', 'node'),
-    doc: 'Whether PUBSUB counts the subscribers of all nodes, or as in Redis Cluster of this node.',
-  },
-  {
     name: 'follower-writes',
     default: 'auto',
     schema: oneOf('auto', 'redirect', 'forward'),
@@ -468,12 +456,6 @@ const replicationRows: readonly Row[] = [
     default: '',
     schema: z.string().regex(/^[\w.:/-]{0,64}$/, 'must be a zone, as nodes have with --zone'),
     doc: 'Zone whose nodes lead when they can, such as that with most writers.',
-  },
-  {
-    name: 'http-allow-origin',
-    default: '',
-    schema: origins,
-    doc: 'Origins whose pages may use the HTTP API, with a password or token; * means all.',
   },
   {
     name: 'cluster-enabled',
@@ -653,6 +635,24 @@ const clientRows: readonly Row[] = [
     default: '',
     schema: eventClasses,
     doc: 'Keyspace notifications to publish, with the letters of Redis; empty means none.',
+  },
+  {
+    name: 'lost-pops',
+    default: 'return',
+    schema: oneOf('return', 'return-on-reset', 'drop'),
+    doc: 'Whether an element of BLPOP returns if its reply is not sent, or also after a reset.',
+  },
+  {
+    name: 'pubsub-counts',
+    default: 'cluster',
+    schema: oneOf('cluster', 'node'),
+    doc: 'Whether PUBSUB counts the subscribers of all nodes, or as in Redis Cluster of this node.',
+  },
+  {
+    name: 'http-allow-origin',
+    default: '',
+    schema: origins,
+    doc: 'Origins whose pages may use the HTTP API, with a password or token; * means all.',
   },
 ];
 
