@@ -1,5 +1,6 @@
 /** `npm run bench`. Each subject has a folder, which adds its commands. */
 import { Command } from 'commander';
+import { addApplicationCommands } from './application/commands.js';
 import { addClientCommands } from './client/commands.js';
 import { addCpuSharesCommands } from './cpu-shares/commands.js';
 import { addFeaturesCommands } from './features/commands.js';
@@ -20,6 +21,7 @@ import { addValuesCommands } from './values/commands.js';
 const program = new Command('bench').description('Benchmarks of tgcache, beside its peers');
 addRatesCommands(program);
 addHeadlineCommands(program);
+addApplicationCommands(program);
 addFloorCommands(program);
 addCpuSharesCommands(program);
 addHitsCommands(program);

@@ -5,9 +5,10 @@ import { benchHeadline } from './headline.js';
 export function addHeadlineCommands(program: Command): void {
   program
     .command('headline')
-    .description('rates and failovers beside Redis and etcd; writes them into the manual')
+    .description('an application, rates and failovers beside Redis and etcd, for the manual')
     .option('--rounds <n>', 'turns for each rate; figures are medians', Number, 5)
     .option('--seconds <n>', 'length of each', Number, 1.5)
     .option('--failovers <n>', 'runs for each fault and system', Number, 3)
+    .option('--trace <file>', 'the trace of the application; by default one is generated')
     .action(benchHeadline);
 }

@@ -1,6 +1,7 @@
 /** Puts the results into the README and docs/reference/benchmarks.md, between their markers. */
 
 import { coresOf, type LoadResult, median, medianResult } from '../load/load-result.js';
+import { benchmarksPage, digits, measuredOn, type Parts, table } from '../results/manual.js';
 import { pairedRatio } from '../results/ratio.js';
 import {
   type Failover,
@@ -21,14 +22,6 @@ const servers = Object.keys(serverNames) as Server[];
 const systems = ['tgcache', 'sentinel', 'etcd'] as const;
 const none = '-';
 
-function table(heads: readonly string[], rows: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |`;
-  return [heads, heads.map((_, at) => (at === 0 ? '---' : '---:')), ...rows].map(line).join('\n');
-}
-
-const digits = (value: number, maximumSignificantDigits: number) =>
-  value.toLocaleString('en', { maximumSignificantDigits });
-
 function clientsOf({ connections, pipeline }: RateRow): string {
   const clients = connections === 1 ? '1 client' : `${connections} clients`;
   return `${clients}${pipeline === 1 ? '' : ', pipelined'}`;
@@ -43,8 +36,7 @@ const withRange = (value: number, lowest: number, highest: number) =>
 function shareOf({ results }: RateRow, other: Server): string {
   const theirs = results[other];
   if (theirs === undefined) return none;
-  const { value, lowest, highest } = pairedRatio(ratesOf(results.tgcache!), ratesOf(theirs));
-  return withRange(value, lowest, highest);
+  return digits(pairedRatio(ratesOf(results.tgcache!), ratesOf(theirs)).value, 2);
 }
 
 function thousandsOf(rounds: readonly LoadResult[]): string {
@@ -63,11 +55,17 @@ function resultTable(
   return table(['', ...Object.values(serverNames)], rows);
 }
 
-/** The README has only the fewest and the most clients, without pipelines. */
+const loadsInReadme = [
+  'GET, 50 clients',
+  'GET with `lease-all`, 50 clients',
+  'SET, 1 client',
+  'SET, 50 clients',
+];
+
 function ratioTable(rates: readonly RateRow[]): string {
   const others = servers.slice(1);
   const rows = rates
-    .filter(({ connections, pipeline }) => pipeline === 1 && connections !== 8)
+    .filter((row) => loadsInReadme.includes(loadName(row)))
     .map((row) => [loadName(row), ...others.map((other) => shareOf(row, other))]);
   return table(['', ...others.map((server) => serverNames[server])], rows);
 }
@@ -83,12 +81,6 @@ function everydayTable({ everyday }: Headline): string {
     ...getsAndSets(rounds).map(({ p50Ms, p99Ms }) => `${digits(p50Ms, 2)}; ${digits(p99Ms, 2)}`),
   ]);
   return table(['', 'cores of all three', 'GET, ms: median; p99', 'SET, ms: median; p99'], rows);
-}
-
-function everydaySentence({ everyday }: Headline): string {
-  const [get, set] = getsAndSets(Object.values(everyday)[0]!).map(({ p50Ms }) => digits(p50Ms, 2));
-  const load = '5,000 GETs and 500 SETs a second';
-  return `At ${load}, the median GET takes ${get} ms and the median SET ${set} ms.`;
 }
 
 function failoverTable({ failovers }: Headline): string {
@@ -109,14 +101,13 @@ function failoverTable({ failovers }: Headline): string {
   return table(['leader', ...systems.map((system) => systemNames[system])], rows);
 }
 
-/** Returns the text for each marker, by page. */
-export function partsOfPages(headline: Headline): Record<string, Record<string, string>> {
-  const { date, machine, versions, load, rounds, seconds, rates } = headline;
-  const run = `Measured on ${date}: ${machine}; ${versions}.`;
+export function partsOfPages(headline: Headline): Parts {
+  const { load, rounds, seconds, rates } = headline;
+  const run = measuredOn(headline);
   const turns = `Rounds for each rate: ${rounds}, of ${seconds} s each.`;
   return {
-    'README.md': { everyday: everydaySentence(headline), ratios: `${ratioTable(rates)}\n\n${run}` },
-    'docs/reference/benchmarks.md': {
+    'README.md': { everyday: everydayTable(headline), ratios: `${ratioTable(rates)}\n\n${run}` },
+    [benchmarksPage]: {
       run: `${run}\n${turns} Load average before: ${load}.`,
       everyday: everydayTable(headline),
       rates: resultTable(rates, thousandsOf),
@@ -124,15 +115,4 @@ export function partsOfPages(headline: Headline): Record<string, Record<string, 
       failovers: failoverTable(headline),
     },
   };
-}
-
-/** Replaces what is between `<!-- headline NAME -->` and `<!-- end -->`, for each name. */
-export function withParts(page: string, parts: Readonly<Record<string, string>>): string {
-  return Object.entries(parts).reduce((text, [name, part]) => {
-    const marker = `<!-- headline ${name} -->`;
-    const start = text.indexOf(marker);
-    const end = text.indexOf('<!-- end -->', start);
-    if (start < 0 || end < 0) throw new Error(`a page lacks ${marker} or its end`);
-    return `${text.slice(0, start)}${marker}\n\n${part}\n\n${text.slice(end)}`;
-  }, page);
 }

@@ -1,5 +1,6 @@
 /** What one run of `npm run bench -- headline` has measured. */
 import type { LoadResult } from '../load/load-result.js';
+import type { Run } from '../results/manual.js';
 
 export type Server = 'tgcache' | 'redisSynced' | 'redisInMemory' | 'etcd';
 
@@ -29,11 +30,7 @@ export interface Failover {
   readonly writes: readonly AcknowledgedWrite[];
 }
 
-export interface Headline {
-  /** The day, such as 2026-01-31. */
-  readonly date: string;
-  readonly machine: string;
-  readonly versions: string;
+export interface Headline extends Run {
   /** The load average at the start, which shows whether the machine did other work. */
   readonly load: number;
   readonly rounds: number;

@@ -2,8 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { failoverChart } from '../../bench/headline/chart.js';
-import { partsOfPages, withParts } from '../../bench/headline/pages.js';
+import { partsOfPages } from '../../bench/headline/pages.js';
 import type { Failover, Headline } from '../../bench/headline/results.js';
+import { withParts } from '../../bench/results/manual.js';
 
 const round = (opsPerSecond: number) => ({
   opsPerSecond,
@@ -54,10 +55,8 @@ function written(name: string): string {
 }
 
 it('replaces the figures of both pages', () => {
-  expect(written('README.md')).toContain(
-    '| SET, 50 clients | 0.5 (0.4–0.6) | 0.1 (0.08–0.12) | 12 (9.9–15) |',
-  );
-  expect(written('README.md')).toContain('GET takes 1 ms and the median SET 1.8 ms.');
+  expect(written('README.md')).toContain('| SET, 50 clients | 0.5 | 0.1 | 12 |');
+  expect(written('README.md')).toContain('| tgcache | 0.025 | 1; 2.3 | 1.8; 2.3 |');
   const page = written('docs/reference/benchmarks.md');
   expect(page).toContain('| tgcache | 0.025 | 1; 2.3 | 1.8; 2.3 |');
   expect(page).toContain(
