@@ -1,6 +1,6 @@
 /**
  * Each numbered requirement of the Raft core and of what tests it is shown by a test that names
- * its number, or the table in src/raft/README.md says why it does not apply; and the table tells
+ * its number, or src/raft/REQUIREMENTS.md says why it does not apply; and its table tells
  * no lies.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -66,7 +66,7 @@ interface Row {
   readonly test: string;
 }
 
-const readme = readFileSync(path.join(root, 'src/raft/README.md'), 'utf8');
+const readme = readFileSync(path.join(root, 'src/raft/REQUIREMENTS.md'), 'utf8');
 const table = new Map<number, Row>(
   [...readme.matchAll(/^\| (\d+) \| ([^|]+) \| ([^|]+) \| ([^|]+) \|$/gm)].map(
     ([, number, asked, code, test]) => [

@@ -717,12 +717,10 @@ describe('documents', () => {
     expect(readme).toContain('npm test');
   });
 
-  it('the README lists each page of the manual', () => {
-    const pages = documents.filter(
-      ({ name, text }) => name.startsWith('docs/') && !text.startsWith('This page has moved to ['),
-    );
-    const missing = pages.filter(({ name }) => !readme.includes(`](${name})`));
-    expect(missing.map(({ name }) => name)).toEqual([]);
+  it('the index lists each page of the manual', () => {
+    const { text } = readText('docs/README.md');
+    const pages = listFiles('docs', /(?<!README)\.md$/).map((name) => name.slice('docs/'.length));
+    expect(pages.filter((name) => !text.includes(`](${name})`))).toEqual([]);
   });
 
   it('docs/reference/errors.md quotes messages as the program prints them', () => {

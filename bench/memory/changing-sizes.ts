@@ -17,7 +17,7 @@ const commandsAtOnce = 500;
 /** Uses of a key count once a second, so the steps are further apart. */
 const pauseMs = 1100;
 const settleMs = 60_000;
-/** A process may grow by this multiple of `maxmemory` (docs/operate/production.md). */
+/** A process may grow by this multiple of `maxmemory` (docs/reference/memory.md). */
 const aim = 2;
 
 export async function benchChangingSizes(megabytes: number): Promise<void> {

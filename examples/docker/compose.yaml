@@ -15,6 +15,7 @@ x-settings: &settings
   TGCACHE_INITIAL_CLUSTER: n1=n1:17001,n2=n2:17001,n3=n3:17001
   # A full cache evicts any key by default. For locks and jobs, see docs/operate/eviction.md.
   TGCACHE_MAXMEMORY: auto
+  # TGCACHE_KEEP_PREFIXES: "lock: rate: bull:"
   # Clients stay at the address that they were given, such as a published port.
   TGCACHE_MAINT_NOTIFICATIONS: "no"
   TGCACHE_REQUIREPASS: ${TGCACHE_REQUIREPASS:?is the password of the clients}

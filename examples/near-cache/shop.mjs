@@ -5,7 +5,7 @@ import { connect, nearCache } from 'tgcache';
 const { PORT = '3001', TGCACHE = 'redis://127.0.0.1:7001' } = process.env;
 
 const client = await connect({ servers: TGCACHE.split(',') });
-const prices = nearCache(client, { prefix: 'price:', ttl: '1h' });
+const prices = nearCache(client, { prefix: 'price:', ttl: '1h', backgroundStore: true });
 
 /** Represents the database of the shop. */
 async function findPrice(product) {

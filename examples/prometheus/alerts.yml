@@ -1,5 +1,6 @@
 # `critical`: clients are affected, or will be if one more node is lost. `warning`: look at it today.
 # `tgcache_findings` has the checks of the nodes, which the console and `cluster status` show too.
+# docs/reference/findings-and-alerts.md lists all alerts with their remedies.
 groups:
   - name: tgcache
     rules:

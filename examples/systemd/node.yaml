@@ -9,5 +9,6 @@ initial-cluster: n1=10.0.0.1:17001,n2=10.0.0.2:17001,n3=10.0.0.3:17001
 memory-limit: 4gb
 # A full cache evicts any key by default. For locks and jobs, see docs/operate/eviction.md.
 maxmemory: auto
+# keep-prefixes: "lock: rate: bull:"
 # Clients stay at the address that they were given, such as that of a proxy.
 maint-notifications: no

@@ -1,7 +1,7 @@
 /**
  * Knows which keys the entries name that a follower has received and not applied. It does not know
  * which of them are committed, so under a lease it answers only what none of them can change. Keys
- * that they evict are the exception that docs/guarantees.md states.
+ * that they evict are the exception that docs/known-limitations.md states.
  */
 
 import type { RaftCore } from '../../raft/raft.js';

@@ -44,8 +44,7 @@ export const sections: readonly Section[] = [
   {
     title: 'Search',
     group: 'search',
-    intro:
-      '[Search](../develop/search.md) describes indexes, queries, and the differences from Redis.',
+    intro: '[Search commands](search-commands.md) has the options, and the differences from Redis.',
   },
   {
     title: 'Transactions',
@@ -169,8 +168,8 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
       'connection closes, so that no later write overtakes one that failed.',
   ],
   ['tgcache|session tgcache|once', 'See [Exactly once](exactly-once-writes.md).'],
-  ['tgcache|near', 'See [Watching keys](../develop/watching-keys.md).'],
-  ['tgcache|member tgcache|transfer-leader', 'See [Operating](../operate/monitoring.md).'],
+  ['tgcache|near', 'See [Change stream](change-stream.md#report-statistics).'],
+  ['tgcache|member tgcache|transfer-leader', 'See [Members](../operate/members.md).'],
   ['tgcache|raise-level', 'See [Upgrading](../operate/upgrading.md).'],
   ['tgcache|token', 'See [HTTP](../develop/http.md).'],
   ['tgcache|edits', '[`export serve`](command-line.md#export-serve) sends it.'],
@@ -179,10 +178,7 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
     '`NEXT` returns the next piece, an empty one if it is not ready yet, and nil after the last. ' +
       '`DONE` reports that the [backup](../operate/backups.md) is stored.',
   ],
-  [
-    'tgcache|shard-backup',
-    '[`tgcache-node shard backup`](../operate/backups.md#with-shards) sends it.',
-  ],
+  ['tgcache|shard-backup', '[`tgcache-node shard backup`](../scale/shard-recovery.md) sends it.'],
   ['tgcache|link', '[`tgcache-node link`](command-line.md#link) sends it.'],
   ['tgcache|link-wait', 'See [Regions](../scale/regions.md).'],
   ['tgcache|link-read', 'Other clusters send it.'],

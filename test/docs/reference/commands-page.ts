@@ -121,7 +121,7 @@ export function commandsPage(commands: CommandTable): string {
     'no section for',
     entries.filter(({ group }) => !listed.includes(group)).map(({ name }) => name),
   );
-  return page('All commands', [
+  return page('Commands', [
     intro,
     contents([...sections.map(({ title }) => title), ownTitle, 'Refused', 'In older clusters']),
     ...sections.flatMap(({ title, group, intro = '' }) => [

@@ -63,7 +63,7 @@ export function metricsPage(scraped: string): string {
         labelsOf(name, scraped).map(code).join(', '),
         plain(help),
       ]);
-  return page('All metrics', [
+  return page('Metrics', [
     intro,
     contents(sections.map(([title]) => title)),
     ...sections.flatMap(([title, , about = '']) => [

@@ -1,16 +1,18 @@
-/** The pages in docs/reference describe the program as it is. `npm run docs` writes them. */
+/** The generated pages of the manual describe the program. `npm run docs` writes them. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { makeProgram } from '../../../cmd/program.js';
 import { startNode } from '../../harness/scenario/index.js';
 import { commandLinePage } from './command-line-page.js';
 import { commandsPage } from './commands-page.js';
+import { findingsPage } from './findings-page.js';
 import { metricsPage, scrape } from './metrics-page.js';
 import { settingsPage } from './settings-page.js';
 
 const pages = {
   'command-line': async () => commandLinePage(await makeProgram('', true)),
   settings: settingsPage,
+  'findings-and-alerts': findingsPage,
   metrics: async () => metricsPage(await scrape()),
   commands: async () => commandsPage((await startNode()).server.table),
 };

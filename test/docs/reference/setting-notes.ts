@@ -30,20 +30,20 @@ export const settingNotes: Readonly<Record<string, string>> = {
   durability:
     'With `os` a write survives the end of the process, but after a power failure a node may ' +
     'refuse its directory.',
-  storage: '`files` is [faster](../operate/production.md#storage) with many large values.',
+  storage: '`files` is [faster](../operate/tuning.md#storage) with many large values.',
   'max-staleness-ms':
     'A node whose data may be older refuses local reads, and empties ' +
     '[client-side caches](../develop/watching-keys.md).',
   'replace-after': 'See [Spare nodes](../operate/production.md#spare-nodes).',
   requirepass:
-    '`CONFIG SET` changes one node, but [all](../operate/access.md#requirepass) once ' +
+    '`CONFIG SET` changes one node, but [all](../operate/access.md#set-a-password) once ' +
     '`ACL SETUSER` has ' +
     'set a password, or shards share their users.',
   'protected-mode': 'What counts is the password of the default user.',
   maxclients: 'It is lower if the process may not open that many files (`ulimit -n`).',
   'io-processes':
     'They read and write with and without TLS, so that the node can ' +
-    '[use more cores](../operate/production.md#many-clients).',
+    '[use more cores](../operate/tuning.md#many-clients).',
   'client-output-buffer-limit':
     'A client is closed at the limit. 0 means no limit except 2 GiB of memory.',
   'notify-keyspace-events':

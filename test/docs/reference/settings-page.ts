@@ -68,7 +68,7 @@ export function settingsPage(): string {
   );
   if (unknown.length > 0) throw new Error(`notes for unknown settings: ${unknown.join(', ')}`);
   const [options, conditions, withoutEffect, unsupported] = otherTitles;
-  return page('All settings', [
+  return page('Settings', [
     intro,
     table(['change', 'meaning'], changes),
     contents([...settingGroups.map(({ title }) => title), ...otherTitles]),

@@ -55,7 +55,7 @@ it('lends unused data memory to a snapshot, except what a few commands could fil
 });
 
 it('has the sizes of the manual', () => {
-  const page = readFileSync('docs/operate/eviction.md', 'utf8');
+  const page = readFileSync('docs/operate/sizing.md', 'utf8');
   for (const limit of [512, 1024, 2048, 3072, 4096, 6144, 8192, 16_384]) {
     const sizes = [limit * MiB, autoMaxmemory(sized(limit)), headroomBytes(sized(limit)) / 6];
     expect(page).toContain(sizes.map((each) => `${Math.floor(each / MiB)} MiB`).join(' | '));

@@ -178,6 +178,6 @@ it('the alerts give the remedies of their checks, and the manual lists all check
   ];
   expect(alerts.length).toBeGreaterThan(5);
   for (const [, check, action] of alerts) expect(action).toBe(remedies[check as Check]);
-  const page = read('docs/operate/monitoring.md');
+  const page = read('docs/reference/findings-and-alerts.md');
   expect(checkNames.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
 });

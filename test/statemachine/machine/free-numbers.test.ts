@@ -11,12 +11,12 @@ const readme = readFileSync(
 );
 
 function offered(what: string): number[] {
-  const [, from, to] = new RegExp(`${what} (\\d+) to (\\d+) are free`).exec(readme)!.map(Number);
+  const [, from, to] = new RegExp(`${what} (\\d+) to (\\d+)`).exec(readme)!.map(Number);
   return Array.from({ length: to! - from! + 1 }, (_, at) => from! + at);
 }
 
 it('no command has one of the free opcodes, and all of them fit into the log', () => {
-  const opcodes = offered('Opcodes');
+  const opcodes = offered('Take the next of');
   expect(opcodes.length).toBeGreaterThan(0);
   expect(opcodes.filter((opcode) => findSpec(opcode) !== undefined)).toEqual([]);
   expect(opcodes.map(opcodeOf)).toEqual(opcodes);

@@ -63,7 +63,7 @@ it('each alert fires when it should, and only then', () => {
   const alerts = [...read('prometheus/alerts.yml').matchAll(/alert: (\w+)/g)].map(
     ([, name]) => name,
   );
-  const page = readFileSync(path.join(root, 'docs/operate/production.md'), 'utf8');
+  const page = readFileSync(path.join(root, 'docs/reference/findings-and-alerts.md'), 'utf8');
   expect(alerts.filter((name) => !page.includes(`| \`${name}\` |`))).toEqual([]);
 });
 

@@ -1,0 +1,78 @@
+/** Generates docs/reference/findings-and-alerts.md from the checks and the rules for Prometheus. */
+import { readFileSync } from 'node:fs';
+import { parse } from 'yaml';
+import { type Check, remedies } from '../../../src/group/findings.js';
+import { alertGuides, findingMeanings, notices, relatedFindings } from './finding-notes.js';
+import { code, page, table } from './markdown.js';
+
+interface Rule {
+  readonly alert: string;
+  readonly expr: string;
+  readonly annotations: { readonly summary: string; readonly action: string };
+}
+
+const intro = `Find your alert or finding in the table. For the node and the exact cause, run
+\`tgcache-node cluster status --connect HOST:PORT\`, with the password in \`TGCACHE_REQUIREPASS\`.
+Commands such as \`cluster verify\` below belong to \`tgcache-node\` too.
+
+Findings come from the nodes, and also appear in the console, the log and \`INFO findings\`. Alerts
+come from Prometheus, with the thresholds in [alerts.yml](../../examples/prometheus/alerts.yml).`;
+
+const noticeIntro = `A notice names a setting that may not do what you expect, and its remedy.
+\`cluster status\`, the console and \`INFO notices\` show them. They cause no alert.`;
+
+const readExample = (name: string) =>
+  readFileSync(new URL(`../../../examples/${name}`, import.meta.url), 'utf8');
+
+/** Returns the rules of the example, and those that only the chart has. */
+function readRules(): Rule[] {
+  const rules: Rule[] = parse(readExample('prometheus/alerts.yml')).groups[0].rules;
+  const chart = readExample('kubernetes/chart/templates/monitoring.yaml');
+  const ofChart = chart.matchAll(/- alert: (\w+)[\s\S]*?summary: (.*)\s+action: (.*)/g);
+  for (const [, alert = '', summary = '', action = ''] of ofChart) {
+    if (rules.some((rule) => rule.alert === alert)) continue;
+    rules.push({ alert, expr: '', annotations: { summary, action } });
+  }
+  return rules.sort((a, b) => a.alert.localeCompare(b.alert, 'en'));
+}
+
+function asSentence(summary: string): string {
+  const text = summary.replace('{{ $labels.instance }}', 'a node').replace(' of {{ $job }}', '');
+  if (text.includes('{{')) throw new Error(`this summary has an unknown variable: ${summary}`);
+  return `${text[0]!.toUpperCase()}${text.slice(1)}.`;
+}
+
+function rowsOf({ alert, expr, annotations: { summary, action } }: Rule): string[][] {
+  const guide = alert in alertGuides ? ` See ${alertGuides[alert]}.` : '';
+  const row = (check: Check | undefined, remedy: string) => [
+    code(alert),
+    check === undefined ? '' : code(check),
+    check === undefined ? asSentence(summary) : findingMeanings[check],
+    remedy + guide,
+  ];
+  const checks = /check=~?"([^"]+)"/.exec(expr)?.[1]?.split('|') as Check[] | undefined;
+  if (checks === undefined) return [row(relatedFindings[alert], action)];
+  return checks.map((check) => row(check, remedies[check]));
+}
+
+export function findingsPage(): string {
+  const rules = readRules();
+  const unknown = Object.keys({ ...alertGuides, ...relatedFindings }).filter(
+    (name) => !rules.some(({ alert }) => alert === name),
+  );
+  if (unknown.length > 0) throw new Error(`notes for unknown alerts: ${unknown.join(', ')}`);
+  const rows = rules.flatMap(rowsOf);
+  const withoutAlert = (Object.keys(remedies) as Check[])
+    .filter((check) => !rows.some(([, finding]) => finding === code(check)))
+    .map((check) => ['', code(check), findingMeanings[check], remedies[check]]);
+  return page('Findings and alerts', [
+    intro,
+    table(['alert', 'finding', 'what is wrong', 'what to do'], [...rows, ...withoutAlert]),
+    '## Notices',
+    noticeIntro,
+    table(
+      ['notice', 'meaning'],
+      Object.entries(notices).map(([name, meaning]) => [code(name), meaning]),
+    ),
+  ]);
+}
