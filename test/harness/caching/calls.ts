@@ -1,7 +1,9 @@
 /** Draws the calls of the applications, and checks rules 1 and 2 for each. */
+
+import type { KeyvStore } from '../../../src/client/index.js';
 import { now, pass } from '../scenario/index.js';
 import { Database, type Found, type Row } from './database.js';
-import { intended, keys, type Process, prefix, type World } from './world.js';
+import { intended, keys, keyvStalenessMs, type Process, prefix, type World } from './world.js';
 
 /** What the commands of a call may add to its time limits, in ms. */
 const slackMs = { calm: 150, faults: 12_000 };
@@ -26,10 +28,12 @@ export class Calls {
     );
     const key = world.pick(keys[0]!, ...keys);
     const kind = world.below(20);
-    if (kind < 11) this.load(process, key);
+    if (world.keyv !== null && world.oneIn(6)) this.useKeyv(world.keyv, key);
+    else if (kind < 11) this.load(process, key);
     else if (kind < 13) this.read(process, key);
     else if (kind < 17) this.invalidate(process, key);
-    else if (kind < 19) this.writeThrough(process, key);
+    else if (kind < 19)
+      this.writeThrough(process, key, (row) => this.write(process, key, row, world.tagsOf(key)));
     else this.burst(process);
   }
 
@@ -160,6 +164,8 @@ export class Calls {
     if (this.locked.has(key)) return;
     type Way = readonly [name: string, by: Process | null, run: () => Promise<unknown>];
     const plain: Way = ['DEL', null, () => world.plain.del(prefix + key)];
+    const { keyv } = world;
+    const byKeyv: Way = ['Keyv', null, () => (world.oneIn(3) ? keyv!.clear() : keyv!.delete(key))];
     const [name, by, run] = world.pick<Way>(
       ['delete', process, () => cache.delete(key)],
       ['delete of two', process, () => cache.delete('other', key)],
@@ -169,20 +175,37 @@ export class Calls {
         .tagsOf(key)
         .map((tag): Way => ['invalidateTags', process, () => cache.invalidateTags(tag)]),
       ...(world.hasGuardedFills ? [plain, plain] : []),
+      ...(keyv === null ? [] : [byKeyv]),
     );
     const acknowledged = this.database.change(key, !world.oneIn(3));
     this.start(by, `${name} for ${key}`, () => run().then(() => acknowledged(by?.cache ?? null)));
   }
 
-  private writeThrough(process: Process, key: string): void {
+  private useKeyv(store: KeyvStore, key: string): void {
+    const { world, database } = this;
+    if (!world.oneIn(4)) {
+      this.start(null, `get(${key}) with Keyv`, async (what) => {
+        const faultOf = database.expectation(key, store, keyvStalenessMs, false);
+        const text = await store.get(key);
+        const fault = text === undefined ? null : faultOf(JSON.parse(text) as Found);
+        if (fault !== null) world.violate(1, `${what} ${fault}`);
+      });
+    } else this.writeThrough(null, key, (row) => store.set(key, JSON.stringify(row), 5000));
+  }
+
+  private writeThrough(
+    process: Process | null,
+    key: string,
+    write: (row: Row) => Promise<unknown>,
+  ): void {
     const { database, locked } = this;
-    if (locked.has(key) || process.isClosed) return;
+    if (locked.has(key) || process?.isClosed) return;
     locked.add(key);
     const acknowledged = database.change(key, true);
     this.start(process, `write of ${key}`, async () => {
       try {
-        await this.write(process, key, database.read(key)!, this.world.tagsOf(key));
-        acknowledged(process.cache);
+        await write(database.read(key)!);
+        acknowledged(process?.cache ?? null);
       } catch (error) {
         database.uncertain.add(key);
         throw error;

@@ -1,6 +1,7 @@
 /** What a seed chooses for one run: the nodes, the processes with their options, and the faults. */
 import { Redis } from 'ioredis';
 import type * as library from '../../../src/client/index.js';
+import { codecs, type KeyvStore, keyvStore } from '../../../src/client/index.js';
 import { Level } from '../../../src/levels.js';
 import { hostApplications } from '../scenario/applications.js';
 import { type Cluster, now, pass, scenario, startCluster } from '../scenario/index.js';
@@ -23,15 +24,18 @@ export interface Process {
   isClosed: boolean;
 }
 
-export const prefix = 'p:';
+/** A store for Keyv with the prefix `p` and no namespace has the same keys. */
+export const prefix = 'p/';
+export const keyvStalenessMs = 300;
 export const keys = ['a0', 'a1', 'b0', 'b{'];
 /** What loaders, codecs, listeners and signals throw on purpose. */
 export const intended = new Error('thrown on purpose');
 
-const codec: library.Codec<Row | null> = {
+const rowCodec: library.Codec<Row | null> = {
   encode(row) {
     if (row?.poison === 'encode') throw intended;
-    return Buffer.from(JSON.stringify(row));
+    // Only every second version is worth compressing.
+    return Buffer.from(JSON.stringify(row).padEnd(row && row.version % 2 === 0 ? 100 : 0));
   },
   decode(bytes) {
     const row = JSON.parse(Buffer.from(bytes).toString()) as Row | null;
@@ -50,7 +54,10 @@ export class World {
   clusters: readonly Cluster[] = [];
   /** A client for plain commands, as a service in another language sends them. */
   plain!: Awaited<ReturnType<World['connect']>>;
+  /** To the caches its writes are plain commands. It is null where these promise nothing. */
+  keyv: KeyvStore | null = null;
   private readonly tagCount: number;
+  private readonly isCompressed: boolean;
   private readonly endings: (() => unknown)[] = [];
 
   constructor(
@@ -64,6 +71,7 @@ export class World {
     this.hasGuardedFills = !this.oneIn(6);
     this.cachesMisses = this.oneIn(2);
     this.tagCount = this.below(3);
+    this.isCompressed = this.oneIn(3);
   }
 
   oneIn(count: number): boolean {
@@ -101,6 +109,15 @@ export class World {
     }
     this.plain = await this.connect();
     for (let count = 2 + this.below(2); count > 0; count--) await this.addProcess();
+    if (!this.isCurrent || !this.hasGuardedFills || this.tagCount > 0) return;
+    const codec = this.codecOver(codecs.text);
+    this.keyv = keyvStore(this.plain, { prefix: 'p', codec, maxStaleness: keyvStalenessMs });
+  }
+
+  private codecOver<T>(inner: library.Codec<T>): library.Codec<T> {
+    return this.isCompressed
+      ? codecs.compressed(inner, { minBytes: this.pick(0, 50, 1024) })
+      : inner;
   }
 
   drawOptions(): Options {
@@ -124,7 +141,7 @@ export class World {
     const outageMs = this.hasFaults && this.oneIn(5) ? 2000 : 0;
     const options = {
       prefix,
-      codec,
+      codec: this.codecOver(rowCodec),
       ttl: 10_000,
       maxEntries,
       maxStaleness: this.pick(100, 300, 1000),
@@ -192,6 +209,7 @@ export class World {
 
   async end(): Promise<void> {
     await Promise.all(this.processes.map(({ cache }) => cache.close()));
+    await this.keyv?.disconnect();
     for (const end of this.endings) end();
     await pass(10);
     for (const cluster of this.clusters) cluster.end();

@@ -31,7 +31,7 @@ const slow = {
   'admin/restore': ['history'],
   client: ['endings', 'lost-answers', 'outage', 'rate-limit'],
   'client/connect': ['line'],
-  'client/near': ['loads', 'seeds'],
+  'client/near': ['loads'],
   'client/shards': ['tools'],
   cluster: ['acl', 'leases', 'one-server', 'outages', 'received-snapshot', 'restore-from'],
   'cluster/sim': ['busy-apply', 'forwarded-writes'],
