@@ -12,8 +12,8 @@ export interface Codec<T> {
   /** Returns the value of the bytes. Throws if `encode` of this codec cannot have written them. */
   decode(bytes: Uint8Array): T;
   /**
-   * Returns the size in bytes that a near cache charges for the value of bytes that `decode` has
-   * accepted. Without this method it charges their length.
+   * Returns the size in bytes that near caches and replicas charge for the value of these bytes,
+   * which is their length without this method. It must not throw, whatever the bytes are.
    */
   decodedSize?(bytes: Uint8Array): number;
 }

@@ -16,6 +16,8 @@ import { refuseUnknown } from './option-checks.js';
 
 const nearOptions = ['maxEntries', 'maxBytes', 'maxStaleness', 'whenDisconnected'] as const;
 const knownOptions: ReadonlySet<string> = new Set(['prefix', 'codec', ...nearOptions]);
+/** Maximum number of keys in one deletion. */
+const deletedKeysMax = 1000;
 
 /** Options of `keyvStore()`. The TTL and the namespace are options of Keyv. */
 export interface KeyvStoreOptions
@@ -102,7 +104,12 @@ export class KeyvStore extends EventEmitter {
 
   /** Deletes keys, and returns true if any of them existed. */
   async deleteMany(keys: readonly string[]): Promise<boolean> {
-    return (await this.cache.delete(...keys.map((key) => this.keyStart + key))) > 0;
+    const counts: Promise<number>[] = [];
+    for (let at = 0; at < keys.length; at += deletedKeysMax) {
+      const some = keys.slice(at, at + deletedKeysMax);
+      counts.push(this.cache.delete(...some.map((key) => this.keyStart + key)));
+    }
+    return (await Promise.all(counts)).some((count) => count > 0);
   }
 
   /** Deletes the keys of this namespace, and no others. */

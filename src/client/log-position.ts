@@ -46,3 +46,8 @@ export function isAfter(one: LogPosition, other: LogPosition): boolean {
   if (one.shard !== other.shard) return true;
   return one.index === other.index ? one.nth > other.nth : one.index > other.index;
 }
+
+/** Returns true if `start` is that of a fill, and the next change of its key is that fill. */
+export function isFillAt(start: LogPosition, change: LogPosition): boolean {
+  return start.nth === 0 && start.index === change.index && start.shard === change.shard;
+}

@@ -241,7 +241,8 @@ export function expiryOf<T>(options: EntryOptions<T>, usual: Expiry): Expiry {
   if (tags !== undefined && !Array.isArray(tags)) {
     throw new TypeError(`tags must be a list: use ['${String(tags)}']`);
   }
-  return { ttl: ttlOf(ttl, usual.ttl), jitter, tags: tags ?? usual.tags };
+  // The tags are copied, because a fill or refresh may use them after its call has returned.
+  return { ttl: ttlOf(ttl, usual.ttl), jitter, tags: tags?.slice() ?? usual.tags };
 }
 
 function ttlOf<T>(ttl: EntryOptions<T>['ttl'], usual: Ttl): Ttl {

@@ -8,7 +8,8 @@ import { Stop } from './stop.js';
 
 /**
  * A function that loads the values of several keys. It leaves out those that have none. Its signal
- * is aborted when no caller waits for any of them.
+ * is aborted when no caller waits for any of them. It must not ask the cache to load one of these
+ * keys, which would wait for itself.
  */
 export type BatchLoader<T> = (
   keys: string[],
@@ -17,6 +18,7 @@ export type BatchLoader<T> = (
 
 interface Request<T> {
   readonly key: string;
+  readonly onCall: () => void;
   readonly resolve: (value: T | undefined) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -29,8 +31,8 @@ class Batch<T> {
 
 export class BatchSource<T> implements Source<T> {
   private next = new Batch<T>();
-  /** The number of loads that may still join the next batch. */
-  private expected = 0;
+  /** The loads that may still join the next batch. */
+  private readonly expected = new Set<object>();
   private isScheduled = false;
 
   constructor(
@@ -38,19 +40,19 @@ export class BatchSource<T> implements Source<T> {
     private readonly counts: LoaderCounts,
   ) {}
 
-  expect(begun: Promise<void>): void {
-    this.expected++;
-    void begun.then(() => {
-      this.expected--;
-      this.schedule();
-    });
+  preparing(load: object): void {
+    this.expected.add(load);
   }
 
-  load(key: string, stop: Stop): Promise<T | undefined> {
+  prepared(load: object): void {
+    if (this.expected.delete(load)) this.schedule();
+  }
+
+  load(key: string, stop: Stop, onCall: () => void): Promise<T | undefined> {
     const batch = this.next;
     this.schedule();
     return new Promise((resolve, reject) => {
-      const request = { key, resolve, reject };
+      const request = { key, onCall, resolve, reject };
       batch.requests.add(request);
       stop.onStop((reason) => {
         reject(reason);
@@ -61,11 +63,11 @@ export class BatchSource<T> implements Source<T> {
   }
 
   private schedule(): void {
-    if (this.isScheduled || this.expected > 0) return;
+    if (this.isScheduled || this.expected.size > 0) return;
     this.isScheduled = true;
     process.nextTick(() => {
       this.isScheduled = false;
-      if (this.expected === 0 && this.next.requests.size > 0) void this.run(this.next);
+      if (this.expected.size === 0 && this.next.requests.size > 0) void this.run(this.next);
     });
   }
 
@@ -76,6 +78,7 @@ export class BatchSource<T> implements Source<T> {
     batch.stop = new Stop();
     const keys = [...new Set(Array.from(requests, ({ key }) => key))];
     const load = async (signal: AbortSignal) => checkValues(await loader(keys, signal));
+    for (const { onCall } of requests) onCall();
     try {
       const values = await callLoader(load, batch.stop, counts);
       for (const { key, resolve } of requests) resolve(values.get(key));

@@ -183,9 +183,11 @@ export class Fill<T> {
     }
     if (missMs !== null && notePosition !== null) {
       const condition = this.needsLease ? ['IFEQ', this.guard!] : this.condition(notePosition);
+      const tags = withTags(Buffer.from(noValueMarker), versions);
       writes.push(
         store.tags.extendAll(versions, missMs),
-        this.set(missKey(key), withTags(Buffer.from(noValueMarker), versions), missMs, []),
+        // As a guarded fill it wakes no other process.
+        this.set(missKey(key), tags, missMs, this.needsLease ? [] : condition),
         this.set(loadKey(key), noValueMarker, missMs, condition),
       );
     }

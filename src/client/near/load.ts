@@ -38,7 +38,8 @@ export interface LoadParts<T> {
 
 /** The time after which a waiting load reads the lease by itself. Usually the feed is earlier. */
 const retryMs = 500;
-const confirmEveryMs = 1000;
+export const tickMs = 250;
+const ticksPerConfirmation = 4;
 /** Maximum number of times that versions or the lease are written. A full cache may evict them. */
 const preparationsMax = 4;
 
@@ -70,7 +71,7 @@ export class Load<T> {
   private lease: Lease | null = null;
   private isInvalidated = false;
   private confirming: Promise<boolean> | null = null;
-  private confirmTimer: NodeJS.Timeout | undefined;
+  private loadingTicks = 0;
 
   constructor(
     private readonly parts: LoadParts<T>,
@@ -79,6 +80,7 @@ export class Load<T> {
     private readonly plan: LoadPlan,
   ) {
     this.watch = this.newWatch();
+    source.preparing?.(this);
     this.result = this.run();
     const release = () => this.releaseLease();
     this.released = this.result.then(release, release);
@@ -111,6 +113,12 @@ export class Load<T> {
     if (this.state !== 'ended') this.stop.stop(reason);
   }
 
+  /** Call every `tickMs`, for all loads together, so that their confirmations share a read. */
+  tick(): void {
+    if (this.state !== 'loading') return;
+    if (++this.loadingTicks % ticksPerConfirmation === 0) void this.confirm();
+  }
+
   /** Returns false if the loader runs, and may lack an invalidation from before this time. */
   async confirmSince(sinceMs: number): Promise<boolean> {
     while (this.state === 'loading' && this.provenAtMs < sinceMs) {
@@ -125,8 +133,8 @@ export class Load<T> {
       return found === null ? await this.store(await this.callLoader()) : found.value;
     } finally {
       this.state = 'ended';
-      clearInterval(this.confirmTimer);
       this.watch.close();
+      this.source.prepared?.(this);
       this.read.reach();
       this.begun.reach();
       this.answered.reach();
@@ -177,7 +185,9 @@ export class Load<T> {
       return isTaken ? 'written' : 'waited';
     }
     if (guard === lease.token || !this.plan.isShared) return 'ready';
-    this.begin('waiting');
+    this.state = 'waiting';
+    this.source.prepared?.(this);
+    this.begin();
     const change = new Milestone();
     this.watch.onChange = () => change.reach();
     if (fill.hasChanged || fill.hasKeyChanged(loadKey(this.key))) change.reach();
@@ -189,13 +199,13 @@ export class Load<T> {
     const { fill } = this;
     const { trouble } = this.parts.store;
     this.stop.throwIfStopped();
-    this.begin('loading');
+    this.state = 'loading';
+    this.source.prepared?.(this);
     if (fill !== null && this.mayStore) {
       if (fill.needsLease) this.lease!.keep(fill.guard!, trouble);
       fill.extendVersions().catch(trouble);
-      this.confirmTimer = setInterval(() => void this.confirm(), confirmEveryMs).unref();
     }
-    return this.source.load(this.key, this.stop);
+    return this.source.load(this.key, this.stop, () => this.begin());
   }
 
   /**
@@ -203,14 +213,14 @@ export class Load<T> {
    */
   private async store(given: T | undefined): Promise<T | undefined> {
     const { key, plan, parts } = this;
-    clearInterval(this.confirmTimer);
     if (given === undefined) {
       this.loaded = { value: undefined };
       await this.send(0, (fill) => fill.storeNothing());
       return undefined;
     }
     const bytes = parts.encode(given);
-    const value = parts.store.decode(key, bytes);
+    // A value may be a view of its bytes, and callers get it before these are sent.
+    const value = parts.store.decode(key, plan.storesInBackground ? Buffer.from(bytes) : bytes);
     const ttlMs = isMiss(given, plan)
       ? withJitter(plan.missMs!, plan.jitter)
       : storedMsFor(plan, plan.staleMs, given);
@@ -248,9 +258,8 @@ export class Load<T> {
     return missMs === null && this.loaded!.value === undefined;
   }
 
-  private begin(state: 'waiting' | 'loading'): void {
+  private begin(): void {
     const { hardTimeoutMs } = this.plan;
-    this.state = state;
     if (!this.begun.isReached && hardTimeoutMs !== null) {
       void orAfter(this.released, hardTimeoutMs, undefined).then(() => {
         const isLate = this.loaded === null && this.state !== 'ended';
@@ -283,7 +292,6 @@ export class Load<T> {
   private invalidate(): void {
     this.isInvalidated = true;
     this.mayStore = false;
-    clearInterval(this.confirmTimer);
     void this.releaseLease();
   }
 

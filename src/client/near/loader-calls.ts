@@ -15,12 +15,23 @@ export interface LoaderCounts {
 
 /** Where the loads of a call get their values. */
 export interface Source<T> {
-  /** Called for each new load. `begun` resolves when it has called load(), waits or has ended. */
-  expect?(begun: Promise<void>): void;
-  /** Rejects as soon as the load is stopped. */
-  load(key: string, stop: Stop): Promise<T | undefined>;
+  /** Called for each new load. */
+  preparing?(load: object): void;
+  /** Called whenever that load needs the loader, waits for another process, or ends. */
+  prepared?(load: object): void;
+  /** Rejects as soon as the load is stopped. It calls `onCall` just before the loader. */
+  load(key: string, stop: Stop, onCall: () => void): Promise<T | undefined>;
   /** True once an error of its loader was emitted as an event. */
   isReported?: boolean;
+}
+
+export function singleSource<T>(loader: Loader<T>, counts: LoaderCounts): Source<T> {
+  return {
+    load: (_, stop, onCall) => {
+      onCall();
+      return callLoader(loader, stop, counts);
+    },
+  };
 }
 
 export async function callLoader<T>(

@@ -8,7 +8,7 @@ import { checkName } from '../names.js';
 import { orAborted, orAfter } from '../waiting.js';
 import type { Entry } from './entry.js';
 import { FillQueue } from './fill-queue.js';
-import { isAnswer, Load, type LoadParts } from './load.js';
+import { isAnswer, Load, type LoadParts, tickMs } from './load.js';
 import { isLoadTimeout, loadTimeout, type Source } from './loader-calls.js';
 import type { LoadPlan } from './options.js';
 import { Patience } from './patience.js';
@@ -45,6 +45,7 @@ export class Loads<T> {
   private readonly all = new Set<Load<T>>();
   private readonly sparedUntilMs = new Map<string, number>();
   private readonly queue = new FillQueue();
+  private ticker: NodeJS.Timeout | undefined;
   private closedBy: Error | null = null;
 
   constructor(private readonly parts: LoadsParts<T>) {
@@ -94,8 +95,9 @@ export class Loads<T> {
     if (this.closedBy !== null) throw this.closedBy;
     const running = this.newest.get(key);
     if (running?.takesCaller(plan)) return running;
+    this.storeNow(key);
     const load = new Load(this.loadParts, key, source, plan);
-    source.expect?.(load.begun.reached);
+    this.ticker ??= setInterval(() => this.tick(), tickMs).unref();
     this.newest.set(key, load);
     this.all.add(load);
     void load.released.then(() => {
@@ -103,6 +105,13 @@ export class Loads<T> {
       this.retire(key, load);
     });
     return load;
+  }
+
+  private tick(): void {
+    for (const load of this.all) load.tick();
+    if (this.all.size > 0) return;
+    clearInterval(this.ticker);
+    this.ticker = undefined;
   }
 
   private retire(key: string, load: Load<T>): void {

@@ -14,7 +14,7 @@ import { type EntryOptions, parseEntryOptions, storedMsFor, Writes } from '../wr
 import { type BatchLoader, BatchSource } from './batch-source.js';
 import type { Entry } from './entry.js';
 import { isAnswer } from './load.js';
-import { callLoader, type Loader, type Source } from './loader-calls.js';
+import { type Loader, type Source, singleSource } from './loader-calls.js';
 import { Loads } from './loads.js';
 import { checksPerPromise, NearStore } from './near-store.js';
 import {
@@ -235,6 +235,11 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     load: BatchLoader<T>,
     options?: LoadOptions<T>,
   ): Promise<Map<string, T>>;
+  getManyOrLoad(
+    keys: readonly string[],
+    load: BatchLoader<T | null>,
+    options?: LoadOptions<T>,
+  ): Promise<Map<string, T | null>>;
   async getManyOrLoad(
     keys: readonly string[],
     load: BatchLoader<T>,
@@ -366,8 +371,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   ): Promise<T | undefined> {
     this.checkOpen();
     const plan = loadPlanOf(options, 'getOrLoad', this.plan.loads);
-    const source: Source<T> = { load: (_, stop) => callLoader(load, stop, this.counts) };
-    return await this.load(key, source, plan, entry);
+    return await this.load(key, singleSource(load, this.counts), plan, entry);
   }
 
   private load(

@@ -15,7 +15,7 @@ import { TgcacheError } from '../errors.js';
 import { type FeedEntry, unpack } from '../feed-entries.js';
 import { frozen } from '../frozen.js';
 import { Keyspace } from '../keyspace.js';
-import { isAfter, type LogPosition, logStart } from '../log-position.js';
+import { isAfter, isFillAt, type LogPosition, logStart } from '../log-position.js';
 import { checkName } from '../names.js';
 import { type FeedsUser, ShardFeeds, type ShardId } from '../shards/shard-feeds.js';
 import { TagVersions } from '../tag-versions.js';
@@ -317,8 +317,9 @@ export class NearStore<T> implements FeedsUser {
     ttlMs: number | null,
     write: () => Promise<void>,
   ): Promise<void> {
+    const seen = this.entries.get(key)?.position ?? logStart;
     // The reply to a write does not say which shard's feed will report it.
-    const own = this.keyspace.directory.isSharded ? null : this.own.begin(key);
+    const own = this.keyspace.directory.isSharded ? null : this.own.begin(key, seen);
     try {
       await write();
     } catch (error) {
@@ -553,11 +554,6 @@ export class NearStore<T> implements FeedsUser {
 
 const absent = { value: Buffer.alloc(0), tags: noTags };
 const noValue = { value: undefined, unreadable: null };
-
-/** Returns true if `start` is that of a fill, and the next change of its key is that fill. */
-function isFillAt(start: LogPosition, change: LogPosition): boolean {
-  return start.nth === 0 && start.index === change.index && start.shard === change.shard;
-}
 
 /** Returns true if all tags still have the versions that the value names. */
 function haveTagsOf(answer: Answer, versions: Versions): boolean {

@@ -6,7 +6,7 @@
  * unknown which was the last, and the entry is removed.
  */
 import { elapsedMs } from '../clock.js';
-import type { LogPosition } from '../log-position.js';
+import { isAfter, isFillAt, type LogPosition } from '../log-position.js';
 import type { Entry } from './entry.js';
 
 export interface OwnWrite {
@@ -21,6 +21,8 @@ export interface OwnWrite {
    * reported yet.
    */
   readonly ownChanges: number;
+  /** Changes up to here came before all these writes. The feed may still report them. */
+  seen: LogPosition;
   position: LogPosition | null;
   entry: Entry | null;
 }
@@ -32,7 +34,7 @@ export class OwnWrites {
   private readonly waiting = new Map<string, OwnWrite>();
 
   /** Registers a write before it is sent. Returns null if its value will not be cached. */
-  begin(key: string): OwnWrite | null {
+  begin(key: string, seen: LogPosition): OwnWrite | null {
     const before = this.waiting.get(key);
     const isAlone = before === undefined || before.doneAtMs < Number.POSITIVE_INFINITY;
     if (!isAlone) {
@@ -47,6 +49,7 @@ export class OwnWrites {
       doneAtMs: Number.POSITIVE_INFINITY,
       changes: 0,
       ownChanges: before?.changes === 0 ? before.ownChanges + 1 : 1,
+      seen: before?.changes === 0 ? before.seen : seen,
       position: null,
       entry: null,
     };
@@ -72,13 +75,16 @@ export class OwnWrites {
 
   /**
    * Counts a change that the feed reported. Returns true if, as far as is known, it is the write of
-   * this process.
+   * this process or an older change.
    */
   changed(key: string, position: LogPosition, entry: Entry | undefined): boolean {
     const write = this.waiting.get(key);
     if (write === undefined) return false;
-    write.changes++;
-    write.position = position;
+    if (isFillAt(write.seen, position)) write.seen = position;
+    if (isAfter(position, write.seen)) {
+      write.changes++;
+      write.position = position;
+    }
     return !hasOtherChanges(write) && entry !== undefined && write.entry === entry;
   }
 

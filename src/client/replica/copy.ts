@@ -46,16 +46,16 @@ export class Copy<T> {
 
   set(key: string, raw: string): void {
     const before = this.raw(key);
-    if (before !== undefined) this.bytes -= chargeOf(key, before);
+    if (before !== undefined) this.bytes -= this.chargeOf(key, before);
     this.byKey.set(key, raw);
-    this.bytes += chargeOf(key, raw);
+    this.bytes += this.chargeOf(key, raw);
   }
 
   delete(key: string): void {
     const raw = this.raw(key);
     if (raw === undefined) return;
     this.byKey.delete(key);
-    this.bytes -= chargeOf(key, raw);
+    this.bytes -= this.chargeOf(key, raw);
   }
 
   clear(): void {
@@ -75,8 +75,10 @@ export class Copy<T> {
       throw new TgcacheError('UNREADABLE', text, cause);
     }
   }
-}
 
-function chargeOf(key: string, raw: string): number {
-  return key.length + raw.length + entryBytes;
+  /** A compressed value is inflated at its first read, and then stays so. */
+  private chargeOf(key: string, raw: string): number {
+    const decoded = this.codec.decodedSize?.(parseStored(Buffer.from(raw, 'latin1')).value) ?? 0;
+    return key.length + Math.max(raw.length, decoded) + entryBytes;
+  }
 }

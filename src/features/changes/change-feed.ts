@@ -472,8 +472,8 @@ export class ChangeFeed implements KeyListener {
     this.deliverSoon();
   }
 
-  fenced(): void {
-    this.followers!.releaseAll();
+  fenced(prefix: Uint8Array): void {
+    this.followers!.releaseUnder(prefix);
     this.deliverSoon();
   }
 

@@ -100,9 +100,13 @@ export class FeedFollowers {
     index.find(text, this.release);
   }
 
-  releaseAll(): void {
+  /** Does the same for all keys with this prefix, in all databases. */
+  releaseUnder(prefix: Uint8Array): void {
+    const text = Buffer.from(prefix.subarray(0, changeLimits.nearTextBytesMax)).toString('latin1');
     for (const index of this.databases) {
-      for (const [, watched] of index?.entries() ?? []) this.release(watched);
+      for (const [name, watched] of index?.entries() ?? []) {
+        if (name.startsWith(text) || text.startsWith(name)) this.release(watched);
+      }
     }
   }
 

@@ -150,8 +150,8 @@ export class FeedRead implements Reader {
     if (!cursor.isAtChange && !this.isFull) work += this.readExistingKeys(workMax - work);
     this.checked += work;
     if (!cursor.isAtChange && this.slot === null) {
-      if (this.isDue || this.hasNews) this.endComplete();
-      else this.checked = 0;
+      this.checked = 0;
+      if (this.isDue || this.hasNews || this.isFull) this.endComplete();
     } else if (this.isFull) this.endPartial();
     return work;
   }

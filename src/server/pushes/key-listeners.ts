@@ -78,8 +78,8 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
     invalidated(bytes, start, end, database) {
       for (const listener of listeners) listener.invalidated?.(bytes, start, end, database);
     },
-    fenced() {
-      for (const listener of listeners) listener.fenced?.();
+    fenced(prefix) {
+      for (const listener of listeners) listener.fenced?.(prefix);
     },
     undoable(depth) {
       for (const listener of listeners) listener.undoable?.(depth);

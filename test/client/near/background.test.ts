@@ -1,6 +1,6 @@
 /** The option `backgroundStore`. */
 import { beforeEach, expect, it } from 'vitest';
-import { type NearCache, nearCache } from '../../../src/client/index.js';
+import { codecs, type NearCache, nearCache } from '../../../src/client/index.js';
 import { fillQueueLimits } from '../../../src/client/near/fill-queue.js';
 import { itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
@@ -69,6 +69,19 @@ it('returns no stale value after the new one', async () => {
   await pass(200);
   expect(await cache.getOrLoad('first', () => 2, { timeout: 100 })).toBe(2);
   expect(await cache.getOrLoad('first', () => 3)).toBe(2);
+  await pass(200);
+  await cache.getOrLoad('first', () => undefined, { timeout: 100, missTtl: 1000 });
+  expect(await cache.getOrLoad('first', () => undefined)).toBeUndefined();
+});
+
+it('stores what was loaded, whatever the caller then does to its bytes and tags', async () => {
+  const node = await startNode();
+  const cache = await cacheAt(node, { backgroundStore: true, codec: codecs.bytes });
+  const tags = ['t'];
+  (await cache.getOrLoad('k', () => Buffer.from('good'), { tags })).fill('x');
+  tags.pop();
+  await pass(50);
+  expect(await node.command('GET', 'p:k')).toMatch(/^good.\{"t":/);
 });
 
 itLong.each([

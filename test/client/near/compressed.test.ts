@@ -1,9 +1,9 @@
 /** A near cache whose codec compresses: the cluster holds few bytes, and the application many. */
 import { beforeEach, expect, it } from 'vitest';
-import { codecs } from '../../../src/client/index.js';
+import { codecs, replica } from '../../../src/client/index.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, startNode } from '../../harness/scenario/index.js';
-import { cacheAt } from '../application.js';
+import { cacheAt, connectTo } from '../application.js';
 
 beforeEach(hostApplications);
 
@@ -27,3 +27,14 @@ it.each([{}, { tags: ['pages'] }, { backgroundStore: true }])(
     expect(reader.stats.entries).toBe(1);
   },
 );
+
+it('a replica counts the inflated size towards its limit too', async () => {
+  const node = await startNode();
+  await (await cacheAt(node, { codec })).set('k', page);
+  const client = await connectTo(node);
+  const [small, large] = [9000, 11_000].map((maxBytes) => replica(client, { codec, maxBytes }));
+  await expect(small!.ready).rejects.toThrow('maxBytes');
+  await large!.ready;
+  expect(large!.get('p:k')).toBe(page);
+  await Promise.all([small!.close(), large!.close()]);
+});

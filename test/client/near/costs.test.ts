@@ -106,3 +106,22 @@ it.each([false, true])(
     expect(copy.get('alone')).toBe(1);
   },
 );
+
+it('a cached miss wakes no cache', async () => {
+  const cache = await cacheAt(await startNode(), { missTtl: '1m', maxStaleness: '10s' });
+  await cache.getOrLoad('first', () => 1).then(() => pass(300));
+  const { stalenessMs } = cache.stats;
+  await cache.getOrLoad('k', () => undefined).then(() => pass(300));
+  expect(cache.stats.stalenessMs).toBeGreaterThan(stalenessMs + 300);
+});
+
+it('a value that is set stays near although an earlier fill is reported after it', async () => {
+  const node = await startNode();
+  const caches = [await cacheAt(node), await cacheAt(node)];
+  await caches[0]!.getOrLoad('first', () => 1).then(() => pass(50));
+  for (const [at, cache] of caches.entries()) {
+    for (const each of caches) await each.getOrLoad(`k${at}`, () => 1);
+    await cache.set(`k${at}`, 2).then(() => pass(450));
+    expect(cache.peek(`k${at}`)).toBe(2);
+  }
+});

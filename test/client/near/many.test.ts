@@ -1,8 +1,10 @@
 /** `getManyOrLoad`, and what is best seen with many keys: jitter and the statistics of loaders. */
 import { getEventListeners } from 'node:events';
 import { beforeEach, expect, it, vi } from 'vitest';
+import { itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, startNode } from '../../harness/scenario/index.js';
+import { ownerOf, startShards } from '../../harness/scenario/shards.js';
 import { cacheAt, outcomeOf } from '../application.js';
 
 beforeEach(hostApplications);
@@ -74,6 +76,16 @@ it('refreshes stale keys together, and reports a failure once', async () => {
   );
   await pass(50);
   expect([onError.mock.calls.length, cache.stats.loads]).toEqual([1, 2]);
+});
+
+itLong('hardTimeout does not count the wait for a shard that hangs', async () => {
+  const shards = await startShards(2, { nodes: 1, isSpread: true });
+  const cache = await cacheAt(shards[0]!.leader, { hardTimeout: 200 });
+  const keys = numbered(8);
+  expect(new Set(keys.map((key) => ownerOf(shards, `p:${key}`))).size).toBe(2);
+  shards[1]!.leader.pause();
+  expect(await cache.getManyOrLoad(keys, slowLoader())).toEqual(rowsOf(keys));
+  shards[1]!.leader.resume();
 });
 
 it('refuses results that would look like missing rows, and invalid arguments', async () => {

@@ -47,6 +47,8 @@ const after: readonly (readonly [isReleased: boolean, Words])[] = [
   [true, ['EXPIRE', 'p:k', 5]],
   [true, ['TGCACHE', 'FENCE', 'p:x']],
   [true, ['FLUSHALL']],
+  [true, ['TGCACHE', 'FENCE', 'p']],
+  [false, ['TGCACHE', 'FENCE', 'other']],
   [false, ['DEL', 'other']],
   [false, ['SET', 'other', 1]],
 ];
@@ -83,6 +85,15 @@ it('a refresh does not wait, and a deletion with nothing to release wakes no rea
   await node.command('DEL', 'p:absent');
   await pass(10);
   await fill(node, 'p:k');
+  await pass(5);
+  expect(changes).toHaveLength(1);
+});
+
+it('an answer that has reached its COUNT does not wait', async () => {
+  const node = await startNode();
+  const { changes, read } = await readerAt(node, ['DELAYFILLS', 'COUNT', 1]);
+  await fill(node, 'p:k').then(() => pass(5));
+  void read();
   await pass(5);
   expect(changes).toHaveLength(1);
 });

@@ -50,8 +50,8 @@ export interface KeyListener {
   filled?(): void;
   /** A command would have removed this key, had it existed. No event follows. */
   invalidated?(bytes: Uint8Array, start: number, end: number, database: number): void;
-  /** A fence has invalidated the absent keys under some prefix. No event follows. */
-  fenced?(): void;
+  /** A fence has invalidated the absent keys under this prefix. No event follows. */
+  fenced?(prefix: Uint8Array): void;
   /** Names the fields of a hash that the event just reported is about. */
   fieldEvent?(name: string, key: Uint8Array, database: number, fields: readonly Uint8Array[]): void;
   /** A command has changed a consumer group, perhaps without an event. */

@@ -83,7 +83,7 @@ export const fenceSpec: WriteSpec = {
     noCheck,
     ({ keyspace }, args, reply) => {
       keyspace.history.fence(args.view(2));
-      keyspace.listener?.fenced?.();
+      keyspace.listener?.fenced?.(args.view(2));
       reply.ok();
     },
   ),

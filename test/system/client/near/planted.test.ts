@@ -49,7 +49,7 @@ const bugs: readonly (readonly [rule: number, name: string, Plant])[] = [
     ),
   ],
   [1, 'packed changes are left out', replace(FeedRead, 'pack', () => () => 1)],
-  [3, 'a batch does not wait for its keys', replace(BatchSource, 'expect', doNothing)],
+  [3, 'a batch does not wait for its keys', replace(BatchSource, 'preparing', doNothing)],
   [3, 'queued fills are dropped', replace(FillQueue, 'add', doNothing)],
   [4, 'leases are not released', replace(Lease, 'release', doNothing)],
   [
