@@ -8,6 +8,7 @@ import type { Heap } from '../node/memory/garbage.js';
 import type { DetectedMemory } from '../node/memory/node-memory.js';
 import { residentBytes } from '../server/metrics/memory.js';
 import { localNodes } from '../settings/sources.js';
+import { freeBuffers } from '../storage/free-buffers.js';
 import { cgroupLimit } from './cgroup-memory.js';
 import { allocatorTrimmer } from './trim-allocator.js';
 
@@ -33,6 +34,9 @@ function oldSpaceBytes(): number {
 
 /** Only a node that has the process to itself may use this. */
 export function processHeap(logger: Pick<Logger, 'warn'>): Heap {
+  // When the first buffer is freed, V8 discards all optimized code that uses buffers. Otherwise
+  // that would happen at the first snapshot, under load and on all nodes at once.
+  freeBuffers([new Uint8Array(1)]);
   setFlagsFromString('--expose-gc');
   const gc: (options?: { type: 'minor' | 'major'; flavor?: 'last-resort' }) => void =
     runInNewContext('gc');
