@@ -37,6 +37,20 @@ export class Calls {
     else this.burst(process);
   }
 
+  /**
+   * Invalidates a new key while it is loaded, and asks for it again later. On the busy keys, the
+   * next invalidation usually removes a stale row before any call has to miss it.
+   */
+  async race(key: string): Promise<void> {
+    const { world } = this;
+    const anyProcess = () => world.pick(...world.processes.filter(({ isClosed }) => !isClosed));
+    this.load(anyProcess(), key, 150);
+    await pass(world.pick(20, 80));
+    this.invalidate(anyProcess(), key);
+    await pass(1200);
+    this.load(anyProcess(), key, 0);
+  }
+
   private start(
     process: Process | null,
     name: string,
@@ -75,7 +89,7 @@ export class Calls {
     };
   }
 
-  private load(process: Process, key: string): void {
+  private load(process: Process, key: string, loaderMs?: number): void {
     const { world } = this;
     const options = { ...(world.oneIn(2) && world.drawOptions()), tags: world.tagsOf(key) };
     const never = Number.POSITIVE_INFINITY;
@@ -92,7 +106,7 @@ export class Calls {
     // The keys of one call share their tags.
     const others = keys.filter((each) => String(world.tagsOf(each)) === String(options.tags));
     const wanted = isMany ? [key, ...others.filter(() => !world.oneIn(4))] : [key];
-    const loadRows = this.loader(process);
+    const loadRows = this.loader(process, loaderMs);
     const loadRow = (signal: AbortSignal) => {
       const rows = loadRows([key], signal);
       return rows instanceof Map ? rows.get(key) : rows.then((loaded) => loaded.get(key));
@@ -108,7 +122,7 @@ export class Calls {
     this.start(process, `${name}(${wanted}, ${JSON.stringify(options)})`, run, limitMs);
   }
 
-  private loader(process: Process) {
+  private loader(process: Process, loaderMs: number | undefined) {
     const { world } = this;
     const { loaders } = process;
     return (missing: string[], signal: AbortSignal): Rows | Promise<Rows> => {
@@ -127,7 +141,7 @@ export class Calls {
         if (!world.oneIn(20)) return rows;
         return rows.set(missing[0]!, { version: -1, poison: world.pick('encode', 'decode') });
       };
-      const ms = world.pick(0, 2, 5, 10, 30, 100, 400, 2500);
+      const ms = loaderMs ?? world.pick(0, 2, 5, 10, 30, 100, 400, 2500);
       const loading = {
         what: `${process.name} loads ${JSON.stringify([...rows])} in ${ms} ms`,
       };

@@ -73,7 +73,7 @@ async function runCalls(world: World): Promise<void> {
     }
     if (!world.oneIn(4)) await pass(world.pick(0.3, 1, 2, 5, 10, 30, 100, 400));
   }
-  await fault;
+  await Promise.all([fault, ...['w0', 'x0', 'y0', 'z0'].map((key) => calls.race(key))]);
   // A refresh may still wait for a lease, and a release for its connection.
   const quietMs = world.hasFaults ? 3000 : 600;
   const endMs = now() + 50_000;
