@@ -1,6 +1,7 @@
 /** Generates docs/reference/findings-and-alerts.md from the checks and the rules for Prometheus. */
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
+import { compiled } from '../../../jepsen-lite/node-cluster.js';
 import { type Check, remedies } from '../../../src/group/findings.js';
 import { alertGuides, findingMeanings, notices, relatedFindings } from './finding-notes.js';
 import { code, page, table } from './markdown.js';
@@ -21,8 +22,7 @@ come from Prometheus, with the thresholds in [alerts.yml](../../examples/prometh
 const noticeIntro = `A notice names a setting that may not do what you expect, and its remedy.
 \`cluster status\`, the console and \`INFO notices\` show them. They cause no alert.`;
 
-const readExample = (name: string) =>
-  readFileSync(new URL(`../../../examples/${name}`, import.meta.url), 'utf8');
+const readExample = (name: string) => readFileSync(compiled(`../examples/${name}`), 'utf8');
 
 /** Returns the rules of the example, and those that only the chart has. */
 function readRules(): Rule[] {

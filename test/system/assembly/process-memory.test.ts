@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 
-it('has V8 expect freed buffers from the start, so that a snapshot discards no code for that', () => {
+it('has V8 expect freed buffers from the start, and not only after a snapshot', () => {
   const file = new URL('../../../dist/src/assembly/process-memory.js', import.meta.url);
   const traceOf = (call: string) =>
     execFileSync(process.execPath, [
