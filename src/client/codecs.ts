@@ -2,7 +2,7 @@
  * Codecs: how values are converted to bytes and back. When a codec reads bytes that another codec
  * wrote, `decode` may throw, but it never returns a value that was not stored.
  */
-import { type CompressionOptions, compressorOf, inflatedLength } from './compression.js';
+import { type CompressionOptions, compressorOf } from './compression.js';
 import { richFromText, richToText } from './rich-json.js';
 
 /** Converts values of type `T` to the bytes that the cluster stores, and back. */
@@ -89,11 +89,11 @@ function compressed(inner: AnyCodec, options?: CompressionOptions): AnyCodec;
 function compressed<T>(inner: Codec<T>, options?: CompressionOptions): Codec<T>;
 function compressed<T>(inner: Codec<T>, options: CompressionOptions = {}): Codec<T> {
   checkCodec(inner);
-  const { pack, unpack } = compressorOf(options);
+  const { pack, unpack, sizeOf } = compressorOf(options);
   return {
     encode: (value) => pack(inner.encode(value)),
     decode: (stored) => inner.decode(unpack(stored)),
-    decodedSize: inflatedLength,
+    decodedSize: sizeOf,
   };
 }
 

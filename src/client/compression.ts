@@ -32,12 +32,19 @@ const knownOptions: ReadonlySet<string> = new Set([
 const marker = Buffer.from('\xc1tgz', 'latin1');
 const headerBytes = marker.length + 4;
 const lengthMax = 2 ** 30;
+/** No zlib stream inflates to more than this multiple of its length. */
+const ratioMax = 1032;
 /** A value stays as it is unless it shrinks to this share, because each reader must inflate it. */
 const keptShareMax = 7 / 8;
 
-type Conversion = (bytes: Uint8Array) => Uint8Array;
+interface Compressor {
+  readonly pack: (plain: Uint8Array) => Uint8Array;
+  readonly unpack: (bytes: Uint8Array) => Uint8Array;
+  /** Returns the inflated length, or that of the bytes if `unpack` would refuse their header. */
+  readonly sizeOf: (bytes: Uint8Array) => number;
+}
 
-export function compressorOf(options: CompressionOptions): Record<'pack' | 'unpack', Conversion> {
+export function compressorOf(options: CompressionOptions): Compressor {
   refuseUnknown(options, knownOptions, 'codecs.compressed');
   const { minBytes = 1024, maxBytes = 16 * 1024 * 1024, level = 6 } = options;
   checkRange('minBytes', minBytes, 0, lengthMax);
@@ -64,6 +71,10 @@ export function compressorOf(options: CompressionOptions): Record<'pack' | 'unpa
       checkLength(inflatedLength(bytes));
       return inflate(bytes);
     },
+    sizeOf: (bytes) => {
+      const length = inflatedLength(bytes);
+      return length <= Math.min(maxBytes, bytes.length * ratioMax) ? length : bytes.length;
+    },
   };
 }
 
@@ -71,7 +82,7 @@ function hasHeader(bytes: Uint8Array): boolean {
   return bytes.length >= headerBytes && marker.every((byte, at) => bytes[at] === byte);
 }
 
-export function inflatedLength(bytes: Uint8Array): number {
+function inflatedLength(bytes: Uint8Array): number {
   if (!hasHeader(bytes)) return bytes.length;
   return new DataView(bytes.buffer, bytes.byteOffset).getUint32(marker.length);
 }

@@ -61,6 +61,11 @@ it('reads the values of its inner codec, which refuses compressed ones', () => {
   }
 });
 
+it('returns the size of a value that compresses as well as any can', () => {
+  const best = codecs.compressed(codecs.bytes, { level: 9 });
+  expect(best.decodedSize!(best.encode(Buffer.alloc(2 ** 24)))).toBe(2 ** 24);
+});
+
 it('neither writes nor inflates more than maxBytes', () => {
   const { encode, decode } = codecs.compressed(codecs.bytes, { maxBytes: 4999 });
   expect(decode(encode(Buffer.alloc(4999)))).toHaveLength(4999);

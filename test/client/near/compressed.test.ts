@@ -38,3 +38,19 @@ it('a replica counts the inflated size towards its limit too', async () => {
   expect(large!.get('p:k')).toBe(page);
   await Promise.all([small!.close(), large!.close()]);
 });
+
+it.each([2 ** 32 - 1, 1_000_000])(
+  'a replica goes on if a header claims %i bytes',
+  async (length) => {
+    const node = await startNode();
+    const damaged = Buffer.from(codec.encode(page));
+    damaged.writeUInt32BE(length, 4);
+    await (await cacheAt(node, { codec: codecs.bytes })).set('damaged', damaged);
+    await (await cacheAt(node, { codec })).set('k', page);
+    const copy = replica(await connectTo(node), { codec, maxBytes: 11_000 });
+    await copy.ready;
+    expect(copy.get('p:k')).toBe(page);
+    expect(() => copy.get('p:damaged')).toThrow('the codec cannot read');
+    await copy.close();
+  },
+);
