@@ -285,7 +285,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const { loads: usual } = this.plan;
     const given = parseEntryOptions(options, 'update', usual);
     const ttl = options.ttl === undefined ? null : given.ttl;
-    const tags = options.tags ?? null;
+    const tags = options.tags === undefined ? null : given.tags;
     this.loads.storeNow(key);
     try {
       return await this.updates.update(key, change, { ttl, jitter: given.jitter, tags, usual });

@@ -84,6 +84,33 @@ it('stores what was loaded, whatever the caller then does to its bytes and tags'
   expect(await node.command('GET', 'p:k')).toMatch(/^good.\{"t":/);
 });
 
+it('gives an update the tags that it was called with', async () => {
+  const { node, cache } = await start();
+  const tags = ['t'];
+  const updated = cache.update('k', () => 'good', { tags });
+  tags.pop();
+  await updated;
+  expect(await node.command('GET', 'p:k')).toMatch(/^"good".\{"t":/);
+});
+
+it('answers callers and reports the error while the cluster refuses fills for memory', async () => {
+  const { node, cache } = await start();
+  const errors: string[] = [];
+  cache.on('error', ({ message }) => errors.push(message));
+  await cache.getOrLoad('large', () => 'x'.repeat(100_000));
+  await pass(50);
+  await node.command('CONFIG', 'SET', 'maxmemory-policy', 'noeviction', 'maxmemory', 50_000);
+  expect(await cache.getOrLoad('k', () => 'refused')).toBe('refused');
+  await pass(50);
+  expect(errors).toEqual([expect.stringContaining('OOM')]);
+  expect(await cache.get('k')).toBeUndefined();
+
+  await node.command('CONFIG', 'SET', 'maxmemory', 0);
+  expect(await cache.getOrLoad('k', () => 'stored')).toBe('stored');
+  await pass(50);
+  expect(await node.command('GET', 'p:k')).toBe('"stored"');
+});
+
 itLong.each([
   [fillQueueLimits.fillsMax, 1],
   [4, fillQueueLimits.bytesMax / 4 - 2],
