@@ -5,6 +5,7 @@
 
 import { finding, mergeFindings, unreachable } from '../../group/findings.js';
 import type { Finding, Notice } from '../../group/node-reports.js';
+import { nodeOfShard, redisNodeId } from '../../group/nodes.js';
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
 import { CommandError } from '../command-error.js';
 import { ask } from './ask.js';
@@ -22,6 +23,8 @@ export interface Endpoint {
   readonly http: HostPort | null;
   /** Null for nodes that are known only by their address. */
   readonly process: ProcessState | null;
+  /** Its id in `CLUSTER NODES`. That tells which member it is, even if it does not answer. */
+  readonly redisId?: string;
 }
 
 /** A `spare` is a learner that replaces a lost member. */
@@ -78,6 +81,7 @@ const sections = [
   'replication',
   'findings',
   'notices',
+  'cluster',
 ];
 const questions = sections.map((section) => ['INFO', section]);
 
@@ -88,6 +92,7 @@ interface Answer {
   readonly members: readonly string[];
   /** Former members that a spare has replaced. */
   readonly replaced: readonly string[];
+  readonly shardId: string | null;
 }
 
 function withoutAnswer(
@@ -112,7 +117,7 @@ function withoutAnswer(
     read: null,
     refusal,
   };
-  return { status, members: [], replaced: [] };
+  return { status, members: [], replaced: [], shardId: null };
 }
 
 async function answerOf(endpoint: Endpoint, login: Login): Promise<Answer> {
@@ -128,7 +133,8 @@ async function answerOf(endpoint: Endpoint, login: Login): Promise<Answer> {
   if (refusal !== undefined) return withoutAnswer(endpoint, 'refused', refusal.message);
   const info = parseInfo(replies.join('\r\n'));
   const members = [...idsIn(info, 'voters'), ...idsIn(info, 'learners')];
-  return { status: fromInfo(endpoint, info), members, replaced: idsIn(info, 'replaced') };
+  const shardId = info.get('shard_id') ?? null;
+  return { status: fromInfo(endpoint, info), members, replaced: idsIn(info, 'replaced'), shardId };
 }
 
 function idsIn(info: ReadonlyMap<string, string>, field: string): readonly string[] {
@@ -184,11 +190,15 @@ export async function clusterStatus(
   const committed = Math.max(0, ...answers.map(({ status }) => status.commit ?? 0));
   const newest = newestAnswer(answers);
   const members = newest?.members ?? [];
-  return answers.map(({ status }) => {
+  const redisIdOf = (id: string) =>
+    redisNodeId(newest?.shardId ? nodeOfShard(newest.shardId, id) : id);
+  return answers.map(({ status }, at) => {
+    const member = members.find((id) => redisIdOf(id) === endpoints[at]!.redisId);
+    const node = status.term === null ? (member ?? status.node) : status.node;
     const isOut = status.role === 'down' && members.length > 0 && !members.includes(status.node);
     const lag = status.applied === null ? null : committed - status.applied;
     const outside = newest?.replaced.includes(status.node) ? 'replaced' : 'removed';
-    return { ...status, role: isOut ? outside : status.role, lag };
+    return { ...status, node, role: isOut ? outside : status.role, lag };
   });
 }
 
@@ -262,16 +272,19 @@ export async function statusOfMembers(
     const names = shards.join(' and ');
     throw new CommandError(`this command works on one shard, but the nodes belong to ${names}`, 2);
   }
-  const members = known.flatMap(({ addresses }) => addresses);
-  const all = new Map([...given, ...members].map((each) => [formatHostPort(each), each]));
-  const endpoints = [...all].map(([id, address]) => ({ id, address, http: null, process: null }));
+  const nodes = [
+    ...given.map((address) => ({ address })),
+    ...known.flatMap(({ members }) => members),
+  ];
+  const all = new Map(nodes.map((node) => [formatHostPort(node.address), node]));
+  const endpoints = [...all].map(([id, node]) => ({ ...node, id, http: null, process: null }));
   return clusterStatus(endpoints, login);
 }
 
 const nodeLine = /(\S+) (\S+):(\d+)@\S* ?(\S*) ?(\S*)/g;
 
 /**
- * Returns the client addresses of all members that this node knows, and none if it does not answer.
+ * Returns all members that this node knows, and none if it does not answer.
  * If there are other shards, their nodes are left out, and `shard` is the name of its own.
  */
 async function membersOf(address: HostPort, login: Login) {
@@ -286,6 +299,7 @@ async function membersOf(address: HostPort, login: Login) {
   const lines = typeof reply === 'string' ? reply.matchAll(nodeLine) : [];
   const found = [...lines].map(([, id, host, port, flags, master]) => ({
     address: { host: host!, port: Number(port) },
+    redisId: id!,
     isSelf: flags!.includes('myself'),
     master: master === '-' ? id : master,
   }));
@@ -295,7 +309,7 @@ async function membersOf(address: HostPort, login: Login) {
   const info = own.length < found.length ? await lastReply(['INFO', 'cluster']) : '';
   const shard = parseInfo(String(info)).get('shard_name') ?? null;
   const members = typeof info === 'string' && shard === null ? found : own;
-  return { shard, addresses: members.map((node) => node.address) };
+  return { shard, members: members.map(({ address, redisId }) => ({ address, redisId })) };
 }
 
 /**

@@ -80,8 +80,8 @@ const ownSections: readonly Section[] = [
   section('Latencystats', latencystats, false),
   section('Cluster', ({ live, group }) => {
     const { state } = group.state.shards;
-    const shard = state === null ? [] : [['shard_name', ownShard(state).name] as const];
-    return [['cluster_enabled', live.isStandalone ? 0 : 1], ...shard];
+    const shard = state === null ? {} : { shard_name: ownShard(state).name, shard_id: state.id };
+    return [['cluster_enabled', live.isStandalone ? 0 : 1], ...Object.entries(shard)];
   }),
   section('Keyspace', keyspace),
   section('TLS', tls),
