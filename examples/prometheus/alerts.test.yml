@@ -58,6 +58,7 @@ tests:
             exp_annotations:
               summary: Keys without a TTL are evicted while clients use queues, so jobs may be lost
               action: Set maxmemory-policy to volatile-tlru, without default-ttl and max-ttl.
+              manual: docs/develop/queues.md#protect-jobs-from-eviction
       - { eval_time: 95m, alertname: TgcacheJobsMayBeEvicted }
   - name: the age of backups is judged by the interval of the nodes that write them
     interval: 1m
@@ -76,6 +77,7 @@ tests:
             exp_annotations:
               summary: The newest backup is older than twice backup-interval
               action: Set backup-dir and backup-interval, or read in the log why none could be written.
+              manual: docs/operate/backups.md#regular-backups
   - name: each trouble fires its alert
     interval: 10s
     input_series:
@@ -109,14 +111,16 @@ tests:
           - exp_labels: { severity: critical, job: tgcache, instance: a }
             exp_annotations:
               summary: a does not answer
-              action: Check the monitoring password, the machine and the log of the node.
+              action: Start the node, or replace it if its disk is lost. If it runs, check the monitoring password and its log.
+              manual: docs/operate/members.md#replace-a-lost-node
       - eval_time: 12m
         alertname: TgcacheNoLeader
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: No node that can be scraped is the leader
-              action: If cluster status shows a leader, repair the scrape. Otherwise start nodes until a majority runs.
+              action: If cluster status shows a leader, repair the scrape. Otherwise start nodes until a majority runs, and recover only if it is lost for good.
+              manual: docs/operate/backups.md#recover-after-the-loss-of-the-majority
       - eval_time: 12m
         alertname: TgcacheMemberReplaced
         exp_alerts:
@@ -124,6 +128,7 @@ tests:
             exp_annotations:
               summary: A spare has replaced a lost member
               action: Repair the lost machine, or set up another spare and run member remove.
+              manual: docs/operate/production.md#spare-nodes
       - eval_time: 19m
         alertname: TgcacheNodeBehind
         exp_alerts:
@@ -131,6 +136,7 @@ tests:
             exp_annotations:
               summary: c is more than two minutes behind
               action: Check its disk, its network and its log.
+              manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheClockWrong
         exp_alerts:
@@ -138,6 +144,7 @@ tests:
             exp_annotations:
               summary: The wall clock of b differs from those of the other nodes
               action: Correct it, and check that NTP works on this machine.
+              manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheLeaderChanges
         exp_alerts:
@@ -145,6 +152,7 @@ tests:
             exp_annotations:
               summary: The leader changes often
               action: Check disks and network; see /v1/cluster/leaders for the reasons.
+              manual: docs/reference/findings-and-alerts.md
       - eval_time: 2h
         alertname: TgcacheBackupOld
         exp_alerts:
@@ -152,6 +160,7 @@ tests:
             exp_annotations:
               summary: The newest backup is older than twice backup-interval
               action: Set backup-dir and backup-interval, or read in the log why none could be written.
+              manual: docs/operate/backups.md#regular-backups
       - eval_time: 2h
         alertname: TgcacheBackupFails
         exp_alerts:
@@ -159,6 +168,7 @@ tests:
             exp_annotations:
               summary: b has missed a backup
               action: Check the disk with backup-dir, and read the reason in the log of the node.
+              manual: docs/operate/backups.md#regular-backups
       - eval_time: 19m
         alertname: TgcacheCertificateExpires
         exp_alerts:
@@ -166,6 +176,7 @@ tests:
             exp_annotations:
               summary: The server certificate of b expires soon
               action: Replace its files. The node reads them again by itself.
+              manual: docs/operate/tls.md#renewal
       - eval_time: 19m
         alertname: TgcacheLinkBehind
         exp_alerts:
@@ -173,6 +184,7 @@ tests:
             exp_annotations:
               summary: The link eu is paused, interrupted, refused or 30 seconds behind
               action: Run link list, which says why, and what to do if the lineages differ.
+              manual: docs/scale/regions.md#lineages
       - eval_time: 19m
         alertname: TgcacheDiskFull
         exp_alerts:
@@ -180,6 +192,7 @@ tests:
             exp_annotations:
               summary: b has less than 15% of its disk left
               action: Free some space. A node with a full disk stops.
+              manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheDiskSlow
         exp_alerts:
@@ -187,6 +200,7 @@ tests:
             exp_annotations:
               summary: Writes to the disk of b take long
               action: Find out what else uses the disk, or replace it.
+              manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheOverloaded
         exp_alerts:
@@ -194,13 +208,15 @@ tests:
             exp_annotations:
               summary: b is overloaded
               action: Look for slow commands with SLOWLOG GET, and for other programs that use the CPU.
+              manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheMemoryFull
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: Writes are refused, because the memory is full and no key may be evicted
-              action: Raise maxmemory, or choose another maxmemory-policy.
+              action: Delete keys, add memory and raise maxmemory, or let more keys be evicted.
+              manual: docs/operate/eviction.md#what-is-never-evicted
       - eval_time: 19m
         alertname: TgcacheClientsRejected
         exp_alerts:
@@ -208,6 +224,7 @@ tests:
             exp_annotations:
               summary: b refuses connections
               action: Raise maxclients and the limit of open files, or find the program that connects.
+              manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheDiskHangs
         exp_alerts:
@@ -215,6 +232,7 @@ tests:
             exp_annotations:
               summary: The disk of b hangs
               action: Check the volume and the system log, and repair or replace the disk.
+              manual: docs/operate/members.md#replace-a-lost-node
       - eval_time: 19m
         alertname: TgcacheNodePauses
         exp_alerts:
@@ -222,6 +240,7 @@ tests:
             exp_annotations:
               summary: The process of b keeps pausing
               action: Check the machine for swapping, for stolen CPU time and for other programs.
+              manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheMemoryLimit
         exp_alerts:
@@ -229,6 +248,7 @@ tests:
             exp_annotations:
               summary: b has too little memory
               action: Give the node more memory, or lower maxmemory.
+              manual: docs/operate/sizing.md
   - name: memory that stays allocated is reported, but no usual surplus and no short one
     interval: 1m
     input_series:
@@ -249,6 +269,7 @@ tests:
             exp_annotations:
               summary: stays holds more than twice the memory that its keys use
               action: Upgrade all members, as compaction needs cluster level 6. If they are, report it.
+              manual: docs/reference/findings-and-alerts.md
   - name: a queue grows, a group has no worker, and the name of another queue is hidden
     interval: 10s
     input_series:
@@ -268,6 +289,7 @@ tests:
             exp_annotations:
               summary: The queue mail has no worker or keeps growing
               action: Start workers, or more of them. The page Queues of the console shows details.
+              manual: docs/reference/findings-and-alerts.md
       - eval_time: 9m
         alertname: TgcacheQueueStuck
         exp_alerts:
@@ -276,10 +298,12 @@ tests:
             exp_annotations:
               summary: The group billing of orders has no worker or keeps growing
               action: Start workers, or more of them. The page Queues of the console shows details.
+              manual: docs/reference/findings-and-alerts.md
           - exp_labels: { severity: warning }
             exp_annotations:
               summary: A queue has no worker or keeps growing
               action: Start workers, or more of them. The page Queues of the console shows details.
+              manual: docs/reference/findings-and-alerts.md
   - name: a shard is down, a move waits for it, and it has missed a change of users
     interval: 1m
     input_series:
@@ -300,6 +324,7 @@ tests:
             exp_annotations:
               summary: Some slots have no shard that serves them
               action: Start the nodes of the shard that shard status names, or repair it.
+              manual: docs/scale/shard-recovery.md#after-a-loss
       - { eval_time: 9m, alertname: TgcacheMoveStuck }
       - eval_time: 20m
         alertname: TgcacheMoveStuck
@@ -308,6 +333,7 @@ tests:
             exp_annotations:
               summary: A move of slots makes no progress
               action: Run shard status, which says what the move waits for.
+              manual: docs/reference/findings-and-alerts.md
       - { eval_time: 9m, alertname: TgcacheSlotsContested }
       - eval_time: 15m
         alertname: TgcacheSlotsContested
@@ -316,6 +342,7 @@ tests:
             exp_annotations:
               summary: Two shards claim the same slots
               action: Run shard repair, first with --dry-run to see which keys it drops.
+              manual: docs/scale/shard-recovery.md#if-two-shards-claim-a-slot
       - { eval_time: 9m, alertname: TgcacheShardSetupsDiffer }
       - eval_time: 20m
         alertname: TgcacheShardSetupsDiffer
@@ -324,6 +351,7 @@ tests:
             exp_annotations:
               summary: The shards have different functions or settings
               action: Run shard status, which names them, and then shard equalize.
+              manual: docs/scale/shard-administration.md
       - { eval_time: 9m, alertname: TgcacheShardUsersDiffer }
       - eval_time: 20m
         alertname: TgcacheShardUsersDiffer
@@ -332,6 +360,7 @@ tests:
             exp_annotations:
               summary: The shards have different users
               action: The command shard status names the users, and shard share keeps them equal.
+              manual: docs/scale/shard-administration.md
   - name: a node differs, and another one is never checked
     interval: 5m
     input_series:
@@ -349,6 +378,7 @@ tests:
             exp_annotations:
               summary: a reports nodes whose data differs
               action: Run cluster verify, and test the memory of the machine whose data has differed.
+              manual: docs/operate/consistency-checks.md
       - eval_time: 14h
         alertname: TgcacheDataUnchecked
         exp_alerts:
@@ -356,6 +386,7 @@ tests:
             exp_annotations:
               summary: The data of some nodes has not been compared for a long time
               action: Run cluster verify, which says why, and check verify-interval.
+              manual: docs/operate/consistency-checks.md
       - eval_time: 5m
         alertname: TgcacheFileDamaged
         exp_alerts:
@@ -363,6 +394,7 @@ tests:
             exp_annotations:
               summary: a has found a damaged file
               action: Check the disk. Replace the node unless cluster status says that it is repaired.
+              manual: docs/operate/members.md#replace-a-lost-node
 
   - name: an upload fails, and a later one succeeds
     interval: 1m
@@ -377,4 +409,5 @@ tests:
             exp_annotations:
               summary: The last backup of a to object storage has failed
               action: Read the reason with journalctl --unit tgcache-backup.
+              manual: docs/reference/findings-and-alerts.md
       - { eval_time: 2m, alertname: TgcacheUploadFails }

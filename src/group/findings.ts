@@ -19,7 +19,7 @@ export const remedies = {
   unreachable: 'Check the machine, its network and the log of the node, and start it again.',
   stalled: 'Check the disks of the voters, and the network between them.',
   'unserved-slots': 'Start the nodes of the shard that shard status names, or repair it.',
-  'memory-full': 'Raise maxmemory, or choose another maxmemory-policy.',
+  'memory-full': 'Delete keys, add memory and raise maxmemory, or let more keys be evicted.',
   'refused-writes': 'Raise maxmemory or memory-limit, or write smaller values.',
   'evicted-jobs': 'Set maxmemory-policy to volatile-tlru, without default-ttl and max-ttl.',
   'slow-disk': 'Find out what else uses the disk, or replace it.',

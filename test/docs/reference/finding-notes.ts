@@ -41,26 +41,6 @@ export const relatedFindings: Readonly<Record<string, Check>> = {
   TgcacheSlotsUnserved: 'unserved-slots',
 };
 
-/** The pages with the steps, for remedies that take more than a sentence. */
-export const alertGuides: Readonly<Record<string, string>> = {
-  TgcacheBackupOld: '[Backups](../operate/backups.md#regular-backups)',
-  TgcacheCertificateExpires: '[TLS](../operate/tls.md#renewal)',
-  TgcacheDataDiffers: '[Consistency checks](../operate/consistency-checks.md)',
-  TgcacheDiskHangs: '[Members](../operate/members.md#replace-a-lost-node)',
-  TgcacheFileDamaged: '[Members](../operate/members.md#replace-a-lost-node)',
-  TgcacheJobsMayBeEvicted: '[Queues](../develop/queues.md#protect-jobs-from-eviction)',
-  TgcacheLinkBehind: '[Regions](../scale/regions.md#lineages)',
-  TgcacheMemberReplaced: '[Production](../operate/production.md#spare-nodes)',
-  TgcacheMemoryFull: '[Eviction](../operate/eviction.md)',
-  TgcacheMemoryLimit: '[Sizing](../operate/sizing.md)',
-  TgcacheNodeDown: '[Members](../operate/members.md#replace-a-lost-node) if its disk is lost',
-  TgcacheNoLeader: '[Backups](../operate/backups.md) if the majority is lost for good',
-  TgcacheShardSetupsDiffer: '[Shard administration](../scale/shard-administration.md)',
-  TgcacheShardUsersDiffer: '[Shard administration](../scale/shard-administration.md)',
-  TgcacheSlotsContested: '[Shard recovery](../scale/shard-recovery.md#if-two-shards-claim-a-slot)',
-  TgcacheSlotsUnserved: '[Shard recovery](../scale/shard-recovery.md#after-a-loss)',
-};
-
 export const notices = {
   'ignored-setting': 'A node was started with another value of a shared setting than is in use.',
   'no-command-limits':

@@ -3,13 +3,13 @@ import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 import { compiled } from '../../../jepsen-lite/node-cluster.js';
 import { type Check, remedies } from '../../../src/group/findings.js';
-import { alertGuides, findingMeanings, notices, relatedFindings } from './finding-notes.js';
+import { findingMeanings, notices, relatedFindings } from './finding-notes.js';
 import { code, page, table } from './markdown.js';
 
 interface Rule {
   readonly alert: string;
   readonly expr: string;
-  readonly annotations: { readonly summary: string; readonly action: string };
+  readonly annotations: Readonly<Record<'summary' | 'action' | 'manual', string>>;
 }
 
 const intro = `Find your alert or finding in the table. For the node and the exact cause, run
@@ -28,10 +28,12 @@ const readExample = (name: string) => readFileSync(compiled(`../examples/${name}
 function readRules(): Rule[] {
   const rules: Rule[] = parse(readExample('prometheus/alerts.yml')).groups[0].rules;
   const chart = readExample('kubernetes/chart/templates/monitoring.yaml');
-  const ofChart = chart.matchAll(/- alert: (\w+)[\s\S]*?summary: (.*)\s+action: (.*)/g);
-  for (const [, alert = '', summary = '', action = ''] of ofChart) {
+  const ofChart = chart.matchAll(
+    /- alert: (\w+)[\s\S]*?summary: (.*)\s+action: (.*)\s+manual: (.*)/g,
+  );
+  for (const [, alert = '', summary = '', action = '', manual = ''] of ofChart) {
     if (rules.some((rule) => rule.alert === alert)) continue;
-    rules.push({ alert, expr: '', annotations: { summary, action } });
+    rules.push({ alert, expr: '', annotations: { summary, action, manual } });
   }
   return rules.sort((a, b) => a.alert.localeCompare(b.alert, 'en'));
 }
@@ -42,8 +44,15 @@ function asSentence(summary: string): string {
   return `${text[0]!.toUpperCase()}${text.slice(1)}.`;
 }
 
-function rowsOf({ alert, expr, annotations: { summary, action } }: Rule): string[][] {
-  const guide = alert in alertGuides ? ` See ${alertGuides[alert]}.` : '';
+/** Returns a sentence with a link to a page of the manual, unless that is this page. */
+function linkTo(manual: string): string {
+  if (manual === 'docs/reference/findings-and-alerts.md') return '';
+  const [, title] = /^# (.*)/.exec(readFileSync(compiled(`../${manual.split('#')[0]}`), 'utf8'))!;
+  return ` See [${title}](${manual.replace('docs/', '../')}).`;
+}
+
+function rowsOf({ alert, expr, annotations: { summary, action, manual } }: Rule): string[][] {
+  const guide = linkTo(manual);
   const row = (check: Check | undefined, remedy: string) => [
     code(alert),
     check === undefined ? '' : code(check),
@@ -57,7 +66,7 @@ function rowsOf({ alert, expr, annotations: { summary, action } }: Rule): string
 
 export function findingsPage(): string {
   const rules = readRules();
-  const unknown = Object.keys({ ...alertGuides, ...relatedFindings }).filter(
+  const unknown = Object.keys(relatedFindings).filter(
     (name) => !rules.some(({ alert }) => alert === name),
   );
   if (unknown.length > 0) throw new Error(`notes for unknown alerts: ${unknown.join(', ')}`);

@@ -125,6 +125,7 @@ it('fires the alert for them, with the metrics of the leader', async () => {
     exp_annotations: {
       summary: `${who} has no worker or keeps growing`,
       action: 'Start workers, or more of them. The page Queues of the console shows details.',
+      manual: 'docs/reference/findings-and-alerts.md',
     },
   });
   const alerts = [

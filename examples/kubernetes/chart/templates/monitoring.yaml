@@ -60,6 +60,7 @@ spec:
           annotations:
             summary: A pod of {{ $job }} does not run
             action: Run kubectl describe pod, which says what it waits for.
+            manual: docs/reference/findings-and-alerts.md
         {{- if .Values.backup.remote }}
         {{- $of := printf "{namespace=%q, cronjob=\"%s-backup\"}" $namespace $name }}
         - alert: TgcacheUploadFails
@@ -73,6 +74,7 @@ spec:
           annotations:
             summary: The last backup of {{ $job }} has failed, or kube-state-metrics does not report it
             action: Read the log of the newest job of {{ $name }}-backup.
+            manual: docs/reference/findings-and-alerts.md
         {{- end }}
 ---
 {{- $dashboard := .Files.Get "files/dashboard.json" | fromJson }}
