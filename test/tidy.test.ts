@@ -135,6 +135,8 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/settings/',
     'src/group/findings',
     'src/group/node-reports',
+    // The ids that members have in CLUSTER NODES.
+    'src/group/nodes',
     'src/storage/backup-format',
     'src/statemachine/api/slots',
     'zod',
