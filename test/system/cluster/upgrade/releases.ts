@@ -28,6 +28,7 @@ const commits = {
   '0.6.0': '1b713be1d0e2c2a58f8f16a8a31eadbde1fe329f',
   '0.7.0': '703a35d482be5bbe5dc7560a4e88967e1d54b5a4',
   '0.8.0': '8f46c1a1971cf8334b336d41ef2c45bf51f020c0',
+  '0.9.0': 'b2e21dd1c78f1c65df0976e9981722fc39144320',
 } as const;
 export type Release = keyof typeof commits;
 
@@ -41,6 +42,7 @@ const allReleases: readonly (readonly [Release, level: number])[] = [
   ['0.6.0', 7],
   ['0.7.0', 8],
   ['0.8.0', 9],
+  ['0.9.0', 10],
 ];
 
 /** The releases to compare with. The gate builds only the last one. */
