@@ -41,7 +41,7 @@ export interface FeedUser {
    * Called with each error, unless one of the first retries succeeds. The reader continues to
    * retry, at this node and at the others.
    */
-  trouble(error: Error): void;
+  onError(error: Error): void;
   /**
    * Returns the statistics that the console shows, as names and values of TGCACHE NEAR, or null if
    * there are none.
@@ -155,7 +155,7 @@ export class FeedReader {
         this.failures++;
         this.attempt++;
         const max = this.wasSilent ? unreportedMax.silent : unreportedMax.lost;
-        if (this.failures > max) this.user.trouble(error as Error);
+        if (this.failures > max) this.user.onError(error as Error);
       }
       // The first retry starts at once, so that the state may still be proven fresh in time.
       if (this.failures > 1) await this.pause(this.pauseMs());

@@ -4,10 +4,10 @@ import type { CommandSender } from './command-sender.js';
 import { type Argument, type Command, codeOf, type Reply } from './driver/driver.js';
 import { TgcacheError } from './errors.js';
 import { FillSupport } from './fill-support.js';
+import { guardKeys, isLibraryKey, loadedKeyOf } from './library-keys.js';
 import { checkName } from './names.js';
 import { hashTagFor, hashTagOf, slotOf } from './shards/hash-slots.js';
 import type { ShardDirectory } from './shards/shard-directory.js';
-import { guardKeys, isOwnKey, loadedKeyOf } from './tagged.js';
 
 export class Keyspace {
   readonly directory: ShardDirectory;
@@ -66,7 +66,7 @@ export class Keyspace {
 
   /** Does the same for a key whose prefix is cut off already. */
   bareKey(key: string): string {
-    if (!this.directory.isSharded || !isOwnKey(key)) return key;
+    if (!this.directory.isSharded || !isLibraryKey(key)) return key;
     const bare = key.replace(/^\0\{\d+\}|\0\{\d+\}$/, '');
     return this.fullKey(bare) === this.prefix + key ? bare : key;
   }

@@ -8,7 +8,8 @@ import { randomBytes } from 'node:crypto';
 import { elapsedMs } from './clock.js';
 import type { Reply } from './driver/driver.js';
 import type { Keyspace } from './keyspace.js';
-import { tagKey, tagOf, type Versions } from './tagged.js';
+import { tagKey, tagOf } from './library-keys.js';
+import type { Versions } from './tagged.js';
 
 interface Known {
   readonly version: string;

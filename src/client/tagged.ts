@@ -9,13 +9,9 @@
  *
  *     {"name":"Ada"} NUL {"users":"Jx0cM2kPq1aB"} NUL tags NUL
  */
-import { checkName } from './names.js';
 
 const separator = 0;
 const ending = Buffer.from('\0tags\0');
-
-/** Keys that begin with this after the prefix belong to the library and not to the application. */
-const ownKeys = '\0';
 
 export type Versions = ReadonlyMap<string, string>;
 
@@ -26,59 +22,6 @@ export interface Stored {
 }
 
 export const noTags: Versions = new Map();
-
-const tagKeys = `${ownKeys}tag:`;
-const loadKeys = `${ownKeys}load:`;
-const missKeys = `${ownKeys}miss:`;
-/**
- * Keys that begin with this hold a random version, as those of tags do. A loaded value is stored
- * only while that is the same, so deleting all keys under the prefix stops the running loads.
- */
-export const guardKeys = `${ownKeys}fills`;
-
-/** Stored instead of a lease when the loader returned no value. */
-export const noValueMarker = '-';
-
-export function tagKey(tag: string): string {
-  checkName(tag, 'tag');
-  return tagKeys + tag;
-}
-
-/** Returns the tag of a key, or null if the key is not that of a tag. */
-export function tagOf(key: string): string | null {
-  return key.startsWith(tagKeys) ? key.slice(tagKeys.length) : null;
-}
-
-/**
- * Returns the name of the key that holds the lease for loading `key`, or the note that there is
- * nothing to load.
- */
-export function loadKey(key: string): string {
-  return loadKeys + key;
-}
-
-/**
- * Returns the name of the key that holds the tags of such a note. Older libraries would take a note
- * with tags for a lease.
- */
-export function missKey(key: string): string {
-  return missKeys + key;
-}
-
-/** Returns true for the keys of tags and of guards. */
-export function isVersionKey(key: string): boolean {
-  return key.startsWith(tagKeys) || key.startsWith(guardKeys);
-}
-
-/** Reverses loadKey() and missKey(). Returns null for other keys. */
-export function loadedKeyOf(key: string): string | null {
-  if (key.startsWith(missKeys)) return key.slice(missKeys.length);
-  return key.startsWith(loadKeys) ? key.slice(loadKeys.length) : null;
-}
-
-export function isOwnKey(key: string): boolean {
-  return key.startsWith(ownKeys);
-}
 
 export function withTags(value: Buffer, tags: Versions): Buffer {
   // A value without tags that happens to end like one with tags gets an empty list of tags.

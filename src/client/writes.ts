@@ -5,11 +5,12 @@ import { isRefused, isTooNew } from './connect/outcome.js';
 import type { Reply } from './driver/driver.js';
 import { type Duration, milliseconds } from './duration.js';
 import type { Keyspace } from './keyspace.js';
+import { guardKeys, loadKey, tagKey } from './library-keys.js';
 import { checkName } from './names.js';
 import { refuseUnknown } from './option-checks.js';
 import { hashTagFor } from './shards/hash-slots.js';
 import type { TagVersions } from './tag-versions.js';
-import { guardKeys, loadKey, noTags, tagKey, type Versions, withTags } from './tagged.js';
+import { noTags, type Versions, withTags } from './tagged.js';
 import { WriteOrder } from './write-order.js';
 
 /** Options of one value that is written to the cluster. */
@@ -224,15 +225,15 @@ const noExpiry: Expiry = { ttl: null, jitter: 0, tags: [] };
 export function parseEntryOptions<T>(
   options: EntryOptions<T>,
   caller: string,
-  usual: Expiry = noExpiry,
+  defaults: Expiry = noExpiry,
 ): Expiry {
   refuseUnknown(options, entryOptionsSet, caller);
-  return expiryOf(options, usual);
+  return expiryOf(options, defaults);
 }
 
-/** Returns the TTL and tags of the options. `usual` applies where an option is missing. */
-export function expiryOf<T>(options: EntryOptions<T>, usual: Expiry): Expiry {
-  const { ttl, jitter = usual.jitter, tags } = options;
+/** Returns the TTL and tags of the options. `defaults` applies where an option is missing. */
+export function expiryOf<T>(options: EntryOptions<T>, defaults: Expiry): Expiry {
+  const { ttl, jitter = defaults.jitter, tags } = options;
   if (typeof jitter !== 'number' || !(jitter >= 0 && jitter < 1)) {
     throw new RangeError(
       `jitter must be a share from 0 to below 1, such as 0.1: ${String(jitter)}`,
@@ -242,15 +243,15 @@ export function expiryOf<T>(options: EntryOptions<T>, usual: Expiry): Expiry {
     throw new TypeError(`tags must be a list: use ['${String(tags)}']`);
   }
   // The tags are copied, because a fill or refresh may use them after its call has returned.
-  return { ttl: ttlOf(ttl, usual.ttl), jitter, tags: tags?.slice() ?? usual.tags };
+  return { ttl: ttlOf(ttl, defaults.ttl), jitter, tags: tags?.slice() ?? defaults.tags };
 }
 
-function ttlOf<T>(ttl: EntryOptions<T>['ttl'], usual: Ttl): Ttl {
-  if (ttl === undefined) return usual;
+function ttlOf<T>(ttl: EntryOptions<T>['ttl'], defaults: Ttl): Ttl {
+  if (ttl === undefined) return defaults;
   if (typeof ttl !== 'function') return milliseconds(ttl, 'ttl');
   return (value) => {
     const own = ttl(value as T);
-    return own === undefined ? ttlMsFor(usual, value) : milliseconds(own, 'ttl');
+    return own === undefined ? ttlMsFor(defaults, value) : milliseconds(own, 'ttl');
   };
 }
 

@@ -115,7 +115,7 @@ export class LockChanges {
       {
         take: (received, _, shard) => this.take(received, shard),
         restart: interrupted,
-        trouble: (_, shard) => interrupted(shard),
+        onError: (_, shard) => interrupted(shard),
         stats: () => null,
       },
     );

@@ -124,7 +124,7 @@ export class Entries {
       const inMain = this.main.oldestBut(newest);
       const takesProbation = onProbation !== null && (inMain === null || this.probationIsFull());
       const entry = takesProbation ? onProbation : inMain!;
-      if (step >= stepsMax || !(takesProbation ? this.promote(entry) : this.spare(entry))) {
+      if (step >= stepsMax || !(takesProbation ? this.promote(entry) : this.requeue(entry))) {
         return entry;
       }
     }
@@ -145,7 +145,7 @@ export class Entries {
     return true;
   }
 
-  private spare(entry: Entry): boolean {
+  private requeue(entry: Entry): boolean {
     const cost = entry.charge > 4 * this.meanCharge ? 2 : 1;
     if (entry.uses < cost) return false;
     entry.uses -= cost;

@@ -1,9 +1,6 @@
 /** One key in a near cache, linked into the queue that decides which entry is evicted. */
 import type { LogPosition } from '../log-position.js';
 
-/** Marks a value that is not decoded yet. */
-export const unread: unique symbol = Symbol('unread');
-
 const noPositions: readonly LogPosition[] = [];
 
 export class Entry {

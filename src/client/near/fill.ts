@@ -8,13 +8,14 @@ import { elapsedMs } from '../clock.js';
 import { isRefused } from '../connect/outcome.js';
 import { type Argument, codeOf, type Reply } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
+import { loadKey, missKey, noValueMarker, tagKey } from '../library-keys.js';
 import { parseReadPosition } from '../log-position.js';
 import { slotOf } from '../shards/hash-slots.js';
-import { loadKey, missKey, noValueMarker, tagKey, type Versions, withTags } from '../tagged.js';
+import { type Versions, withTags } from '../tagged.js';
 import { expiryArguments, withJitter } from '../writes.js';
 import type { Lease } from './lease.js';
 import type { NearStore, ReadValue } from './near-store.js';
-import type { LoadPlan } from './options.js';
+import type { LoadSettings } from './options.js';
 import type { Watch } from './watches.js';
 
 /** While a load runs, the versions that it needs have at least this TTL in ms. */
@@ -34,7 +35,7 @@ export class Fill<T> {
   private constructor(
     private readonly store: NearStore<T>,
     private readonly key: string,
-    private readonly plan: LoadPlan,
+    private readonly settings: LoadSettings,
     private readonly watch: Watch,
     readonly found: ReadValue<T>,
     /** False if the level of the cluster or the permissions allow only leases. */
@@ -45,35 +46,36 @@ export class Fill<T> {
     this.position = found.answer.positionTextOf(key);
     this.notePosition = this.position;
     this.needsLease = guardKey === loadKey(key);
-    const ofTags = plan.tags.map(tagKey);
+    const ofTags = settings.tags.map(tagKey);
     this.versionKeys = guardKey === null || this.needsLease ? ofTags : [guardKey, ...ofTags];
     this.tagKeys =
       found.versions.size === 0
         ? ofTags
-        : Array.from(new Set([...plan.tags, ...found.versions.keys()]), tagKey);
+        : Array.from(new Set([...settings.tags, ...found.versions.keys()]), tagKey);
   }
 
   static async read<T>(
     store: NearStore<T>,
     key: string,
-    plan: LoadPlan,
+    settings: LoadSettings,
     watch: Watch,
   ): Promise<Fill<T>> {
     const { keyspace } = store;
     if (!keyspace.directory.wasAnswered) await keyspace.directory.known();
     const common = keyspace.guardKeyOf(key);
     const isGuarded = await keyspace.fills.isAvailableFor(keyspace.fullKey(common));
-    const guardKey = isGuarded && !plan.isShared && !plan.keepsLeases ? common : loadKey(key);
-    const [tags, withExpiry] = [plan.tags, plan.staleMs > 0];
+    const guardKey =
+      isGuarded && !settings.isClusterWide && !settings.keepsLeases ? common : loadKey(key);
+    const [tags, withExpiry] = [settings.tags, settings.staleMs > 0];
     try {
-      const all = { tags, withExpiry, withMiss: plan.missMs !== null, ownKeys: [guardKey] };
+      const all = { tags, withExpiry, withMiss: settings.missMs !== null, libraryKeys: [guardKey] };
       const found = await store.readWatched(key, all, watch);
-      return new Fill(store, key, plan, watch, found, isGuarded, guardKey);
+      return new Fill(store, key, settings, watch, found, isGuarded, guardKey);
     } catch (error) {
       if (!isRefused(error)) throw error;
       const found = await store.readWatched(key, { tags, withExpiry }, watch);
-      if (found.value === undefined) store.trouble(error as Error);
-      return new Fill(store, key, plan, watch, found, false, null);
+      if (found.value === undefined) store.onError(error as Error);
+      return new Fill(store, key, settings, watch, found, false, null);
     }
   }
 
@@ -119,7 +121,7 @@ export class Fill<T> {
   async confirm(): Promise<boolean> {
     const { key, isGuarded, notePosition } = this;
     const compared = [this.guardKey!, ...this.tagKeys, ...(isGuarded ? [] : [key])];
-    const mayNote = this.plan.missMs !== null && !this.needsLease && notePosition !== null;
+    const mayNote = this.settings.missMs !== null && !this.needsLease && notePosition !== null;
     const [answer, position, ofNote] = await Promise.all([
       this.store.reads.read(compared),
       isGuarded ? this.renew(key, this.position) : this.position,
@@ -165,8 +167,8 @@ export class Fill<T> {
     } else {
       // A script does not know its position.
       store
-        .read(key, { tags: this.plan.tags, withExpiry: this.plan.staleMs > 0 })
-        .catch(store.trouble);
+        .read(key, { tags: this.settings.tags, withExpiry: this.settings.staleMs > 0 })
+        .catch(store.onError);
     }
   }
 
@@ -175,7 +177,7 @@ export class Fill<T> {
     const { store, key, versions, notePosition } = this;
     const { raw } = this.found;
     const missMs =
-      this.plan.missMs === null ? null : withJitter(this.plan.missMs, this.plan.jitter);
+      this.settings.missMs === null ? null : withJitter(this.settings.missMs, this.settings.jitter);
     const writes: Promise<unknown>[] = [];
     if (raw !== null) {
       const condition = this.isGuarded ? ['IFUNCHANGED', this.position] : ['IFEQ', raw];
@@ -196,12 +198,12 @@ export class Fill<T> {
   }
 
   private get versions(): Versions {
-    return new Map(this.plan.tags.map((tag) => [tag, this.textOf(tagKey(tag))!]));
+    return new Map(this.settings.tags.map((tag) => [tag, this.textOf(tagKey(tag))!]));
   }
 
   /** A TTL that depends on the value, or has no end, is given to the tags when it is stored. */
   private get versionMs(): number {
-    const { ttl, staleMs } = this.plan;
+    const { ttl, staleMs } = this.settings;
     return Math.max(versionMsMin, typeof ttl === 'number' ? ttl + staleMs : 0);
   }
 

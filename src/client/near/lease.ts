@@ -6,8 +6,8 @@
 import { randomBytes } from 'node:crypto';
 import type { Reply } from '../driver/driver.js';
 import type { Keyspace } from '../keyspace.js';
+import { loadKey, noValueMarker } from '../library-keys.js';
 import { Script } from '../script.js';
-import { loadKey, noValueMarker } from '../tagged.js';
 
 /**
  * TTL of a lease in ms. If a process ends while it loads, others that share its load wait at most
@@ -41,9 +41,9 @@ export class Lease {
   constructor(
     private readonly keyspace: Keyspace,
     private readonly key: string,
-    isShared: boolean,
+    isClusterWide: boolean,
   ) {
-    this.ttlMs = isShared ? leaseMs.shared : leaseMs.own;
+    this.ttlMs = isClusterWide ? leaseMs.shared : leaseMs.own;
   }
 
   private get fullKey(): string {

@@ -12,7 +12,7 @@
  * Without the cluster it goes from `reading` to `loading`, and stores nothing.
  */
 import { elapsedMs } from '../clock.js';
-import { loadKey, noValueMarker, tagKey } from '../tagged.js';
+import { loadKey, noValueMarker, tagKey } from '../library-keys.js';
 import { orAfter } from '../waiting.js';
 import { storedMsFor, withJitter } from '../writes.js';
 import { Fill } from './fill.js';
@@ -20,7 +20,7 @@ import type { FillQueue } from './fill-queue.js';
 import { Lease } from './lease.js';
 import { loadTimeout, type Source } from './loader-calls.js';
 import type { NearStore, ReadValue } from './near-store.js';
-import type { LoadPlan } from './options.js';
+import type { LoadSettings } from './options.js';
 import type { Patience } from './patience.js';
 import { Stop } from './stop.js';
 import type { Watch } from './watches.js';
@@ -33,7 +33,7 @@ export interface LoadParts<T> {
   readonly encode: (value: T) => Buffer;
   readonly queue: FillQueue;
   /** Returns true if the loader of this key has just failed, so that a stale value will do. */
-  readonly isSpared: (key: string) => boolean;
+  readonly hasJustFailed: (key: string) => boolean;
 }
 
 /** The time after which a waiting load reads the lease by itself. Usually the feed is earlier. */
@@ -77,7 +77,7 @@ export class Load<T> {
     private readonly parts: LoadParts<T>,
     private readonly key: string,
     private readonly source: Source<T>,
-    private readonly plan: LoadPlan,
+    private readonly settings: LoadSettings,
   ) {
     this.watch = this.newWatch();
     source.preparing?.(this);
@@ -91,8 +91,8 @@ export class Load<T> {
   }
 
   /** Returns false if a new caller needs another load, as far as this process knows. */
-  takesCaller(plan: LoadPlan): boolean {
-    if (this.isInBackground && this.isUnwantedBy(plan)) return false;
+  takesCaller(settings: LoadSettings): boolean {
+    if (this.isInBackground && this.isUnwantedBy(settings)) return false;
     if (this.state === 'ended' || this.stop.isStopped) return false;
     const { isWritten } = this.watch;
     const isUnsent = this.state === 'loading' || this.state === 'queued';
@@ -143,16 +143,16 @@ export class Load<T> {
 
   /** Returns what the cluster has if that answers the call, and null if the loader is needed. */
   private async prepare(): Promise<ReadValue<T> | null> {
-    const { key, plan, parts } = this;
+    const { key, settings, parts } = this;
     for (let preparations = 0; ; this.watch = this.newWatch()) {
       this.state = 'reading';
-      const fill = await this.ask(() => Fill.read(parts.store, key, plan, this.watch));
+      const fill = await this.ask(() => Fill.read(parts.store, key, settings, this.watch));
       this.fill = fill;
       this.provenAtMs = fill?.found.answer.sentAtMs ?? elapsedMs();
       this.read.reach();
       if (fill === null) return null;
       const { found } = fill;
-      if (isAnswer(found, plan) || (found.value !== undefined && parts.isSpared(key))) {
+      if (isAnswer(found, settings) || (found.value !== undefined && parts.hasJustFailed(key))) {
         this.loaded = found;
         return found;
       }
@@ -176,7 +176,7 @@ export class Load<T> {
       return mayWrite && (await this.ask(() => fill.createVersions())) ? 'written' : 'failed';
     }
     if (!fill.needsLease) return 'ready';
-    this.lease ??= new Lease(this.parts.store.keyspace, this.key, this.plan.isShared);
+    this.lease ??= new Lease(this.parts.store.keyspace, this.key, this.settings.isClusterWide);
     const { lease } = this;
     const { guard } = fill;
     if (guard === null || guard === noValueMarker) {
@@ -184,7 +184,7 @@ export class Load<T> {
       if (isTaken === null) return 'failed';
       return isTaken ? 'written' : 'waited';
     }
-    if (guard === lease.token || !this.plan.isShared) return 'ready';
+    if (guard === lease.token || !this.settings.isClusterWide) return 'ready';
     this.state = 'waiting';
     this.source.prepared?.(this);
     this.begin();
@@ -197,13 +197,13 @@ export class Load<T> {
 
   private callLoader(): Promise<T | undefined> {
     const { fill } = this;
-    const { trouble } = this.parts.store;
+    const { onError } = this.parts.store;
     this.stop.throwIfStopped();
     this.state = 'loading';
     this.source.prepared?.(this);
     if (fill !== null && this.mayStore) {
-      if (fill.needsLease) this.lease!.keep(fill.guard!, trouble);
-      fill.extendVersions().catch(trouble);
+      if (fill.needsLease) this.lease!.keep(fill.guard!, onError);
+      fill.extendVersions().catch(onError);
     }
     return this.source.load(this.key, this.stop, () => this.begin());
   }
@@ -212,7 +212,7 @@ export class Load<T> {
    * Returns the value as the codec decodes it, so that the first caller gets what later ones do.
    */
   private async store(given: T | undefined): Promise<T | undefined> {
-    const { key, plan, parts } = this;
+    const { key, settings, parts } = this;
     if (given === undefined) {
       this.loaded = { value: undefined };
       await this.send(0, (fill) => fill.storeNothing());
@@ -220,17 +220,17 @@ export class Load<T> {
     }
     const bytes = parts.encode(given);
     // A value may be a view of its bytes, and callers get it before these are sent.
-    const value = parts.store.decode(key, plan.storesInBackground ? Buffer.from(bytes) : bytes);
-    const ttlMs = isMiss(given, plan)
-      ? withJitter(plan.missMs!, plan.jitter)
-      : storedMsFor(plan, plan.staleMs, given);
+    const value = parts.store.decode(key, settings.storesInBackground ? Buffer.from(bytes) : bytes);
+    const ttlMs = isMiss(given, settings)
+      ? withJitter(settings.missMs!, settings.jitter)
+      : storedMsFor(settings, settings.staleMs, given);
     this.loaded = { value };
     await this.send(bytes.length, (fill) => fill.storeValue(value, bytes, ttlMs, this.lease));
     return value;
   }
 
   private send(bytes: number, write: (fill: Fill<T>) => Promise<void>): Promise<unknown> | null {
-    const { fill, plan } = this;
+    const { fill, settings } = this;
     const { queue, patience, store } = this.parts;
     const isCurrent = () => this.mayStore && !fill!.hasChanged;
     if (fill === null || !isCurrent()) return null;
@@ -240,7 +240,7 @@ export class Load<T> {
       return patience.ask(() => write(fill));
     };
     const sendLater = async () => isCurrent() && !this.watch.isWritten && sendNow();
-    const mayWait = plan.storesInBackground && !this.isUnwantedBy(plan);
+    const mayWait = settings.storesInBackground && !this.isUnwantedBy(settings);
     const queued = mayWait ? queue.add(bytes, sendLater) : null;
     if (queued === null) return this.stop.race(sendNow());
     this.state = 'queued';
@@ -254,12 +254,12 @@ export class Load<T> {
   }
 
   /** Without `missTtl`, a missing row must be looked for again, even a moment later. */
-  private isUnwantedBy({ missMs }: LoadPlan): boolean {
+  private isUnwantedBy({ missMs }: LoadSettings): boolean {
     return missMs === null && this.loaded!.value === undefined;
   }
 
   private begin(): void {
-    const { hardTimeoutMs } = this.plan;
+    const { hardTimeoutMs } = this.settings;
     if (!this.begun.isReached && hardTimeoutMs !== null) {
       void orAfter(this.released, hardTimeoutMs, undefined).then(() => {
         const isLate = this.loaded === null && this.state !== 'ended';
@@ -283,7 +283,7 @@ export class Load<T> {
     const isCurrent = await parts.patience.ask(() => fill.confirm());
     if (isCurrent === true) {
       this.provenAtMs = sentAtMs;
-      fill.extendVersions().catch(parts.store.trouble);
+      fill.extendVersions().catch(parts.store.onError);
     } else if (isCurrent === false && this.state === 'loading') this.invalidate();
     return isCurrent === true;
   }
@@ -296,7 +296,7 @@ export class Load<T> {
   }
 
   private async releaseLease(): Promise<void> {
-    await this.lease?.release().catch(this.parts.store.trouble);
+    await this.lease?.release().catch(this.parts.store.onError);
   }
 
   private ask<Result>(send: () => Promise<Result>): Promise<Result | null> {
@@ -306,7 +306,7 @@ export class Load<T> {
 
   private newWatch(): Watch {
     const watch = this.parts.store.watches.open();
-    watch.add([this.key, ...this.plan.tags.map(tagKey)]);
+    watch.add([this.key, ...this.settings.tags.map(tagKey)]);
     return watch;
   }
 }
@@ -327,13 +327,15 @@ class Milestone {
 /** Returns true if this is a value, or a cached miss, that need not be loaded again yet. */
 export function isAnswer(
   { value, dueMs, isMissing }: Pick<ReadValue<unknown>, 'value' | 'dueMs' | 'isMissing'>,
-  plan: Pick<LoadPlan, 'staleMs' | 'missMs'>,
+  settings: Pick<LoadSettings, 'staleMs' | 'missMs'>,
 ): boolean {
-  if (value === undefined) return isMissing && plan.missMs !== null;
-  return plan.staleMs === 0 || isMiss(value, plan) || elapsedMs() < dueMs - plan.staleMs;
+  if (value === undefined) return isMissing && settings.missMs !== null;
+  return (
+    settings.staleMs === 0 || isMiss(value, settings) || elapsedMs() < dueMs - settings.staleMs
+  );
 }
 
 /** Returns true if the value stands for a missing one and is cached for `missTtl`. */
-function isMiss(value: unknown, { missMs }: Pick<LoadPlan, 'missMs'>): boolean {
+function isMiss(value: unknown, { missMs }: Pick<LoadSettings, 'missMs'>): boolean {
   return value === null && missMs !== null;
 }

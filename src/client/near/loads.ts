@@ -10,7 +10,7 @@ import type { Entry } from './entry.js';
 import { FillQueue } from './fill-queue.js';
 import { isAnswer, Load, type LoadParts, tickMs } from './load.js';
 import { isLoadTimeout, loadTimeout, type Source } from './loader-calls.js';
-import type { LoadPlan } from './options.js';
+import type { LoadSettings } from './options.js';
 import { Patience } from './patience.js';
 
 export interface LoadsParts<T> extends Pick<LoadParts<T>, 'store' | 'encode'> {
@@ -20,16 +20,16 @@ export interface LoadsParts<T> extends Pick<LoadParts<T>, 'store' | 'encode'> {
 }
 
 /** The time in ms for which a loader that has failed is not called while there is a stale value. */
-const sparedMs = 1000;
+const failurePauseMs = 1000;
 /** Maximum number of keys for which that is remembered. */
-const sparedMax = 10_000;
+const failuresMax = 10_000;
 
 const timedOut = Symbol('timed out');
 
 interface Call<T> {
   readonly key: string;
   readonly source: Source<T>;
-  readonly plan: LoadPlan;
+  readonly settings: LoadSettings;
   /** The result must include all invalidations that were acknowledged by this time. */
   readonly sinceMs: number;
   /** True for the part of a call that continues in the background, as there is a stale value. */
@@ -43,7 +43,7 @@ export class Loads<T> {
   /** The newest load of each key. Older ones continue only for the callers that they have. */
   private readonly newest = new Map<string, Load<T>>();
   private readonly all = new Set<Load<T>>();
-  private readonly sparedUntilMs = new Map<string, number>();
+  private readonly pausedUntilMs = new Map<string, number>();
   private readonly queue = new FillQueue();
   private ticker: NodeJS.Timeout | undefined;
   private closedBy: Error | null = null;
@@ -54,7 +54,7 @@ export class Loads<T> {
       ...parts,
       patience,
       queue: this.queue,
-      isSpared: (key) => this.isSpared(key),
+      hasJustFailed: (key) => this.hasJustFailed(key),
     };
   }
 
@@ -62,16 +62,16 @@ export class Loads<T> {
   get(
     key: string,
     source: Source<T>,
-    plan: LoadPlan,
+    settings: LoadSettings,
     near: Entry | undefined,
   ): Promise<T | undefined> {
-    plan.signal?.throwIfAborted();
+    settings.signal?.throwIfAborted();
     // Invalid names throw here. After any other error of the cluster the loader is called.
     checkName(key, 'key');
-    for (const tag of plan.tags) checkName(tag, 'tag');
+    for (const tag of settings.tags) checkName(tag, 'tag');
     const nowMs = elapsedMs();
-    const sinceMs = nowMs - this.parts.store.promiseMs;
-    const call = { key, source, plan, sinceMs, isRefresh: false, dueMs: null };
+    const sinceMs = nowMs - this.parts.store.maxStalenessMs;
+    const call = { key, source, settings, sinceMs, isRefresh: false, dueMs: null };
     const isStale = near?.value !== undefined && nowMs < near.dueMs;
     return isStale
       ? this.newOrOld(call, near.value as T, null)
@@ -91,12 +91,12 @@ export class Loads<T> {
     return Promise.all([this.queue.ended(), ...Array.from(this.all, ({ released }) => released)]);
   }
 
-  private loadFor({ key, source, plan }: Call<T>): Load<T> {
+  private loadFor({ key, source, settings }: Call<T>): Load<T> {
     if (this.closedBy !== null) throw this.closedBy;
     const running = this.newest.get(key);
-    if (running?.takesCaller(plan)) return running;
+    if (running?.takesCaller(settings)) return running;
     this.storeNow(key);
-    const load = new Load(this.loadParts, key, source, plan);
+    const load = new Load(this.loadParts, key, source, settings);
     this.ticker ??= setInterval(() => this.tick(), tickMs).unref();
     this.newest.set(key, load);
     this.all.add(load);
@@ -120,8 +120,8 @@ export class Loads<T> {
 
   /** Waits for a load, and for another one if that turns out to be too old for this call. */
   private async follow(call: Call<T>, first: Load<T>): Promise<T | undefined> {
-    const { plan, sinceMs, isRefresh } = call;
-    const signal = isRefresh ? null : plan.signal;
+    const { settings, sinceMs, isRefresh } = call;
+    const signal = isRefresh ? null : settings.signal;
     for (let load = first; ; load = this.loadFor(call)) {
       load.enter();
       load.isRefresh ||= isRefresh;
@@ -132,12 +132,12 @@ export class Loads<T> {
           // A stale value must not follow the new one.
           const found = load.isInBackground ? null : load.found;
           if (!isRefresh && found?.value !== undefined && load.provenAtMs >= sinceMs) {
-            if (isAnswer(found, plan)) return found.value;
+            if (isAnswer(found, settings)) return found.value;
             // A load without `staleFor` has not asked how old the value is.
             if (!Number.isNaN(found.dueMs)) return await this.newOrOld(call, found.value, load);
           }
           const value = await orAborted(this.resultInTime(call, load), signal);
-          const isUnwantedMiss = plan.missMs === null && load.found?.isMissing === true;
+          const isUnwantedMiss = settings.missMs === null && load.found?.isMissing === true;
           if (load.provenAtMs >= sinceMs && !isUnwantedMiss) return value;
         }
         this.retire(call.key, load);
@@ -151,15 +151,15 @@ export class Loads<T> {
   }
 
   /** A call for which the result is too old waits for the fill, which its next read finds. */
-  private resultOf({ plan, sinceMs }: Call<T>, load: Load<T>): Promise<T | undefined> {
-    if (!plan.storesInBackground) return load.result;
+  private resultOf({ settings, sinceMs }: Call<T>, load: Load<T>): Promise<T | undefined> {
+    if (!settings.storesInBackground) return load.result;
     return load.answered.reached.then(() =>
       load.isInBackground && load.provenAtMs >= sinceMs ? load.loaded!.value : load.result,
     );
   }
 
   private async resultInTime(call: Call<T>, load: Load<T>): Promise<T | undefined> {
-    const { hardTimeoutMs } = call.plan;
+    const { hardTimeoutMs } = call.settings;
     if (hardTimeoutMs === null) return this.resultOf(call, load);
     await load.begun.reached;
     call.dueMs ??= elapsedMs() + hardTimeoutMs;
@@ -176,8 +176,8 @@ export class Loads<T> {
    * has.
    */
   private async newOrOld(call: Call<T>, old: T, known: Load<T> | null): Promise<T | undefined> {
-    const { timeoutMs, signal } = call.plan;
-    const load = this.isSpared(call.key) ? null : (known ?? this.loadFor(call));
+    const { timeoutMs, signal } = call.settings;
+    const load = this.hasJustFailed(call.key) ? null : (known ?? this.loadFor(call));
     if (load !== null && timeoutMs > 0) {
       const value = await orAborted(orAfter(this.refresh(call, load), timeoutMs, timedOut), signal);
       if (value !== timedOut) return value;
@@ -190,16 +190,16 @@ export class Loads<T> {
     try {
       return await this.follow({ ...call, isRefresh: true }, load);
     } catch (error) {
-      if (this.closedBy !== null || this.isSpared(call.key)) return timedOut;
-      if (this.sparedUntilMs.size >= sparedMax) this.sparedUntilMs.clear();
-      this.sparedUntilMs.set(call.key, elapsedMs() + sparedMs);
+      if (this.closedBy !== null || this.hasJustFailed(call.key)) return timedOut;
+      if (this.pausedUntilMs.size >= failuresMax) this.pausedUntilMs.clear();
+      this.pausedUntilMs.set(call.key, elapsedMs() + failurePauseMs);
       if (!call.source.isReported) this.parts.onLoaderError(error as Error);
       call.source.isReported = true;
       return timedOut;
     }
   }
 
-  private isSpared(key: string): boolean {
-    return elapsedMs() < (this.sparedUntilMs.get(key) ?? 0);
+  private hasJustFailed(key: string): boolean {
+    return elapsedMs() < (this.pausedUntilMs.get(key) ?? 0);
   }
 }

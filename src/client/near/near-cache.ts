@@ -16,14 +16,14 @@ import type { Entry } from './entry.js';
 import { isAnswer } from './load.js';
 import { type Loader, type Source, singleSource } from './loader-calls.js';
 import { Loads } from './loads.js';
-import { checksPerPromise, NearStore } from './near-store.js';
+import { checksPerMaxStaleness, NearStore } from './near-store.js';
 import {
+  type CacheSettings,
   type LoadOptions,
-  type LoadPlan,
-  loadPlanOf,
+  type LoadSettings,
   type NearCacheOptions,
-  type Plan,
-  planOf,
+  parseCacheOptions,
+  parseLoadOptions,
 } from './options.js';
 import { type Change, Updates } from './updates.js';
 
@@ -87,7 +87,7 @@ const closeMsMax = 1000;
 
 /** Keeps values of the cluster in memory. Create it with `nearCache()`. */
 export class NearCache<T> extends EventEmitter<NearCacheEvents> implements AsyncDisposable {
-  private readonly plan: Plan<T>;
+  private readonly settings: CacheSettings<T>;
   private readonly store: NearStore<T>;
   private readonly writes: Writes<T>;
   private readonly updates: Updates<T>;
@@ -108,30 +108,30 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
 
   constructor(driver: Driver, options: NearCacheOptions<T>) {
     super();
-    this.plan = planOf(options);
-    const trouble = (error: Error) => this.reportError(error);
+    this.settings = parseCacheOptions(options);
+    const onError = (error: Error) => this.reportError(error);
     this.store = new NearStore({
-      ...this.plan,
+      ...this.settings,
       driver,
       listener: {
         counts: this.counts,
         invalidated: (key) => this.emitInvalidation(key),
         evicted: (key) => this.emitEviction(key),
-        trouble,
+        onError,
       },
     });
     const { tags } = this.store;
-    this.writes = new Writes(this.store.keyspace, tags, this.plan.codec);
+    this.writes = new Writes(this.store.keyspace, tags, this.settings.codec);
     this.updates = new Updates(this.store, tags, this.writes);
     this.loads = new Loads({
       store: this.store,
       encode: (value) => this.writes.encode(value),
       onStale: () => this.counts.stale++,
-      onLoaderError: trouble,
+      onLoaderError: onError,
     });
     this.checkTimer = setInterval(
       () => this.check(),
-      Math.min(this.plan.promiseMs / checksPerPromise, checkMsMax),
+      Math.min(this.settings.maxStalenessMs / checksPerMaxStaleness, checkMsMax),
     );
     this.checkTimer.unref();
   }
@@ -139,7 +139,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   /** Counters since the cache was created, and its present state. */
   get stats(): NearCacheStats {
     const { size: entries, bytes, stalenessMs } = this.store;
-    const connected = stalenessMs <= this.plan.promiseMs;
+    const connected = stalenessMs <= this.settings.maxStalenessMs;
     return { ...this.counts, entries, bytes, connected, stalenessMs };
   }
 
@@ -213,8 +213,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   ): Promise<T | null | undefined>;
   getOrLoad(key: string, load: Loader<T>, options: LoadOptions<T> = {}): Promise<T | undefined> {
     const entry = this.store.fresh(key);
-    const isUsual = options.staleFor === undefined && entry?.value !== undefined;
-    if (!isUsual || !isAnswer(entry, this.plan.loads))
+    const isPlainHit = options.staleFor === undefined && entry?.value !== undefined;
+    if (!isPlainHit || !isAnswer(entry, this.settings.loads))
       return this.loadOne(key, load, options, entry);
     this.counts.hits++;
     return entry.promised as Promise<T>;
@@ -249,19 +249,21 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     if (!Array.isArray(keys)) throw new TypeError('getManyOrLoad(): the keys must be an array');
     const distinct = [...new Set<string>(keys)];
     for (const key of distinct) checkName(key, 'key');
-    const plan = loadPlanOf(options, 'getManyOrLoad', this.plan.loads);
+    const settings = parseLoadOptions(options, 'getManyOrLoad', this.settings.loads);
     const source = new BatchSource(load, this.counts);
-    const values = distinct.map(async (key) => this.load(key, source, plan, this.store.fresh(key)));
+    const values = distinct.map(async (key) =>
+      this.load(key, source, settings, this.store.fresh(key)),
+    );
     return mapOf(distinct, await Promise.all(values));
   }
 
   /** Stores a value in the cluster. Resolves when the write is acknowledged. */
   async set(key: string, value: T, options: EntryOptions<T> = {}): Promise<void> {
     this.checkOpen();
-    const expiry = parseEntryOptions(options, 'set', this.plan.loads);
+    const expiry = parseEntryOptions(options, 'set', this.settings.loads);
     const { tags } = expiry;
     const bytes = this.writes.encode(value);
-    const ttlMs = storedMsFor(expiry, this.plan.loads.staleMs, value);
+    const ttlMs = storedMsFor(expiry, this.settings.loads.staleMs, value);
     const write = () => this.writes.set(key, bytes, ttlMs, tags);
     if (tags.length === 0) return this.store.writeOwn(key, bytes, ttlMs, write);
     try {
@@ -282,13 +284,13 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     options: EntryOptions<T> = {},
   ): Promise<T | undefined> {
     this.checkOpen();
-    const { loads: usual } = this.plan;
-    const given = parseEntryOptions(options, 'update', usual);
+    const { loads: defaults } = this.settings;
+    const given = parseEntryOptions(options, 'update', defaults);
     const ttl = options.ttl === undefined ? null : given.ttl;
     const tags = options.tags === undefined ? null : given.tags;
     this.loads.storeNow(key);
     try {
-      return await this.updates.update(key, change, { ttl, jitter: given.jitter, tags, usual });
+      return await this.updates.update(key, change, { ttl, jitter: given.jitter, tags, defaults });
     } finally {
       this.store.written([key]);
     }
@@ -350,7 +352,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
 
   private async readThrough(key: string): Promise<T | undefined> {
     this.checkOpen();
-    if (this.plan.whenDisconnected === 'fail' && this.store.isLost) {
+    if (this.settings.whenDisconnected === 'fail' && this.store.isLost) {
       throw new TgcacheError(
         'UNREACHABLE',
         'the cluster is unreachable, and cached values may be outdated',
@@ -360,7 +362,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     if (old !== null) return old.value as T | undefined;
     this.counts.misses++;
     this.loads.storeNow(key);
-    return (await this.store.read(key, this.plan.loads)).value;
+    return (await this.store.read(key, this.settings.loads)).value;
   }
 
   private async loadOne(
@@ -370,24 +372,24 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     entry: Entry | undefined,
   ): Promise<T | undefined> {
     this.checkOpen();
-    const plan = loadPlanOf(options, 'getOrLoad', this.plan.loads);
-    return await this.load(key, singleSource(load, this.counts), plan, entry);
+    const settings = parseLoadOptions(options, 'getOrLoad', this.settings.loads);
+    return await this.load(key, singleSource(load, this.counts), settings, entry);
   }
 
   private load(
     key: string,
     source: Source<T>,
-    plan: LoadPlan,
+    settings: LoadSettings,
     entry: Entry | undefined,
   ): Promise<T | undefined> | T | undefined {
-    if (entry !== undefined && isAnswer(entry, plan)) {
+    if (entry !== undefined && isAnswer(entry, settings)) {
       this.counts.hits++;
       return entry.value as T | undefined;
     }
     const old = this.staleWhileDisconnected(key);
     if (old !== null && old.value !== undefined) return old.value as T;
     this.counts.misses++;
-    return this.loads.get(key, source, plan, entry);
+    return this.loads.get(key, source, settings, entry);
   }
 
   /**
@@ -395,7 +397,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
    * age. Returns null otherwise.
    */
   private staleWhileDisconnected(key: string): Entry | null {
-    const { whenDisconnected } = this.plan;
+    const { whenDisconnected } = this.settings;
     if (typeof whenDisconnected !== 'number' || !this.store.isLost) return null;
     const old = this.store.any(key);
     if (old === null || old.ageMs > whenDisconnected) return null;

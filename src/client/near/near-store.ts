@@ -15,24 +15,21 @@ import { TgcacheError } from '../errors.js';
 import { type FeedEntry, unpack } from '../feed-entries.js';
 import { frozen } from '../frozen.js';
 import { Keyspace } from '../keyspace.js';
-import { isAfter, isFillAt, type LogPosition, logStart } from '../log-position.js';
-import { checkName } from '../names.js';
-import { type FeedsUser, ShardFeeds, type ShardId } from '../shards/shard-feeds.js';
-import { TagVersions } from '../tag-versions.js';
 import {
-  isOwnKey,
+  isLibraryKey,
   isVersionKey,
   loadedKeyOf,
   loadKey,
   missKey,
-  noTags,
   noValueMarker,
-  parseStored,
   tagKey,
   tagOf,
-  type Versions,
-  withTags,
-} from '../tagged.js';
+} from '../library-keys.js';
+import { isAfter, isFillAt, type LogPosition, logStart } from '../log-position.js';
+import { checkName } from '../names.js';
+import { type FeedsUser, ShardFeeds, type ShardId } from '../shards/shard-feeds.js';
+import { TagVersions } from '../tag-versions.js';
+import { noTags, parseStored, type Versions, withTags } from '../tagged.js';
 import { Entries } from './entries.js';
 import { Entry } from './entry.js';
 import { OwnWrites } from './own-writes.js';
@@ -64,7 +61,7 @@ export interface Wanted {
   readonly withExpiry?: boolean;
   /** Asks for the note that there is nothing to load. */
   readonly withMiss?: boolean;
-  readonly ownKeys?: readonly string[];
+  readonly libraryKeys?: readonly string[];
 }
 
 /** A value with all that it depends on. The tags are as of `answer`. */
@@ -79,7 +76,7 @@ export interface NearStoreParts<T> {
   readonly codec: Codec<T>;
   readonly entriesMax: number;
   readonly bytesMax: number;
-  readonly promiseMs: number;
+  readonly maxStalenessMs: number;
   readonly listener: NearStoreListener;
 }
 
@@ -88,7 +85,7 @@ export interface NearStoreListener {
   /** Called when a change in the cluster has removed an entry. */
   invalidated(key: string): void;
   evicted(key: string): void;
-  trouble(error: Error): void;
+  onError(error: Error): void;
 }
 
 /**
@@ -112,7 +109,7 @@ const shares = { idle: 0.2, silence: 0.3, rest: 0.01 };
 const feedPaceMsMax = 10_000;
 
 /** How often the feed is checked within `maxStaleness`. */
-export const checksPerPromise = 4;
+export const checksPerMaxStaleness = 4;
 
 export class NearStore<T> implements FeedsUser {
   readonly keyspace: Keyspace;
@@ -126,7 +123,7 @@ export class NearStore<T> implements FeedsUser {
   private readonly own = new OwnWrites();
   private readonly entries: Entries;
   private readonly feeds: ShardFeeds;
-  readonly promiseMs: number;
+  readonly maxStalenessMs: number;
   /** The number of consecutive checks in which the feed has proven nothing new. */
   private silentChecks = 0;
   private checkedProofMs = Number.NEGATIVE_INFINITY;
@@ -143,12 +140,12 @@ export class NearStore<T> implements FeedsUser {
   private readonly feedStarts = new Map<ShardId, LogPosition>();
 
   constructor(private readonly parts: NearStoreParts<T>) {
-    const { driver, prefix, promiseMs, listener } = parts;
-    this.promiseMs = promiseMs;
-    this.errors = new ErrorReporter((error) => listener.trouble(error));
+    const { driver, prefix, maxStalenessMs, listener } = parts;
+    this.maxStalenessMs = maxStalenessMs;
+    this.errors = new ErrorReporter((error) => listener.onError(error));
     const fullPrefix = driver.keyPrefix + prefix;
     const stream = Buffer.from(`tgcache:changed-keys:${fullPrefix}`);
-    const paceMs = Math.min(promiseMs, feedPaceMsMax);
+    const paceMs = Math.min(maxStalenessMs, feedPaceMsMax);
     const times = {
       idleMs: paceMs * shares.idle,
       silenceMs: paceMs * shares.silence,
@@ -161,7 +158,7 @@ export class NearStore<T> implements FeedsUser {
     this.keyspace = new Keyspace(this.sender, fullPrefix);
     this.tags = new TagVersions(this.keyspace);
     this.reads = new Reads(this.keyspace);
-    this.touches = new Touches(this.keyspace, this.trouble);
+    this.touches = new Touches(this.keyspace, this.onError);
     this.entries = new Entries(parts, (entry, isEvicted) => {
       this.tagged.delete(entry);
       if (isEvicted) listener.evicted(entry.key);
@@ -187,7 +184,7 @@ export class NearStore<T> implements FeedsUser {
 
   /**
    * Checks whether the feed has proven something new since the last check. Call it
-   * `checksPerPromise` times within `maxStaleness`.
+   * `checksPerMaxStaleness` times within `maxStaleness`.
    */
   check(): void {
     const { provenAtMs } = this.feeds;
@@ -201,7 +198,7 @@ export class NearStore<T> implements FeedsUser {
    * values are too old until it reads the answers that arrived meanwhile.
    */
   get isLost(): boolean {
-    return this.silentChecks > checksPerPromise && this.stalenessMs > this.promiseMs;
+    return this.silentChecks > checksPerMaxStaleness && this.stalenessMs > this.maxStalenessMs;
   }
 
   /** Forgets all values at once. Commands can be sent until `lastWork` resolves. */
@@ -221,7 +218,7 @@ export class NearStore<T> implements FeedsUser {
   fresh(key: string): Entry | undefined {
     const entry = this.entries.get(key);
     if (entry === undefined) return undefined;
-    const since = elapsedMs(this.clock) - this.promiseMs;
+    const since = elapsedMs(this.clock) - this.maxStalenessMs;
     if (this.feeds.provenAtMs < since && this.asOfMs(entry) < since) return undefined;
     this.entries.use(entry);
     this.touches.used(entry);
@@ -263,7 +260,7 @@ export class NearStore<T> implements FeedsUser {
     const notes = wanted.withMiss ? [loadKey(key), missKey(key)] : [];
     let doubted: Buffer | null = null;
     for (;;) {
-      const keys = [key, ...Array.from(asked, tagKey), ...notes, ...(wanted.ownKeys ?? [])];
+      const keys = [key, ...Array.from(asked, tagKey), ...notes, ...(wanted.libraryKeys ?? [])];
       watch.add(keys);
       const reading = this.reads.read(keys);
       const [answer, dueMs] = wanted.withExpiry
@@ -385,12 +382,12 @@ export class NearStore<T> implements FeedsUser {
 
   /** Decodes a value that all callers share, and freezes it. */
   decode(key: string, bytes: Buffer): T {
-    return frozen(this.decodeOwn(key, bytes));
+    return frozen(this.decodeUnfrozen(key, bytes));
   }
 
   /** Decodes a value for a single caller, which may change it. `raw` includes the tags. */
   decodeAgain(key: string, raw: Buffer): T {
-    return this.decodeOwn(key, Buffer.from(parseStored(raw).value));
+    return this.decodeUnfrozen(key, Buffer.from(parseStored(raw).value));
   }
 
   private tryDecode(key: string, bytes: Buffer): Pick<ReadValue<T>, 'value' | 'unreadable'> {
@@ -401,7 +398,7 @@ export class NearStore<T> implements FeedsUser {
     }
   }
 
-  private decodeOwn(key: string, bytes: Buffer): T {
+  private decodeUnfrozen(key: string, bytes: Buffer): T {
     try {
       return this.parts.codec.decode(bytes);
     } catch (cause) {
@@ -468,7 +465,7 @@ export class NearStore<T> implements FeedsUser {
     this.takeFlush({ index: Number.POSITIVE_INFINITY, nth: 0, shard });
   }
 
-  readonly trouble = (error: Error): void => {
+  readonly onError = (error: Error): void => {
     if (!this.isClosed) this.errors.report(error);
   };
 
@@ -503,7 +500,7 @@ export class NearStore<T> implements FeedsUser {
     this.takeChange(this.keyspace.bareKey(key), event, position);
 
   private takeChange(key: string, event: string, position: LogPosition): void {
-    if (isOwnKey(key)) return this.takeOwnChange(key, event, position);
+    if (isLibraryKey(key)) return this.takeLibraryChange(key, event, position);
     this.watches.changed(key, position);
     const entry = this.entries.get(key);
     if (this.own.changed(key, position, entry) || entry === undefined) return;
@@ -511,7 +508,7 @@ export class NearStore<T> implements FeedsUser {
     else this.removeIfOlder(entry, position);
   }
 
-  private takeOwnChange(key: string, event: string, position: LogPosition): void {
+  private takeLibraryChange(key: string, event: string, position: LogPosition): void {
     // A version that gets another TTL is still the same.
     if (isVersionKey(key) && (event === 'expire' || event === 'persist')) return;
     this.watches.changed(key, position);

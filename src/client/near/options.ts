@@ -80,26 +80,26 @@ export interface NearCacheOptions<T> extends Omit<LoadOptions<T>, 'signal'> {
 }
 
 /** The parsed options for loading, with durations in milliseconds. */
-export interface LoadPlan extends Expiry {
+export interface LoadSettings extends Expiry {
   readonly missMs: number | null;
   readonly staleMs: number;
   readonly timeoutMs: number;
   /** Null if loaders may take any time. */
   readonly hardTimeoutMs: number | null;
-  readonly isShared: boolean;
+  readonly isClusterWide: boolean;
   readonly storesInBackground: boolean;
   readonly keepsLeases: boolean;
   readonly signal: AbortSignal | null;
 }
 
-export interface Plan<T> {
+export interface CacheSettings<T> {
   readonly prefix: string;
   readonly codec: Codec<T>;
   readonly entriesMax: number;
   readonly bytesMax: number;
-  readonly promiseMs: number;
+  readonly maxStalenessMs: number;
   readonly whenDisconnected: 'read-through' | 'fail' | number;
-  readonly loads: LoadPlan;
+  readonly loads: LoadSettings;
 }
 
 const sharedOptions = [
@@ -127,9 +127,9 @@ const cacheOptions: ReadonlySet<string> = new Set([
 ] satisfies (keyof NearCacheOptions<unknown>)[]);
 
 /** Minimum of `maxStaleness`. A shorter time would be used up by the network alone. */
-const promiseMsMin = 50;
+const maxStalenessMsMin = 50;
 
-export function planOf<T>(options: NearCacheOptions<T>): Plan<T> {
+export function parseCacheOptions<T>(options: NearCacheOptions<T>): CacheSettings<T> {
   refuseUnknown(options, cacheOptions, 'nearCache');
   const { prefix = '', codec = codecs.json as Codec<T>, maxStaleness = '1s' } = options;
   const { maxEntries = 100_000, maxBytes = 64 * 1024 * 1024 } = options;
@@ -138,20 +138,20 @@ export function planOf<T>(options: NearCacheOptions<T>): Plan<T> {
   if (typeof whenDisconnected !== 'object') {
     refuseOther(whenDisconnected, ['read-through', 'fail'], 'whenDisconnected');
   }
-  const promiseMs = milliseconds(maxStaleness, 'maxStaleness');
-  if (promiseMs < promiseMsMin)
-    throw new RangeError(`maxStaleness must be at least ${promiseMsMin} ms`);
+  const maxStalenessMs = milliseconds(maxStaleness, 'maxStaleness');
+  if (maxStalenessMs < maxStalenessMsMin)
+    throw new RangeError(`maxStaleness must be at least ${maxStalenessMsMin} ms`);
   return {
     prefix,
     codec,
     entriesMax: atLeast1(maxEntries, 'maxEntries'),
     bytesMax: atLeast1(maxBytes, 'maxBytes'),
-    promiseMs,
+    maxStalenessMs,
     whenDisconnected:
       typeof whenDisconnected === 'object'
         ? milliseconds(whenDisconnected.staleFor, 'staleFor')
         : whenDisconnected,
-    loads: planWith(options, {
+    loads: withDefaults(options, {
       ttl: null,
       jitter: 0,
       tags: [],
@@ -159,7 +159,7 @@ export function planOf<T>(options: NearCacheOptions<T>): Plan<T> {
       staleMs: 0,
       timeoutMs: 0,
       hardTimeoutMs: null,
-      isShared: false,
+      isClusterWide: false,
       storesInBackground: false,
       keepsLeases: checkBoolean(leases, 'leases'),
       signal: null,
@@ -167,31 +167,35 @@ export function planOf<T>(options: NearCacheOptions<T>): Plan<T> {
   };
 }
 
-/** Parses the options of the function `caller`. `usual` applies where an option is missing. */
-export function loadPlanOf<T>(options: LoadOptions<T>, caller: string, usual: LoadPlan): LoadPlan {
+/** Parses the options of the function `caller`. `defaults` applies where an option is missing. */
+export function parseLoadOptions<T>(
+  options: LoadOptions<T>,
+  caller: string,
+  defaults: LoadSettings,
+): LoadSettings {
   refuseUnknown(options, loadOptions, caller);
-  return planWith(options, usual);
+  return withDefaults(options, defaults);
 }
 
-function planWith<T>(options: LoadOptions<T>, usual: LoadPlan): LoadPlan {
+function withDefaults<T>(options: LoadOptions<T>, defaults: LoadSettings): LoadSettings {
   const { missTtl, staleFor, timeout, hardTimeout, singleFlight, signal } = options;
   if (singleFlight !== undefined) {
     refuseOther(singleFlight, ['process', 'cluster'], 'singleFlight');
   }
-  const { backgroundStore = usual.storesInBackground } = options;
-  const { ttl, jitter, tags } = expiryOf(options, usual);
+  const { backgroundStore = defaults.storesInBackground } = options;
+  const { ttl, jitter, tags } = expiryOf(options, defaults);
   return {
     ttl,
     jitter,
     tags,
-    missMs: missTtl === undefined ? usual.missMs : milliseconds(missTtl, 'missTtl'),
-    staleMs: staleFor === undefined ? usual.staleMs : milliseconds(staleFor, 'staleFor'),
-    timeoutMs: timeout === undefined ? usual.timeoutMs : milliseconds(timeout, 'timeout'),
+    missMs: missTtl === undefined ? defaults.missMs : milliseconds(missTtl, 'missTtl'),
+    staleMs: staleFor === undefined ? defaults.staleMs : milliseconds(staleFor, 'staleFor'),
+    timeoutMs: timeout === undefined ? defaults.timeoutMs : milliseconds(timeout, 'timeout'),
     hardTimeoutMs:
-      hardTimeout === undefined ? usual.hardTimeoutMs : milliseconds(hardTimeout, 'hardTimeout'),
-    isShared: singleFlight === undefined ? usual.isShared : singleFlight === 'cluster',
+      hardTimeout === undefined ? defaults.hardTimeoutMs : milliseconds(hardTimeout, 'hardTimeout'),
+    isClusterWide: singleFlight === undefined ? defaults.isClusterWide : singleFlight === 'cluster',
     storesInBackground: checkBoolean(backgroundStore, 'backgroundStore'),
-    keepsLeases: usual.keepsLeases,
+    keepsLeases: defaults.keepsLeases,
     signal: signal ?? null,
   };
 }

@@ -23,7 +23,7 @@ export class Patience {
   private timer: NodeJS.Timeout | undefined;
 
   constructor(
-    private readonly cluster: { readonly isLost: boolean; trouble(error: Error): void },
+    private readonly cluster: { readonly isLost: boolean; onError(error: Error): void },
   ) {}
 
   /** Returns null if there is no answer, or an error, which is reported as an event. */
@@ -43,7 +43,7 @@ export class Patience {
         },
         (error: Error) => {
           waits.delete(wait);
-          cluster.trouble(error);
+          cluster.onError(error);
           resolve(null);
         },
       );

@@ -4,7 +4,7 @@
  */
 import { isRefused } from '../connect/outcome.js';
 import type { Keyspace } from '../keyspace.js';
-import { loadKey, missKey, tagKey } from '../tagged.js';
+import { loadKey, missKey, tagKey } from '../library-keys.js';
 import type { Entry } from './entry.js';
 
 const roundMs = 2000;
@@ -19,7 +19,7 @@ export class Touches {
 
   constructor(
     private readonly keyspace: Keyspace,
-    private readonly trouble: (error: Error) => void,
+    private readonly onError: (error: Error) => void,
   ) {}
 
   used(entry: Entry): void {
@@ -51,7 +51,7 @@ export class Touches {
     } catch (error) {
       // The permission for TOUCH is optional.
       if (isRefused(error)) this.close();
-      else this.trouble(error as Error);
+      else this.onError(error as Error);
     } finally {
       this.isSending = false;
     }

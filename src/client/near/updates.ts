@@ -8,18 +8,18 @@ import type { TagVersions } from '../tag-versions.js';
 import { type Versions, withTags } from '../tagged.js';
 import { expiryArguments, storedMsFor, type Ttl, type Writes } from '../writes.js';
 import type { NearStore, ReadValue } from './near-store.js';
-import type { LoadPlan } from './options.js';
+import type { LoadSettings } from './options.js';
 
 export type Change<T> = (old: T | undefined) => Promise<T | undefined> | T | undefined;
 
-export interface UpdatePlan {
+export interface UpdateSettings {
   /** The new TTL. Null keeps the TTL of an existing value. */
   readonly ttl: Ttl;
   readonly jitter: number;
   /** The new tags. Null keeps the tags of an existing value. */
   readonly tags: readonly string[] | null;
   /** The TTL and tags of a key that did not exist, where none are given. */
-  readonly usual: LoadPlan;
+  readonly defaults: LoadSettings;
 }
 
 /** Maximum number of attempts. Each failed one means that another client has changed the key. */
@@ -37,22 +37,22 @@ export class Updates<T> {
     private readonly writes: Writes<T>,
   ) {}
 
-  update(key: string, change: Change<T>, plan: UpdatePlan): Promise<T | undefined> {
+  update(key: string, change: Change<T>, settings: UpdateSettings): Promise<T | undefined> {
     checkName(key, 'key');
-    const written = { keys: [key], tags: plan.tags ?? plan.usual.tags };
-    return this.writes.order.run(written, (pass) => this.tryUntilDone(key, change, plan, pass));
+    const written = { keys: [key], tags: settings.tags ?? settings.defaults.tags };
+    return this.writes.order.run(written, (pass) => this.tryUntilDone(key, change, settings, pass));
   }
 
   private async tryUntilDone(
     key: string,
     change: Change<T>,
-    plan: UpdatePlan,
+    settings: UpdateSettings,
     pass: () => void,
   ): Promise<T | undefined> {
     // New tags must last as long as the TTL that the value keeps.
-    const withExpiry = typeof plan.ttl !== 'number' && (plan.tags?.length ?? 0) > 0;
+    const withExpiry = typeof settings.ttl !== 'number' && (settings.tags?.length ?? 0) > 0;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const found = await this.store.read(key, { tags: plan.usual.tags, withExpiry });
+      const found = await this.store.read(key, { tags: settings.defaults.tags, withExpiry });
       // `change` gets its own copy of the value, which it may modify and return.
       const old = found.value === undefined ? undefined : this.store.decodeAgain(key, found.raw!);
       const timer = setTimeout(pass, queueMsMax).unref();
@@ -65,7 +65,7 @@ export class Updates<T> {
       const isDone =
         value === undefined
           ? await this.deleteFound(key, found)
-          : await this.replace(key, found, value, plan);
+          : await this.replace(key, found, value, settings);
       if (isDone) return value;
     }
     throw new TgcacheError(
@@ -93,15 +93,15 @@ export class Updates<T> {
     key: string,
     { value: old, raw, versions, dueMs }: ReadValue<T>,
     value: T,
-    { ttl, jitter, tags, usual }: UpdatePlan,
+    { ttl, jitter, tags, defaults }: UpdateSettings,
   ): Promise<boolean> {
     const isThere = old !== undefined;
     const { keyspace } = this.store;
-    const expiry = { ttl: ttl ?? (isThere ? null : usual.ttl), jitter };
-    const newTtlMs = storedMsFor(expiry, usual.staleMs, value);
+    const expiry = { ttl: ttl ?? (isThere ? null : defaults.ttl), jitter };
+    const newTtlMs = storedMsFor(expiry, defaults.staleMs, value);
     const keepsTtl = isThere && newTtlMs === null;
     const leftMs = Number.isFinite(dueMs) ? Math.max(1, Math.ceil(dueMs - elapsedMs())) : null;
-    const newTags = tags ?? (isThere ? null : usual.tags);
+    const newTags = tags ?? (isThere ? null : defaults.tags);
     const stored = withTags(
       this.writes.encode(value),
       newTags === null

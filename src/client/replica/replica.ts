@@ -242,7 +242,7 @@ export class Replica<T>
         this.take(received);
       },
       restart: () => this.state.restart(),
-      trouble: (error) => this.feedFailed(error),
+      onError: (error) => this.feedFailed(error),
       stats: () => {
         const { state, reads } = this;
         const held = { KEYS: state.size, BYTES: state.bytes };

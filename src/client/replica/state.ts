@@ -7,8 +7,8 @@
 import type { Codec } from '../codecs.js';
 import { TgcacheError } from '../errors.js';
 import type { FeedEntry } from '../feed-entries.js';
+import { isLibraryKey, tagOf } from '../library-keys.js';
 import { isAfter, type LogPosition, logStart } from '../log-position.js';
-import { isOwnKey, tagOf } from '../tagged.js';
 import { Copy } from './copy.js';
 import { TaggedKeys } from './tagged-keys.js';
 
@@ -157,7 +157,7 @@ export class ReplicaState<T> {
     ) {
       return;
     }
-    if (isOwnKey(key)) return this.takeOwn(key, value);
+    if (isLibraryKey(key)) return this.takeOwn(key, value);
     this.unseen.delete(key);
     if (value === null) return this.remove(key, reasons.get(event) ?? 'delete');
     this.tagged.set(key, value);

@@ -16,7 +16,7 @@ export interface FeedsUser extends Pick<FeedUser, 'stats'> {
   take(received: readonly FeedEntry[], sentAtMs: number, shard: ShardId): void;
   /** Called when changes may be missed, until the next mark. */
   restart(shard: ShardId): void;
-  trouble(error: Error, shard: ShardId): void;
+  onError(error: Error, shard: ShardId): void;
 }
 
 export class ShardFeeds {
@@ -92,10 +92,10 @@ export class ShardFeeds {
         if (shard !== undefined) void directory.refresh();
         user.restart(shard);
       },
-      trouble: (error) => {
-        if (shard === undefined) return user.trouble(error, shard);
+      onError: (error) => {
+        if (shard === undefined) return user.onError(error, shard);
         // The end of a shard that was removed is no error.
-        void directory.refresh().then(() => this.readers.has(shard) && user.trouble(error, shard));
+        void directory.refresh().then(() => this.readers.has(shard) && user.onError(error, shard));
       },
       // The console would count the numbers of a process once for each shard.
       stats: () => (shard === this.shards[0] ? user.stats() : null),

@@ -44,7 +44,7 @@ const bugs: readonly (readonly [rule: number, name: string, Plant])[] = [
     'a new TTL invalidates a tag',
     replace(
       NearStore,
-      'takeOwnChange',
+      'takeLibraryChange',
       withArgument(1, () => 'del'),
     ),
   ],
