@@ -248,6 +248,8 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/client/',
     'redis',
     'ioredis',
+    'node:assert',
+    'node:async_hooks',
     'node:crypto',
     'node:events',
     'node:timers/promises',

@@ -14,24 +14,36 @@ export function pause(ms: number, keepsProcess = true): Promise<void> {
   });
 }
 
-/** Resolves as `value` does, or rejects with the reason of the signal if it is aborted first. */
-export function orAborted<T>(value: Promise<T>, signal: AbortSignal | null): Promise<T> {
-  if (signal === null) return value;
-  return new Promise((resolve, reject) => {
-    // In both cases a later rejection of the value is handled below.
-    const waiters = signal.aborted ? null : waitersOf(signal).add(reject);
-    if (waiters === null) reject(signal.reason);
-    value.then(
-      (result) => {
-        waiters?.delete(reject);
-        resolve(result);
-      },
-      (error: unknown) => {
-        waiters?.delete(reject);
-        reject(error);
-      },
-    );
-  });
+type Reject = (reason: unknown) => void;
+
+/**
+ * Aborts some work and all that waits for it. An AbortSignal and its listeners are costly, so there
+ * is only a signal if a function of the application gets it.
+ */
+export class Stop {
+  aborted = false;
+  reason: unknown;
+  /** These functions are called with the reason when the work is stopped. */
+  readonly waiters = new Set<Reject>();
+  private controller: AbortController | null = null;
+
+  get signal(): AbortSignal {
+    this.controller ??= new AbortController();
+    return this.controller.signal;
+  }
+
+  stop(reason: unknown): void {
+    if (this.aborted) return;
+    this.aborted = true;
+    this.controller ??= new AbortController();
+    this.controller.abort(reason);
+    this.reason = this.controller.signal.reason;
+    for (const reject of this.waiters) reject(this.reason);
+  }
+
+  throwIfStopped(): void {
+    if (this.aborted) throw this.reason;
+  }
 }
 
 /**
@@ -39,17 +51,17 @@ export function orAborted<T>(value: Promise<T>, signal: AbortSignal | null): Pro
  * time for each of the others.
  */
 class Waiters {
-  private readonly rejects = new Set<(reason: unknown) => void>();
+  private readonly rejects = new Set<Reject>();
 
   constructor(private readonly signal: AbortSignal) {}
 
-  add(reject: (reason: unknown) => void): this {
+  add(reject: Reject): this {
     if (this.rejects.size === 0) this.signal.addEventListener('abort', this, { once: true });
     this.rejects.add(reject);
     return this;
   }
 
-  delete(reject: (reason: unknown) => void): void {
+  delete(reject: Reject): void {
     this.rejects.delete(reject);
     if (this.rejects.size === 0) this.signal.removeEventListener('abort', this);
   }
@@ -61,7 +73,8 @@ class Waiters {
 
 const waitersBySignal = new WeakMap<AbortSignal, Waiters>();
 
-function waitersOf(signal: AbortSignal): Waiters {
+function waitersOf(signal: AbortSignal | Stop): Waiters | Set<Reject> {
+  if (signal instanceof Stop) return signal.waiters;
   if (!waitersBySignal.has(signal)) waitersBySignal.set(signal, new Waiters(signal));
   return waitersBySignal.get(signal)!;
 }
@@ -72,25 +85,54 @@ function waitersOf(signal: AbortSignal): Waiters {
  */
 const stepsMin = 5;
 
-/**
- * Resolves as `value` does, or with `other` after `ms` milliseconds in which the process could have
- * received the value. By default the timer does not keep the process alive.
- */
-export function orAfter<T, U>(
+export const timedOut: unique symbol = Symbol('timed out');
+
+interface Bounds {
+  /** The wait rejects with the reason of this signal when it is aborted. */
+  readonly signal?: AbortSignal | Stop | null;
+  /** The wait gives `timedOut` after this time in which the process could have got the value. */
+  readonly ms?: number;
+  /** By default the timer does not keep the process alive. */
+  readonly keepsProcess?: boolean;
+}
+
+/** Settles as `value` does, unless a bound comes first. A later rejection counts as handled. */
+export function bounded<T>(value: Promise<T>, bounds: Bounds & { ms?: never }): Promise<T>;
+export function bounded<T>(value: Promise<T>, bounds: Bounds): Promise<T | typeof timedOut>;
+export function bounded<T>(
   value: Promise<T>,
-  ms: number,
-  other: U,
-  keepsProcess = false,
-): Promise<T | U> {
+  { signal = null, ms, keepsProcess = false }: Bounds,
+): Promise<T | typeof timedOut> {
+  if (signal === null && ms === undefined) return value;
   return new Promise((resolve, reject) => {
-    const steps = Math.max(stepsMin, Math.ceil(ms / timerMsMax));
-    let step = 0;
-    const timer = setInterval(() => {
-      if (++step < steps) return;
-      clearInterval(timer);
-      resolve(other);
-    }, ms / steps);
-    if (!keepsProcess) timer.unref();
-    value.then(resolve, reject).finally(() => clearInterval(timer));
+    const succeed = (result: T | typeof timedOut) => {
+      end();
+      resolve(result);
+    };
+    const fail = (reason: unknown) => {
+      end();
+      reject(reason);
+    };
+    const end = () => {
+      if (timer !== null) clearInterval(timer);
+      waiters?.delete(fail);
+    };
+    const waiters = signal === null ? null : waitersOf(signal).add(fail);
+    const timer = ms === undefined ? null : afterSteps(ms, () => succeed(timedOut));
+    if (!keepsProcess) timer?.unref();
+    value.then(succeed, fail);
+    if (signal?.aborted) fail(signal.reason);
   });
+}
+
+function afterSteps(ms: number, onEnd: () => void): NodeJS.Timeout {
+  const steps = Math.max(stepsMin, Math.ceil(ms / timerMsMax));
+  let step = 0;
+  return setInterval(() => ++step === steps && onEnd(), ms / steps);
+}
+
+/** Resolves as `value` does, or with `other` after `ms` milliseconds. */
+export async function orAfter<T, U>(value: Promise<T>, ms: number, other: U): Promise<T | U> {
+  const result = await bounded(value, { ms });
+  return result === timedOut ? other : result;
 }

@@ -17,7 +17,7 @@ import { TgcacheError } from '../errors.js';
 import { Keyspace } from '../keyspace.js';
 import { parseReadPosition } from '../log-position.js';
 import { refuseUnknown } from '../option-checks.js';
-import { orAborted, orAfter } from '../waiting.js';
+import { bounded, orAfter } from '../waiting.js';
 import { Lock } from './lock.js';
 import { LockChanges, Waiter } from './lock-changes.js';
 import { LockLine } from './lock-line.js';
@@ -105,7 +105,8 @@ export class Locks implements AsyncDisposable {
     const line = new LockLine(this.keyspace, name, waiter.id, this.ttlMs);
     const call = new AbortController();
     const taken = this.takeInTurn(name, line, waiter, performance.now() + waitMs, call.signal);
-    const given = this.whileWanted(name, orAborted(orAborted(taken, call.signal), signal), waitMs);
+    const wanted = bounded(bounded(taken, { signal: call.signal }), { signal });
+    const given = this.whileWanted(name, wanted, waitMs);
     const left = given
       .catch(async (reason: unknown) => {
         call.abort(reason);
@@ -203,7 +204,7 @@ export class Locks implements AsyncDisposable {
           const leftMs = endMs - performance.now();
           if (leftMs <= 0) return null;
           const ms = Math.min(this.changes.patienceMs, leftMs, Math.max(0, line.dueInMs));
-          isTurn = await orAborted(waiter.next(ms), signal);
+          isTurn = await bounded(waiter.next(ms), { signal });
           // Without a report, a read is cheaper than another attempt.
           isTurn ||= [null, waiter.id].includes((await this.read(name)).holder);
         } while (!isTurn && line.dueInMs > 0);

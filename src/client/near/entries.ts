@@ -2,7 +2,8 @@
  * The entries of a near cache, limited in number and bytes. Entries to evict are chosen as on the
  * server, by the rules of TLRU: new keys are on probation, useful keys are in the main
  * queue, evicted keys are remembered, and loops are detected. Expired keys are removed when the
- * cluster reports their expiry.
+ * cluster reports their expiry. The rules are numbered as in
+ * src/statemachine/keyspace/eviction/README.md.
  */
 import type { Entry } from './entry.js';
 import { Ghosts, hashOf } from './ghosts.js';

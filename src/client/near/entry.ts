@@ -1,9 +1,24 @@
 /** One key in a near cache, linked into the queue that decides which entry is evicted. */
 import type { LogPosition } from '../log-position.js';
 
-const noPositions: readonly LogPosition[] = [];
+const noPositions: ReadonlyMap<string, LogPosition> = new Map();
+
+interface EntryFields extends Pick<Entry, 'key' | 'value' | 'position' | 'readAtMs' | 'charge'> {
+  readonly tagPositions?: Entry['tagPositions'] | undefined;
+}
 
 export class Entry {
+  readonly key: string;
+  /** The decoded value. `undefined` means that the key is known to be absent. */
+  readonly value: unknown;
+  /** The log position at which the value was read or stored. */
+  position: LogPosition;
+  /** The time at which the read was sent. */
+  readonly readAtMs: number;
+  /** The bytes that the entry counts towards the limit. */
+  readonly charge: number;
+  /** Each tag with the log position at which it was read. */
+  readonly tagPositions: ReadonlyMap<string, LogPosition>;
   /** The number of recent uses, at most 3. */
   uses = 0;
   /**
@@ -21,24 +36,22 @@ export class Entry {
   older: Entry | null = null;
   private promise: Promise<unknown> | null = null;
 
-  constructor(
-    readonly key: string,
-    /** The decoded value. `undefined` means that the key is known to be absent. */
-    readonly value: unknown,
-    /** The log position at which the value was read or stored. */
-    public position: LogPosition,
-    /** The time at which the read was sent. */
-    readonly readAtMs: number,
-    /** The bytes that the entry counts towards the limit. */
-    readonly charge: number,
-    readonly tags: readonly string[],
-    /** The log position at which each of the tags was read. */
-    readonly tagPositions: readonly LogPosition[] = noPositions,
-  ) {}
+  constructor(fields: EntryFields) {
+    this.key = fields.key;
+    this.value = fields.value;
+    this.position = fields.position;
+    this.readAtMs = fields.readAtMs;
+    this.charge = fields.charge;
+    this.tagPositions = fields.tagPositions ?? noPositions;
+  }
+
+  get tags(): Iterable<string> {
+    return this.tagPositions.keys();
+  }
 
   /** All positions on which the value depends. They differ only with shards. */
   get positions(): readonly LogPosition[] {
-    return [this.position, ...this.tagPositions];
+    return [this.position, ...this.tagPositions.values()];
   }
 
   /**

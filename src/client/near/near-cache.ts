@@ -3,20 +3,21 @@
  * application, never older than `maxStaleness`. near-store.ts decides which values are kept and
  * valid.
  */
+
 import { EventEmitter } from 'node:events';
 import type { Driver } from '../driver/driver.js';
 import { driverOf, type RedisClient } from '../driver/driver-of.js';
 import { TgcacheError } from '../errors.js';
 import { notifySafely } from '../listeners.js';
 import { checkName } from '../names.js';
-import { orAfter } from '../waiting.js';
+import { bounded } from '../waiting.js';
 import { type EntryOptions, parseEntryOptions, storedMsFor, Writes } from '../writes.js';
-import { type BatchLoader, BatchSource } from './batch-source.js';
 import type { Entry } from './entry.js';
-import { isAnswer } from './load.js';
-import { type Loader, type Source, singleSource } from './loader-calls.js';
-import { Loads } from './loads.js';
-import { checksPerMaxStaleness, NearStore } from './near-store.js';
+import { type BatchLoader, BatchSource } from './loads/batch-source.js';
+import { isAnswer } from './loads/load.js';
+import { type Loader, type Source, singleSource } from './loads/loader-calls.js';
+import { Loads } from './loads/loads.js';
+import { NearStore } from './near-store.js';
 import {
   type CacheSettings,
   type LoadOptions,
@@ -25,6 +26,7 @@ import {
   parseCacheOptions,
   parseLoadOptions,
 } from './options.js';
+import { checksPerMaxStaleness } from './reachability.js';
 import { type Change, Updates } from './updates.js';
 
 /** Counters since the cache was created, and its present state. */
@@ -343,7 +345,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     clearInterval(this.checkTimer);
     this.closedBy = new TgcacheError('CLOSED', 'the cache was closed');
     const lastWork = Promise.all([this.loads.close(this.closedBy), this.writes.order.ended()]);
-    await this.store.close(orAfter(lastWork, closeMsMax, null, true));
+    await this.store.close(bounded(lastWork, { ms: closeMsMax, keepsProcess: true }));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -352,7 +354,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
 
   private async readThrough(key: string): Promise<T | undefined> {
     this.checkOpen();
-    if (this.settings.whenDisconnected === 'fail' && this.store.isLost) {
+    if (this.settings.whenDisconnected === 'fail' && this.store.reachability.isLost) {
       throw new TgcacheError(
         'UNREACHABLE',
         'the cluster is unreachable, and cached values may be outdated',
@@ -398,7 +400,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
    */
   private staleWhileDisconnected(key: string): Entry | null {
     const { whenDisconnected } = this.settings;
-    if (typeof whenDisconnected !== 'number' || !this.store.isLost) return null;
+    if (typeof whenDisconnected !== 'number' || !this.store.reachability.isLost) return null;
     const old = this.store.any(key);
     if (old === null || old.ageMs > whenDisconnected) return null;
     this.counts.stale++;
@@ -430,9 +432,9 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
    * so this has to be checked regularly.
    */
   private check(): void {
-    this.store.check();
+    this.store.reachability.check();
     const { connected } = this.stats;
-    if (connected === this.isConnected || (!connected && !this.store.isLost)) return;
+    if (connected === this.isConnected || (!connected && !this.store.reachability.isLost)) return;
     this.isConnected = connected;
     notifySafely(() => this.emit(connected ? 'connected' : 'disconnected'));
   }

@@ -33,6 +33,7 @@ import { noTags, parseStored, type Versions, withTags } from '../tagged.js';
 import { Entries } from './entries.js';
 import { Entry } from './entry.js';
 import { OwnWrites } from './own-writes.js';
+import { Reachability } from './reachability.js';
 import { type Answer, Reads } from './reads.js';
 import { TagIndex } from './tag-index.js';
 import { Touches } from './touches.js';
@@ -108,9 +109,6 @@ const shares = { idle: 0.2, silence: 0.3, rest: 0.01 };
  */
 const feedPaceMsMax = 10_000;
 
-/** How often the feed is checked within `maxStaleness`. */
-export const checksPerMaxStaleness = 4;
-
 export class NearStore<T> implements FeedsUser {
   readonly keyspace: Keyspace;
   readonly tags: TagVersions;
@@ -124,9 +122,7 @@ export class NearStore<T> implements FeedsUser {
   private readonly entries: Entries;
   private readonly feeds: ShardFeeds;
   readonly maxStalenessMs: number;
-  /** The number of consecutive checks in which the feed has proven nothing new. */
-  private silentChecks = 0;
-  private checkedProofMs = Number.NEGATIVE_INFINITY;
+  readonly reachability: Reachability;
   private readonly errors: ErrorReporter;
   /**
    * The clock, looked up once. Access to the global `performance` calls a getter, which takes half
@@ -155,6 +151,7 @@ export class NearStore<T> implements FeedsUser {
     this.sender = new CommandSender(driver, nodes);
     const feed = { driver, nodes, stream, from: '$', delaysFills: true, ...times } as const;
     this.feeds = new ShardFeeds(feed, this.sender.directory, this);
+    this.reachability = new Reachability(this.feeds, maxStalenessMs, this.onError);
     this.keyspace = new Keyspace(this.sender, fullPrefix);
     this.tags = new TagVersions(this.keyspace);
     this.reads = new Reads(this.keyspace);
@@ -180,25 +177,6 @@ export class NearStore<T> implements FeedsUser {
    */
   get stalenessMs(): number {
     return elapsedMs() - this.feeds.provenAtMs;
-  }
-
-  /**
-   * Checks whether the feed has proven something new since the last check. Call it
-   * `checksPerMaxStaleness` times within `maxStaleness`.
-   */
-  check(): void {
-    const { provenAtMs } = this.feeds;
-    this.silentChecks = provenAtMs === this.checkedProofMs ? this.silentChecks + 1 : 0;
-    this.checkedProofMs = provenAtMs;
-  }
-
-  /**
-   * True if the feed is down: the cache had time to hear from the cluster, but does not know
-   * whether its values have changed. Checks are counted, because in a process that was busy all
-   * values are too old until it reads the answers that arrived meanwhile.
-   */
-  get isLost(): boolean {
-    return this.silentChecks > checksPerMaxStaleness && this.stalenessMs > this.maxStalenessMs;
   }
 
   /** Forgets all values at once. Commands can be sent until `lastWork` resolves. */
@@ -329,7 +307,7 @@ export class NearStore<T> implements FeedsUser {
     // The write has succeeded even if the codec cannot read it. The next read reports that.
     const { value, unreadable } = this.tryDecode(key, bytes);
     const charge = this.chargeOf(key, value, withTags(bytes, noTags));
-    const entry = new Entry(key, value, logStart, own.sentAtMs, charge, []);
+    const entry = new Entry({ key, value, position: logStart, readAtMs: own.sentAtMs, charge });
     entry.dueMs = own.sentAtMs + (ttlMs ?? Number.POSITIVE_INFINITY);
     if (unreadable === null && this.own.done(own, entry)) this.entries.put(entry);
     else this.own.forget(key);
@@ -415,13 +393,15 @@ export class NearStore<T> implements FeedsUser {
     const tags = [...versions.keys()];
     const needed = [...tags.map(tagKey), ...(isMissing ? [loadKey(key), missKey(key)] : [])];
     if (needed.some((each) => watch.hasChanged(each, answer.positionOf(each)))) return false;
-    const ofTags =
-      tags.length === 0 ? undefined : tags.map((tag) => answer.positionOf(tagKey(tag)));
+    const ofTags = tags.map((tag) => answer.positionOf(tagKey(tag)));
+    const tagPositions =
+      tags.length === 0 ? undefined : new Map(tags.map((tag, at) => [tag, ofTags[at]!]));
     const before = this.entries.get(key);
-    if (this.isUnfollowed(position) || ofTags?.some(this.isUnfollowed)) return false;
+    if (this.isUnfollowed(position) || ofTags.some(this.isUnfollowed)) return false;
     if (before !== undefined && isAfter(before.position, position)) return true;
     const charge = this.chargeOf(key, value, raw);
-    const entry = new Entry(key, value, position, answer.sentAtMs, charge, tags, ofTags);
+    const readAtMs = answer.sentAtMs;
+    const entry = new Entry({ key, value, position, readAtMs, charge, tagPositions });
     entry.dueMs = kept.dueMs;
     entry.isMissing = isMissing;
     if (!this.entries.put(entry)) return false;
@@ -520,7 +500,7 @@ export class NearStore<T> implements FeedsUser {
     // A version is set only where there was none, often by this process.
     if (event !== 'set') this.tags.forget(tag);
     for (const entry of this.tagged.with(tag)) {
-      this.removeIfOlder(entry, position, entry.tagPositions[entry.tags.indexOf(tag)]);
+      this.removeIfOlder(entry, position, entry.tagPositions.get(tag));
     }
   }
 

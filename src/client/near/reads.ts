@@ -33,7 +33,7 @@ export class Reads {
   async read(keys: readonly string[]): Promise<Answer> {
     // An invalid name must not make the reads of others fail.
     for (const key of keys) checkName(key, 'key');
-    // Neither must a shard that is down.
+    // With shards each key has its own batch, so that a shard that is down delays no other reads.
     const name = this.keyspace.directory.isSharded ? keys[0]! : '';
     const next = this.nextBatches.get(name);
     const batch = next && next.keys.size + keys.length <= keysMax ? next : this.startBatch();
@@ -46,7 +46,7 @@ export class Reads {
         const text = 'this server is not a node of tgcache, or of a release that is too old';
         throw new TgcacheError('UNSUPPORTED', text, error);
       }
-      // Neither must a key that the user has no permission to read.
+      // The user may lack the permission only for a key of another caller, so these are read alone.
       if (!isRefused(error) || batch.keys.size <= keys.length) throw error;
       const alone = this.startBatch();
       for (const key of keys) alone.add(key);

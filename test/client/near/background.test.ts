@@ -1,7 +1,7 @@
 /** The option `backgroundStore`. */
 import { beforeEach, expect, it } from 'vitest';
 import { codecs, type NearCache, nearCache } from '../../../src/client/index.js';
-import { fillQueueLimits } from '../../../src/client/near/fill-queue.js';
+import { fillQueueLimits } from '../../../src/client/near/fills/fill-queue.js';
 import { itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { now, pass, startNode } from '../../harness/scenario/index.js';

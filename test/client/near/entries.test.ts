@@ -6,7 +6,8 @@ import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { itLong } from '../../harness/quick.js';
 
 const place = { index: 1, nth: 1 };
-const entryOf = (key: string, charge = 100) => new Entry(key, key, place, 0, charge, []);
+const entryOf = (key: string, charge = 100) =>
+  new Entry({ key, value: key, position: place, readAtMs: 0, charge });
 
 /** So many of the keys were held when they were read. */
 function hitsOf(entriesMax: number, keys: Iterable<string>): number {

@@ -1,10 +1,10 @@
 /** The seeded check of caching finds bugs against each of its rules. */
 import { expect, it, onTestFinished } from 'vitest';
-import { BatchSource } from '../../../../src/client/near/batch-source.js';
-import { Fill } from '../../../../src/client/near/fill.js';
-import { FillQueue } from '../../../../src/client/near/fill-queue.js';
-import { Lease } from '../../../../src/client/near/lease.js';
-import { Loads } from '../../../../src/client/near/loads.js';
+import { FillQueue } from '../../../../src/client/near/fills/fill-queue.js';
+import { GuardedFill } from '../../../../src/client/near/fills/guarded-fill.js';
+import { Lease } from '../../../../src/client/near/fills/lease.js';
+import { BatchSource } from '../../../../src/client/near/loads/batch-source.js';
+import { Loads } from '../../../../src/client/near/loads/loads.js';
 import { NearStore } from '../../../../src/client/near/near-store.js';
 import { TagVersions } from '../../../../src/client/tag-versions.js';
 import { WriteOrder } from '../../../../src/client/write-order.js';
@@ -28,7 +28,7 @@ const withArgument = (at: number, change: (given: Inside) => unknown) => (origin
 const bugs: readonly (readonly [rule: number, name: string, Plant])[] = [
   [1, 'the deletion of an absent key does not count', replace(Keyspace, 'invalidate', doNothing)],
   [1, 'a fence does nothing', replace(RemovalHistory, 'fence', doNothing)],
-  [1, 'each load is confirmed', replace(Fill, 'confirm', () => async () => true)],
+  [1, 'each load is confirmed', replace(GuardedFill, 'confirm', () => async () => true)],
   [
     2,
     'signals are ignored',

@@ -4,35 +4,20 @@
  * the value is then not stored.
  */
 import { randomBytes } from 'node:crypto';
-import type { Reply } from '../driver/driver.js';
-import type { Keyspace } from '../keyspace.js';
-import { loadKey, noValueMarker } from '../library-keys.js';
-import { Script } from '../script.js';
+import type { Reply } from '../../driver/driver.js';
+import type { Keyspace } from '../../keyspace.js';
+import { loadKey, noValueMarker } from '../../library-keys.js';
 
 /**
- * TTL of a lease in ms. If a process ends while it loads, others that share its load wait at most
- * this long. If none waits, there is more time: a value is not stored after its lease has expired,
- * and thousands of loads at once take a while.
+ * The TTL in ms of a lease for which no process waits. It is long, because a value is not stored
+ * after its lease has expired, and thousands of loads at once take a while.
  */
-const leaseMs = { shared: 5000, own: 60_000 };
+const leaseMsDefault = 60_000;
 /** A lease is renewed this many times within its TTL. */
 const renewalsPerTtl = 3;
 
-/**
- * Stores a loaded value if the lease still exists, and the key is as it was read. KEYS are the keys
- * of the value and of the lease. ARGV are the lease, the value, its TTL in ms or 0, and the old
- * value if there was one.
- */
-const storeScript = new Script(`
-if redis.call('GET', KEYS[2]) ~= ARGV[1] then return 0 end
-if redis.call('GET', KEYS[1]) ~= (ARGV[4] or false) then return 0 end
-if ARGV[3] == '0' then redis.call('SET', KEYS[1], ARGV[2])
-else redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3]) end
-return 1`);
-
 export class Lease {
   readonly token = randomBytes(9).toString('base64url');
-  private readonly ttlMs: number;
   /** The last attempt to take it. Null if the cluster certainly does not have this token. */
   private attempt: Promise<unknown> | null = null;
   private releasing: Promise<unknown> = Promise.resolve();
@@ -41,10 +26,8 @@ export class Lease {
   constructor(
     private readonly keyspace: Keyspace,
     private readonly key: string,
-    isClusterWide: boolean,
-  ) {
-    this.ttlMs = isClusterWide ? leaseMs.shared : leaseMs.own;
-  }
+    private readonly ttlMs = leaseMsDefault,
+  ) {}
 
   private get fullKey(): string {
     return this.keyspace.fullKey(loadKey(this.key));
@@ -72,12 +55,6 @@ export class Lease {
     const end = () => this.keyspace.write(['DELEX', this.fullKey, 'IFEQ', this.token]);
     if (attempt !== null) this.releasing = attempt.then(end, end);
     return this.releasing;
-  }
-
-  /** Stores a value without a guarded fill, in place of `old`, which is null if there was none. */
-  store(holder: string, value: Buffer, ttlMs: number | null, old: Buffer | null): Promise<Reply> {
-    const args = [holder, value, String(ttlMs ?? 0), ...(old === null ? [] : [old])];
-    return storeScript.run(this.keyspace, [this.key, loadKey(this.key)], args);
   }
 
   private set(token: string, condition: readonly string[]): Promise<Reply> {

@@ -3,15 +3,15 @@
  * long it waits, and when it gets a stale value. A call takes nothing from a load that was last
  * confirmed more than `maxStaleness` before the call began.
  */
-import { elapsedMs } from '../clock.js';
-import { checkName } from '../names.js';
-import { orAborted, orAfter } from '../waiting.js';
-import type { Entry } from './entry.js';
-import { FillQueue } from './fill-queue.js';
-import { isAnswer, Load, type LoadParts, tickMs } from './load.js';
-import { isLoadTimeout, loadTimeout, type Source } from './loader-calls.js';
-import type { LoadSettings } from './options.js';
-import { Patience } from './patience.js';
+import { elapsedMs } from '../../clock.js';
+import { checkName } from '../../names.js';
+import { bounded, timedOut } from '../../waiting.js';
+import type { Entry } from '../entry.js';
+import { FillQueue } from '../fills/fill-queue.js';
+import type { LoadSettings } from '../options.js';
+import { clusterFlight, processFlight } from './cluster-flight.js';
+import { type Call, Load, type LoadParts, outdated, tickMs } from './load.js';
+import type { Source } from './loader-calls.js';
 
 export interface LoadsParts<T> extends Pick<LoadParts<T>, 'store' | 'encode'> {
   readonly onStale: () => void;
@@ -24,20 +24,6 @@ const failurePauseMs = 1000;
 /** Maximum number of keys for which that is remembered. */
 const failuresMax = 10_000;
 
-const timedOut = Symbol('timed out');
-
-interface Call<T> {
-  readonly key: string;
-  readonly source: Source<T>;
-  readonly settings: LoadSettings;
-  /** The result must include all invalidations that were acknowledged by this time. */
-  readonly sinceMs: number;
-  /** True for the part of a call that continues in the background, as there is a stale value. */
-  readonly isRefresh: boolean;
-  /** When `hardTimeout` ends. Null until the call waits for a loader. */
-  dueMs: number | null;
-}
-
 export class Loads<T> {
   private readonly loadParts: LoadParts<T>;
   /** The newest load of each key. Older ones continue only for the callers that they have. */
@@ -49,10 +35,8 @@ export class Loads<T> {
   private closedBy: Error | null = null;
 
   constructor(private readonly parts: LoadsParts<T>) {
-    const patience = new Patience(parts.store);
     this.loadParts = {
       ...parts,
-      patience,
       queue: this.queue,
       hasJustFailed: (key) => this.hasJustFailed(key),
     };
@@ -80,7 +64,7 @@ export class Loads<T> {
 
   /** Call before a read. It must follow the fill of a value that callers already have. */
   storeNow(key: string): void {
-    if (this.newest.get(key)?.isInBackground) this.queue.flush();
+    if (this.newest.get(key)?.isQueued) this.queue.flush();
   }
 
   /** Ends all loads. Resolves when queued fills are stored and leases are released. */
@@ -91,12 +75,14 @@ export class Loads<T> {
     return Promise.all([this.queue.ended(), ...Array.from(this.all, ({ released }) => released)]);
   }
 
-  private loadFor({ key, source, settings }: Call<T>): Load<T> {
+  private loadFor(call: Call<T>): Load<T> {
+    const { key, settings } = call;
     if (this.closedBy !== null) throw this.closedBy;
     const running = this.newest.get(key);
     if (running?.takesCaller(settings)) return running;
     this.storeNow(key);
-    const load = new Load(this.loadParts, key, source, settings);
+    const flight = settings.isClusterWide ? clusterFlight : processFlight;
+    const load = new Load(this.loadParts, call, flight);
     this.ticker ??= setInterval(() => this.tick(), tickMs).unref();
     this.newest.set(key, load);
     this.all.add(load);
@@ -120,54 +106,11 @@ export class Loads<T> {
 
   /** Waits for a load, and for another one if that turns out to be too old for this call. */
   private async follow(call: Call<T>, first: Load<T>): Promise<T | undefined> {
-    const { settings, sinceMs, isRefresh } = call;
-    const signal = isRefresh ? null : settings.signal;
     for (let load = first; ; load = this.loadFor(call)) {
-      load.enter();
-      load.isRefresh ||= isRefresh;
-      let timeout: unknown;
-      try {
-        await orAborted(load.read.reached, signal);
-        if (load.provenAtMs >= sinceMs || (await orAborted(load.confirmSince(sinceMs), signal))) {
-          // A stale value must not follow the new one.
-          const found = load.isInBackground ? null : load.found;
-          if (!isRefresh && found?.value !== undefined && load.provenAtMs >= sinceMs) {
-            if (isAnswer(found, settings)) return found.value;
-            // A load without `staleFor` has not asked how old the value is.
-            if (!Number.isNaN(found.dueMs)) return await this.newOrOld(call, found.value, load);
-          }
-          const value = await orAborted(this.resultInTime(call, load), signal);
-          const isUnwantedMiss = settings.missMs === null && load.found?.isMissing === true;
-          if (load.provenAtMs >= sinceMs && !isUnwantedMiss) return value;
-        }
-        this.retire(call.key, load);
-      } catch (error) {
-        if (isLoadTimeout(error)) timeout = error;
-        throw error;
-      } finally {
-        load.leave(timeout);
-      }
+      const outcome = await load.outcomeFor(call, (old) => this.newOrOld(call, old, load));
+      if (outcome !== outdated) return outcome;
+      this.retire(call.key, load);
     }
-  }
-
-  /** A call for which the result is too old waits for the fill, which its next read finds. */
-  private resultOf({ settings, sinceMs }: Call<T>, load: Load<T>): Promise<T | undefined> {
-    if (!settings.storesInBackground) return load.result;
-    return load.answered.reached.then(() =>
-      load.isInBackground && load.provenAtMs >= sinceMs ? load.loaded!.value : load.result,
-    );
-  }
-
-  private async resultInTime(call: Call<T>, load: Load<T>): Promise<T | undefined> {
-    const { hardTimeoutMs } = call.settings;
-    if (hardTimeoutMs === null) return this.resultOf(call, load);
-    await load.begun.reached;
-    call.dueMs ??= elapsedMs() + hardTimeoutMs;
-    const leftMs = Math.max(1, Math.ceil(call.dueMs - elapsedMs()));
-    const value = await orAfter(this.resultOf(call, load), leftMs, timedOut);
-    if (value !== timedOut) return value;
-    if (load.loaded !== null) return load.loaded.value;
-    throw loadTimeout(call.key, hardTimeoutMs);
   }
 
   /**
@@ -179,7 +122,7 @@ export class Loads<T> {
     const { timeoutMs, signal } = call.settings;
     const load = this.hasJustFailed(call.key) ? null : (known ?? this.loadFor(call));
     if (load !== null && timeoutMs > 0) {
-      const value = await orAborted(orAfter(this.refresh(call, load), timeoutMs, timedOut), signal);
+      const value = await bounded(this.refresh(call, load), { ms: timeoutMs, signal });
       if (value !== timedOut) return value;
     } else if (load?.isRefresh === false) void this.refresh(call, load);
     this.parts.onStale();

@@ -1,6 +1,6 @@
 /** Calls the loaders of the application, and counts their time and errors. */
-import { TgcacheError } from '../errors.js';
-import type { Stop } from './stop.js';
+import { TgcacheError } from '../../errors.js';
+import { bounded, type Stop } from '../../waiting.js';
 
 /**
  * A function that loads the value of a key. Its signal is aborted when no caller waits any more.
@@ -43,9 +43,9 @@ export async function callLoader<T>(
   counts.loads++;
   try {
     // A loader that ignores the signal would otherwise keep its lease forever.
-    return await stop.race(Promise.resolve(loader(stop.signal)));
+    return await bounded(Promise.resolve(loader(stop.signal)), { signal: stop });
   } catch (error) {
-    if (!stop.isStopped || isLoadTimeout(stop.reason)) counts.loadErrors++;
+    if (!stop.aborted || isLoadTimeout(stop.reason)) counts.loadErrors++;
     throw error;
   } finally {
     counts.loadMs += performance.now() - beganMs;

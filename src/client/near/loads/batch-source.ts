@@ -3,8 +3,9 @@
  * until each of them has read its key, but never for another loader, which may be waiting for this
  * one. A key that the other loader then fails to deliver gets a further call.
  */
+
+import { Stop } from '../../waiting.js';
 import { callLoader, type LoaderCounts, type Source } from './loader-calls.js';
-import { Stop } from './stop.js';
 
 /**
  * A function that loads the values of several keys. It leaves out those that have none. Its signal
@@ -54,7 +55,7 @@ export class BatchSource<T> implements Source<T> {
     return new Promise((resolve, reject) => {
       const request = { key, onCall, resolve, reject };
       batch.requests.add(request);
-      stop.onStop((reason) => {
+      stop.waiters.add((reason) => {
         reject(reason);
         const wasLast = batch.requests.delete(request) && batch.requests.size === 0;
         if (wasLast) batch.stop?.stop(reason);

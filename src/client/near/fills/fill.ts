@@ -1,0 +1,24 @@
+/**
+ * The commands that store the result of a loader, unless its key was invalidated since it was read.
+ * lookup.ts chooses between guarded-fill.ts and leased-fill.ts.
+ */
+
+export interface FillValue<T> {
+  /** The value as the codec decodes it. */
+  readonly value: T;
+  readonly bytes: Buffer;
+  /** The TTL in the cluster, or null for no expiry. */
+  readonly ttlMs: number | null;
+}
+
+/** The methods that write return false if the cluster has refused. */
+export interface Fill<T> {
+  /** Returns true if nothing has invalidated the read so far. */
+  confirm(): Promise<boolean>;
+  /** Stores a value, and caches it if the cluster has certainly accepted it. */
+  storeValue(value: FillValue<T>): Promise<boolean>;
+  /** Deletes the value that was read, which has these bytes. */
+  deleteValue(raw: Buffer): Promise<boolean>;
+  /** Stores the note that there is nothing to load. */
+  storeMiss(ttlMs: number): Promise<boolean>;
+}

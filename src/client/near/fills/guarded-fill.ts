@@ -1,0 +1,92 @@
+/**
+ * A fill that the cluster accepts only if the key is unchanged since the log position of its read,
+ * and its guard and tags still have the same values.
+ */
+import { elapsedMs } from '../../clock.js';
+import { loadKey } from '../../library-keys.js';
+import { parseReadPosition } from '../../log-position.js';
+import { slotOf } from '../../shards/hash-slots.js';
+import { withTags } from '../../tagged.js';
+import { expiryArguments } from '../../writes.js';
+import type { Fill, FillValue } from './fill.js';
+import type { KeyRead } from './key-read.js';
+import { writeMissNote } from './miss-note.js';
+
+export class GuardedFill<T> implements Fill<T> {
+  /** The position of the read, or of the last one that has confirmed it. */
+  private position: string;
+  /** The same for the note that there is nothing to load. Null if none can be stored. */
+  private notePosition: string | null;
+
+  constructor(
+    private readonly read: KeyRead<T>,
+    mayStoreMiss: boolean,
+  ) {
+    this.position = read.found.answer.positionTextOf(read.target.key);
+    this.notePosition = mayStoreMiss ? this.position : null;
+  }
+
+  /** It also renews the positions, because the cluster refuses old ones. */
+  async confirm(): Promise<boolean> {
+    const { key } = this.read.target;
+    const [isSame, position, notePosition] = await Promise.all([
+      this.read.isSame(),
+      this.renew(key, this.position),
+      this.notePosition === null ? null : this.renew(loadKey(key), this.notePosition),
+    ]);
+    if (position === null) return false;
+    this.position = position;
+    this.notePosition = notePosition;
+    return isSame;
+  }
+
+  async storeValue({ value, bytes, ttlMs }: FillValue<T>): Promise<boolean> {
+    const { versions, found, watch, target } = this.read;
+    const { store, key } = target;
+    const raw = withTags(bytes, versions);
+    const dueMs = elapsedMs() + (ttlMs ?? Number.POSITIVE_INFINITY);
+    const options = [...expiryArguments(ttlMs), ...this.condition(this.position), 'WITHPOSITION'];
+    const reply = await store.keyspace.write(['SET', store.keyspace.fullKey(key), raw, ...options]);
+    if (reply === null) return false;
+    const { answer } = found;
+    const { index, nth } = parseReadPosition(String(reply)).position;
+    const position = { index, nth, shard: answer.positionOf(key).shard };
+    store.filled(key, { value, raw, versions, dueMs, isMissing: false, answer, position }, watch);
+    return true;
+  }
+
+  async deleteValue(): Promise<boolean> {
+    const { store, key } = this.read.target;
+    const { write, fullKey } = store.keyspace;
+    return Number(await write(['DELEX', fullKey(key), 'IFUNCHANGED', this.position])) === 1;
+  }
+
+  async storeMiss(ttlMs: number): Promise<boolean> {
+    if (this.notePosition === null) return false;
+    const condition = this.condition(this.notePosition);
+    // As a guarded fill, the write of the tags wakes no other process.
+    return writeMissNote(this.read, ttlMs, { ofNote: condition, ofTags: condition });
+  }
+
+  /**
+   * A tag in another shard cannot be a guard. The value then names an old version, and is invalid.
+   */
+  private condition(position: string): readonly string[] {
+    const { read } = this;
+    const { fullKey, directory } = read.target.store.keyspace;
+    const ownerOf = (key: string) => directory.ownerOf(slotOf(fullKey(key)));
+    const guard = (key: string) => ['GUARD', fullKey(key), read.tokenOf(key)];
+    const args = ['IFUNCHANGED', position, ...guard(read.guardKey)];
+    for (const key of read.tagKeys) {
+      if (!directory.isSharded || ownerOf(key) === ownerOf(read.target.key))
+        args.push(...guard(key));
+    }
+    return args;
+  }
+
+  private async renew(key: string, position: string): Promise<string | null> {
+    const { keyspace } = this.read.target.store;
+    const reply = await keyspace.read(['TGCACHE', 'UNCHANGED', keyspace.fullKey(key), position]);
+    return reply === null ? null : String(reply);
+  }
+}

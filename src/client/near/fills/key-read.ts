@@ -1,0 +1,106 @@
+/**
+ * One read of a key together with all that its fill depends on: the versions of its tags, and its
+ * guard. The guard is one key for all loads under the prefix, or else the lease of the load.
+ */
+import assert from 'node:assert';
+import { isVersionKey, tagKey } from '../../library-keys.js';
+import type { Versions } from '../../tagged.js';
+import type { NearStore, ReadValue } from '../near-store.js';
+import type { LoadSettings } from '../options.js';
+import type { Watch } from '../watches.js';
+
+/** While a load runs, the versions that it needs have at least this TTL in ms. */
+const versionMsMin = 30_000;
+
+/** The key that a load is for. */
+export interface Target<T> {
+  readonly store: NearStore<T>;
+  readonly key: string;
+  readonly settings: LoadSettings;
+}
+
+export class KeyRead<T> {
+  /** The value that was read may have other tags than this load. Each of them outdates the read. */
+  readonly tagKeys: readonly string[];
+  /** The keys of the versions that the fill names. */
+  private readonly versionKeys: readonly string[];
+
+  constructor(
+    readonly target: Target<T>,
+    readonly watch: Watch,
+    readonly found: ReadValue<T>,
+    readonly guardKey: string,
+  ) {
+    const { tags } = target.settings;
+    const ofTags = tags.map(tagKey);
+    this.versionKeys = isVersionKey(guardKey) ? [guardKey, ...ofTags] : ofTags;
+    this.tagKeys =
+      found.versions.size === 0
+        ? ofTags
+        : Array.from(new Set([...tags, ...found.versions.keys()]), tagKey);
+  }
+
+  /** True if the feed has reported a change that outdates the read. */
+  get hasChanged(): boolean {
+    const hasChanged = (key: string) => this.hasKeyChanged(key);
+    const { target, versionKeys, tagKeys } = this;
+    return hasChanged(target.key) || versionKeys.some(hasChanged) || tagKeys.some(hasChanged);
+  }
+
+  hasKeyChanged(key: string): boolean {
+    return this.watch.hasChanged(key, this.found.answer.positionOf(key));
+  }
+
+  /** Returns the value that a key of the library had, or null if it was absent. */
+  textOf(key: string): string | null {
+    return this.found.answer.value(key)?.toString() ?? null;
+  }
+
+  /** Returns the value of a version or lease that a ticket depends on. */
+  tokenOf(key: string): string {
+    const text = this.textOf(key);
+    assert(text !== null, 'a ticket is given only when its versions and its lease exist');
+    return text;
+  }
+
+  /** The versions of the tags with which the result is stored. */
+  get versions(): Versions {
+    return new Map(this.target.settings.tags.map((tag) => [tag, this.tokenOf(tagKey(tag))]));
+  }
+
+  /** True if a version must be created. It must exist before the loader is called. */
+  get lacksVersions(): boolean {
+    return this.versionKeys.some((key) => this.textOf(key) === null);
+  }
+
+  createVersions(): Promise<unknown> {
+    const { tags } = this.target.store;
+    const absent = this.versionKeys.filter((key) => this.textOf(key) === null);
+    return Promise.all(absent.map((key) => tags.create(key, this.versionMs)));
+  }
+
+  /** Keeps the versions from expiring during the load. It rarely sends a command. */
+  extendVersions(): void {
+    const { tags, onError } = this.target.store;
+    for (const key of this.versionKeys) {
+      tags.extend(key, this.tokenOf(key), this.versionMs).catch(onError);
+    }
+  }
+
+  /** Reads the guard, the tags and these keys again. Returns true if all have the same values. */
+  async isSame(others: readonly string[] = []): Promise<boolean> {
+    const keys = [this.guardKey, ...this.tagKeys, ...others];
+    const answer = await this.target.store.reads.read(keys);
+    return keys.every((key) => areEqual(answer.value(key), this.found.answer.value(key)));
+  }
+
+  /** A TTL that depends on the value, or has no end, is given to the tags when it is stored. */
+  private get versionMs(): number {
+    const { ttl, staleMs } = this.target.settings;
+    return Math.max(versionMsMin, typeof ttl === 'number' ? ttl + staleMs : 0);
+  }
+}
+
+function areEqual(one: Buffer | null, other: Buffer | null): boolean {
+  return one === null || other === null ? one === other : one.equals(other);
+}

@@ -1,0 +1,69 @@
+/**
+ * The protocol of release 0.8.0: a load holds a lease, the library ends that lease with each
+ * invalidation, and the result is stored only while it exists. It serves clusters and users without
+ * guarded fills, and fleets in which that release still runs.
+ */
+import { loadKey } from '../../library-keys.js';
+import { Script } from '../../script.js';
+import { withTags } from '../../tagged.js';
+import type { Fill, FillValue } from './fill.js';
+import type { KeyRead } from './key-read.js';
+import type { Lease } from './lease.js';
+import { writeMissNote } from './miss-note.js';
+
+/**
+ * Stores a loaded value if the lease still exists, and the key is as it was read. KEYS are the keys
+ * of the value and of the lease. ARGV are the lease, the value, its TTL in ms or 0, and the old
+ * value if there was one.
+ */
+const storeScript = new Script(`
+if redis.call('GET', KEYS[2]) ~= ARGV[1] then return 0 end
+if redis.call('GET', KEYS[1]) ~= (ARGV[4] or false) then return 0 end
+if ARGV[3] == '0' then redis.call('SET', KEYS[1], ARGV[2])
+else redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3]) end
+return 1`);
+
+export class LeasedFill<T> implements Fill<T> {
+  constructor(private readonly read: KeyRead<T>) {}
+
+  confirm(): Promise<boolean> {
+    return this.read.isSame([this.read.target.key]);
+  }
+
+  async storeValue({ bytes, ttlMs }: FillValue<T>): Promise<boolean> {
+    const { found, versions, target } = this.read;
+    const { store, key, settings } = target;
+    const old = found.raw === null ? [] : [found.raw];
+    const args = [this.holder, withTags(bytes, versions), String(ttlMs ?? 0), ...old];
+    const reply = await storeScript.run(store.keyspace, [key, loadKey(key)], args);
+    // A script does not know its log position, so the value is read to cache it.
+    store.read(key, { tags: settings.tags, withExpiry: settings.staleMs > 0 }).catch(store.onError);
+    return Number(reply) === 1;
+  }
+
+  async deleteValue(raw: Buffer): Promise<boolean> {
+    const { store, key } = this.read.target;
+    const { write, fullKey } = store.keyspace;
+    return Number(await write(['DELEX', fullKey(key), 'IFEQ', raw])) === 1;
+  }
+
+  storeMiss(ttlMs: number): Promise<boolean> {
+    return writeMissNote(this.read, ttlMs, { ofNote: ['IFEQ', this.holder], ofTags: [] });
+  }
+
+  private get holder(): string {
+    return this.read.tokenOf(loadKey(this.read.target.key));
+  }
+}
+
+/** Wraps a guarded fill whose load also holds a lease. The note of a miss replaces that lease. */
+export function withLease<T>(guarded: Fill<T>, read: KeyRead<T>, lease: Lease): Fill<T> {
+  return {
+    confirm: () => guarded.confirm(),
+    // The feeds delay a guarded fill, so the end of the lease must come with it to wake waiters.
+    storeValue: async (value) =>
+      (await Promise.all([guarded.storeValue(value), lease.release()]))[0],
+    deleteValue: (raw) => guarded.deleteValue(raw),
+    storeMiss: (ttlMs) => new LeasedFill(read).storeMiss(ttlMs),
+  };
+}

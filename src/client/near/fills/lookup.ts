@@ -1,0 +1,163 @@
+/**
+ * The first half of a load. It reads a key, and gives its value or a ticket for a fill. If a
+ * version or a lease that the ticket needs is missing, it writes that and reads again.
+ */
+import { elapsedMs } from '../../clock.js';
+import { isRefused } from '../../connect/outcome.js';
+import { loadKey, noValueMarker, tagKey } from '../../library-keys.js';
+import { bounded, type Stop } from '../../waiting.js';
+import type { ReadValue } from '../near-store.js';
+import type { Watch } from '../watches.js';
+import { GuardedFill } from './guarded-fill.js';
+import { KeyRead, type Target } from './key-read.js';
+import { Lease } from './lease.js';
+import { LeasedFill, withLease } from './leased-fill.js';
+import { Ticket } from './ticket.js';
+
+/** The result is `unavailable` if the cluster has not answered, or nothing can be stored there. */
+export type LookupResult<T> =
+  | { readonly kind: 'value'; readonly value: T | undefined }
+  | { readonly kind: 'ticket'; readonly ticket: Ticket<T> }
+  | { readonly kind: 'unavailable' };
+
+export interface LookupOptions<T> {
+  /** Called after each read. Returns true if no load is needed. */
+  readonly accepts: (found: ReadValue<T>) => boolean;
+  readonly stop?: Stop;
+}
+
+/** Makes a lookup give its ticket only to the process that holds the lease. */
+export interface Exclusion<T> {
+  readonly lease: Lease;
+  /** Called while another process holds it. The key is read again afterwards. */
+  wait(read: KeyRead<T>): Promise<unknown>;
+}
+
+/** A read with the protocol that was chosen for it. */
+interface Attempt<T> {
+  readonly found: ReadValue<T>;
+  /** Null if the user may not read the keys of the library. */
+  readonly read: KeyRead<T> | null;
+  /** False if the level of the cluster or the permissions allow only leases. */
+  readonly isGuarded: boolean;
+}
+
+/** Maximum number of times that versions or the lease are written. A full cache may evict them. */
+const writesMax = 4;
+const unavailable = { kind: 'unavailable' } as const;
+
+export class Lookup<T> {
+  /** The newest read. Null before the first one, and if the cluster has not answered. */
+  found: ReadValue<T> | null = null;
+  /** `found`, and what is loaded later, include the invalidations acknowledged by this time. */
+  provenAtMs = elapsedMs();
+  private watch: Watch;
+  private lease: Lease | null = null;
+  private writes = 0;
+
+  constructor(
+    readonly target: Target<T>,
+    private readonly options: LookupOptions<T>,
+  ) {
+    this.watch = this.newWatch();
+  }
+
+  /** True if this process has written the key or one of its tags since the newest read began. */
+  get isWritten(): boolean {
+    return this.watch.isWritten;
+  }
+
+  /** Call it once. It rejects only if it is stopped. */
+  async run(exclusion: Exclusion<T> | null = null): Promise<LookupResult<T>> {
+    this.lease = exclusion?.lease ?? null;
+    for (;;) {
+      const attempt = await this.ask(() => this.read());
+      this.found = attempt?.found ?? null;
+      this.provenAtMs = attempt?.found.answer.sentAtMs ?? elapsedMs();
+      if (attempt === null) return unavailable;
+      const { found, read, isGuarded } = attempt;
+      if (this.options.accepts(found)) return { kind: 'value', value: found.value };
+      if (read === null) return unavailable;
+      const step = await this.prepare(read, exclusion);
+      this.options.stop?.throwIfStopped();
+      if (step === 'failed') return unavailable;
+      if (step === 'ready') return { kind: 'ticket', ticket: this.ticketFor(read, isGuarded) };
+      // The old value may be one that this process has invalidated meanwhile.
+      if (this.watch.isWritten) this.found = null;
+      this.watch.close();
+      this.watch = this.newWatch();
+    }
+  }
+
+  /** Ends the lookup and its ticket. Resolves when the lease is released. */
+  async close(): Promise<void> {
+    this.watch.close();
+    await this.lease?.release().catch(this.target.store.onError);
+  }
+
+  private async read(): Promise<Attempt<T>> {
+    const { target, watch } = this;
+    const { store, key, settings } = target;
+    const { keyspace } = store;
+    if (!keyspace.directory.wasAnswered) await keyspace.directory.known();
+    const common = keyspace.guardKeyOf(key);
+    const isGuarded = await keyspace.fills.isAvailableFor(keyspace.fullKey(common));
+    if (!isGuarded || settings.keepsLeases) this.lease ??= new Lease(keyspace, key);
+    const guardKey = this.lease === null ? common : loadKey(key);
+    const [tags, withExpiry] = [settings.tags, settings.staleMs > 0];
+    try {
+      const all = { tags, withExpiry, withMiss: settings.missMs !== null, libraryKeys: [guardKey] };
+      const found = await store.readWatched(key, all, watch);
+      return { found, read: new KeyRead(target, watch, found, guardKey), isGuarded };
+    } catch (error) {
+      if (!isRefused(error)) throw error;
+      const found = await store.readWatched(key, { tags, withExpiry }, watch);
+      if (found.value === undefined) store.onError(error as Error);
+      return { found, read: null, isGuarded };
+    }
+  }
+
+  /** Writes or waits for what the read lacks. */
+  private async prepare(
+    read: KeyRead<T>,
+    exclusion: Exclusion<T> | null,
+  ): Promise<'ready' | 'again' | 'failed'> {
+    const { lease } = this;
+    if (read.lacksVersions) return this.write(() => read.createVersions());
+    if (lease === null) return 'ready';
+    const holder = read.textOf(loadKey(this.target.key));
+    if (holder === null || holder === noValueMarker) {
+      return this.write(() => lease.take(holder !== null));
+    }
+    if (holder === lease.token || exclusion === null) return 'ready';
+    await exclusion.wait(read);
+    return 'again';
+  }
+
+  /** `send` returns false if another process was first, which does not count as a write. */
+  private async write(send: () => Promise<unknown>): Promise<'again' | 'failed'> {
+    const result = this.writes < writesMax ? await this.ask(send) : null;
+    if (result !== false) this.writes++;
+    return result === null ? 'failed' : 'again';
+  }
+
+  private ticketFor(read: KeyRead<T>, isGuarded: boolean): Ticket<T> {
+    const { lease } = this;
+    if (!isGuarded) return new Ticket(read, new LeasedFill(read), lease);
+    const fill = new GuardedFill(read, lease === null && this.target.settings.missMs !== null);
+    return new Ticket(read, lease === null ? fill : withLease(fill, read, lease), lease);
+  }
+
+  private ask<Result>(send: () => Promise<Result>): Promise<Result | null> {
+    const { stop = null } = this.options;
+    stop?.throwIfStopped();
+    return bounded(this.target.store.reachability.ask(send), { signal: stop });
+  }
+
+  private newWatch(): Watch {
+    const { store, key, settings } = this.target;
+    const watch = store.watches.open();
+    watch.add([key, ...settings.tags.map(tagKey)]);
+    return watch;
+  }
+}

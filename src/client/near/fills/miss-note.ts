@@ -1,0 +1,21 @@
+/** Writes the note that there is nothing to load. It has two keys: the note and its tags. */
+import { loadKey, missKey, noValueMarker } from '../../library-keys.js';
+import { withTags } from '../../tagged.js';
+import { expiryArguments } from '../../writes.js';
+import type { KeyRead } from './key-read.js';
+
+/** The conditions are arguments of SET. Returns false if that of the note does not hold. */
+export async function writeMissNote<T>(
+  { target, versions }: KeyRead<T>,
+  ttlMs: number,
+  conditions: { readonly ofNote: readonly string[]; readonly ofTags: readonly string[] },
+): Promise<boolean> {
+  const { write, fullKey } = target.store.keyspace;
+  const tags = withTags(Buffer.from(noValueMarker), versions);
+  const expiry = expiryArguments(ttlMs);
+  const [, reply] = await Promise.all([
+    write(['SET', fullKey(missKey(target.key)), tags, ...expiry, ...conditions.ofTags]),
+    write(['SET', fullKey(loadKey(target.key)), noValueMarker, ...expiry, ...conditions.ofNote]),
+  ]);
+  return reply !== null;
+}

@@ -1,0 +1,122 @@
+/**
+ * The second half of a load: the right to store a value that is loaded after a lookup has missed.
+ * Errors of the cluster are reported as events, and in a known outage nothing is sent.
+ */
+import assert from 'node:assert';
+import { elapsedMs } from '../../clock.js';
+import { codeOf } from '../../driver/driver.js';
+import { TgcacheError } from '../../errors.js';
+import { loadKey } from '../../library-keys.js';
+import type { Fill, FillValue } from './fill.js';
+import type { KeyRead } from './key-read.js';
+import type { Lease } from './lease.js';
+
+/** `refused` means that the key was invalidated. After `failed` the value may be stored or not. */
+export type FillOutcome = 'stored' | 'refused' | 'failed';
+
+export class Ticket<T> {
+  /** No invalidation was acknowledged between the read and this time. */
+  provenAtMs: number;
+  private state: 'open' | 'revoked' | 'used' = 'open';
+  private confirming: Promise<boolean> | null = null;
+
+  constructor(
+    private readonly read: KeyRead<T>,
+    private readonly protocol: Fill<T>,
+    private readonly lease: Lease | null,
+  ) {
+    const { store, key } = read.target;
+    this.provenAtMs = read.found.answer.sentAtMs;
+    lease?.keep(read.tokenOf(loadKey(key)), store.onError);
+    read.extendVersions();
+  }
+
+  /** True if other processes may be waiting for the fill. */
+  get hasLease(): boolean {
+    return this.lease !== null;
+  }
+
+  /** Returns true if the key is known to have been invalidated before the ticket was used. */
+  checkRevoked(): boolean {
+    const { read } = this;
+    if (this.state === 'open' && (read.watch.isWritten || read.hasChanged)) this.revoke();
+    return this.state === 'revoked';
+  }
+
+  /**
+   * Asks the cluster whether the ticket still holds, and advances `provenAtMs` if so. Call it about
+   * once a second during a slow load, because the cluster refuses old tickets.
+   */
+  confirm(): Promise<boolean> {
+    this.confirming ??= this.askToConfirm().finally(() => {
+      this.confirming = null;
+    });
+    return this.confirming;
+  }
+
+  fill(value: FillValue<T>): Promise<FillOutcome> {
+    const { store, key } = this.read.target;
+    return this.use(async () => {
+      store.forget(key);
+      const [isStored] = await Promise.all([
+        this.protocol.storeValue(value),
+        store.tags.extendAll(this.read.versions, value.ttlMs),
+      ]);
+      return isStored;
+    });
+  }
+
+  /** Deletes the value that was read. With `missMs` it notes that there is nothing to load. */
+  fillNothing(missMs: number | null): Promise<FillOutcome> {
+    const { read, protocol } = this;
+    const { store, key } = read.target;
+    const { raw } = read.found;
+    return this.use(async () => {
+      const [isDeleted, , isNoted] = await Promise.all([
+        raw === null || protocol.deleteValue(raw),
+        missMs === null || store.tags.extendAll(read.versions, missMs),
+        missMs === null || protocol.storeMiss(missMs),
+      ]);
+      if (raw !== null) store.forget(key);
+      return isDeleted && isNoted;
+    });
+  }
+
+  private async use(write: () => Promise<boolean>): Promise<FillOutcome> {
+    assert(this.state !== 'used', 'a ticket is good for one fill');
+    if (this.checkRevoked()) return 'refused';
+    this.state = 'used';
+    const isStored = await this.ask(write);
+    if (isStored === null) return 'failed';
+    return isStored ? 'stored' : 'refused';
+  }
+
+  private async askToConfirm(): Promise<boolean> {
+    if (this.state === 'revoked') return false;
+    const sentAtMs = elapsedMs();
+    const isCurrent = await this.ask(() => this.protocol.confirm());
+    if (isCurrent === true) {
+      this.provenAtMs = sentAtMs;
+      this.read.extendVersions();
+    } else if (isCurrent === false && this.state === 'open') this.revoke();
+    return isCurrent === true;
+  }
+
+  /** The loader continues for its callers, but no other load has to wait for it. */
+  private revoke(): void {
+    this.state = 'revoked';
+    this.lease?.release().catch(this.read.target.store.onError);
+  }
+
+  private ask(send: () => Promise<boolean>): Promise<boolean | null> {
+    const { store, key } = this.read.target;
+    const explain = (error: unknown): never => {
+      store.keyspace.fills.failed(error);
+      if (codeOf(error) !== 'WRONGTYPE') throw error;
+      const name = store.keyspace.fullKey(key);
+      const text = `${name} is not a string, so the loaded value cannot be stored there`;
+      throw new TgcacheError('UNREADABLE', text, error);
+    };
+    return store.reachability.ask(() => send().catch(explain));
+  }
+}

@@ -1,0 +1,37 @@
+/**
+ * Implements `singleFlight: 'cluster'` around the lookup of a load: one process gets the lease and
+ * with it the ticket, and the others wait for its value.
+ */
+import { loadKey } from '../../library-keys.js';
+import { bounded, type Stop } from '../../waiting.js';
+import { Lease } from '../fills/lease.js';
+import type { Lookup, LookupResult } from '../fills/lookup.js';
+
+/** The TTL of the lease in ms. If its process crashes, the others wait at most this long. */
+const leaseMs = 5000;
+/** The time after which a waiting load reads the lease by itself. Usually the feed is earlier. */
+const retryMs = 500;
+
+/** Runs a lookup. It calls `onWait` whenever it waits for the loader of another process. */
+export type Flight = <T>(
+  lookup: Lookup<T>,
+  stop: Stop,
+  onWait: () => void,
+) => Promise<LookupResult<T>>;
+
+export const processFlight: Flight = (lookup) => lookup.run();
+
+export const clusterFlight: Flight = (lookup, stop, onWait) => {
+  const { store, key } = lookup.target;
+  return lookup.run({
+    lease: new Lease(store.keyspace, key, leaseMs),
+    async wait(read) {
+      onWait();
+      if (read.hasChanged || read.hasKeyChanged(loadKey(key))) return;
+      const change = new Promise<void>((resolve) => {
+        read.watch.onChange = resolve;
+      });
+      await bounded(change, { signal: stop, ms: retryMs });
+    },
+  });
+};

@@ -1,0 +1,309 @@
+/**
+ * One load of a key, which the callers of a process share. It goes through these states:
+ *
+ * - `lookup`: it looks the key up, and ends if that gives a value.
+ * - `loading`: the loader runs. The ticket is confirmed regularly.
+ * - `queued`: with `backgroundStore`, its callers have the result, which waits for other fills.
+ * - `storing`: its callers wait for the fill, which the cluster may refuse.
+ * - `ended`: it has a result, has failed or was aborted. Its lease is released in any case.
+ *
+ * Without a ticket it calls the loader all the same, and stores nothing.
+ */
+import assert from 'node:assert';
+import { elapsedMs } from '../../clock.js';
+import { bounded, Stop, timedOut } from '../../waiting.js';
+import { storedMsFor, withJitter } from '../../writes.js';
+import type { FillQueue } from '../fills/fill-queue.js';
+import { Lookup } from '../fills/lookup.js';
+import type { Ticket } from '../fills/ticket.js';
+import type { NearStore, ReadValue } from '../near-store.js';
+import type { LoadSettings } from '../options.js';
+import type { Flight } from './cluster-flight.js';
+import { isLoadTimeout, loadTimeout, type Source } from './loader-calls.js';
+
+type State = 'lookup' | 'loading' | 'queued' | 'storing' | 'ended';
+
+const nextStates: Readonly<Record<State, readonly State[]>> = {
+  lookup: ['loading', 'ended'],
+  loading: ['queued', 'storing', 'ended'],
+  queued: ['ended'],
+  storing: ['ended'],
+  ended: [],
+};
+
+export interface LoadParts<T> {
+  readonly store: NearStore<T>;
+  readonly encode: (value: T) => Buffer;
+  readonly queue: FillQueue;
+  /** Returns true if the loader of this key has just failed, so that a stale value will do. */
+  readonly hasJustFailed: (key: string) => boolean;
+}
+
+export interface Call<T> {
+  readonly key: string;
+  readonly source: Source<T>;
+  readonly settings: LoadSettings;
+  /** The result must include all invalidations that were acknowledged by this time. */
+  readonly sinceMs: number;
+  /** True for the part of a call that continues in the background, as there is a stale value. */
+  readonly isRefresh: boolean;
+  /** When `hardTimeout` ends. Null until the call waits for a loader. */
+  dueMs: number | null;
+}
+
+/** The outcome for a call that needs a newer load. */
+export const outdated: unique symbol = Symbol('outdated');
+export const tickMs = 250;
+const ticksPerConfirmation = 4;
+
+export class Load<T> {
+  /** True once a caller has got a stale value. The load then continues for later callers. */
+  isRefresh = false;
+  /** Resolves when the load has left nothing behind in the cluster. */
+  readonly released: Promise<void>;
+  private state: State = 'lookup';
+  private readonly key: string;
+  private readonly source: Source<T>;
+  private readonly settings: LoadSettings;
+  private readonly stop = new Stop();
+  private readonly lookup: Lookup<T>;
+  private ticket: Ticket<T> | null = null;
+  /** The result as soon as it is known, which is before it is stored. */
+  private loaded: { readonly value: T | undefined } | null = null;
+  private readonly result: Promise<T | undefined>;
+  /** Resolves after the first read. */
+  private readonly read = new Milestone();
+  /** Resolves when a loader runs, here or in another process. `hardTimeout` counts from then. */
+  private readonly begun = new Milestone();
+  /** Resolves when the result is queued, or the load has ended. */
+  private readonly answered = new Milestone();
+  private callers = 0;
+  private loadingTicks = 0;
+
+  constructor(
+    private readonly parts: LoadParts<T>,
+    { key, source, settings }: Call<T>,
+    flight: Flight,
+  ) {
+    this.key = key;
+    this.source = source;
+    this.settings = settings;
+    const accepts = (found: ReadValue<T>) => {
+      this.read.reach();
+      return isAnswer(found, settings) || (found.value !== undefined && parts.hasJustFailed(key));
+    };
+    this.lookup = new Lookup({ store: parts.store, key, settings }, { accepts, stop: this.stop });
+    source.preparing?.(this);
+    this.result = this.run(flight);
+    const release = () => this.lookup.close();
+    this.released = this.result.then(release, release);
+  }
+
+  /** True if callers may have the result although it is not stored yet. */
+  get isQueued(): boolean {
+    return this.state === 'queued';
+  }
+
+  /** Returns false if a new caller needs another load, as far as this process knows. */
+  takesCaller(settings: LoadSettings): boolean {
+    if (this.isQueued && this.isUnwantedBy(settings)) return false;
+    if (this.state === 'ended' || this.stop.aborted) return false;
+    return !this.ticket?.checkRevoked() && !this.lookup.isWritten;
+  }
+
+  /**
+   * Returns the outcome of the load for one call. If it finds a stale value, `onStale` decides. The
+   * last call that leaves aborts the loader.
+   */
+  async outcomeFor(
+    call: Call<T>,
+    onStale: (old: T) => Promise<T | undefined>,
+  ): Promise<T | undefined | typeof outdated> {
+    const { settings, sinceMs, isRefresh } = call;
+    const bounds = { signal: isRefresh ? null : settings.signal };
+    this.callers++;
+    this.isRefresh ||= isRefresh;
+    let timeout: unknown;
+    try {
+      await bounded(this.read.reached, bounds);
+      if (!this.isProven(sinceMs) && !(await bounded(this.confirm(sinceMs), bounds)))
+        return outdated;
+      // A stale value must not follow the new one.
+      const isReplaced = this.answered.isReached && this.ticket !== null && this.loaded !== null;
+      const found = isReplaced ? null : this.lookup.found;
+      if (!isRefresh && found?.value !== undefined && this.isProven(sinceMs)) {
+        if (isAnswer(found, settings)) return found.value;
+        // A load without `staleFor` has not asked how old the value is.
+        if (!Number.isNaN(found.dueMs)) return await onStale(found.value);
+      }
+      const value = await bounded(this.resultInTime(call), bounds);
+      const isUnwantedMiss = settings.missMs === null && this.lookup.found?.isMissing === true;
+      return this.isProven(sinceMs) && !isUnwantedMiss ? value : outdated;
+    } catch (error) {
+      if (isLoadTimeout(error)) timeout = error;
+      throw error;
+    } finally {
+      if (--this.callers === 0 && this.loaded === null) this.abort(timeout);
+    }
+  }
+
+  abort(reason: unknown): void {
+    if (this.state !== 'ended') this.stop.stop(reason);
+  }
+
+  /** Call every `tickMs`, for all loads together, so that their confirmations share a read. */
+  tick(): void {
+    if (this.state !== 'loading') return;
+    if (++this.loadingTicks % ticksPerConfirmation === 0) void this.ticket?.confirm();
+  }
+
+  /** Returns true if the result includes all invalidations that were acknowledged by this time. */
+  private isProven(sinceMs: number): boolean {
+    return (this.ticket ?? this.lookup).provenAtMs >= sinceMs;
+  }
+
+  /** Returns false if the loader runs, and may lack an invalidation from before this time. */
+  private async confirm(sinceMs: number): Promise<boolean> {
+    while (this.state === 'loading' && !this.isProven(sinceMs)) {
+      if (this.ticket === null) return false;
+      if (!(await bounded(this.ticket.confirm(), { signal: this.stop }))) return false;
+    }
+    return true;
+  }
+
+  /** A call for which the result is too old waits for the fill, which its next read finds. */
+  private resultFor({ settings, sinceMs }: Call<T>): Promise<T | undefined> {
+    if (!settings.storesInBackground) return this.result;
+    return this.answered.reached.then(() =>
+      this.isQueued && this.isProven(sinceMs) ? this.loaded?.value : this.result,
+    );
+  }
+
+  private async resultInTime(call: Call<T>): Promise<T | undefined> {
+    const { hardTimeoutMs } = call.settings;
+    if (hardTimeoutMs === null) return this.resultFor(call);
+    await this.begun.reached;
+    call.dueMs ??= elapsedMs() + hardTimeoutMs;
+    const ms = Math.max(1, Math.ceil(call.dueMs - elapsedMs()));
+    const value = await bounded(this.resultFor(call), { ms });
+    if (value !== timedOut) return value;
+    if (this.loaded !== null) return this.loaded.value;
+    throw loadTimeout(this.key, hardTimeoutMs);
+  }
+
+  private async run(flight: Flight): Promise<T | undefined> {
+    const { key, source, stop } = this;
+    try {
+      const result = await flight(this.lookup, stop, () => {
+        source.prepared?.(this);
+        this.begin();
+      });
+      if (result.kind === 'value') {
+        this.loaded = result;
+        return result.value;
+      }
+      if (result.kind === 'ticket') this.ticket = result.ticket;
+      stop.throwIfStopped();
+      this.moveTo('loading');
+      return await this.store(await source.load(key, stop, () => this.begin()));
+    } finally {
+      this.moveTo('ended');
+    }
+  }
+
+  private moveTo(state: State): void {
+    if (!nextStates[this.state].includes(state)) {
+      assert.fail(`a load cannot go from the state ${this.state} to ${state}`);
+    }
+    if (this.state === 'lookup') this.source.prepared?.(this);
+    this.state = state;
+    this.read.reach();
+    if (state !== 'queued' && state !== 'ended') return;
+    this.begun.reach();
+    this.answered.reach();
+  }
+
+  /**
+   * Returns the value as the codec decodes it, so that the first caller gets what later ones do.
+   */
+  private async store(given: T | undefined): Promise<T | undefined> {
+    const { key, settings, parts } = this;
+    const missMs = settings.missMs === null ? null : withJitter(settings.missMs, settings.jitter);
+    if (given === undefined) {
+      this.loaded = { value: undefined };
+      await this.send(0, (ticket) => ticket.fillNothing(missMs));
+      return undefined;
+    }
+    const bytes = parts.encode(given);
+    // A value may be a view of its bytes, and callers get it before these are sent.
+    const value = parts.store.decode(key, settings.storesInBackground ? Buffer.from(bytes) : bytes);
+    const ttlMs = isMiss(given, settings) ? missMs : storedMsFor(settings, settings.staleMs, given);
+    this.loaded = { value };
+    await this.send(bytes.length, (ticket) => ticket.fill({ value, bytes, ttlMs }));
+    return value;
+  }
+
+  private send(
+    bytes: number,
+    fill: (ticket: Ticket<T>) => Promise<unknown>,
+  ): Promise<unknown> | null {
+    const { ticket, settings, stop } = this;
+    const { queue, store } = this.parts;
+    if (ticket === null) return null;
+    stop.throwIfStopped();
+    const mayWait = settings.storesInBackground && !this.isUnwantedBy(settings);
+    const queued = mayWait && !ticket.checkRevoked() ? queue.add(bytes, () => fill(ticket)) : null;
+    this.moveTo(queued === null ? 'storing' : 'queued');
+    if (queued !== null) {
+      // The near cache still has the miss, or the stale value.
+      store.forget(this.key);
+      if (ticket.hasLease) queue.flush();
+    }
+    return bounded(queued ?? fill(ticket), { signal: stop });
+  }
+
+  /** Without `missTtl`, a missing row must be looked for again, even a moment later. */
+  private isUnwantedBy({ missMs }: LoadSettings): boolean {
+    return missMs === null && this.loaded?.value === undefined;
+  }
+
+  private begin(): void {
+    const { hardTimeoutMs } = this.settings;
+    if (!this.begun.isReached && hardTimeoutMs !== null) {
+      void bounded(this.released, { ms: hardTimeoutMs }).then(() => {
+        const isLate = this.loaded === null && this.state !== 'ended';
+        if (isLate) this.abort(loadTimeout(this.key, hardTimeoutMs));
+      });
+    }
+    this.begun.reach();
+  }
+}
+
+class Milestone {
+  isReached = false;
+  private resolve!: () => void;
+  readonly reached = new Promise<void>((resolve) => {
+    this.resolve = resolve;
+  });
+
+  reach(): void {
+    this.isReached = true;
+    this.resolve();
+  }
+}
+
+/** Returns true if this is a value, or a cached miss, that need not be loaded again yet. */
+export function isAnswer(
+  { value, dueMs, isMissing }: Pick<ReadValue<unknown>, 'value' | 'dueMs' | 'isMissing'>,
+  settings: Pick<LoadSettings, 'staleMs' | 'missMs'>,
+): boolean {
+  if (value === undefined) return isMissing && settings.missMs !== null;
+  return (
+    settings.staleMs === 0 || isMiss(value, settings) || elapsedMs() < dueMs - settings.staleMs
+  );
+}
+
+/** Returns true if the value stands for a missing one and is cached for `missTtl`. */
+function isMiss(value: unknown, { missMs }: Pick<LoadSettings, 'missMs'>): boolean {
+  return value === null && missMs !== null;
+}

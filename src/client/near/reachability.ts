@@ -1,0 +1,68 @@
+/**
+ * Knows whether the cluster is reachable, and is a circuit breaker for work that can do without it.
+ * In an outage the first calls wait only a short time, and later ones do not wait at all.
+ */
+import { elapsedMs } from '../clock.js';
+import { bounded, timedOut } from '../waiting.js';
+
+/** How often `check` is called within `maxStaleness`. */
+export const checksPerMaxStaleness = 4;
+/** The interval in ms at which a waiting call decides whether it gives up. */
+const waitMs = 500;
+
+export class Reachability {
+  /** The number of consecutive checks in which the feed has proven nothing new. */
+  private silentChecks = 0;
+  private checkedProofMs = Number.NEGATIVE_INFINITY;
+  private hasGivenUp = false;
+  /** Counts the answers of the cluster. While there are any it is slow, but not unreachable. */
+  private answers = 0;
+
+  constructor(
+    private readonly feeds: { readonly provenAtMs: number },
+    private readonly maxStalenessMs: number,
+    private readonly onError: (error: Error) => void,
+  ) {}
+
+  /**
+   * True if the feed is down: the cache had time to hear from the cluster, but does not know
+   * whether its values have changed. Checks are counted, because in a process that was busy all
+   * values are too old until it reads the answers that arrived meanwhile.
+   */
+  get isLost(): boolean {
+    const isSilent = this.silentChecks > checksPerMaxStaleness;
+    return isSilent && elapsedMs() - this.feeds.provenAtMs > this.maxStalenessMs;
+  }
+
+  /** Checks whether the feed has proven something new since the last check. */
+  check(): void {
+    const { provenAtMs } = this.feeds;
+    this.silentChecks = provenAtMs === this.checkedProofMs ? this.silentChecks + 1 : 0;
+    this.checkedProofMs = provenAtMs;
+  }
+
+  /** Returns null if there is no answer, or an error, which is reported as an event. */
+  async ask<Result>(send: () => Promise<Result>): Promise<Result | null> {
+    if (this.hasGivenUp && this.isLost) return null;
+    this.hasGivenUp = false;
+    const reply = send().then(this.answered, this.failed);
+    do {
+      const { answers } = this;
+      const result = await bounded(reply, { ms: waitMs });
+      if (result !== timedOut) return result;
+      this.hasGivenUp = this.isLost && this.answers === answers;
+    } while (!this.hasGivenUp);
+    return null;
+  }
+
+  private readonly answered = <Result>(result: Result): Result => {
+    this.answers++;
+    this.hasGivenUp = false;
+    return result;
+  };
+
+  private readonly failed = (error: Error): null => {
+    this.onError(error);
+    return null;
+  };
+}
