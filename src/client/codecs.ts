@@ -13,7 +13,8 @@ export interface Codec<T> {
   decode(bytes: Uint8Array): T;
   /**
    * Returns the size in bytes that near caches and replicas charge for the value of these bytes,
-   * which is their length without this method. It must not throw, whatever the bytes are.
+   * which is their length without this method. A near cache charges more if it finds that the
+   * decoded value takes more. It must not throw, whatever the bytes are.
    */
   decodedSize?(bytes: Uint8Array): number;
 }

@@ -37,6 +37,22 @@ const ratioMax = 1032;
 /** A value stays as it is unless it shrinks to this share, because each reader must inflate it. */
 const keptShareMax = 7 / 8;
 
+/** Thrown for a value that is too large. That depends on the data, and is no fault of a program. */
+export class TooLargeError extends RangeError {
+  // A private field does not show when the error is logged.
+  readonly #plain: Uint8Array | null;
+
+  constructor(message: string, plain: Uint8Array | null) {
+    super(message);
+    this.#plain = plain;
+  }
+
+  /** Returns bytes from which the codec decodes the value, or null if there are none. */
+  readableBytes(): Buffer | null {
+    return this.#plain === null || hasHeader(this.#plain) ? null : Buffer.from(this.#plain);
+  }
+}
+
 interface Compressor {
   readonly pack: (plain: Uint8Array) => Uint8Array;
   readonly unpack: (bytes: Uint8Array) => Uint8Array;
@@ -50,16 +66,17 @@ export function compressorOf(options: CompressionOptions): Compressor {
   checkRange('minBytes', minBytes, 0, lengthMax);
   checkRange('maxBytes', maxBytes, 1, lengthMax);
   checkRange('level', level, 1, 9);
-  const checkLength = (length: number) => {
+  const checkLength = (length: number, plain: Uint8Array | null = null) => {
     if (length <= maxBytes) return;
-    throw new RangeError(
+    throw new TooLargeError(
       `the value has ${length} bytes without compression, and codecs.compressed() allows ` +
         `${maxBytes}: raise its maxBytes in all processes`,
+      plain,
     );
   };
   return {
     pack: (plain) => {
-      checkLength(plain.length);
+      checkLength(plain.length, plain);
       // Such bytes would be mistaken for a compressed value if they were stored as they are.
       if (hasHeader(plain)) return deflate(plain, level);
       if (plain.length < minBytes) return plain;

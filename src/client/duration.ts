@@ -30,7 +30,17 @@ export function milliseconds(duration: Duration, name: string): number {
   return Math.max(1, Math.round(ms));
 }
 
+/** Does the same for a computed duration, which gives 0 if it is over. */
+export function millisecondsLeft(duration: Duration, name: string): number {
+  const isOver =
+    typeof duration === 'string'
+      ? parse(duration) === 0 || (duration.startsWith('-') && parse(duration.slice(1)) >= 0)
+      : typeof duration === 'number' && duration <= 0;
+  return isOver ? 0 : milliseconds(duration, name);
+}
+
 function parse(text: string): number {
+  if (typeof text !== 'string') return Number.NaN;
   const part = /(\d+(?:\.\d+)?)\s*(ms|[smhdw])\s*/y;
   let [sum, end] = [0, 0];
   for (let found = part.exec(text); found !== null; found = part.exec(text)) {

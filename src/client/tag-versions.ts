@@ -49,18 +49,16 @@ export class TagVersions {
     ttlMs: number | null,
   ): Promise<{ versions: Versions; isSure: boolean }> {
     const dueMs = ttlMs === null ? Number.POSITIVE_INFINITY : elapsedMs() + ttlMs;
-    const missing = tags.filter((tag) => !((this.known.get(tagKey(tag))?.dueMs ?? 0) >= dueMs));
-    const fetched = new Map(
-      await Promise.all(
-        missing.map(
-          async (tag) => [tag, await this.readOrCreate(tagKey(tag), ttlMs)] as [string, string],
-        ),
-      ),
-    );
-    const versions = new Map(
-      tags.map((tag) => [tag, fetched.get(tag) ?? this.known.get(tagKey(tag))?.version ?? '']),
-    );
-    return { versions, isSure: missing.length === tags.length };
+    let isSure = true;
+    const versions = tags.map(async (tag): Promise<[string, string]> => {
+      const known = this.known.get(tagKey(tag));
+      if (known === undefined || known.dueMs < dueMs) {
+        return [tag, await this.readOrCreate(tagKey(tag), ttlMs)];
+      }
+      isSure = false;
+      return [tag, known.version];
+    });
+    return { versions: new Map(await Promise.all(versions)), isSure };
   }
 
   /** Checks cached versions against the cluster. Those that differ are removed from the cache. */
@@ -77,7 +75,7 @@ export class TagVersions {
   }
 
   /** Creates a version that was found absent, once for all loads that need it at the same time. */
-  create(key: string, ttlMs: number): Promise<string> {
+  create(key: string, ttlMs: number | null): Promise<string> {
     const created =
       this.creating.get(key) ??
       this.readOrCreate(key, ttlMs).finally(() => this.creating.delete(key));
@@ -114,15 +112,15 @@ export class TagVersions {
     const { keyspace } = this;
     const made = randomBytes(9).toString('base64url');
     const expiry = ttlMs === null ? [] : ['PX', String(2 * ttlMs)];
+    // The eviction of a guard would refuse the fills of all running loads.
+    const protection = tagOf(key) === null ? ['NOEVICT'] : [];
     const sentAtMs = elapsedMs();
-    const found = await keyspace.write([
-      'SET',
-      keyspace.fullKey(key),
-      made,
-      ...expiry,
-      'NX',
-      'GET',
-    ]);
+    const found = await keyspace
+      .write(['SET', keyspace.fullKey(key), made, ...expiry, ...protection, 'NX', 'GET'])
+      .catch((error: unknown) => {
+        if (protection.length > 0) keyspace.fills.failed(error);
+        throw error;
+      });
     const version = found === null ? made : String(found);
     // A new key without a TTL may have got that of `default-ttl`.
     if (found === null && ttlMs !== null) this.remember(key, version, sentAtMs, ttlMs);

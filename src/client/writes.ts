@@ -3,7 +3,7 @@
 import type { Codec } from './codecs.js';
 import { isRefused, isTooNew } from './connect/outcome.js';
 import type { Reply } from './driver/driver.js';
-import { type Duration, milliseconds } from './duration.js';
+import { type Duration, milliseconds, millisecondsLeft } from './duration.js';
 import type { Keyspace } from './keyspace.js';
 import { guardKeys, loadKey, tagKey } from './library-keys.js';
 import { checkName } from './names.js';
@@ -11,14 +11,15 @@ import { refuseUnknown } from './option-checks.js';
 import { hashTagFor } from './shards/hash-slots.js';
 import type { TagVersions } from './tag-versions.js';
 import { noTags, type Versions, withTags } from './tagged.js';
-import { WriteOrder } from './write-order.js';
+import { type Turn, WriteOrder } from './write-order.js';
 
 /** Options of one value that is written to the cluster. */
 export interface EntryOptions<T = unknown> {
   /**
    * The time after which the key expires in the cluster, for example `60_000` (ms) or `'1m'`, or a
    * function that computes it from the value. By default the `ttl` of the near cache applies, also
-   * where the function returns `undefined`. Without one the key has no expiry of its own.
+   * where the function returns `undefined`. Without one the key has no expiry of its own. If the
+   * function returns 0 or less, the value is not stored, and an older one is deleted.
    */
   readonly ttl?: Duration | ((value: T) => Duration | undefined);
   /**
@@ -58,8 +59,9 @@ export class Writes<T> {
     this.order = new WriteOrder(keyspace.timeoutMs);
   }
 
-  /** Writes the result of encode() with its tags. */
-  set(key: string, bytes: Buffer, ttlMs: number | null, tags: readonly string[]): Promise<void> {
+  /** Writes the result of encode() with its tags. With a TTL of 0 it deletes the key instead. */
+  set(key: string, bytes: Buffer, ttlMs: number | null, tags: readonly string[]): Promise<unknown> {
+    if (ttlMs === 0) return this.delete([key]);
     const { keyspace } = this;
     const fullKey = keyspace.fullKey(key);
     const send = (versions: Versions) =>
@@ -67,29 +69,45 @@ export class Writes<T> {
         this.forgetMiss(key),
         keyspace.write(['SET', fullKey, withTags(bytes, versions), ...expiryArguments(ttlMs)]),
       ]);
-    return this.order.run({ keys: [key], tags }, async (pass) => {
-      if (tags.length === 0) {
-        const sent = send(noTags);
-        pass();
-        await sent;
-        return;
-      }
-      for (;;) {
-        const { versions, isSure } = await this.tags.of(tags, ttlMs);
-        // Cached versions of tags are checked in parallel with the write.
-        const [, areCurrent] = await Promise.all([
-          send(versions),
-          isSure || this.tags.areCurrent(versions),
-        ]);
-        if (areCurrent) return;
-      }
+    const written = { keys: [key], tags, overwrites: true };
+    if (tags.length > 0) return this.order.run(written, this.taggedWrite(tags, ttlMs, send));
+    return this.order.run(written, async ({ pass }) => {
+      const sent = send(noTags);
+      pass();
+      await sent;
     });
+  }
+
+  /** Returns a write that is sent again while its versions turn out to be old. */
+  private taggedWrite(
+    tags: readonly string[],
+    ttlMs: number | null,
+    send: (versions: Versions) => Promise<unknown>,
+  ): (turn: Turn) => Promise<unknown> {
+    // The versions are fetched before the turn, so that the writes of a key share a round trip.
+    const first = this.tags.of(tags, ttlMs);
+    // A write that gets no turn fails with an error of its own.
+    first.catch(() => {});
+    return async (turn) => {
+      let { versions, isSure } = await first;
+      isSure &&= !turn.hasWaited;
+      for (;;) {
+        // Cached versions are checked in parallel with the write.
+        const sent = Promise.all([send(versions), isSure || this.tags.areCurrent(versions)]);
+        turn.offer();
+        if ((await sent)[1]) return;
+        if (turn.overwrittenBy === null) ({ versions, isSure } = await this.tags.of(tags, ttlMs));
+        if (turn.overwrittenBy !== null) break;
+      }
+      turn.pass();
+      await turn.overwrittenBy;
+    };
   }
 
   /** Deletes keys and returns how many of them existed. */
   delete(keys: readonly string[]): Promise<number> {
     for (const key of keys) checkName(key, 'key');
-    return this.order.run({ keys, tags: [] }, async (pass) => {
+    return this.order.run({ keys, tags: [], overwrites: true }, async ({ pass }) => {
       // The leases end first, or a value could be stored between the two commands.
       const sent = Promise.all([this.forgetLoads(keys), this.keyspace.delete(keys)]);
       // Several keys are sent again if the cluster turns out to have shards.
@@ -126,10 +144,7 @@ export class Writes<T> {
    * called with the keys of each step.
    */
   async clear(start: string, deleted: (keys: readonly string[]) => void): Promise<void> {
-    await this.order.runAfter(
-      ({ keys }) => keys.some((key) => key.startsWith(start)),
-      () => this.clearShards(start, deleted),
-    );
+    await this.order.runAfterKeys(start, () => this.clearShards(start, deleted));
   }
 
   private async clearShards(
@@ -203,10 +218,7 @@ export class Writes<T> {
 
   async invalidateTags(tags: readonly string[]): Promise<void> {
     const keys = tags.map(tagKey);
-    await this.order.runAfter(
-      (write) => write.tags.some((tag) => tags.includes(tag)),
-      () => this.keyspace.delete(keys),
-    );
+    await this.order.runAfterTags(tags, () => this.keyspace.delete(keys));
   }
 
   encode(value: T): Buffer {
@@ -242,6 +254,7 @@ export function expiryOf<T>(options: EntryOptions<T>, defaults: Expiry): Expiry 
   if (tags !== undefined && !Array.isArray(tags)) {
     throw new TypeError(`tags must be a list: use ['${String(tags)}']`);
   }
+  for (const tag of tags ?? []) checkName(tag, 'tag');
   // The tags are copied, because a fill or refresh may use them after its call has returned.
   return { ttl: ttlOf(ttl, defaults.ttl), jitter, tags: tags?.slice() ?? defaults.tags };
 }
@@ -251,7 +264,7 @@ function ttlOf<T>(ttl: EntryOptions<T>['ttl'], defaults: Ttl): Ttl {
   if (typeof ttl !== 'function') return milliseconds(ttl, 'ttl');
   return (value) => {
     const own = ttl(value as T);
-    return own === undefined ? ttlMsFor(defaults, value) : milliseconds(own, 'ttl');
+    return own === undefined ? ttlMsFor(defaults, value) : millisecondsLeft(own, 'ttl');
   };
 }
 
@@ -259,14 +272,17 @@ function ttlMsFor(ttl: Ttl, value: unknown): number | null {
   return typeof ttl === 'function' ? ttl(value) : ttl;
 }
 
-/** Returns the TTL in the cluster of a value that may be returned for `staleMs` after its `ttl`. */
+/**
+ * Returns the TTL in the cluster of a value that may be returned for `staleMs` after its `ttl`. It
+ * is 0 if the value must not be stored.
+ */
 export function storedMsFor(
   { ttl, jitter }: Pick<Expiry, 'ttl' | 'jitter'>,
   staleMs: number,
   value: unknown,
 ): number | null {
   const ttlMs = ttlMsFor(ttl, value);
-  return ttlMs === null ? null : withJitter(ttlMs, jitter) + staleMs;
+  return ttlMs === null || ttlMs === 0 ? ttlMs : withJitter(ttlMs, jitter) + staleMs;
 }
 
 export function withJitter(ttlMs: number, jitter: number): number {

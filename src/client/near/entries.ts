@@ -5,7 +5,7 @@
  * cluster reports their expiry. The rules are numbered as in
  * src/statemachine/keyspace/eviction/README.md.
  */
-import type { Entry } from './entry.js';
+import { type Entry, entryBytes } from './entry.js';
 import { Ghosts, hashOf } from './ghosts.js';
 
 /** Maximum number of keys that are examined to find one to evict, as on the server. */
@@ -93,7 +93,7 @@ export class Entries {
   private insert(entry: Entry): void {
     const { entriesMax, bytesMax } = this.bounds;
     if (this.size > entriesMax * fullShare || this.bytes > bytesMax * fullShare) {
-      this.ghosts ??= new Ghosts(entriesMax);
+      this.ghosts ??= new Ghosts(Math.min(entriesMax, bytesMax / entryBytes));
     }
     const hash = this.ghosts === null ? 0 : hashOf(entry.key);
     const isLooping = this.ghosts !== null && this.duel.countInsert(hash);

@@ -1,7 +1,17 @@
 /** One key in a near cache, linked into the queue that decides which entry is evicted. */
+import { AsyncResource } from 'node:async_hooks';
 import type { LogPosition } from '../log-position.js';
 
 const noPositions: ReadonlyMap<string, LogPosition> = new Map();
+
+/** The memory in bytes that an entry takes without its key, value and tags. */
+export const entryBytes = 350;
+
+/**
+ * Before Node.js 24, a promise keeps the AsyncLocalStorage contexts in which it was created. Those
+ * of entries are created in this one, so that they do not keep the state of a request.
+ */
+const noRequest = new AsyncResource('tgcache');
 
 interface EntryFields extends Pick<Entry, 'key' | 'value' | 'position' | 'readAtMs' | 'charge'> {
   readonly tagPositions?: Entry['tagPositions'] | undefined;
@@ -30,6 +40,8 @@ export class Entry {
   isMissing = false;
   /** The last round of Touches in which the entry was used. */
   touchRound = 0;
+  /** True once a call with options has got this entry, after its options were checked. */
+  hasCheckedCaller = false;
   isMain = false;
   /** The next newer and the next older entry of the queue. */
   newer: Entry | null = null;
@@ -59,7 +71,7 @@ export class Entry {
    * the entry.
    */
   get promised(): Promise<unknown> {
-    this.promise ??= Promise.resolve(this.value);
+    this.promise ??= noRequest.runInAsyncScope(Promise.resolve, Promise, this.value);
     return this.promise;
   }
 }

@@ -5,6 +5,7 @@
  */
 
 import { EventEmitter } from 'node:events';
+import { isOutage, isRefused } from '../connect/outcome.js';
 import type { Driver } from '../driver/driver.js';
 import { driverOf, type RedisClient } from '../driver/driver-of.js';
 import { TgcacheError } from '../errors.js';
@@ -26,6 +27,7 @@ import {
   parseCacheOptions,
   parseLoadOptions,
 } from './options.js';
+import { type InvalidationKind, PendingInvalidations } from './pending-invalidations.js';
 import { checksPerMaxStaleness } from './reachability.js';
 import { type Change, Updates } from './updates.js';
 
@@ -41,6 +43,12 @@ export interface NearCacheStats {
   readonly loadErrors: number;
   /** Total time in ms of those that have ended. */
   readonly loadMs: number;
+  /** Number of loaded results that were not stored because their key had changed meanwhile. */
+  readonly fillsRefused: number;
+  /** Number of those that could not be stored for another reason, such as an outage. */
+  readonly fillsFailed: number;
+  /** Number of keys, tags and `clear` calls that `retryInvalidations` still has to send. */
+  readonly pendingInvalidations: number;
   /** Number of old values that were returned because `staleFor` allows it. */
   readonly stale: number;
   /** Number of entries that were removed because of a change in the cluster. */
@@ -49,7 +57,7 @@ export interface NearCacheStats {
   readonly evictions: number;
   /** Number of entries in memory. */
   readonly entries: number;
-  /** Approximate size of the entries in bytes. */
+  /** Estimated memory of the entries in bytes. */
   readonly bytes: number;
   /** True if the cached values are known to be within `maxStaleness`. */
   readonly connected: boolean;
@@ -94,12 +102,18 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   private readonly writes: Writes<T>;
   private readonly updates: Updates<T>;
   private readonly loads: Loads<T>;
+  private readonly pending: PendingInvalidations = new PendingInvalidations(
+    (kind, names) => this.sendInvalidation(kind, names),
+    (error) => this.store.onError(error),
+  );
   private readonly counts = {
     hits: 0,
     misses: 0,
     loads: 0,
     loadErrors: 0,
     loadMs: 0,
+    fillsRefused: 0,
+    fillsFailed: 0,
     stale: 0,
     invalidations: 0,
     evictions: 0,
@@ -115,6 +129,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     this.store = new NearStore({
       ...this.settings,
       driver,
+      pending: this.pending,
       listener: {
         counts: this.counts,
         invalidated: (key) => this.emitInvalidation(key),
@@ -142,7 +157,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   get stats(): NearCacheStats {
     const { size: entries, bytes, stalenessMs } = this.store;
     const connected = stalenessMs <= this.settings.maxStalenessMs;
-    return { ...this.counts, entries, bytes, connected, stalenessMs };
+    const pendingInvalidations = this.pending.size;
+    return { ...this.counts, pendingInvalidations, entries, bytes, connected, stalenessMs };
   }
 
   /**
@@ -213,11 +229,15 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     load: Loader<T | null | undefined>,
     options?: LoadOptions<T>,
   ): Promise<T | null | undefined>;
-  getOrLoad(key: string, load: Loader<T>, options: LoadOptions<T> = {}): Promise<T | undefined> {
+  getOrLoad(key: string, load: Loader<T>, options?: LoadOptions<T>): Promise<T | undefined> {
     const entry = this.store.fresh(key);
-    const isPlainHit = options.staleFor === undefined && entry?.value !== undefined;
+    // Parsing the options takes longer than a hit, so only the first hit of an entry does it.
+    const isPlainHit =
+      entry?.value !== undefined &&
+      (options === undefined ||
+        (entry.hasCheckedCaller && options.staleFor === undefined && !options.signal?.aborted));
     if (!isPlainHit || !isAnswer(entry, this.settings.loads))
-      return this.loadOne(key, load, options, entry);
+      return this.loadOne(key, load, options ?? {}, entry);
     this.counts.hits++;
     return entry.promised as Promise<T>;
   }
@@ -266,8 +286,9 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const { tags } = expiry;
     const bytes = this.writes.encode(value);
     const ttlMs = storedMsFor(expiry, this.settings.loads.staleMs, value);
-    const write = () => this.writes.set(key, bytes, ttlMs, tags);
-    if (tags.length === 0) return this.store.writeOwn(key, bytes, ttlMs, write);
+    checkName(key, 'key');
+    const write = () => this.orRetry('keys', [key], this.writes.set(key, bytes, ttlMs, tags));
+    if (tags.length === 0 && ttlMs !== 0) return this.store.writeOwn(key, bytes, ttlMs, write);
     try {
       await write();
     } finally {
@@ -293,6 +314,10 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     this.loads.storeNow(key);
     try {
       return await this.updates.update(key, change, { ttl, jitter: given.jitter, tags, defaults });
+    } catch (error) {
+      // Other errors may be those of `change`.
+      if (error instanceof TgcacheError && isOutage(error)) this.retry('keys', [key]);
+      throw error;
     } finally {
       this.store.written([key]);
     }
@@ -303,7 +328,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     this.checkOpen();
     if (keys.length === 0) return 0;
     try {
-      return await this.writes.delete(keys);
+      return await this.orRetry('keys', keys, this.writes.delete(keys));
     } finally {
       this.store.written(keys);
     }
@@ -317,7 +342,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     this.checkOpen();
     checkName(start, 'key');
     try {
-      await this.writes.clear(start, (keys) => this.store.written(keys));
+      const cleared = this.writes.clear(start, (keys) => this.store.written(keys));
+      await this.orRetry('starts', [start], cleared);
     } finally {
       this.store.cleared(start);
     }
@@ -330,8 +356,9 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   async invalidateTags(...tags: readonly string[]): Promise<void> {
     this.checkOpen();
     if (tags.length === 0) return;
+    for (const tag of tags) checkName(tag, 'tag');
     try {
-      await this.writes.invalidateTags(tags);
+      await this.orRetry('tags', tags, this.writes.invalidateTags(tags));
     } finally {
       this.store.tagsWritten(tags);
     }
@@ -344,12 +371,41 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   async close(): Promise<void> {
     clearInterval(this.checkTimer);
     this.closedBy = new TgcacheError('CLOSED', 'the cache was closed');
-    const lastWork = Promise.all([this.loads.close(this.closedBy), this.writes.order.ended()]);
+    const lastWork = Promise.all([
+      this.loads.close(this.closedBy),
+      this.writes.order.ended(),
+      this.pending.close(),
+    ]);
     await this.store.close(bounded(lastWork, { ms: closeMsMax, keepsProcess: true }));
+    if (this.pending.size === 0) return;
+    const text = 'the cache was closed with failed invalidations, so old values may come back';
+    this.reportError(new TgcacheError('CLOSED', `${text}: clear its prefix`));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** Settles as the write does. Another attempt does not help a user who lacks the permission. */
+  private orRetry<Result>(
+    kind: InvalidationKind,
+    names: readonly string[],
+    write: Promise<Result>,
+  ): Promise<Result> {
+    return write.catch((error: unknown) => {
+      if (!isRefused(error)) this.retry(kind, names);
+      throw error;
+    });
+  }
+
+  private retry(kind: InvalidationKind, names: readonly string[]): void {
+    if (this.settings.retriesInvalidations) this.pending.add(kind, names);
+  }
+
+  private sendInvalidation(kind: InvalidationKind, names: readonly string[]): Promise<unknown> {
+    if (kind === 'keys') return this.writes.delete(names);
+    if (kind === 'tags') return this.writes.invalidateTags(names);
+    return this.writes.clear(names[0]!, () => {});
   }
 
   private async readThrough(key: string): Promise<T | undefined> {
@@ -375,6 +431,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   ): Promise<T | undefined> {
     this.checkOpen();
     const settings = parseLoadOptions(options, 'getOrLoad', this.settings.loads);
+    if (entry !== undefined) entry.hasCheckedCaller = true;
     return await this.load(key, singleSource(load, this.counts), settings, entry);
   }
 
@@ -384,6 +441,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     settings: LoadSettings,
     entry: Entry | undefined,
   ): Promise<T | undefined> | T | undefined {
+    settings.signal?.throwIfAborted();
     if (entry !== undefined && isAnswer(entry, settings)) {
       this.counts.hits++;
       return entry.value as T | undefined;

@@ -6,7 +6,7 @@
  */
 
 import { elapsedMs } from '../clock.js';
-import type { Codec } from '../codecs.js';
+import { type Codec, codecs } from '../codecs.js';
 import { CommandSender } from '../command-sender.js';
 import type { Driver } from '../driver/driver.js';
 import { KnownNodes } from '../driver/known-nodes.js';
@@ -31,8 +31,11 @@ import { type FeedsUser, ShardFeeds, type ShardId } from '../shards/shard-feeds.
 import { TagVersions } from '../tag-versions.js';
 import { noTags, parseStored, type Versions, withTags } from '../tagged.js';
 import { Entries } from './entries.js';
-import { Entry } from './entry.js';
+import { Entry, entryBytes } from './entry.js';
+import { EvictionShield } from './fills/eviction-shield.js';
+import { HeapSizes, stringBytes } from './heap-size.js';
 import { OwnWrites } from './own-writes.js';
+import type { PendingInvalidations } from './pending-invalidations.js';
 import { Reachability } from './reachability.js';
 import { type Answer, Reads } from './reads.js';
 import { TagIndex } from './tag-index.js';
@@ -78,11 +81,17 @@ export interface NearStoreParts<T> {
   readonly entriesMax: number;
   readonly bytesMax: number;
   readonly maxStalenessMs: number;
+  readonly pending: Pick<PendingInvalidations, 'covers' | 'acknowledged'>;
   readonly listener: NearStoreListener;
 }
 
 export interface NearStoreListener {
-  readonly counts: { readonly hits: number; readonly misses: number };
+  readonly counts: {
+    readonly hits: number;
+    readonly misses: number;
+    fillsRefused: number;
+    fillsFailed: number;
+  };
   /** Called when a change in the cluster has removed an entry. */
   invalidated(key: string): void;
   evicted(key: string): void;
@@ -94,8 +103,8 @@ export interface NearStoreListener {
  * decoded only when they are read.
  */
 const ownBytesMax = 64 * 1024;
-/** Approximate memory in bytes that an entry takes in addition to its key and value. */
-const entryBytes = 200;
+/** The memory in bytes that the list of tags of an entry takes, and each tag in it. */
+const tagBytes = { list: 200, each: 150 };
 /**
  * The times of the feed as shares of `maxStaleness`. Each answer of an idle feed proves the state
  * as of its request, so the cached values reach an age of twice `idle`. After `idle` and `silence`
@@ -114,6 +123,8 @@ export class NearStore<T> implements FeedsUser {
   readonly tags: TagVersions;
   readonly watches = new Watches();
   readonly reads: Reads;
+  readonly shield: EvictionShield;
+  private readonly sizes = new HeapSizes();
   private readonly touches: Touches;
   private isClosed = false;
   private readonly sender: CommandSender;
@@ -155,12 +166,17 @@ export class NearStore<T> implements FeedsUser {
     this.keyspace = new Keyspace(this.sender, fullPrefix);
     this.tags = new TagVersions(this.keyspace);
     this.reads = new Reads(this.keyspace);
+    this.shield = new EvictionShield(this.keyspace, this.onError);
     this.touches = new Touches(this.keyspace, this.onError);
     this.entries = new Entries(parts, (entry, isEvicted) => {
       this.tagged.delete(entry);
       if (isEvicted) listener.evicted(entry.key);
     });
     this.feeds.start();
+  }
+
+  get counts(): NearStoreListener['counts'] {
+    return this.parts.listener.counts;
   }
 
   get size(): number {
@@ -236,10 +252,12 @@ export class NearStore<T> implements FeedsUser {
     checkName(key, 'key');
     const asked = new Set([...wanted.tags, ...(this.entries.get(key)?.tags ?? [])]);
     const notes = wanted.withMiss ? [loadKey(key), missKey(key)] : [];
+    const { pending } = this.parts;
     let doubted: Buffer | null = null;
     for (;;) {
       const keys = [key, ...Array.from(asked, tagKey), ...notes, ...(wanted.libraryKeys ?? [])];
       watch.add(keys);
+      const { acknowledged } = pending;
       const reading = this.reads.read(keys);
       const [answer, dueMs] = wanted.withExpiry
         ? await Promise.all([reading, this.dueMs(key)])
@@ -249,11 +267,11 @@ export class NearStore<T> implements FeedsUser {
       const stored = raw ?? (hasNote ? answer.value(missKey(key)) : null);
       const { value: bytes, tags } = stored === null ? absent : parseStored(stored);
       const others = [...tags.keys()].filter((tag) => !asked.has(tag));
-      if (others.length > 0) {
+      if (others.length > 0 || acknowledged !== pending.acknowledged) {
         for (const tag of others) asked.add(tag);
         continue;
       }
-      const isValid = stored !== null && haveTagsOf(answer, tags);
+      const isValid = stored !== null && haveTagsOf(answer, tags) && !pending.covers(key, tags);
       if (
         stored !== null &&
         !isValid &&
@@ -290,7 +308,7 @@ export class NearStore<T> implements FeedsUser {
     key: string,
     bytes: Buffer,
     ttlMs: number | null,
-    write: () => Promise<void>,
+    write: () => Promise<unknown>,
   ): Promise<void> {
     const seen = this.entries.get(key)?.position ?? logStart;
     // The reply to a write does not say which shard's feed will report it.
@@ -306,7 +324,7 @@ export class NearStore<T> implements FeedsUser {
     if (own === null || bytes.length > ownBytesMax) return this.own.forget(key);
     // The write has succeeded even if the codec cannot read it. The next read reports that.
     const { value, unreadable } = this.tryDecode(key, bytes);
-    const charge = this.chargeOf(key, value, withTags(bytes, noTags));
+    const charge = this.chargeOf(key, value, withTags(bytes, noTags), []);
     const entry = new Entry({ key, value, position: logStart, readAtMs: own.sentAtMs, charge });
     entry.dueMs = own.sentAtMs + (ttlMs ?? Number.POSITIVE_INFINITY);
     if (unreadable === null && this.own.done(own, entry)) this.entries.put(entry);
@@ -331,7 +349,7 @@ export class NearStore<T> implements FeedsUser {
   /** Called after this process has invalidated tags. Removes all entries with these tags. */
   tagsWritten(tags: readonly string[]): void {
     for (const tag of tags) {
-      this.watches.written(tagKey(tag));
+      this.watches.writtenForAll(tagKey(tag));
       this.tags.forget(tag);
       for (const entry of this.tagged.with(tag)) this.entries.delete(entry);
     }
@@ -399,7 +417,7 @@ export class NearStore<T> implements FeedsUser {
     const before = this.entries.get(key);
     if (this.isUnfollowed(position) || ofTags.some(this.isUnfollowed)) return false;
     if (before !== undefined && isAfter(before.position, position)) return true;
-    const charge = this.chargeOf(key, value, raw);
+    const charge = this.chargeOf(key, value, raw, tags);
     const readAtMs = answer.sentAtMs;
     const entry = new Entry({ key, value, position, readAtMs, charge, tagPositions });
     entry.dueMs = kept.dueMs;
@@ -409,13 +427,21 @@ export class NearStore<T> implements FeedsUser {
     return true;
   }
 
-  /** Returns about what an entry takes in memory, where its value is not compressed. */
-  private chargeOf(key: string, value: T | undefined, raw: Buffer | null): number {
+  /** Returns about what an entry takes in memory. */
+  private chargeOf(
+    key: string,
+    value: T | undefined,
+    raw: Buffer | null,
+    tags: readonly string[],
+  ): number {
     const { codec } = this.parts;
-    const stored = key.length + (raw?.length ?? 0) + entryBytes;
-    if (codec.decodedSize === undefined || raw === null || value === undefined) return stored;
-    const bytes = parseStored(raw).value;
-    return stored - bytes.length + codec.decodedSize(bytes);
+    let charge = entryBytes + stringBytes(key) + (tags.length === 0 ? 0 : tagBytes.list);
+    for (const tag of tags) charge += tagBytes.each + tag.length;
+    if (raw === null || value === undefined) return charge;
+    const encoded = codec.decodedSize?.(parseStored(raw).value) ?? raw.length;
+    const decoded = this.sizes.of(value, encoded);
+    // The values of other codecs may hold memory that cannot be seen.
+    return charge + (codec === codecs.json ? decoded : Math.max(decoded, encoded));
   }
 
   /** Returns true if changes after this position may never be reported. */
@@ -480,6 +506,7 @@ export class NearStore<T> implements FeedsUser {
     this.takeChange(this.keyspace.bareKey(key), event, position);
 
   private takeChange(key: string, event: string, position: LogPosition): void {
+    if (event === 'evicted') this.shield.evicted();
     if (isLibraryKey(key)) return this.takeLibraryChange(key, event, position);
     this.watches.changed(key, position);
     const entry = this.entries.get(key);

@@ -77,6 +77,13 @@ export interface NearCacheOptions<T> extends Omit<LoadOptions<T>, 'signal'> {
    * The default is false.
    */
   readonly leases?: boolean;
+  /**
+   * Keeps an invalidation that has failed, and sends it again until it succeeds. The call still
+   * rejects. Meanwhile this process does not return the old values. After a failed `set` or
+   * `update`, the key is deleted. Above 10,000 keys or tags the whole `prefix` is cleared, so it
+   * must hold only what can be loaded again. The default is false.
+   */
+  readonly retryInvalidations?: boolean;
 }
 
 /** The parsed options for loading, with durations in milliseconds. */
@@ -99,6 +106,7 @@ export interface CacheSettings<T> {
   readonly bytesMax: number;
   readonly maxStalenessMs: number;
   readonly whenDisconnected: 'read-through' | 'fail' | number;
+  readonly retriesInvalidations: boolean;
   readonly loads: LoadSettings;
 }
 
@@ -124,6 +132,7 @@ const cacheOptions: ReadonlySet<string> = new Set([
   'maxStaleness',
   'whenDisconnected',
   'leases',
+  'retryInvalidations',
 ] satisfies (keyof NearCacheOptions<unknown>)[]);
 
 /** Minimum of `maxStaleness`. A shorter time would be used up by the network alone. */
@@ -133,8 +142,13 @@ export function parseCacheOptions<T>(options: NearCacheOptions<T>): CacheSetting
   refuseUnknown(options, cacheOptions, 'nearCache');
   const { prefix = '', codec = codecs.json as Codec<T>, maxStaleness = '1s' } = options;
   const { maxEntries = 100_000, maxBytes = 64 * 1024 * 1024 } = options;
-  const { whenDisconnected = 'read-through', leases = false } = options;
+  const { whenDisconnected = 'read-through', leases = false, retryInvalidations = false } = options;
   checkCodec(codec);
+  if (checkBoolean(retryInvalidations, 'retryInvalidations') && prefix === '') {
+    throw new TypeError(
+      'retryInvalidations needs a prefix, because it may have to clear all keys of the cache',
+    );
+  }
   if (typeof whenDisconnected !== 'object') {
     refuseOther(whenDisconnected, ['read-through', 'fail'], 'whenDisconnected');
   }
@@ -151,6 +165,7 @@ export function parseCacheOptions<T>(options: NearCacheOptions<T>): CacheSetting
       typeof whenDisconnected === 'object'
         ? milliseconds(whenDisconnected.staleFor, 'staleFor')
         : whenDisconnected,
+    retriesInvalidations: retryInvalidations,
     loads: withDefaults(options, {
       ttl: null,
       jitter: 0,

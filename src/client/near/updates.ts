@@ -40,7 +40,9 @@ export class Updates<T> {
   update(key: string, change: Change<T>, settings: UpdateSettings): Promise<T | undefined> {
     checkName(key, 'key');
     const written = { keys: [key], tags: settings.tags ?? settings.defaults.tags };
-    return this.writes.order.run(written, (pass) => this.tryUntilDone(key, change, settings, pass));
+    return this.writes.order.run(written, ({ pass }) =>
+      this.tryUntilDone(key, change, settings, pass),
+    );
   }
 
   private async tryUntilDone(
@@ -91,14 +93,16 @@ export class Updates<T> {
 
   private async replace(
     key: string,
-    { value: old, raw, versions, dueMs }: ReadValue<T>,
+    found: ReadValue<T>,
     value: T,
     { ttl, jitter, tags, defaults }: UpdateSettings,
   ): Promise<boolean> {
+    const { value: old, raw, versions, dueMs } = found;
     const isThere = old !== undefined;
     const { keyspace } = this.store;
     const expiry = { ttl: ttl ?? (isThere ? null : defaults.ttl), jitter };
     const newTtlMs = storedMsFor(expiry, defaults.staleMs, value);
+    if (newTtlMs === 0) return this.deleteFound(key, found);
     const keepsTtl = isThere && newTtlMs === null;
     const leftMs = Number.isFinite(dueMs) ? Math.max(1, Math.ceil(dueMs - elapsedMs())) : null;
     const newTags = tags ?? (isThere ? null : defaults.tags);

@@ -80,6 +80,12 @@ export class Watches {
     for (const watch of this.byKey.get(key) ?? []) watch.isWritten = true;
   }
 
+  /** Does the same for a key that many watch. They need not hear of it again. */
+  writtenForAll(key: string): void {
+    this.written(key);
+    this.byKey.delete(key);
+  }
+
   /** Called after this process has deleted all keys that begin with this text. */
   cleared(start: string): void {
     for (const key of this.byKey.keys()) if (key.startsWith(start)) this.written(key);

@@ -9,9 +9,6 @@ import type { NearStore, ReadValue } from '../near-store.js';
 import type { LoadSettings } from '../options.js';
 import type { Watch } from '../watches.js';
 
-/** While a load runs, the versions that it needs have at least this TTL in ms. */
-const versionMsMin = 30_000;
-
 /** The key that a load is for. */
 export interface Target<T> {
   readonly store: NearStore<T>;
@@ -76,14 +73,14 @@ export class KeyRead<T> {
   createVersions(): Promise<unknown> {
     const { tags } = this.target.store;
     const absent = this.versionKeys.filter((key) => this.textOf(key) === null);
-    return Promise.all(absent.map((key) => tags.create(key, this.versionMs)));
+    return Promise.all(absent.map((key) => tags.create(key, this.ttlMsOf(key))));
   }
 
   /** Keeps the versions from expiring during the load. It rarely sends a command. */
   extendVersions(): void {
     const { tags, onError } = this.target.store;
     for (const key of this.versionKeys) {
-      tags.extend(key, this.tokenOf(key), this.versionMs).catch(onError);
+      tags.extend(key, this.tokenOf(key), this.ttlMsOf(key)).catch(onError);
     }
   }
 
@@ -94,10 +91,11 @@ export class KeyRead<T> {
     return keys.every((key) => areEqual(answer.value(key), this.found.answer.value(key)));
   }
 
-  /** A TTL that depends on the value, or has no end, is given to the tags when it is stored. */
-  private get versionMs(): number {
-    const { ttl, staleMs } = this.target.settings;
-    return Math.max(versionMsMin, typeof ttl === 'number' ? ttl + staleMs : 0);
+  /** The tags get the final TTL of the value when it is stored. */
+  private ttlMsOf(versionKey: string): number | null {
+    const { store, settings } = this.target;
+    const { shield } = store;
+    return versionKey === this.guardKey ? shield.guardMsFor(settings) : shield.tagMsFor(settings);
   }
 }
 

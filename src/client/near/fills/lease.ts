@@ -3,10 +3,12 @@
  * stands in for guarded fills where there are none: the library ends it with each invalidation, and
  * the value is then not stored.
  */
+
 import { randomBytes } from 'node:crypto';
 import type { Reply } from '../../driver/driver.js';
 import type { Keyspace } from '../../keyspace.js';
 import { loadKey, noValueMarker } from '../../library-keys.js';
+import type { EvictionShield } from './eviction-shield.js';
 
 /**
  * The TTL in ms of a lease for which no process waits. It is long, because a value is not stored
@@ -21,6 +23,8 @@ export class Lease {
   /** The last attempt to take it. Null if the cluster certainly does not have this token. */
   private attempt: Promise<unknown> | null = null;
   private releasing: Promise<unknown> = Promise.resolve();
+  /** The shield that protects the lease from eviction, if one does. */
+  private shield: EvictionShield | null = null;
   private renewing: NodeJS.Timeout | undefined;
 
   constructor(
@@ -31,6 +35,11 @@ export class Lease {
 
   private get fullKey(): string {
     return this.keyspace.fullKey(loadKey(this.key));
+  }
+
+  /** Call before take(), if the cluster has NOEVICT. */
+  protect(shield: EvictionShield): void {
+    if (this.shield === null && shield.protectLease()) this.shield = shield;
   }
 
   /** Takes the lease if it is free, or in place of a note. Returns false if another was first. */
@@ -52,6 +61,8 @@ export class Lease {
     const { attempt } = this;
     clearInterval(this.renewing);
     this.attempt = null;
+    this.shield?.leaseEnded();
+    this.shield = null;
     const end = () => this.keyspace.write(['DELEX', this.fullKey, 'IFEQ', this.token]);
     if (attempt !== null) this.releasing = attempt.then(end, end);
     return this.releasing;
@@ -65,6 +76,7 @@ export class Lease {
       ...condition,
       'PX',
       String(this.ttlMs),
+      ...(this.shield === null ? [] : ['NOEVICT']),
     ]);
   }
 }

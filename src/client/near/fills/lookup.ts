@@ -78,6 +78,7 @@ export class Lookup<T> {
       const { found, read, isGuarded } = attempt;
       if (this.options.accepts(found)) return { kind: 'value', value: found.value };
       if (read === null) return unavailable;
+      if (isGuarded) this.lease?.protect(this.target.store.shield);
       const step = await this.prepare(read, exclusion);
       this.options.stop?.throwIfStopped();
       if (step === 'failed') return unavailable;

@@ -84,7 +84,14 @@ export class Ticket<T> {
 
   private async use(write: () => Promise<boolean>): Promise<FillOutcome> {
     assert(this.state !== 'used', 'a ticket is good for one fill');
-    if (this.checkRevoked()) return 'refused';
+    const outcome = this.checkRevoked() ? 'refused' : await this.send(write);
+    const { counts } = this.read.target.store;
+    if (outcome === 'refused') counts.fillsRefused++;
+    else if (outcome === 'failed') counts.fillsFailed++;
+    return outcome;
+  }
+
+  private async send(write: () => Promise<boolean>): Promise<FillOutcome> {
     this.state = 'used';
     const isStored = await this.ask(write);
     if (isStored === null) return 'failed';

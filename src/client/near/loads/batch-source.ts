@@ -6,11 +6,12 @@
 
 import { Stop } from '../../waiting.js';
 import { callLoader, type LoaderCounts, type Source } from './loader-calls.js';
+import { LoaderNode } from './wait-graph.js';
 
 /**
  * A function that loads the values of several keys. It leaves out those that have none. Its signal
- * is aborted when no caller waits for any of them. It must not ask the cache to load one of these
- * keys, which would wait for itself.
+ * is aborted when no caller waits for any of them. It may ask caches for further keys, as long as
+ * no value depends on itself.
  */
 export type BatchLoader<T> = (
   keys: string[],
@@ -31,6 +32,7 @@ class Batch<T> {
 }
 
 export class BatchSource<T> implements Source<T> {
+  readonly node = new LoaderNode();
   private next = new Batch<T>();
   /** The loads that may still join the next batch. */
   private readonly expected = new Set<object>();
@@ -76,12 +78,13 @@ export class BatchSource<T> implements Source<T> {
     const { requests } = batch;
     const { loader, counts } = this;
     this.next = new Batch();
-    batch.stop = new Stop();
+    const stop = new Stop();
+    batch.stop = stop;
     const keys = [...new Set(Array.from(requests, ({ key }) => key))];
     const load = async (signal: AbortSignal) => checkValues(await loader(keys, signal));
     for (const { onCall } of requests) onCall();
     try {
-      const values = await callLoader(load, batch.stop, counts);
+      const values = await this.node.run(keys.length, () => callLoader(load, stop, counts));
       for (const { key, resolve } of requests) resolve(values.get(key));
     } catch (error) {
       for (const { reject } of requests) reject(error);

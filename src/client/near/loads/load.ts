@@ -9,8 +9,10 @@
  *
  * Without a ticket it calls the loader all the same, and stores nothing.
  */
+
 import assert from 'node:assert';
 import { elapsedMs } from '../../clock.js';
+import { TooLargeError } from '../../compression.js';
 import { bounded, Stop, timedOut } from '../../waiting.js';
 import { storedMsFor, withJitter } from '../../writes.js';
 import type { FillQueue } from '../fills/fill-queue.js';
@@ -20,6 +22,7 @@ import type { NearStore, ReadValue } from '../near-store.js';
 import type { LoadSettings } from '../options.js';
 import type { Flight } from './cluster-flight.js';
 import { isLoadTimeout, loadTimeout, type Source } from './loader-calls.js';
+import type { LoaderNode } from './wait-graph.js';
 
 type State = 'lookup' | 'loading' | 'queued' | 'storing' | 'ended';
 
@@ -43,6 +46,8 @@ export interface Call<T> {
   readonly key: string;
   readonly source: Source<T>;
   readonly settings: LoadSettings;
+  /** The loader that has made this call, if one is known. */
+  readonly caller: LoaderNode | null;
   /** The result must include all invalidations that were acknowledged by this time. */
   readonly sinceMs: number;
   /** True for the part of a call that continues in the background, as there is a stale value. */
@@ -63,7 +68,7 @@ export class Load<T> {
   readonly released: Promise<void>;
   private state: State = 'lookup';
   private readonly key: string;
-  private readonly source: Source<T>;
+  readonly source: Source<T>;
   private readonly settings: LoadSettings;
   private readonly stop = new Stop();
   private readonly lookup: Lookup<T>;
@@ -230,16 +235,37 @@ export class Load<T> {
     const { key, settings, parts } = this;
     const missMs = settings.missMs === null ? null : withJitter(settings.missMs, settings.jitter);
     if (given === undefined) {
+      if (missMs === null) return this.storeNothing(undefined);
       this.loaded = { value: undefined };
       await this.send(0, (ticket) => ticket.fillNothing(missMs));
       return undefined;
     }
-    const bytes = parts.encode(given);
+    const ttlMs = isMiss(given, settings) ? missMs : storedMsFor(settings, settings.staleMs, given);
+    if (typeof settings.ttl === 'function') parts.store.shield.computed(ttlMs);
+    let bytes: Buffer;
+    try {
+      bytes = parts.encode(given);
+    } catch (error) {
+      if (!(error instanceof TooLargeError)) throw error;
+      parts.store.counts.fillsFailed++;
+      parts.store.onError(error);
+      const readable = error.readableBytes();
+      return this.storeNothing(readable === null ? given : parts.store.decode(key, readable));
+    }
     // A value may be a view of its bytes, and callers get it before these are sent.
     const value = parts.store.decode(key, settings.storesInBackground ? Buffer.from(bytes) : bytes);
-    const ttlMs = isMiss(given, settings) ? missMs : storedMsFor(settings, settings.staleMs, given);
+    if (ttlMs === 0) return this.storeNothing(value);
     this.loaded = { value };
     await this.send(bytes.length, (ticket) => ticket.fill({ value, bytes, ttlMs }));
+    return value;
+  }
+
+  /** Only deletes a stale value. The result is not queued, because later calls must load again. */
+  private async storeNothing(value: T | undefined): Promise<T | undefined> {
+    this.loaded = { value };
+    if (this.ticket === null || this.lookup.found?.raw === null || this.stop.aborted) return value;
+    this.moveTo('storing');
+    await this.untilStopped(this.ticket.fillNothing(null));
     return value;
   }
 
@@ -247,19 +273,28 @@ export class Load<T> {
     bytes: number,
     fill: (ticket: Ticket<T>) => Promise<unknown>,
   ): Promise<unknown> | null {
-    const { ticket, settings, stop } = this;
+    const { ticket, settings } = this;
     const { queue, store } = this.parts;
-    if (ticket === null) return null;
-    stop.throwIfStopped();
-    const mayWait = settings.storesInBackground && !this.isUnwantedBy(settings);
-    const queued = mayWait && !ticket.checkRevoked() ? queue.add(bytes, () => fill(ticket)) : null;
+    if (ticket === null || this.stop.aborted) {
+      store.counts.fillsFailed++;
+      return null;
+    }
+    const mayWait = settings.storesInBackground && !ticket.checkRevoked();
+    const queued = mayWait ? queue.add(bytes, () => fill(ticket)) : null;
     this.moveTo(queued === null ? 'storing' : 'queued');
     if (queued !== null) {
       // The near cache still has the miss, or the stale value.
       store.forget(this.key);
       if (ticket.hasLease) queue.flush();
     }
-    return bounded(queued ?? fill(ticket), { signal: stop });
+    return this.untilStopped(queued ?? fill(ticket));
+  }
+
+  /** The callers get the result of the loader even if the cache is closed during the fill. */
+  private untilStopped(fill: Promise<unknown>): Promise<unknown> {
+    return bounded(fill, { signal: this.stop }).catch((error: unknown) => {
+      if (error !== this.stop.reason) throw error;
+    });
   }
 
   /** Without `missTtl`, a missing row must be looked for again, even a moment later. */

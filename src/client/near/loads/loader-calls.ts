@@ -1,6 +1,8 @@
 /** Calls the loaders of the application, and counts their time and errors. */
+
 import { TgcacheError } from '../../errors.js';
 import { bounded, type Stop } from '../../waiting.js';
+import { LoaderNode } from './wait-graph.js';
 
 /**
  * A function that loads the value of a key. Its signal is aborted when no caller waits any more.
@@ -15,6 +17,7 @@ export interface LoaderCounts {
 
 /** Where the loads of a call get their values. */
 export interface Source<T> {
+  readonly node: LoaderNode;
   /** Called for each new load. */
   preparing?(load: object): void;
   /** Called whenever that load needs the loader, waits for another process, or ends. */
@@ -26,10 +29,12 @@ export interface Source<T> {
 }
 
 export function singleSource<T>(loader: Loader<T>, counts: LoaderCounts): Source<T> {
+  const node = new LoaderNode();
   return {
+    node,
     load: (_, stop, onCall) => {
       onCall();
-      return callLoader(loader, stop, counts);
+      return node.run(1, () => callLoader(loader, stop, counts));
     },
   };
 }

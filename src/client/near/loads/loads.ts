@@ -3,6 +3,7 @@
  * long it waits, and when it gets a stale value. A call takes nothing from a load that was last
  * confirmed more than `maxStaleness` before the call began.
  */
+
 import { elapsedMs } from '../../clock.js';
 import { checkName } from '../../names.js';
 import { bounded, timedOut } from '../../waiting.js';
@@ -12,6 +13,7 @@ import type { LoadSettings } from '../options.js';
 import { clusterFlight, processFlight } from './cluster-flight.js';
 import { type Call, Load, type LoadParts, outdated, tickMs } from './load.js';
 import type { Source } from './loader-calls.js';
+import { LoaderNode } from './wait-graph.js';
 
 export interface LoadsParts<T> extends Pick<LoadParts<T>, 'store' | 'encode'> {
   readonly onStale: () => void;
@@ -23,11 +25,16 @@ export interface LoadsParts<T> extends Pick<LoadParts<T>, 'store' | 'encode'> {
 const failurePauseMs = 1000;
 /** Maximum number of keys for which that is remembered. */
 const failuresMax = 10_000;
+/** Maximum number of open loads of a key. A value that depends on itself would start ever more. */
+const loadsPerKeyMax = 100;
 
 export class Loads<T> {
   private readonly loadParts: LoadParts<T>;
-  /** The newest load of each key. Older ones continue only for the callers that they have. */
-  private readonly newest = new Map<string, Load<T>>();
+  /**
+   * The loads of each key that new calls may share. There is more than one only if a loader would
+   * otherwise wait for itself. Other loads continue only for the callers that they have.
+   */
+  private readonly open = new Map<string, readonly Load<T>[]>();
   private readonly all = new Set<Load<T>>();
   private readonly pausedUntilMs = new Map<string, number>();
   private readonly queue = new FillQueue();
@@ -49,13 +56,12 @@ export class Loads<T> {
     settings: LoadSettings,
     near: Entry | undefined,
   ): Promise<T | undefined> {
-    settings.signal?.throwIfAborted();
     // Invalid names throw here. After any other error of the cluster the loader is called.
     checkName(key, 'key');
-    for (const tag of settings.tags) checkName(tag, 'tag');
     const nowMs = elapsedMs();
     const sinceMs = nowMs - this.parts.store.maxStalenessMs;
-    const call = { key, source, settings, sinceMs, isRefresh: false, dueMs: null };
+    const caller = LoaderNode.current();
+    const call = { key, source, settings, caller, sinceMs, isRefresh: false, dueMs: null };
     const isStale = near?.value !== undefined && nowMs < near.dueMs;
     return isStale
       ? this.newOrOld(call, near.value as T, null)
@@ -64,7 +70,7 @@ export class Loads<T> {
 
   /** Call before a read. It must follow the fill of a value that callers already have. */
   storeNow(key: string): void {
-    if (this.newest.get(key)?.isQueued) this.queue.flush();
+    if (this.open.get(key)?.some(({ isQueued }) => isQueued)) this.queue.flush();
   }
 
   /** Ends all loads. Resolves when queued fills are stored and leases are released. */
@@ -76,15 +82,19 @@ export class Loads<T> {
   }
 
   private loadFor(call: Call<T>): Load<T> {
-    const { key, settings } = call;
+    const { key, settings, caller } = call;
     if (this.closedBy !== null) throw this.closedBy;
-    const running = this.newest.get(key);
-    if (running?.takesCaller(settings)) return running;
+    const running = this.open.get(key)?.filter((load) => load.takesCaller(settings)) ?? [];
+    const shared =
+      running.find(({ source }) => caller === null || caller.canWaitFor(source.node)) ??
+      running[loadsPerKeyMax - 1];
+    if (shared !== undefined) return shared;
     this.storeNow(key);
-    const flight = settings.isClusterWide ? clusterFlight : processFlight;
+    // A further load must not wait for the lease of the first.
+    const flight = settings.isClusterWide && running.length === 0 ? clusterFlight : processFlight;
     const load = new Load(this.loadParts, call, flight);
     this.ticker ??= setInterval(() => this.tick(), tickMs).unref();
-    this.newest.set(key, load);
+    this.open.set(key, [...running, load]);
     this.all.add(load);
     void load.released.then(() => {
       this.all.delete(load);
@@ -101,13 +111,16 @@ export class Loads<T> {
   }
 
   private retire(key: string, load: Load<T>): void {
-    if (this.newest.get(key) === load) this.newest.delete(key);
+    const others = this.open.get(key)?.filter((each) => each !== load) ?? [];
+    if (others.length === 0) this.open.delete(key);
+    else this.open.set(key, others);
   }
 
   /** Waits for a load, and for another one if that turns out to be too old for this call. */
   private async follow(call: Call<T>, first: Load<T>): Promise<T | undefined> {
     for (let load = first; ; load = this.loadFor(call)) {
-      const outcome = await load.outcomeFor(call, (old) => this.newOrOld(call, old, load));
+      const result = load.outcomeFor(call, (old) => this.newOrOld(call, old, load));
+      const outcome = await (call.caller?.waitFor(load.source.node, result) ?? result);
       if (outcome !== outdated) return outcome;
       this.retire(call.key, load);
     }

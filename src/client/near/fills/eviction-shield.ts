@@ -1,0 +1,80 @@
+/**
+ * Keeps a full cluster from evicting the tags and the lease of a running load, without which its
+ * fill is refused. The policy `tlru-due` would evict them first, because their TTLs are short.
+ */
+import { elapsedMs } from '../../clock.js';
+import { isRefused } from '../../connect/outcome.js';
+import type { Keyspace } from '../../keyspace.js';
+import type { LoadSettings } from '../options.js';
+
+/** While a load runs, the versions that it needs have at least this TTL in ms. */
+const versionMsMin = 30_000;
+/** The TTL in ms that a function is assumed to give in a full cluster, until it has given one. */
+const firstGuessMs = 86_400_000;
+/** The share of the longest computed TTL that is still expected after each further value. */
+const decay = 0.99;
+/**
+ * Maximum share of the keys of a shard that the leases of one cache protect. Protected keys that
+ * fill a cluster would make all writes fail.
+ */
+const protectedShareMax = 0.05;
+const countEveryMs = 10_000;
+
+export class EvictionShield {
+  /** True once the feed has reported an eviction. */
+  private isFull = false;
+  private computedMs: number | null = null;
+  private protectedLeases = 0;
+  private protectedLeasesMax = 0;
+  private countedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly keyspace: Keyspace,
+    private readonly onError: (error: Error) => void,
+  ) {}
+
+  /** Call when the feed reports an eviction. */
+  evicted(): void {
+    this.isFull = true;
+  }
+
+  /** Call with each TTL that a function has given to a loaded value. */
+  computed(ttlMs: number | null): void {
+    this.computedMs = Math.max(ttlMs ?? 0, Math.floor((this.computedMs ?? 0) * decay));
+  }
+
+  /** The guard is protected, so it must expire. */
+  guardMsFor({ ttl, staleMs }: LoadSettings): number {
+    return Math.max(versionMsMin, typeof ttl === 'number' ? ttl + staleMs : 0);
+  }
+
+  /** In a full cluster, tags get the TTL that their value is expected to get. Null means none. */
+  tagMsFor(settings: LoadSettings): number | null {
+    if (!this.isFull || typeof settings.ttl === 'number') return this.guardMsFor(settings);
+    return settings.ttl === null ? null : Math.max(versionMsMin, this.computedMs ?? firstGuessMs);
+  }
+
+  /** Returns true if another lease may be protected. Then call `leaseEnded` after it. */
+  protectLease(): boolean {
+    if (this.isFull && elapsedMs() - this.countedAtMs >= countEveryMs) void this.countKeys();
+    if (this.protectedLeases >= this.protectedLeasesMax) return false;
+    this.protectedLeases++;
+    return true;
+  }
+
+  leaseEnded(): void {
+    this.protectedLeases--;
+  }
+
+  private async countKeys(): Promise<void> {
+    const { read, directory } = this.keyspace;
+    this.countedAtMs = elapsedMs();
+    try {
+      const count = Number(await read(['DBSIZE'])) / Math.max(1, directory.shards.length);
+      this.protectedLeasesMax = Math.floor(count * protectedShareMax);
+    } catch (error) {
+      // The permission for DBSIZE is optional.
+      if (!isRefused(error)) this.onError(error as Error);
+    }
+  }
+}
