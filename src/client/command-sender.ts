@@ -5,7 +5,8 @@
  * leader, or send a write twice.
  */
 import { ClusterMap, shardsIn } from './connect/cluster-map.js';
-import type { NodeClient } from './connect/connection.js';
+import { type Access, identityAt, type NodeClient } from './connect/connection.js';
+import type { ClusterIdentity } from './connect/identity.js';
 import { Operation, type Repeat } from './connect/operation.js';
 import {
   type Command,
@@ -27,13 +28,20 @@ const noPreference = { preferred: [], zone: null, location: null };
 
 export class CommandSender {
   readonly directory: ShardDirectory;
+  readonly identity: ClusterIdentity;
   private readonly router: Router | null;
 
   constructor(
     private readonly driver: Driver,
     nodes: KnownNodes,
   ) {
-    this.router = driver.isSafe ? null : routerOver(driver, nodes);
+    const access: Access = {
+      makeClient: (address) => nodeClientOf(driver.open(address, connectMsMax)),
+      database: 0,
+    };
+    this.identity =
+      (driver.identity as ClusterIdentity | undefined) ?? identityAt(() => nodes.given, access);
+    this.router = driver.isSafe ? null : routerOver(driver, nodes, access, this.identity);
     const ask = async () => shardsIn(await driver.send(listShards));
     this.directory = this.router?.directory ?? new ShardDirectory(ask);
   }
@@ -76,11 +84,16 @@ function timeoutMsOf({ timeoutMs }: Driver): number {
   return timeoutMs ?? timeoutMsDefault;
 }
 
-function routerOver(driver: Driver, nodes: KnownNodes): Router {
+function routerOver(
+  driver: Driver,
+  nodes: KnownNodes,
+  access: Access,
+  identity: ClusterIdentity,
+): Router {
   const router = new Router({
     newMap: () => new ClusterMap(() => nodes.addresses, noPreference),
-    makeClient: (address) => nodeClientOf(driver.open(address, connectMsMax)),
-    database: 0,
+    ...access,
+    identity,
     notify: () => {},
     numbersWrites: true,
     queueMax: null,

@@ -4,7 +4,7 @@
  * releases may add some.
  */
 import type { Reply } from './driver/driver.js';
-import { type LogPosition, parseLogPosition } from './log-position.js';
+import { type LogPosition, logs, parseLogPosition } from './log-position.js';
 
 export interface FeedEntry {
   /** The ID after which reading continues, as the server sent it. */
@@ -32,8 +32,6 @@ export interface FeedEntry {
 }
 
 const packedHeadBytes = 12;
-/** An ID ends with three digits that identify the log. Unpacked positions get them too. */
-const logs = 1000;
 
 /** Calls `take` for each change of a packed entry. Its key lacks the first `prefixBytes`. */
 export function unpack(

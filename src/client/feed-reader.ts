@@ -8,9 +8,12 @@
  * After a disconnect it continues after the last ID, at any node. A connection that is silent for
  * too long is closed, and the next one goes to another node.
  */
+
 import { elapsedMs } from './clock.js';
+import { type ClusterIdentity, identityCommand, identityIn } from './connect/identity.js';
 import { isTooNew } from './connect/outcome.js';
 import {
+  type Address,
   type Command,
   codeOf,
   type Driver,
@@ -20,7 +23,8 @@ import {
 import type { KnownNodes } from './driver/known-nodes.js';
 import { TgcacheError } from './errors.js';
 import { type FeedEntry, parseFeedEntries } from './feed-entries.js';
-import { orAfter } from './waiting.js';
+import { isOfOtherLog } from './log-position.js';
+import { bounded, timedOut } from './waiting.js';
 
 export interface FeedUser {
   /**
@@ -33,10 +37,10 @@ export interface FeedUser {
   /** Called when `provenAtMs` has advanced. */
   proven?(): void;
   /**
-   * Called when the server no longer has the changes after the last ID. The next entries start at
-   * `from` again.
+   * Called when the changes after the last ID are not available. The next entries start at `from`
+   * again. If the log may be another one, their positions cannot be compared with earlier ones.
    */
-  restart(): void;
+  restart(mayBeOtherLog: boolean): void;
   /**
    * Called with each error, unless one of the first retries succeeds. The reader continues to
    * retry, at this node and at the others.
@@ -51,6 +55,9 @@ export interface FeedUser {
 
 export interface FeedOptions {
   readonly driver: Driver;
+  readonly identity: ClusterIdentity;
+  /** The id of the shard whose changes are read. It is undefined without shards. */
+  readonly shard?: string;
   readonly nodes: Pick<KnownNodes, 'addresses' | 'learn'>;
   /** The stream that XREAD reads, including the prefix. */
   readonly stream: Buffer;
@@ -105,6 +112,12 @@ export class FeedReader {
    * The average delay after which a change is known here, smoothed. Null before the first change.
    */
   private lagMs: number | null = null;
+  /** The newest mark of the present log. Null if there is none. */
+  private mark: FeedEntry | null = null;
+  /** A node that has run since this time has the log that the user of the feed knows. */
+  private knownAtMs = elapsedMs();
+  /** Counts the replacements of the log, so that earlier answers are ignored. */
+  private generation = 0;
   private statsSentAtMs = Number.NEGATIVE_INFINITY;
   private attempt = 0;
   private failures = 0;
@@ -127,11 +140,24 @@ export class FeedReader {
 
   /** Starts reading. Call it only once. */
   start(): void {
+    this.options.identity.listeners.add(this);
     void this.run();
+  }
+
+  /** Starts again on a new connection if the replaced log is that of this feed. */
+  replaced(shard: string | undefined): void {
+    if (this.isClosed || (shard !== undefined && shard !== (this.options.shard ?? shard))) return;
+    this.generation++;
+    this.failures = 0;
+    this.mark = null;
+    this.connection?.close();
+    this.wake();
+    this.restart(true);
   }
 
   close(): void {
     this.isClosed = true;
+    this.options.identity.listeners.delete(this);
     this.connection?.close();
     this.wake();
   }
@@ -172,7 +198,7 @@ export class FeedReader {
     this.wasSilent = false;
     this.delaysFills = this.options.delaysFills === true;
     try {
-      // The first request does not block, so that its answer proves the state at once.
+      await this.begin(connection, address);
       await this.read(connection, null);
       void nodes.learn(connection);
       while (!this.isClosed) {
@@ -185,8 +211,35 @@ export class FeedReader {
     }
   }
 
+  /** Sends the first request, and checks that the node has our log before its answer is used. */
+  private async begin(connection: OwnConnection, address: Address): Promise<void> {
+    const { generation } = this;
+    // This request does not block, so that its answer proves the state at once.
+    const first = this.request(connection, null);
+    const [, node] = await Promise.all([
+      first.answer.catch((error: unknown) => {
+        if (codeOf(error) !== 'TOOOLD') throw error;
+      }),
+      identityIn(this.ask(connection, identityCommand)),
+    ]);
+    await this.options.identity.admit(address, node);
+    if (this.isClosed || generation !== this.generation) return;
+    // All nodes may have started from older disks, and their log may have passed our ID since.
+    if (node.startedAtMs > this.knownAtMs) this.restart(true);
+    else this.nextQuestion = first;
+  }
+
+  private restart(mayBeOtherLog: boolean): void {
+    this.next = this.options.from;
+    this.nextQuestion = null;
+    if (mayBeOtherLog) this.knownAtMs = elapsedMs();
+    this.user.restart(mayBeOtherLog);
+  }
+
   private async read(connection: OwnConnection, blockMs: number | null): Promise<void> {
-    const { from, restMs } = this.options;
+    const { from, restMs, identity, shard } = this.options;
+    const { generation } = this;
+    const isWanted = () => !this.isClosed && generation === this.generation;
     const { sentAtMs, answer } = this.nextQuestion ?? this.request(connection, blockMs);
     this.nextQuestion = null;
     const reply = await answer.catch((error: unknown) => {
@@ -195,18 +248,22 @@ export class FeedReader {
       this.delaysFills = false;
       return noReply;
     });
-    if (this.isClosed || reply === noReply) return;
-    if (reply === 'TOOOLD') {
-      this.next = from;
-      return this.user.restart();
-    }
+    if (!isWanted() || reply === noReply) return;
+    if (reply === 'TOOOLD') return this.restart(false);
     // Redis has no key with the name of the stream.
     if (reply === null)
       throw new TgcacheError('UNSUPPORTED', 'this server is not a node of tgcache');
     const received = parseFeedEntries(reply);
     const last = received.at(-1);
     if (last === undefined) throw new Error('the server sent an empty answer without a mark');
-    if (last.event === 'mark') this.user.checkMark?.(last);
+    if (last.event === 'mark') {
+      this.user.checkMark?.(last);
+      if (this.mark?.shard === last.shard && isOfOtherLog(last.position, this.mark.position)) {
+        return identity.reportReplaced(shard);
+      }
+      this.mark = last;
+    }
+    this.knownAtMs = sentAtMs;
     this.next = last.id;
     this.failures = 0;
     if (last.event === 'mark') {
@@ -221,7 +278,7 @@ export class FeedReader {
     // while this one is processed. Clients write at the end of an event loop iteration.
     this.nextQuestion = this.request(connection, null);
     await new Promise((resolve) => setImmediate(resolve));
-    if (!this.isClosed) this.user.take(received, sentAtMs);
+    if (isWanted()) this.user.take(received, sentAtMs);
   }
 
   private request(connection: OwnConnection, blockMs: number | null): Request {
@@ -238,8 +295,8 @@ export class FeedReader {
     const { idleMs, silenceMs } = this.options;
     const doublings = Math.min(Math.max(0, this.failures - 1), patienceDoublingsMax);
     const patienceMs = idleMs + silenceMs * 2 ** doublings;
-    const reply = await orAfter(connection.send(command), patienceMs, noReply);
-    if (reply !== noReply) return reply;
+    const reply = await bounded(connection.send(command), { ms: patienceMs });
+    if (reply !== timedOut) return reply;
     this.wasSilent = true;
     connection.close();
     throw new TgcacheError('UNREACHABLE', 'the node does not answer');

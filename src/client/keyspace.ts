@@ -11,6 +11,7 @@ import type { ShardDirectory } from './shards/shard-directory.js';
 
 export class Keyspace {
   readonly directory: ShardDirectory;
+  readonly identity: CommandSender['identity'];
   readonly fills: FillSupport;
   /** The time limit of one command in ms. */
   readonly timeoutMs: number;
@@ -22,6 +23,7 @@ export class Keyspace {
     readonly prefix: string,
   ) {
     this.directory = sender.directory;
+    this.identity = sender.identity;
     this.fills = new FillSupport(sender);
     this.timeoutMs = sender.timeoutMs;
     this.prefixBytes = Buffer.byteLength(prefix);

@@ -14,7 +14,13 @@ import { type NearCache, type NearCacheStats, nearCache } from './near/near-cach
 import type { NearCacheOptions } from './near/options.js';
 import { refuseUnknown } from './option-checks.js';
 
-const nearOptions = ['maxEntries', 'maxBytes', 'maxStaleness', 'whenDisconnected'] as const;
+const nearOptions = [
+  'maxEntries',
+  'maxBytes',
+  'maxStaleness',
+  'whenDisconnected',
+  'useClientPrefix',
+] as const;
 const knownOptions: ReadonlySet<string> = new Set(['prefix', 'codec', ...nearOptions]);
 /** Maximum number of keys in one deletion. */
 const deletedKeysMax = 1000;

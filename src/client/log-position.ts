@@ -18,6 +18,8 @@ export const logStart: LogPosition = { index: 0, nth: 0 };
  * digits before them are the progress within the state.
  */
 const nthDigits = 10;
+/** The `nth` of a feed ends with three digits that identify the log. */
+export const logs = 1000;
 
 /**
  * Parses an ID of the feed, such as `48309018-2`, or of TGCACHE GET, such as `48309018`, which
@@ -45,6 +47,11 @@ export function parseReadPosition(text: string): { position: LogPosition; epoch:
 export function isAfter(one: LogPosition, other: LogPosition): boolean {
   if (one.shard !== other.shard) return true;
   return one.index === other.index ? one.nth > other.nth : one.index > other.index;
+}
+
+/** Returns true if a later mark of a feed cannot be of the same log as an earlier one. */
+export function isOfOtherLog(later: LogPosition, earlier: LogPosition): boolean {
+  return later.index < earlier.index || later.nth % logs !== earlier.nth % logs;
 }
 
 /** Returns true if `start` is that of a fill, and the next change of its key is that fill. */

@@ -4,7 +4,7 @@
  */
 import { CommandSender } from './command-sender.js';
 import type { Driver } from './driver/driver.js';
-import { driverOf, type RedisClient } from './driver/driver-of.js';
+import { driverOf, type KeyPrefixOptions, type RedisClient } from './driver/driver-of.js';
 import { KnownNodes } from './driver/known-nodes.js';
 import { type Duration, milliseconds } from './duration.js';
 import { Keyspace } from './keyspace.js';
@@ -12,7 +12,7 @@ import { atLeast1, refuseUnknown } from './option-checks.js';
 import { Script } from './script.js';
 
 /** Options of `rateLimit()`. */
-export interface RateLimitOptions {
+export interface RateLimitOptions extends KeyPrefixOptions {
   /** How many requests are allowed within each span of time as long as `window`. */
   readonly limit: number;
   /** The span of time, for example `'1m'`. */
@@ -40,6 +40,7 @@ const names: ReadonlySet<string> = new Set([
   'limit',
   'window',
   'prefix',
+  'useClientPrefix',
 ] satisfies (keyof RateLimitOptions)[]);
 
 /**
@@ -134,5 +135,5 @@ export class RateLimit implements AsyncDisposable {
  * `client` is a client of `connect()`, node-redis or ioredis, and stays usable.
  */
 export function rateLimit(client: RedisClient, options: RateLimitOptions): RateLimit {
-  return new RateLimit(driverOf(client), options);
+  return new RateLimit(driverOf(client, options), options);
 }

@@ -130,9 +130,3 @@ function afterSteps(ms: number, onEnd: () => void): NodeJS.Timeout {
   let step = 0;
   return setInterval(() => ++step === steps && onEnd(), ms / steps);
 }
-
-/** Resolves as `value` does, or with `other` after `ms` milliseconds. */
-export async function orAfter<T, U>(value: Promise<T>, ms: number, other: U): Promise<T | U> {
-  const result = await bounded(value, { ms });
-  return result === timedOut ? other : result;
-}

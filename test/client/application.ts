@@ -1,6 +1,6 @@
 /** Clients and near caches in a scenario, which end with their test. */
 import { Redis } from 'ioredis';
-import { onTestFinished } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
 import {
   connect,
   type NearCache,
@@ -19,7 +19,8 @@ export async function connectTo({ url }: { readonly url: string }, timeout = 10_
 
 export async function clientOf(kind: (typeof clientKinds)[number], node: { readonly url: string }) {
   if (kind === 'connect') return connectTo(node);
-  const client = new Redis(node.url);
+  // The calls report the errors of an outage too.
+  const client = new Redis(node.url).on('error', () => {});
   onTestFinished(() => client.disconnect());
   return client;
 }
@@ -33,6 +34,16 @@ export async function cacheAt(
   onTestFinished(() => cache.close());
   await until(() => cache.stats.connected);
   return cache;
+}
+
+/** Returns a list that collects the warnings of the process during this test. */
+export function takeWarnings(): string[] {
+  const texts: string[] = [];
+  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((text) => {
+    texts.push(String(text));
+  });
+  onTestFinished(() => spy.mockRestore());
+  return texts;
 }
 
 /** Resolves with the result of a call, or with the code or name of its error. */

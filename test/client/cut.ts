@@ -11,7 +11,8 @@ export class Cut {
   private readonly sockets = new Set<Socket>();
 
   constructor(
-    private readonly node: ScenarioNode,
+    /** The node to which new connections lead. */
+    public node: ScenarioNode,
     readonly port = 6001,
   ) {
     this.address = `127.0.0.1:${port}`;

@@ -6,17 +6,20 @@
  * that the installed version of node-redis still calls them.
  */
 
-import { isSafe } from '../driver/driver.js';
+import { identityOfClient, isSafe } from '../driver/driver.js';
 import { TgcacheError, withCode } from '../errors.js';
 import { notifySafely } from '../listeners.js';
 import { discard, type redis } from '../node-redis.js';
 import { firstKeyIn } from '../shards/command-keys.js';
 import { slotOf } from '../shards/hash-slots.js';
 import type { Router } from '../shards/router.js';
+import { BlockTime } from './block-time.js';
 import type { CommandKinds } from './command-kinds.js';
 import type { CommandPipeline } from './command-pipeline.js';
 import type { CommandArguments, Connection, Reading } from './connection.js';
+import type { ClusterIdentity } from './identity.js';
 import { type Kind, Operation, type Send } from './operation.js';
+import { warnOfAsap } from './redis-options.js';
 import {
   type SubscriptionMethod,
   type Subscriptions,
@@ -30,9 +33,10 @@ export type NewClient = (options: object) => AnyClient;
 
 /** The options that node-redis passes with a command. */
 interface CommandOptions extends Reading {
-  /** The time limit in ms. Without it the command is retried without limit. */
+  /** The time limit in ms. Without it, or with 0, the command is retried without limit. */
   readonly timeout?: number | undefined;
   readonly abortSignal?: AbortSignal | undefined;
+  readonly asap?: boolean;
 }
 
 /** A command of a transaction, as `multi()` queues it. */
@@ -44,10 +48,11 @@ interface Queued {
 interface Work extends Pick<Operation, 'kind' | 'send' | 'commands'> {
   readonly database: number;
   readonly to: CommandPipeline | null;
+  readonly blockTime?: BlockTime | null;
 }
 
 /** What a client uses once it is connected. */
-export interface CommandPipelines {
+interface CommandPipelines {
   readonly router: Router;
   readonly kinds: CommandKinds;
   readonly newSubscriptions: () => Subscriptions;
@@ -56,13 +61,16 @@ export interface CommandPipelines {
 export interface ClientParts {
   readonly redis: typeof redis;
   readonly newClient: NewClient;
+  readonly identity: ClusterIdentity;
   readonly options: redis.RedisClientOptions;
-  /** Resolves when a node is ready. */
+  /** Resolves when commands can be submitted. */
   readonly open: (client: AnyClient) => Promise<CommandPipelines>;
   readonly duplicate: (overrides: object) => AnyClient;
 }
 
 const execKind: Kind = { name: 'exec', repeat: 'once', mayBlock: false };
+/** The time in ms after its time-out for which a blocking command waits, as through a failover. */
+const blockGraceMs = 5000;
 
 export function makeClient(parts: ClientParts): AnyClient {
   return new SafeClient(parts).facade;
@@ -146,6 +154,7 @@ class SafeClient {
     const destroy = () => this.destroy(this.closedError('DisconnectsClientError'));
     return {
       [isSafe]: true,
+      [identityOfClient]: this.parts.identity,
       connect: () => this.connect(),
       duplicate: this.forDuplicates(),
       close,
@@ -253,10 +262,14 @@ class SafeClient {
     const kind = kinds.of(args);
     const { typeMapping } = options;
     const reading = typeMapping === undefined ? {} : { typeMapping };
+    const graceMs = options.timeout ? blockGraceMs : Number.POSITIVE_INFINITY;
+    const blockTime = kind.mayBlock ? BlockTime.of(kind.name, args, graceMs) : null;
     const workFor = (words: CommandArguments, to: CommandPipeline | null = null): Work => {
-      const send: Send = (connection, attempt) =>
-        connection.send(attempt.length === 0 ? words : [...attempt, ...words], reading);
-      return { kind, send, commands: [words], database, to };
+      const send: Send = (connection, attempt) => {
+        const command = blockTime?.command ?? words;
+        return connection.send(attempt.length === 0 ? command : [...attempt, ...command], reading);
+      };
+      return { kind, send, commands: [words], database, to, blockTime };
     };
     switch (kind.name) {
       case 'select':
@@ -328,18 +341,20 @@ class SafeClient {
     for (const args of commands) checkArguments(args);
     this.checkWatchedSlot(commands);
     this.setWatchedOn(null);
+    // Blocking commands do not block in a transaction.
+    const mayRepeat = commands.every((args) => {
+      const { repeat, mayBlock } = kinds.of(args);
+      return repeat !== 'never' || mayBlock;
+    });
+    const kind = { ...execKind, needsConnection: !mayRepeat || watchedOn !== null };
     const send = transaction({
       commands,
-      // Blocking commands do not block in a transaction.
-      mayRepeat: commands.every((args) => {
-        const { repeat, mayBlock } = kinds.of(args);
-        return repeat !== 'never' || mayBlock;
-      }),
+      mayRepeat,
       reading: typeMapping === undefined ? {} : { typeMapping },
       watchedOn,
       watchError: (text) => new this.parts.redis.WatchError(text),
     });
-    const work = { kind: execKind, send, commands: [...watches, ...commands], to: null };
+    const work = { kind, send, commands: [...watches, ...commands], to: null };
     const answer = await this.submit(router, { ...work, database: this.database }, options);
     if (database !== undefined) this.database = database;
     return answer;
@@ -347,13 +362,15 @@ class SafeClient {
 
   private submit(
     router: Router,
-    { kind, send, commands, database, to }: Work,
-    { timeout, abortSignal }: CommandOptions,
+    { kind, send, commands, database, to, blockTime }: Work,
+    { timeout, abortSignal, asap }: CommandOptions,
   ): Promise<unknown> {
-    const isEndless = kind.mayBlock || timeout === undefined;
+    if (asap) warnOfAsap();
+    const isEndless = kind.mayBlock || !timeout;
     const deadline = isEndless ? Number.POSITIVE_INFINITY : performance.now() + timeout;
     return new Promise((resolve, reject) => {
       const operation = new Operation(kind, database, deadline, send, resolve, reject, commands);
+      operation.blockTime = blockTime ?? null;
       if (abortSignal !== undefined) this.abortOn(abortSignal, operation, router);
       if (!operation.isSettled) router.submit(operation, to);
     });

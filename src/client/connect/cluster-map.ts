@@ -91,6 +91,12 @@ export class ClusterMap {
     this.nodes = nodes;
   }
 
+  /** Forgets the nodes of a cluster that was replaced. */
+  reset(): void {
+    this.shard = null;
+    this.nodes = [];
+  }
+
   has(address: Address): boolean {
     return this.nodes.some((node) => nameOf(node.address) === nameOf(address));
   }

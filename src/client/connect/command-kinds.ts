@@ -2,6 +2,7 @@
  * Determines what can be done with each command when its answer is lost, from the answer of the
  * nodes to COMMAND.
  */
+import { blockOptionIn } from './block-time.js';
 import type { CommandArguments } from './connection.js';
 import type { Kind, Repeat } from './operation.js';
 
@@ -76,7 +77,12 @@ export class CommandKinds {
   private readonly containers = new Set<string>();
 
   /** `commands` is the answer to COMMAND, or null if the user has no permission to run it. */
-  constructor(private readonly commands: unknown) {
+  constructor(private commands: unknown) {
+    this.learn(commands);
+  }
+
+  learn(commands: unknown): void {
+    this.commands = commands;
     for (const command of (commands ?? []) as readonly unknown[]) this.add(command, null);
   }
 
@@ -99,6 +105,9 @@ export class CommandKinds {
   /** Returns the kind of a command. Nodes reject unknown commands themselves. */
   of(args: CommandArguments): Kind {
     const name = String(args[0]).toLowerCase();
+    if ((name === 'xread' || name === 'xreadgroup') && blockOptionIn(args) === null) {
+      return { name, repeat: name === 'xread' ? 'again' : 'once', mayBlock: false };
+    }
     const isContainer = name === 'tgcache' || this.containers.has(name);
     const fullName = isContainer ? `${name}|${String(args[1]).toLowerCase()}` : name;
     const known = this.kinds.get(fullName) ?? kindForCaches(fullName) ?? this.kinds.get(name);
@@ -123,8 +132,8 @@ function kindForCaches(name: string): Kind | undefined {
 
 function repeatOf(name: string, flags: ReadonlySet<string>): Repeat {
   // Writes that wait are numbered like others, so that no element is lost or handed out twice.
-  // Other blocking commands are not repeated, because the time that they have already waited would
-  // be added.
+  // Other blocking commands are not repeated, because they refer to their connection, or to the
+  // moment at which they began.
   if (flags.has('blocking') && !flags.has('write')) return 'never';
   if (flags.has('write') || scripts.has(name)) return 'once';
   return flags.has('readonly') || harmless.has(name) ? 'again' : 'never';

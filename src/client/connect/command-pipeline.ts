@@ -6,6 +6,7 @@
  * Writes are numbered: they carry the session of this pipeline and a number, under which the nodes
  * keep the first answer (TGCACHE ONCE). So no write is executed twice, however often it is sent.
  */
+
 import type { Address } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 import { pause } from '../waiting.js';
@@ -14,6 +15,7 @@ import { InFlight } from './in-flight.js';
 import { Operation } from './operation.js';
 import { isRefusal, movedIn, outcomeOf, reasonText, shownName, UncertainError } from './outcome.js';
 import { Route, type RouteParts, type Traffic } from './route.js';
+import { Silence } from './silence.js';
 
 /**
  * Maximum number of operations in flight. Nodes keep the answers to the 4096 newest numbers of a
@@ -30,8 +32,6 @@ const freeMin = 256;
  * connections a command is sent alone, and after `max` it is no longer sent.
  */
 const losses = { together: 3, max: 6 };
-/** The time in ms without any answer after which the node is probed. */
-const silentMsMax = 1000;
 /** The time in ms for which a node may refuse all reads before the client leaves it. */
 const refusingMsMax = 1000;
 const checkEveryMs = 100;
@@ -77,6 +77,9 @@ export class CommandPipeline implements Traffic {
    * watches keys.
    */
   staysAtNode = false;
+  /** While it is true, only the commands of ask() are sent. */
+  isStarting = false;
+  private readonly silence: Silence;
   private count = 0;
   /** The operation that must be answered before others are sent. Null if there is none. */
   private alone: Operation | null = null;
@@ -97,6 +100,7 @@ export class CommandPipeline implements Traffic {
 
   constructor(private readonly parts: PipelineParts) {
     this.route = new Route({ ...parts, traffic: this });
+    this.silence = new Silence(this.route, this.inFlight);
   }
 
   /** Connects. Rejects if no node answers within the time limit. */
@@ -197,6 +201,7 @@ export class CommandPipeline implements Traffic {
     const { connection } = this.route;
     if (connection === null || connection.isLost) return false;
     if (this.holdCount > 0 || this.inFlight.size >= inFlightMax) return false;
+    if (this.isStarting && operation.at > 0) return false;
     if (operation.losses >= losses.together && this.inFlight.size > 0) return false;
     if (this.alone !== null && this.inFlight.has(this.alone)) return false;
     const attempt = this.attemptOf(operation);
@@ -268,7 +273,7 @@ export class CommandPipeline implements Traffic {
   }
 
   private send(operation: Operation, connection: Connection, attempt: readonly string[]): void {
-    if (this.inFlight.size === 0) connection.lastReplyMs = performance.now();
+    if (this.inFlight.size === 0) this.silence.begin(connection);
     this.inFlight.add(operation);
     if (operation.database !== null) connection.select(operation.database);
     operation.send(connection, attempt).then(
@@ -289,7 +294,7 @@ export class CommandPipeline implements Traffic {
 
   private onReply(operation: Operation, connection: Connection): void {
     this.inFlight.delete(operation);
-    if (!connection.isLost) connection.lastReplyMs = performance.now();
+    if (!connection.isLost) this.silence.answered(connection, operation);
   }
 
   // Errors
@@ -378,11 +383,16 @@ export class CommandPipeline implements Traffic {
     // A process that was busy or paused could not read answers, so this time does not count.
     const lateMs = now - this.tickedAtMs - checkEveryMs;
     const lostMs = lateMs > checkEveryMs ? lateMs : 0;
+    const passedMs = now - this.tickedAtMs - lostMs;
     this.tickedAtMs = now;
+    const { oldest } = this.inFlight;
     for (const operations of [this.inFlight, this.again, this.waiting]) {
       for (const operation of operations) {
         operation.deadlineMs += lostMs;
-        if (now >= operation.deadlineMs && !operation.isSettled) this.expire(operation);
+        // A node begins a time-out when it has answered the commands before.
+        operation.blockTime?.count(passedMs, oldest === null || oldest === operation);
+        const isOver = now >= operation.deadlineMs || operation.blockTime?.isOver;
+        if (isOver && !operation.isSettled) this.expire(operation);
       }
     }
     this.again = this.again.filter(({ isSettled }) => !isSettled);
@@ -392,26 +402,7 @@ export class CommandPipeline implements Traffic {
       this.ticker = null;
       this.numbered = [];
     }
-    const { connection } = this.route;
-    if (connection === null || this.inFlight.size === 0) return;
-    connection.lastReplyMs += lostMs;
-    if (now - connection.lastReplyMs < silentMsMax) return;
-    if (this.isHanging) this.route.abandon(connection);
-    else if (now - connection.aliveAtMs >= silentMsMax) void this.route.probe(connection);
-  }
-
-  /**
-   * True if an operation in flight has exceeded its time limit, and nothing is lost when the silent
-   * connection is replaced. Its node may answer on others, for example if a firewall dropped it.
-   */
-  private get isHanging(): boolean {
-    const operations = [...this.inFlight];
-    return (
-      operations.some(({ isSettled }) => isSettled) &&
-      operations.every(({ isSettled, kind, attempt }) => {
-        return isSettled || kind.repeat === 'again' || attempt !== null;
-      })
-    );
+    this.silence.check(lostMs);
   }
 
   private expire(operation: Operation): void {

@@ -4,24 +4,19 @@
  */
 
 import type { Address } from '../driver/driver.js';
-import { TgcacheError, withCode } from '../errors.js';
+import { withCode } from '../errors.js';
 import { notifySafely } from '../listeners.js';
 import { discard, loadNodeRedis, type redis } from '../node-redis.js';
-import { refuseMisspelt } from '../option-checks.js';
+import { checkBoolean, refuseMisspelt } from '../option-checks.js';
 import { Router } from '../shards/router.js';
-import {
-  type AnyClient,
-  type CommandPipelines,
-  checkNodeRedisHooks,
-  makeClient,
-  type NewClient,
-} from './client.js';
+import { timerMsMax } from '../waiting.js';
+import { type AnyClient, checkNodeRedisHooks, makeClient, type NewClient } from './client.js';
 import { ClusterMap, parseLocation } from './cluster-map.js';
-import { CommandKinds } from './command-kinds.js';
-import type { NodeClient } from './connection.js';
-import { isRefused } from './outcome.js';
+import { identityAt, type NodeClient } from './connection.js';
+import { redisOptions, usedOptions } from './redis-options.js';
 import type { RouteParts } from './route.js';
 import { parseAddress, parseServers, type Servers } from './servers.js';
+import { start, startInBackground } from './start.js';
 import { Subscriptions } from './subscriptions.js';
 
 /** Options of node-redis that this client sets itself or does not support. */
@@ -30,7 +25,6 @@ type Withheld =
   | 'disableOfflineQueue'
   | 'emitInvalidate'
   | 'maintNotifications'
-  | 'pingInterval'
   | 'url';
 
 /** Options of `connect()`: those below and most options of `createClient()` of node-redis. */
@@ -69,51 +63,32 @@ export interface ConnectOptions<
    * fails with an UncertainError.
    */
   readonly exactlyOnce?: boolean;
+  /**
+   * Whether `connect()` waits until a node answers. The default is true. With false an application
+   * can start while the cluster is down: commands then wait as in any outage, and a warning of the
+   * process reports a wrong address or password.
+   */
+  readonly waitForCluster?: boolean;
 }
 
 type None = Record<never, never>;
 
-const ownOptions = ['servers', 'preferred', 'zone', 'location', 'exactlyOnce'] as const;
-/** The options of node-redis. Later versions may have more. */
-const redisOptions = [
-  'clientInfoTag',
-  'clientSideCache',
-  'commandOptions',
-  'commandsQueueMaxLength',
-  'credentialsProvider',
-  'database',
-  'disableClientInfo',
-  'disableOfflineQueue',
-  'emitInvalidate',
-  'functions',
-  'maintEndpointType',
-  'maintNotifications',
-  'maintRelaxedCommandTimeout',
-  'maintRelaxedSocketTimeout',
-  'modules',
-  'name',
-  'password',
-  'pingInterval',
-  'readonly',
-  'RESP',
-  'scripts',
-  'socket',
-  'url',
-  'username',
-];
+const ownOptions = [
+  'servers',
+  'preferred',
+  'zone',
+  'location',
+  'exactlyOnce',
+  'waitForCluster',
+] as const;
 
 /** The default time limit of a command in ms. */
 const timeoutMs = 10_000;
-/**
- * The time in ms after which a warning says why `connect()` waits. The cluster may still be
- * starting, but the address may also be wrong.
- */
-const silentWaitMsMax = 1000;
 
 /**
  * Connects to a cluster and resolves with a client of node-redis. When its node fails, the client
  * moves to another one and sends unanswered commands again, without executing a write twice. A
- * command fails after 10 s, unless `commandOptions.timeout` (in ms) says otherwise.
+ * command fails after 10 s, unless `commandOptions.timeout` (in ms, 0 for no limit) says otherwise.
  */
 export async function connect<
   M extends redis.RedisModules = None,
@@ -130,10 +105,6 @@ export async function connect<
   await client.connect();
   return client as unknown as redis.RedisClientType<M, F, S, RESP, T>;
 }
-
-const notExactlyOnce =
-  'these nodes do not support exactly-once writes (TGCACHE SESSION): update them, ' +
-  'or connect with exactlyOnce: false';
 
 interface Makers {
   readonly nodeRedis: typeof redis;
@@ -155,11 +126,19 @@ function classOf(
 }
 
 type SocketOptions = NonNullable<redis.RedisClientOptions['socket']>;
-type Own = (typeof ownOptions)[number];
 
 function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
   const { nodeRedis, newClient } = makers;
-  const { servers: urls, preferred, zone, location, exactlyOnce = true, ...own } = options;
+  const {
+    servers: urls,
+    preferred,
+    zone,
+    location,
+    exactlyOnce = true,
+    waitForCluster = true,
+    ...own
+  } = options;
+  checkBoolean(waitForCluster, 'waitForCluster');
   const servers = parseServers(urls);
   const preference = {
     preferred: [preferred ?? []].flat().map(parseAddress),
@@ -168,14 +147,22 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
   };
   const settings = settingsOf(own, servers);
   const { timeout = timeoutMs } = settings.commandOptions ?? {};
+  const { connectTimeout } = settings.socket ?? {};
+  const access = {
+    makeClient: (address: Address) => connectionTo(address, newClient, settings),
+    database: settings.database ?? 0,
+    ...(connectTimeout !== undefined && { connectMsMax: connectTimeout || timerMsMax }),
+  };
+  const identity = identityAt(() => [...servers.addresses, ...preference.preferred], access);
   return makeClient({
+    identity,
     redis: nodeRedis,
     newClient,
     options: settings,
-    open: (client) => {
+    open: async (client) => {
       const route: Omit<RouteParts, 'traffic' | 'map'> = {
-        makeClient: (address) => connectionTo(address, newClient, settings),
-        database: settings.database ?? 0,
+        ...access,
+        identity,
         notify: (event, reason) => notifySafely(() => client.emit(event, reason)),
       };
       const timeoutError = (text: string) =>
@@ -184,35 +171,39 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
         ...route,
         newMap: () => new ClusterMap(() => servers.addresses, preference, usesTls(settings.socket)),
         numbersWrites: exactlyOnce,
-        queueMax: settings.commandsQueueMaxLength ?? null,
-        timeoutMs: timeout,
+        queueMax: settings.commandsQueueMaxLength || null,
+        timeoutMs: timeout || timeoutMs,
         isErrorReply: (error) => error instanceof nodeRedis.ErrorReply,
         timeoutError,
       });
-      return start(router, exactlyOnce, () => {
+      const newSubscriptions = () => {
         const { map } = router.pipelines.home.route;
         const subscriptions = new Subscriptions(
           { ...route, map, notify: () => {} },
-          timeout,
+          timeout || timerMsMax,
           timeoutError,
         );
         router.pipelines.subscriber = subscriptions.route;
         return subscriptions;
-      });
+      };
+      const kinds = await (waitForCluster ? start : startInBackground)(router, exactlyOnce);
+      return { router, kinds, newSubscriptions };
     },
     duplicate: (overrides) => clientFor(makers, { ...options, ...overrides }),
   });
 }
 
-function settingsOf(own: Omit<ConnectOptions, Own>, servers: Servers): redis.RedisClientOptions {
-  const { username, password, database, tls } = servers;
+function settingsOf(own: redis.RedisClientOptions, servers: Servers): redis.RedisClientOptions {
+  const ofUrl = own.url === undefined ? null : parseServers([own.url]);
+  const { username, password } = ofUrl?.password === undefined ? servers : ofUrl;
+  const [database, tls] = [ofUrl?.database || servers.database, ofUrl?.tls || servers.tls];
   return {
     ...(username === undefined ? {} : { username }),
     ...(password === undefined ? {} : { password }),
     database,
     clientInfoTag: 'tgcache',
     RESP: 3,
-    ...own,
+    ...usedOptions(own),
     socket: { ...own.socket, ...(tls ? { tls } : {}) } as SocketOptions,
     commandOptions: { timeout: timeoutMs, ...own.commandOptions },
   };
@@ -243,37 +234,4 @@ function connectionTo(
     // The pipeline enforces the time limit of each command.
     commandOptions: { timeout: undefined },
   });
-}
-
-async function start(
-  router: Router,
-  exactlyOnce: boolean,
-  newSubscriptions: () => Subscriptions,
-): Promise<CommandPipelines> {
-  const pipeline = router.pipelines.home;
-  const warning = setTimeout(() => warnOf(pipeline.route.problem), silentWaitMsMax).unref();
-  try {
-    await pipeline.start();
-    const shardsKnown = router.directory.known();
-    const commands = await pipeline.ask('COMMAND').catch((error) => {
-      if (isRefused(error)) return null;
-      throw error;
-    });
-    const kinds = new CommandKinds(commands);
-    if (exactlyOnce && !kinds.canNumberWrites)
-      throw new TgcacheError('UNSUPPORTED', notExactlyOnce);
-    await shardsKnown;
-    void pipeline.route.refresh();
-    return { router, kinds, newSubscriptions };
-  } catch (error) {
-    router.destroy(error as Error);
-    throw error;
-  } finally {
-    clearTimeout(warning);
-  }
-}
-
-function warnOf(problem: unknown): void {
-  if (!(problem instanceof TgcacheError)) return;
-  process.emitWarning(`connect() is still trying: ${problem.message}`, { code: problem.code });
 }

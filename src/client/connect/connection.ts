@@ -2,8 +2,10 @@
  * A connection to one node that is ready for commands. It does not reconnect: a new connection
  * replaces a lost one.
  */
+
 import type { Address } from '../driver/driver.js';
 import { discard, type redis } from '../node-redis.js';
+import { ClusterIdentity, identityCommand, identityIn, type NodeIdentity } from './identity.js';
 import { isRefusal, isRefused, isUnknownCommand } from './outcome.js';
 
 /** Maximum number of response times that are kept. */
@@ -28,7 +30,31 @@ export interface NodeClient {
 /** Creates a client that is not connected yet. */
 export type MakeClient = (address: Address) => NodeClient;
 
+/** How connections to nodes are made. */
+export interface Access {
+  readonly makeClient: MakeClient;
+  readonly database: number;
+  /** The time in ms that the application allows for connecting, if it has chosen one. */
+  readonly connectMsMax?: number;
+}
+
+/** Returns the time in ms in which a node must accept a connection and answer on it. */
+export function openMsMaxOf({ connectMsMax = 0 }: Access): number {
+  return Math.max(2000, connectMsMax);
+}
+
+/** Creates the identity of the cluster at the addresses that the application has given. */
+export function identityAt(given: () => readonly Address[], access: Access): ClusterIdentity {
+  return new ClusterIdentity(given, async (address) => {
+    const connection = await Connection.open(access, address, openMsMaxOf(access));
+    connection.close(new Error('the node has named its cluster'));
+    return connection.node;
+  });
+}
+
 export class Connection {
+  /** What the server has said about itself when the connection was opened. */
+  node!: NodeIdentity;
   /** True after the connection was lost. Commands without an answer reject then. */
   isLost = false;
   lostBy: unknown = null;
@@ -39,6 +65,11 @@ export class Connection {
   lastReplyMs = performance.now();
   /** The monotonic time in ms at which the node last answered, also on another connection. */
   aliveAtMs = Number.NEGATIVE_INFINITY;
+  /**
+   * The monotonic time in ms at which the node first answered a read on another connection, while
+   * this one was silent. Null if it has not.
+   */
+  servesAtMs: number | null = null;
   /** True if the node forwards writes to the leader, so that any node can serve this client. */
   forwardsWrites = false;
   /** The monotonic time in ms since which the node has refused all reads. Null if it has not. */
@@ -57,14 +88,16 @@ export class Connection {
     private database: number | null,
   ) {}
 
-  /** Opens a connection. Rejects if the node does not answer within `msMax`. */
+  /**
+   * Opens a connection. Rejects if the node does not answer within `msMax`, or if an `identity`
+   * does not admit it.
+   */
   static async open(
-    make: MakeClient,
+    { makeClient, database, identity }: Access & { readonly identity?: ClusterIdentity },
     address: Address,
-    database: number,
     msMax: number,
   ): Promise<Connection> {
-    const connection = new Connection(address, make(address), database);
+    const connection = new Connection(address, makeClient(address), database);
     const { client } = connection;
     client.on('error', (error: unknown) => {
       connection.wasEnded ||= !connection.isLost;
@@ -76,7 +109,13 @@ export class Connection {
     );
     try {
       await client.connect();
-      await Promise.all([connection.requestForwarding(), connection.tryMulti()]);
+      [connection.node] = await Promise.all([
+        identityIn(connection.send(identityCommand)),
+        connection.requestForwarding(),
+        connection.tryMulti(),
+      ]);
+      clearTimeout(timer);
+      await identity?.admit(address, connection.node);
       return connection;
     } catch (error) {
       discard(client);

@@ -11,6 +11,15 @@ export class InFlight {
     return this.all.length;
   }
 
+  /** The operation that was submitted first. Questions of the library itself count last. */
+  get oldest(): Operation | null {
+    let oldest: Operation | null = null;
+    for (const each of this.all) {
+      if (oldest === null || oldest.at === 0 || (each.at > 0 && each.at < oldest.at)) oldest = each;
+    }
+    return oldest;
+  }
+
   has({ slot }: Operation): boolean {
     return slot !== null;
   }

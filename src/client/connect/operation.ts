@@ -1,4 +1,5 @@
 /** A command or transaction that is sent over as many connections as necessary. */
+import type { BlockTime } from './block-time.js';
 import type { CommandArguments, Connection } from './connection.js';
 
 /**
@@ -15,6 +16,8 @@ export interface Kind {
   readonly repeat: Repeat;
   /** True if the command may block in the node. */
   readonly mayBlock: boolean;
+  /** True if it has a number, but fails on another connection unless it was executed before. */
+  readonly needsConnection?: boolean;
 }
 
 /** The session and number under which the nodes keep the answer to a write. */
@@ -47,12 +50,16 @@ export class Operation {
   isSettled = false;
   /** The number of connections that the node or the network has ended while it was in flight. */
   losses = 0;
+  /** The number of silent connections that were replaced while it was in flight. */
+  silences = 0;
+  /** The time-out of a blocking command. Null if it has none. */
+  blockTime: BlockTime | null = null;
   onSettled: () => void = () => {};
   /** The reason for the last failed attempt. */
   reason: unknown = null;
 
   constructor(
-    readonly kind: Kind,
+    public kind: Kind,
     /** The database, or null if it does not matter. */
     readonly database: number | null,
     /** The monotonic time in ms at which the operation fails. */

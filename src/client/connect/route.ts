@@ -3,21 +3,23 @@
  * another node when that one is lost, hangs or cannot serve, and returns when the best one is
  * available again.
  */
+
 import type { Address } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 import { pause } from '../waiting.js';
 import type { ClusterMap } from './cluster-map.js';
-import { Connection, type MakeClient } from './connection.js';
+import { type Access, Connection, openMsMaxOf } from './connection.js';
+import type { ClusterIdentity } from './identity.js';
 import { isRefused, movedIn, reasonText, refusesLogin } from './outcome.js';
+import { Prober } from './prober.js';
 import { race } from './race.js';
 import { ResponseTimes } from './response-times.js';
 import { nameOf } from './servers.js';
 
-const connectMsMax = 2000;
+/** The time in ms in which a better node must answer a read. */
+const readMsMax = 2000;
 /** The time in ms after which another node is tried in parallel. */
 const connectPatienceMs = 250;
-/** The time in ms that a silent node has to accept a new connection. */
-const probeMsMax = 1000;
 /**
  * The pause in ms between attempts while no node answers. It is doubled from `first` up to `max`.
  */
@@ -38,10 +40,9 @@ export interface Traffic {
   flow(): void;
 }
 
-export interface RouteParts {
+export interface RouteParts extends Access {
   readonly map: ClusterMap;
-  readonly makeClient: MakeClient;
-  readonly database: number;
+  readonly identity: ClusterIdentity;
   readonly traffic: Traffic;
   readonly notify: (event: 'ready' | 'reconnecting', reason?: unknown) => void;
 }
@@ -51,18 +52,20 @@ export class Route {
   connection: Connection | null = null;
   /** The last error, which explains why there is no connection. */
   problem: unknown = null;
+  isClosed = false;
+  readonly prober = new Prober(
+    (address, msMax) => this.open(address, msMax),
+    (connection, reason) => this.abandon(connection, reason),
+  );
   private isMoving = false;
-  private isProbing = false;
-  private isClosed = false;
   private isProcessKept = true;
   private readonly refresher: NodeJS.Timeout;
   private readonly responseTimes: ResponseTimes;
 
   constructor(private readonly parts: RouteParts) {
     this.map = parts.map;
-    this.responseTimes = new ResponseTimes(parts.map, (address) =>
-      this.open(address, connectMsMax),
-    );
+    parts.identity.listeners.add(this);
+    this.responseTimes = new ResponseTimes(parts.map, (address) => this.open(address));
     this.refresher = setInterval(() => void this.refresh(), refreshEveryMs).unref();
   }
 
@@ -104,27 +107,18 @@ export class Route {
     this.isClosed = true;
     clearInterval(this.refresher);
     this.responseTimes.close();
+    this.prober.reset();
+    this.parts.identity.listeners.delete(this);
     const { connection } = this;
     this.connection = null;
     connection?.close(reason);
   }
 
-  /**
-   * Tests a silent node with a new connection. The old connection stays open when the node is
-   * paused or the network is cut, so it proves nothing.
-   */
-  async probe(connection: Connection): Promise<void> {
-    if (this.isProbing) return;
-    this.isProbing = true;
-    try {
-      const other = await this.open(connection.address, probeMsMax);
-      other.close(new Error('the node has answered'));
-      connection.aliveAtMs = performance.now();
-    } catch (cause) {
-      connection.close(new Error(`${nameOf(connection.address)} does not answer`, { cause }));
-    } finally {
-      this.isProbing = false;
-    }
+  /** Leaves a node whose cluster was replaced, although it still answers. */
+  replaced(): void {
+    const { connection } = this;
+    if (connection === null || !this.parts.identity.isOutdated(connection.node)) return;
+    this.abandon(connection, new Error('the cluster was replaced'));
   }
 
   /**
@@ -138,13 +132,10 @@ export class Route {
     void this.move(true);
   }
 
-  /**
-   * Closes a connection that does not answer. Its node may lack data that a read waits for, so
-   * others are tried first.
-   */
-  abandon(connection: Connection): void {
+  /** Closes a connection, and tries other nodes first. */
+  abandon(connection: Connection, reason: Error): void {
     this.map.markFailed(connection.address);
-    connection.close(new Error('the connection does not answer'));
+    connection.close(reason);
   }
 
   /** Updates the map of the nodes, and moves to a better one. */
@@ -199,10 +190,12 @@ export class Route {
   private use(connection: Connection): void {
     if (this.isClosed) return connection.close(new Error('closed'));
     this.connection = connection;
+    this.prober.reset();
     this.problem = null;
     if (!this.isProcessKept) connection.client.unref();
     connection.onLost = () => this.lost(connection);
     if (connection.isLost) return this.lost(connection);
+    if (this.parts.identity.isOutdated(connection.node)) return this.replaced();
     this.parts.traffic.flow();
     this.parts.notify('ready');
   }
@@ -211,14 +204,14 @@ export class Route {
     if (this.connection !== connection) return;
     this.connection = null;
     this.problem = connection.lostBy;
+    this.prober.reset();
     this.parts.notify('reconnecting', connection.lostBy);
     void this.connect();
   }
 
-  private async open(address: Address, msMax: number): Promise<Connection> {
-    const { makeClient, database } = this.parts;
+  private async open(address: Address, msMax = openMsMaxOf(this.parts)): Promise<Connection> {
     try {
-      return await Connection.open(makeClient, address, database, msMax);
+      return await Connection.open(this.parts, address, msMax);
     } catch (error) {
       this.map.markFailed(address);
       throw error;
@@ -230,8 +223,8 @@ export class Route {
    * it may still lack data.
    */
   private async openBetter(old: Connection): Promise<Connection> {
-    const next = await this.open(this.bestInsteadOf(old), connectMsMax);
-    const timer = setTimeout(() => next.close(new Error('no answer to a read')), connectMsMax);
+    const next = await this.open(this.bestInsteadOf(old));
+    const timer = setTimeout(() => next.close(new Error('no answer to a read')), readMsMax);
     try {
       await next.read();
     } catch (error) {
@@ -249,7 +242,7 @@ export class Route {
 
   private async openBest(): Promise<Connection> {
     const addresses = this.map.inOrder();
-    const attempts = addresses.map((address) => () => this.open(address, connectMsMax));
+    const attempts = addresses.map((address) => () => this.open(address));
     try {
       return await race(attempts, connectPatienceMs, (late) => late.close(new Error('too late')));
     } catch (error) {

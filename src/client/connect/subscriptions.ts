@@ -5,7 +5,7 @@
  */
 
 import type { redis } from '../node-redis.js';
-import { orAfter } from '../waiting.js';
+import { bounded, timedOut } from '../waiting.js';
 import type { Connection } from './connection.js';
 import { Route, type RouteParts, type Traffic } from './route.js';
 
@@ -69,7 +69,7 @@ export class Subscriptions implements Traffic {
       const client = clientOf(connection);
       const call = client[method] as (...args: unknown[]) => Promise<void>;
       try {
-        if ((await orAfter(call.apply(client, args), leftMs, 'late')) !== 'late') return;
+        if ((await bounded(call.apply(client, args), { ms: leftMs })) !== timedOut) return;
         // The change must not take effect after its call has failed.
         connection.close(new Error('the node does not answer'));
       } catch (error) {
@@ -91,7 +91,7 @@ export class Subscriptions implements Traffic {
       wake = resolve;
     });
     this.waiting.add(wake);
-    await orAfter(woken, withinMs, undefined);
+    await bounded(woken, { ms: withinMs });
     this.waiting.delete(wake);
   }
 

@@ -29,15 +29,16 @@ export interface OwnConnection extends Sender {
 export interface Driver extends Sender {
   /** True if the client itself executes each write once, at a node that answers. */
   readonly isSafe: boolean;
+  /** The `ClusterIdentity` of a client of `connect()`, possibly of another copy of the package. */
+  readonly identity?: unknown;
   /** The time limit in ms that the application has set for commands, or null if it has none. */
   readonly timeoutMs: number | null;
   /** False if the application has closed the client. */
   readonly isOpen: boolean;
-  /**
-   * The prefix that the client puts before each key. It is not added to commands that are sent
-   * here.
-   */
+  /** The prefix before all keys of the library. It is not added to commands that are sent here. */
   readonly keyPrefix: string;
+  /** A prefix that the client puts before its own keys, but the library does not. */
+  readonly ignoredKeyPrefix?: Argument | undefined;
   /**
    * The addresses of the nodes if the client knows them, otherwise an empty list. They may differ
    * from those that the nodes report, which need not be reachable from here.
@@ -55,6 +56,8 @@ export interface Driver extends Sender {
  * leave this to them.
  */
 export const isSafe = Symbol.for('tgcache.isSafe');
+/** The member of such a client that has its `ClusterIdentity`. */
+export const identityOfClient = Symbol.for('tgcache.identity');
 
 /**
  * Returns the code at the beginning of an error of a server, such as `TOOOLD`, or null if the error

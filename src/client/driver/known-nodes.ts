@@ -9,6 +9,12 @@ export class KnownNodes {
 
   constructor(private readonly driver: Pick<Driver, 'addresses'>) {}
 
+  /** The addresses that the client of the application uses. They decide which cluster is ours. */
+  get given(): readonly Address[] {
+    const known = this.driver.addresses();
+    return known.length > 0 ? known : [ownNode];
+  }
+
   get addresses(): readonly Address[] {
     const known = this.driver.addresses();
     return known.length > 0 ? known : [ownNode, ...this.learned];

@@ -8,6 +8,7 @@ import {
   type Command,
   codeOf,
   type Driver,
+  identityOfClient,
   isSafe,
   ownNode,
   type Reply,
@@ -20,6 +21,8 @@ const sendOptions = { typeMapping: { 36: Buffer, 61: Buffer, 37: Array } };
 /** The options that node-redis sends commands with, which are not public. */
 interface Optioned {
   readonly _commandOptions?: { readonly timeout?: number };
+  readonly _keyPrefix?: Driver['ignoredKeyPrefix'];
+  readonly [identityOfClient]?: Driver['identity'];
 }
 
 interface Client extends Optioned {
@@ -127,8 +130,10 @@ function driver(
     get isOpen() {
       return client.isOpen;
     },
+    identity: client[identityOfClient],
     keyPrefix: '',
-    timeoutMs: client._commandOptions?.timeout ?? null,
+    ignoredKeyPrefix: client._keyPrefix?.length ? client._keyPrefix : undefined,
+    timeoutMs: client._commandOptions?.timeout || null,
     addresses,
     send,
     open: (address, connectTimeoutMs) =>

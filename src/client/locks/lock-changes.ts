@@ -110,7 +110,7 @@ export class LockChanges {
       this.wakeAll();
     };
     const reader = new ShardFeeds(
-      { driver, nodes, stream, from: '$', ...times },
+      { driver, nodes, identity: this.keyspace.identity, stream, from: '$', ...times },
       this.keyspace.directory,
       {
         take: (received, _, shard) => this.take(received, shard),

@@ -1,5 +1,7 @@
 /** A lock that this process holds. It is renewed until it is released. */
+
 import { elapsedMs } from '../clock.js';
+import type { IdentityListener } from '../connect/identity.js';
 import { TgcacheError } from '../errors.js';
 
 /** A lock is renewed at least this many times within its TTL. */
@@ -9,6 +11,14 @@ const renewalsPerTtl = 3;
  * as lost after this share of its TTL without a renewal.
  */
 const certainShare = 0.98;
+
+/** What a lock needs of its cluster. */
+interface LockCommands {
+  renew(): Promise<boolean>;
+  release(): Promise<boolean>;
+  /** Notifies the listener of the shard of the lock, while that is held. */
+  watch?(listener: IdentityListener): void;
+}
 
 /** A lock that this process holds. */
 export class Lock implements AsyncDisposable {
@@ -22,16 +32,24 @@ export class Lock implements AsyncDisposable {
   constructor(
     /** The name of the lock. */
     readonly name: string,
-    /** The fencing token. It is higher than those of all holders before. */
+    /** The fencing token. It is higher than those of all holders before in the same cluster. */
     readonly token: bigint,
     /** When the command was sent that set the TTL. */
     private sentAtMs: number,
     private readonly ttlMs: number,
-    private readonly commands: { renew(): Promise<boolean>; release(): Promise<boolean> },
+    private readonly commands: LockCommands,
     /** Timers stop during a suspend, so the lock reads the clock at least at this interval. */
     private readonly checkEveryMs = 100,
   ) {
     this.check();
+    if (this.lost.signal.aborted) return;
+    commands.watch?.({
+      replaced: () => this.lose('was lost, because its cluster was replaced'),
+      admitted: ({ startedAtMs }) => {
+        // All nodes may have started from older disks, without the lock.
+        if (startedAtMs > this.sentAtMs && !this.isReleased) void this.renew(elapsedMs());
+      },
+    });
   }
 
   /**
@@ -80,9 +98,9 @@ export class Lock implements AsyncDisposable {
     }
   }
 
-  private lose(): void {
+  private lose(how = 'has expired'): void {
     if (this.isReleased || this.lost.signal.aborted) return;
     clearTimeout(this.timer);
-    this.lost.abort(new TgcacheError('LOCK_LOST', `the lock ${this.name} has expired`));
+    this.lost.abort(new TgcacheError('LOCK_LOST', `the lock ${this.name} ${how}`));
   }
 }

@@ -9,21 +9,23 @@
 import { randomUUID } from 'node:crypto';
 import { elapsedMs } from '../clock.js';
 import { CommandSender } from '../command-sender.js';
+import type { IdentityListener } from '../connect/identity.js';
 import type { Driver, Reply } from '../driver/driver.js';
-import { driverOf, type RedisClient } from '../driver/driver-of.js';
+import { driverOf, type KeyPrefixOptions, type RedisClient } from '../driver/driver-of.js';
 import { KnownNodes } from '../driver/known-nodes.js';
 import { type Duration, milliseconds } from '../duration.js';
 import { TgcacheError } from '../errors.js';
 import { Keyspace } from '../keyspace.js';
 import { parseReadPosition } from '../log-position.js';
 import { refuseUnknown } from '../option-checks.js';
-import { bounded, orAfter } from '../waiting.js';
+import { slotOf } from '../shards/hash-slots.js';
+import { bounded, timedOut } from '../waiting.js';
 import { Lock } from './lock.js';
 import { LockChanges, Waiter } from './lock-changes.js';
 import { LockLine } from './lock-line.js';
 
 /** Options of `locks()`. */
-export interface LocksOptions {
+export interface LocksOptions extends KeyPrefixOptions {
   /**
    * The text that is put before the name of each lock to form its key. The default is `'lock:'`.
    */
@@ -48,6 +50,7 @@ export interface AcquireOptions {
 
 const locksOptions: ReadonlySet<string> = new Set([
   'prefix',
+  'useClientPrefix',
   'ttl',
 ] satisfies (keyof LocksOptions)[]);
 const acquireOptions: ReadonlySet<string> = new Set([
@@ -57,6 +60,8 @@ const acquireOptions: ReadonlySet<string> = new Set([
 
 /** The longest time in ms in which `close` lets those that wait leave the line. */
 const closeMsMax = 1000;
+
+const contactEveryMs = 2000;
 
 /** The time in ms after the end of `wait` in which the answer to the last attempt still counts. */
 const lastAnswerMs = 1000;
@@ -75,8 +80,10 @@ export class Locks implements AsyncDisposable {
   private readonly ttlMs: number;
   /** The calls that wait, each with a promise that resolves when it has left the line. */
   private readonly waiting = new Map<AbortController, Promise<unknown>>();
-  /** The locks that still need the connections. */
-  private readonly held = new Set<LockLine>();
+  /** The locks that still need the connections, each with its shard and name. */
+  private readonly held = new Map<LockLine, readonly [string | undefined, string]>();
+  /** Null while no contact is planned or in progress. */
+  private contact: NodeJS.Timeout | null = null;
   private closedBy: Error | null = null;
 
   constructor(driver: Driver, options: LocksOptions) {
@@ -148,7 +155,7 @@ export class Locks implements AsyncDisposable {
     this.closedBy = new TgcacheError('CLOSED', 'the lock manager was closed');
     for (const call of this.waiting.keys()) call.abort(this.closedBy);
     this.changes.close();
-    await orAfter(Promise.all(this.waiting.values()), closeMsMax, null);
+    await bounded(Promise.all(this.waiting.values()), { ms: closeMsMax });
     this.waiting.clear();
     this.closeUnused();
   }
@@ -166,9 +173,9 @@ export class Locks implements AsyncDisposable {
     waitMs: number,
   ): Promise<Lock> {
     const isLimited = waitMs > 0 && Number.isFinite(waitMs);
-    const lock = await (isLimited ? orAfter(taken, waitMs + lastAnswerMs, undefined) : taken);
+    const lock = await (isLimited ? bounded(taken, { ms: waitMs + lastAnswerMs }) : taken);
     if (lock === null) throw new TgcacheError('LOCKED', `another process holds the lock ${name}`);
-    if (lock !== undefined) return lock;
+    if (lock !== timedOut) return lock;
     throw new TgcacheError('TIMEOUT', `the lock ${name} was not taken: no answer in time`);
   }
 
@@ -225,34 +232,78 @@ export class Locks implements AsyncDisposable {
     if (!(await line.take(waits))) return null;
     // The lock may have expired since. If not, its position is higher than those of all holders
     // before, as the log position of the cluster only grows.
-    const { holder, token } = await this.read(name);
+    const { holder, token, shard } = await this.read(name);
     if (holder !== id) return null;
+    let unwatch = () => {};
     const end = () => {
+      unwatch();
       this.held.delete(line);
       if (this.waiting.size === 0) this.closeUnused();
     };
-    const commands = { renew: () => line.renew(), release: () => line.release().finally(end) };
+    const commands = {
+      renew: () => line.renew(),
+      release: () => line.release().finally(end),
+      watch: (listener: IdentityListener) => {
+        unwatch = this.watchShardOf(name, shard, listener);
+      },
+    };
     const lock = new Lock(name, token, sentAtMs, this.ttlMs, commands);
     if (lock.signal.aborted) return lock;
-    this.held.add(line);
+    this.held.set(line, [shard, name]);
+    this.keepContact();
     lock.signal.addEventListener('abort', end);
     return lock;
+  }
+
+  /**
+   * Reads one held lock of each shard regularly. An idle connection does not show that its cluster
+   * was replaced, and the next renewal may be far away.
+   */
+  private keepContact(): void {
+    if (this.held.size === 0) return;
+    this.contact ??= setTimeout(async () => {
+      const names = new Map(this.held.values()).values();
+      // If the cluster does not answer, the locks are held until they expire.
+      await Promise.allSettled(Array.from(names, (name) => this.read(name)));
+      this.contact = null;
+      this.keepContact();
+    }, contactEveryMs).unref();
+  }
+
+  /** Passes on what concerns the shard of a lock. Returns a function that ends that. */
+  private watchShardOf(
+    name: string,
+    takenAt: string | undefined,
+    listener: IdentityListener,
+  ): () => void {
+    const { identity, directory, fullKey } = this.keyspace;
+    const filtered: IdentityListener = {
+      ...listener,
+      replaced: (shard) => {
+        const own = takenAt ?? directory.ownerOf(slotOf(fullKey(name))) ?? shard;
+        if (shard === undefined || shard === own) listener.replaced(shard);
+      },
+    };
+    identity.listeners.add(filtered);
+    return () => identity.listeners.delete(filtered);
   }
 
   private closeUnused(): void {
     if (this.closedBy !== null && this.held.size === 0) this.sender.close();
   }
 
-  private async read(
-    name: string,
-  ): Promise<{ readonly holder: string | null; readonly token: bigint }> {
+  private async read(name: string): Promise<{
+    readonly holder: string | null;
+    readonly token: bigint;
+    readonly shard: string | undefined;
+  }> {
     const key = this.keyspace.fullKey(name);
     // A cluster that is no longer a shard returns its epoch only if the key is named twice.
     const reply = await this.keyspace.read(['TGCACHE', 'GET', key, key]);
     const [text, holder] = reply as readonly Reply[];
     const { position, epoch } = parseReadPosition(String(text));
     const token = (BigInt(epoch - 1) << indexBits) + BigInt(position.index);
-    return { holder: holder === null ? null : String(holder), token };
+    return { holder: holder === null ? null : String(holder), token, shard: position.shard };
   }
 }
 
@@ -266,5 +317,5 @@ function waitMsOf(wait: Duration | undefined): number {
  * of `connect()`, node-redis or ioredis, and stays usable.
  */
 export function locks(client: RedisClient, options: LocksOptions = {}): Locks {
-  return new Locks(driverOf(client), options);
+  return new Locks(driverOf(client, options), options);
 }

@@ -122,7 +122,10 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   private isConnected = false;
   private readonly checkTimer: NodeJS.Timeout;
 
-  constructor(driver: Driver, options: NearCacheOptions<T>) {
+  constructor(
+    private readonly driver: Driver,
+    options: NearCacheOptions<T>,
+  ) {
     super();
     this.settings = parseCacheOptions(options);
     const onError = (error: Error) => this.reportError(error);
@@ -341,6 +344,12 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   async clear(start = ''): Promise<void> {
     this.checkOpen();
     checkName(start, 'key');
+    if (this.driver.ignoredKeyPrefix !== undefined && this.store.keyspace.prefix === '') {
+      throw new TypeError(
+        'clear() would delete keys outside the keyPrefix of the client: give the cache a prefix, ' +
+          'or useClientPrefix: true',
+      );
+    }
     try {
       const cleared = this.writes.clear(start, (keys) => this.store.written(keys));
       await this.orRetry('starts', [start], cleared);
@@ -515,5 +524,5 @@ export function nearCache<T = unknown>(
   client: RedisClient,
   options: NearCacheOptions<T> = {},
 ): NearCache<T> {
-  return new NearCache(driverOf(client), options);
+  return new NearCache(driverOf(client, options), options);
 }

@@ -160,7 +160,16 @@ export class NearStore<T> implements FeedsUser {
     };
     const nodes = new KnownNodes(driver);
     this.sender = new CommandSender(driver, nodes);
-    const feed = { driver, nodes, stream, from: '$', delaysFills: true, ...times } as const;
+    const { identity } = this.sender;
+    const feed = {
+      driver,
+      nodes,
+      identity,
+      stream,
+      from: '$',
+      delaysFills: true,
+      ...times,
+    } as const;
     this.feeds = new ShardFeeds(feed, this.sender.directory, this);
     this.reachability = new Reachability(this.feeds, maxStalenessMs, this.onError);
     this.keyspace = new Keyspace(this.sender, fullPrefix);
@@ -464,10 +473,11 @@ export class NearStore<T> implements FeedsUser {
     }
   }
 
-  restart(shard: ShardId): void {
+  restart(shard: ShardId, mayBeOtherLog: boolean): void {
     this.feedStarts.delete(shard);
-    if (this.feeds.shards.includes(shard)) return;
-    // No further mark will come.
+    if (mayBeOtherLog) this.watches.cleared('');
+    else if (this.feeds.shards.includes(shard)) return;
+    // No mark will come with which the positions of the values can be compared.
     this.takeFlush({ index: Number.POSITIVE_INFINITY, nth: 0, shard });
   }
 

@@ -1,5 +1,7 @@
 /** The options of near caches, with their defaults. */
+
 import { type Codec, checkCodec, codecs } from '../codecs.js';
+import type { KeyPrefixOptions } from '../driver/driver-of.js';
 import { type Duration, milliseconds } from '../duration.js';
 import { atLeast1, checkBoolean, refuseOther, refuseUnknown } from '../option-checks.js';
 import { type EntryOptions, type Expiry, entryOptions, expiryOf } from '../writes.js';
@@ -52,7 +54,7 @@ export interface LoadOptions<T = unknown> extends EntryOptions<T> {
 export type WhenDisconnected = 'read-through' | 'fail' | { readonly staleFor: Duration };
 
 /** Options of `nearCache()`. The options of `getOrLoad` are defaults for all its calls. */
-export interface NearCacheOptions<T> extends Omit<LoadOptions<T>, 'signal'> {
+export interface NearCacheOptions<T> extends Omit<LoadOptions<T>, 'signal'>, KeyPrefixOptions {
   /** The text that is put before each key in the cluster. The default is none. */
   readonly prefix?: string;
   /** How values are converted to bytes. The default is `codecs.json`. */
@@ -129,6 +131,7 @@ const cacheOptions: ReadonlySet<string> = new Set([
   'codec',
   'maxEntries',
   'maxBytes',
+  'useClientPrefix',
   'maxStaleness',
   'whenDisconnected',
   'leases',

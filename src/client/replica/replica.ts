@@ -10,7 +10,7 @@ import { type Codec, checkCodec, codecs } from '../codecs.js';
 import { CommandSender } from '../command-sender.js';
 import { isRefused, refusesLogin } from '../connect/outcome.js';
 import type { Driver } from '../driver/driver.js';
-import { driverOf, type RedisClient } from '../driver/driver-of.js';
+import { driverOf, type KeyPrefixOptions, type RedisClient } from '../driver/driver-of.js';
 import { KnownNodes } from '../driver/known-nodes.js';
 import { ErrorReporter } from '../error-reporter.js';
 import { TgcacheError } from '../errors.js';
@@ -25,7 +25,7 @@ import { CatchUp } from './catch-up.js';
 import { type ReplicaChange, ReplicaState } from './state.js';
 
 /** Options of `replica()`. */
-export interface ReplicaOptions<T> {
+export interface ReplicaOptions<T> extends KeyPrefixOptions {
   /** The prefix of the keys that the replica holds. By default it holds all keys. */
   readonly prefix?: string;
   /** How values are converted to bytes. The default is `codecs.json`. */
@@ -60,6 +60,7 @@ const times = { idleMs: 200, silenceMs: 3000, restMs: 0 };
 const bytesMaxDefault = 1024 ** 3;
 const names: ReadonlySet<string> = new Set([
   'prefix',
+  'useClientPrefix',
   'codec',
   'maxBytes',
 ] satisfies (keyof ReplicaOptions<unknown>)[]);
@@ -107,8 +108,12 @@ export class Replica<T>
     // Avoids an unhandled rejection. Callers that do not await it get the error when they read.
     this.ready.catch(() => {});
     const nodes = new KnownNodes(driver);
-    this.reader = this.newReader({ driver, nodes, stream, from: '0', ...times }, fullPrefix);
     this.sender = new CommandSender(driver, nodes);
+    const { identity } = this.sender;
+    this.reader = this.newReader(
+      { driver, nodes, identity, stream, from: '0', ...times },
+      fullPrefix,
+    );
     const keyspace = new Keyspace(this.sender, fullPrefix);
     this.catchUp = new CatchUp({
       state: this.state,
@@ -295,5 +300,5 @@ export function replica<T = unknown>(
   client: RedisClient,
   options: ReplicaOptions<T> = {},
 ): Replica<T> {
-  return new Replica(driverOf(client), options);
+  return new Replica(driverOf(client, options), options);
 }

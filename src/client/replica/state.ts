@@ -132,6 +132,8 @@ export class ReplicaState<T> {
     this.generation++;
     this.isWhole = false;
     this.id = '0';
+    // A tag that was deleted meanwhile is only missing in the new state.
+    this.tagged.clear();
     for (const key of this.copy.keys()) this.unseen.add(key);
   }
 

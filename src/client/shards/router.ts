@@ -7,7 +7,7 @@ import type { CommandPipeline, Redirect } from '../connect/command-pipeline.js';
 import type { Operation } from '../connect/operation.js';
 import { shownName, UncertainError } from '../connect/outcome.js';
 import type { Command } from '../driver/driver.js';
-import { orAfter, pause } from '../waiting.js';
+import { bounded, pause, timedOut } from '../waiting.js';
 import { forAllShards } from './all-shards.js';
 import { firstKeyIn } from './command-keys.js';
 import { slotOf } from './hash-slots.js';
@@ -185,12 +185,12 @@ export class Router {
     const { route } = pipeline;
     const release = pipeline.hold();
     this.identifying.add(pipeline);
-    const reply = await orAfter(connection.send(listShards), answerMs, null).catch((why) => why);
+    const reply = await bounded(connection.send(listShards), { ms: answerMs }).catch((why) => why);
     const shards = shardsIn(reply);
     if (shards?.length) {
       route.map.learn(reply);
       this.directory.learn(shards);
-    } else if (reply !== null && !connection.isLost) route.leave(connection, error);
+    } else if (reply !== timedOut && !connection.isLost) route.leave(connection, error);
     this.identifying.delete(pipeline);
     release();
   }

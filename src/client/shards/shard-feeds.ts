@@ -14,8 +14,8 @@ export type ShardId = LogPosition['shard'];
 export interface FeedsUser extends Pick<FeedUser, 'stats'> {
   /** The positions of the entries name their shard. */
   take(received: readonly FeedEntry[], sentAtMs: number, shard: ShardId): void;
-  /** Called when changes may be missed, until the next mark. */
-  restart(shard: ShardId): void;
+  /** Called when changes may be missed, until the next mark. See `FeedUser`. */
+  restart(shard: ShardId, mayBeOtherLog: boolean): void;
   onError(error: Error, shard: ShardId): void;
 }
 
@@ -56,7 +56,7 @@ export class ShardFeeds {
     for (const shard of this.shards.filter((each) => !wanted.includes(each))) {
       readers.get(shard)!.close();
       readers.delete(shard);
-      this.user.restart(shard);
+      this.user.restart(shard, false);
     }
     for (const shard of wanted.filter((each) => !readers.has(each))) {
       readers.set(shard, this.newReader(shard));
@@ -78,7 +78,7 @@ export class ShardFeeds {
       learn: () => directory.refresh(),
     };
     const inShard = (entry: FeedEntry) => ({ ...entry, position: { ...entry.position, shard } });
-    return new FeedReader(shard === undefined ? options : { ...options, nodes }, {
+    return new FeedReader(shard === undefined ? options : { ...options, nodes, shard }, {
       checkMark: (mark) => {
         if ((mark.shard ?? undefined) === shard) return;
         void directory.refresh();
@@ -88,9 +88,9 @@ export class ShardFeeds {
       take: (received, sentAtMs) =>
         user.take(shard === undefined ? received : received.map(inShard), sentAtMs, shard),
       proven: this.updateProof,
-      restart: () => {
+      restart: (mayBeOtherLog) => {
         if (shard !== undefined) void directory.refresh();
-        user.restart(shard);
+        user.restart(shard, mayBeOtherLog);
       },
       onError: (error) => {
         if (shard === undefined) return user.onError(error, shard);

@@ -4,7 +4,7 @@ import { CommandPipeline, type PipelineParts } from '../connect/command-pipeline
 import { Connection } from '../connect/connection.js';
 import type { Route } from '../connect/route.js';
 import { TgcacheError } from '../errors.js';
-import { orAfter } from '../waiting.js';
+import { bounded } from '../waiting.js';
 import { ShardDirectory } from './shard-directory.js';
 
 export interface ShardPipelinesParts extends Omit<PipelineParts, 'map'> {
@@ -30,6 +30,7 @@ export class ShardPipelines {
   constructor(private readonly parts: ShardPipelinesParts) {
     this.home = this.create();
     this.directory.listeners.add(() => this.follow());
+    parts.identity.listeners.add(this);
   }
 
   of(shard: string | undefined): CommandPipeline {
@@ -54,7 +55,17 @@ export class ShardPipelines {
 
   destroy(reason: Error): void {
     this.isClosed = true;
+    this.parts.identity.listeners.delete(this);
     for (const pipeline of this.all) pipeline.destroy(reason);
+  }
+
+  /** A new cluster may have other shards, or none. */
+  replaced(shard: string | undefined): void {
+    if (shard !== undefined || !this.directory.isSharded) return;
+    this.home.route.map.reset();
+    this.directory.learn([]);
+    this.directory.wasAnswered = false;
+    void this.directory.refresh();
   }
 
   private create(): CommandPipeline {
@@ -70,6 +81,7 @@ export class ShardPipelines {
   private follow(): void {
     const { byShard, directory, home } = this;
     if (this.isClosed) return;
+    this.parts.identity.addShards(directory.shards.map(({ id }) => id));
     if (byShard.size === 0) byShard.set(home.route.map.shard, home);
     for (const shard of directory.shards) {
       const known = byShard.get(shard.id);
@@ -131,13 +143,11 @@ export class ShardPipelines {
   }
 
   private async askOnNewConnections(asked: readonly KnownShard[]) {
-    const { makeClient, database, newMap } = this.parts;
+    const { newMap } = this.parts;
     const known = asked.flatMap(({ nodes }) => nodes.map(({ address }) => address));
     for (const address of [...known, ...newMap().inOrder()]) {
       if (this.isClosed) break;
-      const opened = await Connection.open(makeClient, address, database, answerMs).catch(
-        () => null,
-      );
+      const opened = await Connection.open(this.parts, address, answerMs).catch(() => null);
       const shards = opened && (await askAt(opened));
       opened?.close(new Error('the shards were listed'));
       if (shards?.length) return shards;
@@ -148,5 +158,5 @@ export class ShardPipelines {
 
 /** Returns null if the node does not answer, so that another one is asked. */
 async function askAt(connection: Connection): Promise<readonly KnownShard[] | null> {
-  return shardsIn(await orAfter(connection.send(listShards), answerMs, null).catch(() => null));
+  return shardsIn(await bounded(connection.send(listShards), { ms: answerMs }).catch(() => null));
 }

@@ -13,6 +13,7 @@ import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import type { ShownRole } from '../shown-role.js';
 import { type ClusterCommandParts, slotsForTools } from './cluster.js';
+import { identityCommand } from './identity.js';
 import { redisVersion } from './info.js';
 import { type MemberCommandParts, memberCommands } from './member.js';
 import { moduleList } from './modules.js';
@@ -160,6 +161,7 @@ function stateCommands(parts: ServerCommandParts): LocalSpec[] {
       ),
       ...onceCommands(parts),
       forward,
+      identityCommand(parts),
       slotsForTools(parts),
       ...memberCommands(parts),
       raiseLevelSpec,

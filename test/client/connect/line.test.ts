@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { ClusterMap } from '../../../src/client/connect/cluster-map.js';
 import { CommandPipeline } from '../../../src/client/connect/command-pipeline.js';
-import type { NodeClient } from '../../../src/client/connect/connection.js';
+import { identityAt, type NodeClient } from '../../../src/client/connect/connection.js';
 import { type Kind, Operation } from '../../../src/client/connect/operation.js';
 import { UncertainError } from '../../../src/client/connect/outcome.js';
 import { parseAddress } from '../../../src/client/connect/servers.js';
@@ -25,7 +25,7 @@ function lineTo(answer: Answer, numbersWrites = true) {
     });
     const sendCommand = async (words: readonly string[]) => {
       // What each connection begins with.
-      if (['FORWARD', undefined].includes(words[1])) return 'OK';
+      if (['FORWARD', 'IDENTITY', undefined].includes(words[1])) return 'OK';
       if (words[1] === 'SESSION') return `s${port}`;
       seen.push(words.join(' '));
       const said = await Promise.race([answer(words, port, nth), destroyed]);
@@ -37,13 +37,14 @@ function lineTo(answer: Answer, numbersWrites = true) {
       lost = listener;
     };
     const connect = async () => {};
-    return { connect, destroy, on, sendCommand } as unknown as NodeClient;
+    return { connect, destroy, on, sendCommand, unref: () => {} } as unknown as NodeClient;
   };
   const preference = { preferred: [], zone: null, location: null };
   const servers = [parseAddress('one:1'), parseAddress('two:2')];
   const line = new CommandPipeline({
     map: new ClusterMap(() => servers, preference),
     makeClient,
+    identity: identityAt(() => servers, { makeClient, database: 0 }),
     numbersWrites,
     database: 0,
     queueMax: null,

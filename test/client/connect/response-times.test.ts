@@ -1,7 +1,7 @@
 /** Which node `connect` uses if only their response times differ: on nodes that are made up. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { ClusterMap } from '../../../src/client/connect/cluster-map.js';
-import type { NodeClient } from '../../../src/client/connect/connection.js';
+import { identityAt, type NodeClient } from '../../../src/client/connect/connection.js';
 import { Route } from '../../../src/client/connect/route.js';
 import type { Address } from '../../../src/client/driver/driver.js';
 import { takeTheClock } from '../scripted-cluster.js';
@@ -68,6 +68,7 @@ async function clientOf(nodes: readonly FakeNode[], forwards = true) {
   const route: Route = new Route({
     map,
     makeClient,
+    identity: identityAt(() => [addressOf(1)], { makeClient, database: 0 }),
     database: 0,
     traffic: { ...traffic, flow: () => {} },
     notify: (event) => event === 'ready' && used.push(route.address.port),

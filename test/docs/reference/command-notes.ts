@@ -163,6 +163,11 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
     'It is linearizable at any node, whatever [`read-consistency`](../guarantees.md) says.',
   ],
   [
+    'tgcache|identity',
+    'It needs no permission. The uptime is in ms. The own shard comes first, and the list is nil ' +
+      'while the node is loading or waits for other shards.',
+  ],
+  [
     'tgcache|forward',
     'So a client can stay at a near node. If the leader is lost with some of these writes, the ' +
       'connection closes, so that no later write overtakes one that failed.',

@@ -9,9 +9,11 @@
  *    Keys that are missing together need one call of the loader.
  * 4. No lease outlives its load, and the keys of the library are hidden and expire.
  */
+
 import * as current from '../../../src/client/index.js';
 import { now, pass, until } from '../scenario/index.js';
 import { Calls } from './calls.js';
+import { checkSurroundings } from './surroundings.js';
 import { intended, type Library, type Options, type Process, prefix, World } from './world.js';
 
 /** Returns the violations of the rules. */
@@ -34,6 +36,7 @@ export async function checkCaching(
     await checkLeases(world);
     await checkHits(world);
     await checkExpiry(world);
+    if (world.isCurrent) await checkSurroundings(world);
     await world.end();
   } finally {
     for (const back of restore) back();

@@ -3,7 +3,7 @@ import { Redis } from 'ioredis';
 import type * as library from '../../../src/client/index.js';
 import { codecs, type KeyvStore, keyvStore } from '../../../src/client/index.js';
 import { Level } from '../../../src/levels.js';
-import { hostApplications } from '../scenario/applications.js';
+import { forgetConnections, hostApplications } from '../scenario/applications.js';
 import { type Cluster, now, pass, scenario, startCluster } from '../scenario/index.js';
 import { endOfMove, ownerOf, rangeOfKey, startShards } from '../scenario/shards.js';
 import { stream } from '../sim/profile.js';
@@ -149,10 +149,7 @@ export class World {
       ...(this.oneIn(6) && this.isCurrent && { leases: true }),
       ...given,
     } as const;
-    const cache = this.library.nearCache(
-      this.oneIn(2) ? await this.connect() : this.ioredis(),
-      options,
-    );
+    const cache = await this.newCache(options);
     const process = {
       name: `cache ${this.processes.length}`,
       cache,
@@ -172,6 +169,20 @@ export class World {
     this.tell(`${process.name} starts with ${JSON.stringify(options)}`);
     this.processes.push(process);
     return process;
+  }
+
+  private async newCache(options: library.NearCacheOptions<Row | null>) {
+    const { nearCache } = this.library;
+    if (this.oneIn(2)) return nearCache(this.ioredis(), options);
+    if (!this.isCurrent || this.oneIn(2)) return nearCache(await this.connect(), options);
+    // The prefixes of the client and the cache together give the same keys as in other processes.
+    const client = await this.connect({
+      keyPrefix: prefix.slice(0, 1),
+      waitForCluster: this.oneIn(2),
+      commandsQueueMaxLength: 0,
+      commandOptions: { timeout: this.pick(0, 10_000) },
+    });
+    return nearCache(client, { ...options, prefix: prefix.slice(1), useClientPrefix: true });
   }
 
   /** Causes one fault, and resolves when it is over. */
@@ -194,6 +205,11 @@ export class World {
       return;
     }
     const cluster = this.pick(...clusters);
+    if (this.isCurrent && this.oneIn(4)) {
+      if (clusters.length === 1 && this.oneIn(2)) return cluster.rebuild();
+      forgetConnections();
+      return pass(3000);
+    }
     const node = this.pick(cluster.leader, ...cluster.nodes);
     const [begin, end] = this.pick<readonly [() => void, () => unknown]>(
       [() => node.crash(), () => node.start()],
@@ -215,9 +231,13 @@ export class World {
     for (const cluster of this.clusters) cluster.end();
   }
 
-  private async connect() {
+  private async connect(options: Partial<library.ConnectOptions> = {}) {
     const { urls } = this.pick(...this.clusters);
-    const client = await this.library.connect({ servers: urls, preferred: [this.pick(...urls)] });
+    const client = await this.library.connect({
+      ...options,
+      servers: urls,
+      preferred: [this.pick(...urls)],
+    });
     this.endings.push(() => client.destroy());
     return client;
   }

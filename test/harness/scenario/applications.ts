@@ -3,7 +3,7 @@
  * network as arguments, but applications use those of the process, so these are replaced.
  */
 import { syncBuiltinESMExports } from 'node:module';
-import net, { type TcpNetConnectOpts } from 'node:net';
+import net, { type Socket, type TcpNetConnectOpts } from 'node:net';
 import timers from 'node:timers/promises';
 import { onTestFinished, TestRunner } from 'vitest';
 import { replace } from '../sim/guard.js';
@@ -69,6 +69,18 @@ function virtualTimers(scenario: Scenario) {
   };
 }
 
+/** The open connections of the applications. */
+const sockets = new Set<Socket>();
+
+/** Makes these connections lose all data without notice, as a NAT does. New ones work. */
+export function forgetConnections(): void {
+  scenario().story.tell('the connections of the applications are forgotten');
+  for (const socket of sockets) {
+    socket.write = () => true;
+    socket.removeAllListeners('data');
+  }
+}
+
 /**
  * From now on the timers, clocks, chance and sockets of this process are those of the scenario.
  * That lasts until the end of the test, or of the file if `beforeAll` has called it.
@@ -79,7 +91,9 @@ export function hostApplications(): void {
   const random = stream(1, 0);
   const connect = (options: TcpNetConnectOpts | number, host = '127.0.0.1') => {
     const given = typeof options === 'number' ? { port: options, host } : options;
-    return network.connect(given.host === 'localhost' ? { ...given, host } : given);
+    const socket = network.connect(given.host === 'localhost' ? { ...given, host } : given);
+    sockets.add(socket);
+    return socket.once('close', () => sockets.delete(socket));
   };
   const sleep = (ms: number, value: unknown) =>
     new Promise((resolve) => virtual.setTimeout(resolve, ms, value));
@@ -101,6 +115,7 @@ export function hostApplications(): void {
   const restore = values.map(([owner, name, value]) => replace({ owner, name }, value));
   syncBuiltinESMExports();
   const undo = () => {
+    sockets.clear();
     for (const back of restore.splice(0)) back();
     syncBuiltinESMExports();
   };

@@ -5,6 +5,7 @@ import type { Feature } from '../../../src/features/feature.js';
 import { defaultClientPort, peerPortOffset } from '../../../src/settings/node-config.js';
 import { Links } from '../sim/links.js';
 import { stream } from '../sim/profile.js';
+import { SimDisk } from '../sim/sim-disk.js';
 import { type Scenario, scenario, testRegion, until, waitFor } from './scenario.js';
 import { ScenarioNode } from './scenario-node.js';
 import type { Given } from './test-node.js';
@@ -174,6 +175,18 @@ export class Cluster {
     this.scenario.story.tell(`${node.region} is cut off from its clients`);
     this.scenario.wires.cut(testRegion, node.region);
     this.scenario.wires.cut(node.region, testRegion);
+  }
+
+  /** Replaces the cluster by an empty one. If it keeps its id, it is as if all disks went back. */
+  async rebuild(keepsId = false): Promise<void> {
+    for (const node of this.nodes) {
+      const { incarnation, scheduler, random } = node.disk;
+      node.wipe();
+      if (keepsId) node.sim.disk = new SimDisk(incarnation, scheduler, random);
+    }
+    await Promise.all(this.nodes.map((node) => node.start()));
+    await this.ready();
+    await until(() => this.nodes.every(({ group, sim }) => group.level === sim.level));
   }
 
   /** Ends all cuts. */

@@ -30,7 +30,7 @@ export const gateFiles = Object.values(gate)
 const slow = {
   'admin/restore': ['history'],
   client: ['endings', 'lost-answers', 'outage', 'rate-limit'],
-  'client/connect': ['line'],
+  'client/connect': ['identity', 'line', 'options', 'silence'],
   'client/near': ['loads'],
   'client/shards': ['tools'],
   cluster: ['acl', 'leases', 'one-server', 'outages', 'received-snapshot', 'restore-from'],

@@ -77,9 +77,9 @@ it('allows only the listed commands, and more while there is no leader', async (
     memory|doctor memory|malloc-stats module|list multi ping punsubscribe quit readonly
     readwrite reset role select sentinel|get-master-addr-by-name sentinel|masters
     sentinel|master sentinel|replicas sentinel|slaves sentinel|sentinels sentinel|ckquorum
-    sentinel|myid slowlog|len sunsubscribe tgcache|applied tgcache|forward tgcache|slots
-    tgcache|member tgcache|transfer-leader tgcache|near tgcache|shard-login time unsubscribe
-    unwatch wait waitaof
+    sentinel|myid slowlog|len sunsubscribe tgcache|applied tgcache|forward tgcache|identity
+    tgcache|slots tgcache|member tgcache|transfer-leader tgcache|near tgcache|shard-login
+    time unsubscribe unwatch wait waitaof
     "
   `);
   cluster.isolate(n1);

@@ -1,5 +1,7 @@
 /** The seeded check of caching finds bugs against each of its rules. */
+
 import { expect, it, onTestFinished } from 'vitest';
+import { Silence } from '../../../../src/client/connect/silence.js';
 import { FillQueue } from '../../../../src/client/near/fills/fill-queue.js';
 import { GuardedFill } from '../../../../src/client/near/fills/guarded-fill.js';
 import { Lease } from '../../../../src/client/near/fills/lease.js';
@@ -27,6 +29,16 @@ const withArgument = (at: number, change: (given: Inside) => unknown) => (origin
 
 const bugs: readonly (readonly [rule: number, name: string, Plant])[] = [
   [1, 'the deletion of an absent key does not count', replace(Keyspace, 'invalidate', doNothing)],
+  [
+    1,
+    'values outlive a rebuilt cluster',
+    replace(
+      NearStore,
+      'restart',
+      withArgument(1, () => false),
+    ),
+  ],
+  [2, 'a forgotten connection is kept', replace(Silence, 'isOverdue', () => () => false)],
   [1, 'a fence does nothing', replace(RemovalHistory, 'fence', doNothing)],
   [1, 'each load is confirmed', replace(GuardedFill, 'confirm', () => async () => true)],
   [

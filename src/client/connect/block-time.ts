@@ -1,0 +1,60 @@
+/** The time-out of a blocking command. It runs on when the command is sent to another node. */
+import type { CommandArguments } from './connection.js';
+
+export class BlockTime {
+  /** The time in ms until the time-out. It is negative after that. */
+  leftMs: number;
+  private wasRunning = false;
+
+  private constructor(
+    private readonly args: CommandArguments,
+    /** The index of the argument with the time-out. */
+    private readonly at: number,
+    private readonly unitMs: number,
+    /** The time in ms after the time-out at which the command fails without an answer. */
+    private readonly graceMs: number,
+  ) {
+    this.leftMs = this.wholeMs;
+  }
+
+  /** Returns null if the command waits without a limit, or its time-out is invalid. */
+  static of(name: string, args: CommandArguments, graceMs: number): BlockTime | null {
+    const last = name.endsWith('mpop') ? 1 : args.length - 1;
+    const at = name.startsWith('xread') ? blockOptionIn(args) : last;
+    if (at === null) return null;
+    const time = new BlockTime(args, at, /^(xread|wait)/.test(name) ? 1 : 1000, graceMs);
+    return time.leftMs > 0 ? time : null;
+  }
+
+  /** Counts the `ms` since the last call, if the time-out was running at both calls. */
+  count(ms: number, isRunning: boolean): void {
+    if (isRunning && this.wasRunning) this.leftMs -= ms;
+    this.wasRunning = isRunning;
+  }
+
+  get isOver(): boolean {
+    return this.leftMs <= -this.graceMs;
+  }
+
+  /** The command with the time that is left. That is never 0, which would mean no limit. */
+  get command(): CommandArguments {
+    if (this.leftMs >= this.wholeMs) return this.args;
+    const left = String(Math.max(1, Math.ceil(this.leftMs)) / this.unitMs);
+    return this.args.map((word, at) => (at === this.at ? left : word));
+  }
+
+  private get wholeMs(): number {
+    return Number(String(this.args[this.at])) * this.unitMs;
+  }
+}
+
+/** Returns the index of the value of BLOCK in XREAD or XREADGROUP, or null if there is none. */
+export function blockOptionIn(args: CommandArguments): number | null {
+  for (let at = 1; at < args.length; at++) {
+    const word = String(args[at]).toLowerCase();
+    if (word === 'streams') break;
+    if (word === 'block') return at + 1;
+    if (word === 'group') at += 2;
+  }
+  return null;
+}

@@ -1,0 +1,132 @@
+/**
+ * Decides whether a node belongs to our cluster: the one at the addresses that the application has
+ * given. Commands and feeds share this decision, so they never use two clusters at once.
+ */
+import { elapsedMs } from '../clock.js';
+import { type Address, codeOf } from '../driver/driver.js';
+import { TgcacheError } from '../errors.js';
+import { refusesLogin } from './outcome.js';
+import { nameOf } from './servers.js';
+
+/** What a server says about itself. Nodes before 0.10.0 only show that they are of tgcache. */
+export interface NodeIdentity {
+  readonly isTgcache: boolean;
+  /** The id of its cluster, which differs for each shard. Null if it names none. */
+  readonly cluster: string | null;
+  /** The ids of all shards, its own first. Null if it cannot say yet. Undefined if it never can. */
+  readonly shards?: readonly string[] | null;
+  /** The latest time at which it can have started, on the clock of `elapsedMs()`. */
+  readonly startedAtMs: number;
+}
+
+export interface IdentityListener {
+  /** Called when another log has replaced that of a shard, or with `undefined` those of all. */
+  replaced(shard: string | undefined): void;
+  /** Called for each new connection to one of our nodes. */
+  admitted?(node: NodeIdentity): void;
+}
+
+export const identityCommand = ['TGCACHE', 'IDENTITY'];
+
+/** Reads the answer to `identityCommand`. */
+export async function identityIn(answer: Promise<unknown>): Promise<NodeIdentity> {
+  const unnamed = { cluster: null, startedAtMs: Number.NEGATIVE_INFINITY };
+  try {
+    const reply = await answer;
+    if (!Array.isArray(reply)) return { ...unnamed, isTgcache: false };
+    const [cluster, uptimeMs, shards] = reply as readonly unknown[];
+    return {
+      isTgcache: true,
+      cluster: cluster === null ? null : String(cluster),
+      shards: Array.isArray(shards) ? shards.map(String) : null,
+      startedAtMs: elapsedMs() - Number(uptimeMs),
+    };
+  } catch (error) {
+    if (codeOf(error) === null || refusesLogin(error)) throw error;
+    return { ...unnamed, isTgcache: /^ERR unknown subcommand/i.test((error as Error).message) };
+  }
+}
+
+export class ClusterIdentity {
+  readonly listeners = new Set<IdentityListener>();
+  private readonly clusters = new Set<string>();
+  /** Our shards with the ids of their clusters, or with null before the first connection. */
+  private readonly shards = new Map<string, string | null>();
+  private hasSeenTgcache = false;
+  private asking: Promise<void> | null = null;
+
+  constructor(
+    private readonly given: () => readonly Address[],
+    /** Asks the server at an address on a new connection, within a time limit. */
+    private readonly ask: (address: Address) => Promise<NodeIdentity>,
+  ) {}
+
+  /** Rejects if a new connection must not be used. The listeners learn of a new cluster first. */
+  async admit(address: Address, node: NodeIdentity): Promise<void> {
+    const isGiven = this.given().some((each) => nameOf(each) === nameOf(address));
+    const refusal = (why: string) => new TgcacheError('UNREACHABLE', `${nameOf(address)} ${why}`);
+    if (!node.isTgcache && this.hasSeenTgcache && !isGiven) throw refusal('is no node of tgcache');
+    this.hasSeenTgcache ||= node.isTgcache;
+    // During an upgrade, nodes that cannot name their cluster are needed too.
+    if (node.shards === undefined) return;
+    const isFirst = () => this.clusters.size === 0;
+    if (!this.isOurs(node) && !(isGiven && isFirst())) {
+      if (node.shards === null) throw refusal('is not ready');
+      this.asking ??= this.askGiven().finally(() => {
+        this.asking = null;
+      });
+      await this.asking;
+      if (!this.isOurs(node) && !isFirst()) throw refusal('belongs to another cluster');
+    }
+    this.learn(node);
+    for (const listener of [...this.listeners]) listener.admitted?.(node);
+  }
+
+  /** Returns true if the cluster of an admitted node has been replaced since. */
+  isOutdated({ cluster }: NodeIdentity): boolean {
+    return cluster !== null && !this.clusters.has(cluster);
+  }
+
+  /** Registers shards that one of our nodes has named. */
+  addShards(ids: readonly string[]): void {
+    for (const id of ids) if (!this.shards.has(id)) this.shards.set(id, null);
+  }
+
+  /** Notifies the listeners. A feed calls it when a log went back, which changes no id. */
+  reportReplaced(shard: string | undefined): void {
+    for (const listener of [...this.listeners]) listener.replaced(shard);
+  }
+
+  private isOurs({ cluster, shards }: NodeIdentity): boolean {
+    if (cluster !== null && this.clusters.has(cluster)) return true;
+    return shards?.some((id) => this.shards.has(id)) === true;
+  }
+
+  private learn({ cluster, shards }: NodeIdentity): void {
+    if (cluster === null) return;
+    this.clusters.add(cluster);
+    if (!shards?.length) return;
+    const own = shards[0]!;
+    const before = this.shards.get(own) ?? cluster;
+    this.addShards(shards);
+    this.shards.set(own, cluster);
+    if (before === cluster) return;
+    this.clusters.delete(before);
+    this.reportReplaced(own);
+  }
+
+  /** Changes to another cluster if a given address leads to it, and none leads to ours. */
+  private async askGiven(): Promise<void> {
+    const answers = await Promise.allSettled(this.given().map((address) => this.ask(address)));
+    const nodes = answers.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
+    const ours = nodes.find((node) => this.isOurs(node));
+    if (ours !== undefined) return this.learn(ours);
+    const next = nodes.find(({ shards }) => Array.isArray(shards));
+    if (next === undefined) return;
+    const isReplaced = this.clusters.size > 0;
+    this.clusters.clear();
+    this.shards.clear();
+    this.learn(next);
+    if (isReplaced) this.reportReplaced(undefined);
+  }
+}

@@ -1,0 +1,93 @@
+/** The first contact of a client with its cluster, from which it learns the commands and shards. */
+import { TgcacheError } from '../errors.js';
+import type { Router } from '../shards/router.js';
+import { pause } from '../waiting.js';
+import { CommandKinds } from './command-kinds.js';
+import type { CommandPipeline } from './command-pipeline.js';
+import { isRefused, reasonText } from './outcome.js';
+
+/**
+ * The time in ms after which a warning says why `connect()` waits. The cluster may still be
+ * starting, but the address may also be wrong.
+ */
+const silentWaitMsMax = 1000;
+const retryMs = 1000;
+
+const notExactlyOnce =
+  'these nodes do not support exactly-once writes (TGCACHE SESSION): update them, ' +
+  'or connect with exactlyOnce: false';
+
+/** Resolves when a node has answered. */
+export async function start(router: Router, exactlyOnce: boolean): Promise<CommandKinds> {
+  const pipeline = router.pipelines.home;
+  const warning = warnLater(pipeline);
+  try {
+    await pipeline.start();
+    const shardsKnown = router.directory.known();
+    const kinds = new CommandKinds(await listCommands(pipeline));
+    if (exactlyOnce && !kinds.canNumberWrites)
+      throw new TgcacheError('UNSUPPORTED', notExactlyOnce);
+    await shardsKnown;
+    void pipeline.route.refresh();
+    return kinds;
+  } catch (error) {
+    router.destroy(error as Error);
+    throw error;
+  } finally {
+    clearInterval(warning);
+  }
+}
+
+/** Returns at once. Commands wait in the pipeline until their kinds are known. */
+export function startInBackground(router: Router, exactlyOnce: boolean): CommandKinds {
+  const kinds = new CommandKinds(null);
+  void learnKinds(router, kinds).then(() => {
+    if (!exactlyOnce || kinds.canNumberWrites) return;
+    process.emitWarning(notExactlyOnce, { code: 'UNSUPPORTED' });
+  });
+  return kinds;
+}
+
+async function learnKinds(router: Router, kinds: CommandKinds): Promise<void> {
+  const pipeline = router.pipelines.home;
+  const { route } = pipeline;
+  pipeline.isStarting = true;
+  const warning = warnLater(pipeline);
+  await route.connect();
+  while (!route.isClosed && pipeline.isStarting) {
+    try {
+      kinds.learn(await listCommands(pipeline));
+      for (const operation of pipeline.operations) {
+        const [args] = operation.commands;
+        if (args !== undefined && operation.kind.name !== 'exec') operation.kind = kinds.of(args);
+      }
+      await router.directory.known();
+      pipeline.isStarting = false;
+    } catch (error) {
+      route.problem = error;
+      await pause(retryMs, false);
+    }
+  }
+  clearInterval(warning);
+  pipeline.flow();
+  await route.refresh();
+}
+
+/** Resolves with null if the user has no permission for that. */
+function listCommands(pipeline: CommandPipeline): Promise<unknown> {
+  return pipeline.ask('COMMAND').catch((error) => {
+    if (isRefused(error)) return null;
+    throw error;
+  });
+}
+
+function warnLater({ route }: CommandPipeline): NodeJS.Timeout {
+  const timer = setInterval(() => {
+    const { problem } = route;
+    if (problem === null || route.isClosed) return;
+    clearInterval(timer);
+    const code = problem instanceof TgcacheError ? problem.code : 'UNREACHABLE';
+    process.emitWarning(`connect() is still trying: ${reasonText(problem)}`, { code });
+  }, silentWaitMsMax);
+  return timer.unref();
+}

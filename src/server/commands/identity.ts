@@ -1,0 +1,50 @@
+/** TGCACHE IDENTITY, by which a client notices that an address leads to another cluster. */
+
+import type { Group, GroupReport } from '../../group/group.js';
+import { redisShardId } from '../../group/nodes.js';
+import { noAuth } from '../../group/refusals.js';
+import type { Clock } from '../../ports.js';
+import { writeValue } from '../../resp/reply-fields.js';
+import { otherShards } from '../../statemachine/api/shards.js';
+import type { ClusterMap } from '../cluster-map.js';
+import { type LocalSpec, local } from '../local-spec.js';
+
+interface IdentityParts {
+  readonly group: Group;
+  readonly report: GroupReport;
+  readonly clock: Clock;
+  readonly clusterMap: Pick<ClusterMap, 'refusal'>;
+}
+
+export function identityCommand(parts: IdentityParts): LocalSpec {
+  const startedAtMs = parts.clock.monotonicMs();
+  return local(
+    'identity',
+    2,
+    {
+      group: 'server',
+      acl: ['connection', 'fast'],
+      // Like HELLO it needs a login but no permission, so it works for all existing users.
+      flags: ['fast', 'loading', 'stale', 'noscript', 'no_multi', 'no_auth'],
+      since: '7.2.4',
+      summary: 'Returns the id of the cluster, the uptime of the node, and the ids of the shards.',
+    },
+    (client, _args, reply) => {
+      if (!client.isAuthenticated) return reply.error(noAuth);
+      const uptimeMs = Math.floor(parts.clock.monotonicMs() - startedAtMs);
+      reply.array(3);
+      for (const value of [parts.report.clusterId, uptimeMs, shardIds(parts)]) {
+        if (value === null) reply.nil();
+        else writeValue(reply, value);
+      }
+    },
+  );
+}
+
+/** Returns the own shard first, or null while the node is loading or waits for other shards. */
+function shardIds({ group, report, clusterMap }: IdentityParts): string[] | null {
+  const isKnown = report.clusterId !== null && report.loadingInfo() === null;
+  if (!isKnown || clusterMap.refusal !== null) return null;
+  const { state } = group.state.shards;
+  return state === null ? [] : [state, ...otherShards(state)].map(({ id }) => redisShardId(id));
+}

@@ -1,0 +1,137 @@
+/** Connections without answers: forgotten ones, slow commands, and commands that block. */
+import { expect, it } from 'vitest';
+import { BlockTime } from '../../../src/client/connect/block-time.js';
+import { forgetConnections, hostApplications } from '../../harness/scenario/applications.js';
+import {
+  now,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  startNode,
+} from '../../harness/scenario/index.js';
+import { connectTo, outcomeOf } from '../application.js';
+
+async function started() {
+  hostApplications();
+  const node = await startNode();
+  const client = await connectTo(node);
+  await client.set('k', 'v');
+  const losses: unknown[] = [];
+  client.on('reconnecting', (reason) => losses.push(reason));
+  return { node, client, losses };
+}
+
+/** Resolves with the outcome of a call, and its virtual time in whole seconds. */
+async function timed(call: Promise<unknown>): Promise<[unknown, number]> {
+  const beganMs = now();
+  return [await outcomeOf(call), Math.floor((now() - beganMs) / 1000)];
+}
+
+async function counter(node: ScenarioNode, name: string): Promise<number> {
+  return Number(new RegExp(`${name}:(\\d+)`).exec(String(await node.command('INFO')))![1]);
+}
+
+it('a forgotten connection is replaced within two seconds, each time', async () => {
+  const { client } = await started();
+  for (const count of [1, 2, 3]) {
+    forgetConnections();
+    expect(await timed(Promise.all([client.get('k'), client.incr('n')]))).toEqual([
+      ['v', count],
+      1,
+    ]);
+  }
+});
+
+it('a slow command is sent again once, and the next slow one is not', async () => {
+  const { node, client, losses } = await started();
+  for (const count of [1, 2]) {
+    await node.command('CLIENT', 'PAUSE', 8000, 'WRITE');
+    expect(await client.incr('n')).toBe(count);
+  }
+  expect(losses).toHaveLength(1);
+});
+
+it.each(['PUBLISH', 'WATCH'])('a silent connection stays for %s', async (name) => {
+  const { node, client, losses } = await started();
+  if (name === 'WATCH') await client.watch('k');
+  await node.command('CLIENT', 'PAUSE', 4500, 'WRITE');
+  const calls =
+    name === 'WATCH'
+      ? client.multi().incr('n').exec()
+      : Promise.all([client.incr('n'), client.publish('c', 'm')]);
+  expect(await timed(calls)).toEqual([name === 'WATCH' ? [1] : [1, 0], 4]);
+  expect(losses).toEqual([]);
+});
+
+it('a write and a short pop wait through a failover', async () => {
+  hostApplications();
+  const cluster = await startCluster();
+  const [client, worker] = [await connectTo(cluster.leader), await connectTo(cluster.leader)];
+  await pass(100);
+  cluster.leader.pause();
+  expect(await Promise.all([client.incr('n'), worker.blPop('jobs', 0.5)])).toEqual([1, null]);
+});
+
+it('an idle worker opens no further connections, and notices forgotten ones', async () => {
+  const { node, client, losses } = await started();
+  const job = client.blPop('jobs', 0);
+  await pass(2000);
+  const before = await counter(node, 'total_connections_received');
+  await pass(40_000);
+  // The question itself opens one.
+  expect([await counter(node, 'total_connections_received'), losses]).toEqual([before + 1, []]);
+
+  forgetConnections();
+  await node.command('RPUSH', 'jobs', 'j');
+  const [found, seconds] = await timed(job);
+  expect(found).toEqual({ key: 'jobs', element: 'j' });
+  expect(seconds).toBeLessThan(3);
+});
+
+it('the connection for probes is closed when it is no longer needed', async () => {
+  const { node, client } = await started();
+  const before = await counter(node, 'connected_clients');
+  await client.blPop('jobs', 2);
+  await pass(16_000);
+  expect(await counter(node, 'connected_clients')).toBe(before);
+});
+
+it('a pop ends soon after its time-out: if forgotten, after a restart, or alone', async () => {
+  const { node, client } = await started();
+  forgetConnections();
+  expect(await timed(client.blPop('jobs', 3))).toEqual([null, 3]);
+
+  const restarted = timed(client.blPop('jobs', 20));
+  await pass(12_000);
+  node.crash();
+  await node.start();
+  expect(await restarted).toEqual([null, 20]);
+
+  node.crash();
+  await pass(100);
+  expect(await timed(client.blPop('jobs', 2))).toEqual(['TIMEOUT', 7]);
+});
+
+it('pops of one client get their whole time-outs, one after the other', async () => {
+  const { client, losses } = await started();
+  const pops = await Promise.all([1, 2, 3].map(() => timed(client.blPop('jobs', 6))));
+  expect(pops).toEqual([6, 12, 18].map((seconds) => [null, seconds]));
+  expect(losses).toEqual([]);
+});
+
+it.each([
+  ['blmove a b LEFT RIGHT 2', 'blmove a b LEFT RIGHT 1.5'],
+  ['bzmpop 2 1 a MIN COUNT 7', 'bzmpop 1.5 1 a MIN COUNT 7'],
+  [
+    'xreadgroup GROUP block streams BLOCK 200 STREAMS a >',
+    'xreadgroup GROUP block streams BLOCK 1 STREAMS a >',
+  ],
+  ['xread STREAMS block 5', undefined],
+  ['blpop a 0', undefined],
+  ['blpop a soon', undefined],
+])('half a second later, %s is %s', (command, later) => {
+  const args = command.split(' ');
+  const time = BlockTime.of(args[0]!, args, 0);
+  for (const ms of [0, 500]) time?.count(ms, true);
+  expect(time?.command.join(' ')).toBe(later);
+});
