@@ -24,7 +24,7 @@ import type { KnownNodes } from './driver/known-nodes.js';
 import { TgcacheError } from './errors.js';
 import { type FeedEntry, parseFeedEntries } from './feed-entries.js';
 import { isOfOtherLog } from './log-position.js';
-import { bounded, timedOut } from './waiting.js';
+import { bounded, pause, timedOut } from './waiting.js';
 
 export interface FeedUser {
   /**
@@ -80,6 +80,8 @@ export interface FeedOptions {
 }
 
 interface Request {
+  /** The ID after which it starts. */
+  readonly id: string;
   readonly sentAtMs: number;
   readonly answer: Promise<Reply>;
 }
@@ -89,6 +91,7 @@ const entriesMax = 10_000;
 const statsEveryMs = 5000;
 const pauseMsMin = 20;
 const pauseMsMax = 1000;
+const secondRetryMs = 250;
 /**
  * Maximum number of times that the time limit for an answer is doubled. A large answer may need
  * more time on a slow network.
@@ -126,6 +129,11 @@ export class FeedReader {
   /** False if that is not wanted, or the node of the connection is too old for it. */
   private delaysFills = false;
   private connection: OwnConnection | null = null;
+  /** The node of the connection, from its first answer on. */
+  private address: Address | null = null;
+  /** A further connection to that node, for `hurry`. The first one is usually blocked. */
+  private second: OwnConnection | null = null;
+  private hurrying: Promise<void> | null = null;
   /** The next request if it was already sent while the current answer is processed. */
   private nextQuestion: Request | null = null;
   private wake = () => {};
@@ -144,12 +152,22 @@ export class FeedReader {
     void this.run();
   }
 
+  /** Tries to advance `provenAtMs` at once. It may use a request that was sent before. */
+  hurry(): Promise<void> {
+    this.hurrying ??= this.readAtOnce().finally(() => {
+      this.hurrying = null;
+    });
+    return this.hurrying;
+  }
+
   /** Starts again on a new connection if the replaced log is that of this feed. */
   replaced(shard: string | undefined): void {
     if (this.isClosed || (shard !== undefined && shard !== (this.options.shard ?? shard))) return;
     this.generation++;
     this.failures = 0;
     this.mark = null;
+    this.address = null;
+    this.closeSecond();
     this.connection?.close();
     this.wake();
     this.restart(true);
@@ -200,6 +218,7 @@ export class FeedReader {
     try {
       await this.begin(connection, address);
       await this.read(connection, null);
+      this.address = address;
       void nodes.learn(connection);
       while (!this.isClosed) {
         this.reportStats(connection);
@@ -207,8 +226,42 @@ export class FeedReader {
       }
     } finally {
       this.nextQuestion = null;
+      this.address = null;
+      this.closeSecond();
       connection.close();
     }
+  }
+
+  private async readAtOnce(): Promise<void> {
+    const { address } = this;
+    try {
+      const connection = this.second ?? (address && (await this.openSecond(address)));
+      if (connection !== null) {
+        const request = this.request(connection, null);
+        const { generation } = this;
+        const received = this.accept(request, await this.replyTo(request), generation);
+        if (received !== null) this.deliver(received, request.sentAtMs);
+        return;
+      }
+    } catch {
+      // The first connection gives the same proof a moment later, or reports why it cannot.
+    }
+    this.closeSecond();
+    await pause(secondRetryMs, false);
+  }
+
+  /** Returns null if the node may not have the log that the first connection has read. */
+  private async openSecond(address: Address): Promise<OwnConnection | null> {
+    const { driver, identity, silenceMs } = this.options;
+    this.second = driver.open(address, Math.ceil(silenceMs));
+    const node = await identityIn(this.ask(this.second, identityCommand));
+    await identity.admit(address, node);
+    return node.startedAtMs > this.knownAtMs ? null : this.second;
+  }
+
+  private closeSecond(): void {
+    this.second?.close();
+    this.second = null;
   }
 
   /** Sends the first request, and checks that the node has our log before its answer is used. */
@@ -237,19 +290,47 @@ export class FeedReader {
   }
 
   private async read(connection: OwnConnection, blockMs: number | null): Promise<void> {
-    const { from, restMs, identity, shard } = this.options;
+    const { restMs } = this.options;
     const { generation } = this;
-    const isWanted = () => !this.isClosed && generation === this.generation;
-    const { sentAtMs, answer } = this.nextQuestion ?? this.request(connection, blockMs);
+    const request = this.nextQuestion ?? this.request(connection, blockMs);
     this.nextQuestion = null;
-    const reply = await answer.catch((error: unknown) => {
-      if (codeOf(error) === 'TOOOLD' && this.next !== from) return 'TOOOLD';
+    const received = this.accept(request, await this.replyTo(request), generation);
+    if (received === null) return;
+    if (received.at(-1)!.event === 'mark') {
+      this.deliver(received, request.sentAtMs);
+      if (received.length > 1 && restMs > 0) await this.pause(restMs);
+      return;
+    }
+    // More entries follow. The next request is sent first, so that the node prepares its answer
+    // while this one is processed. Clients write at the end of an event loop iteration.
+    this.nextQuestion = this.request(connection, null);
+    await new Promise((resolve) => setImmediate(resolve));
+    if (!this.isClosed && generation === this.generation) this.deliver(received, request.sentAtMs);
+  }
+
+  private replyTo({ id, answer }: Request): Promise<Reply | typeof noReply> {
+    return answer.catch((error: unknown) => {
+      if (codeOf(error) === 'TOOOLD' && id !== this.options.from) return 'TOOOLD';
       if (!this.delaysFills || !isTooNew(error)) throw error;
       this.delaysFills = false;
       return noReply;
     });
-    if (!isWanted() || reply === noReply) return;
-    if (reply === 'TOOOLD') return this.restart(false);
+  }
+
+  /** Continues after the entries of a reply and returns them. Returns null if it is not used. */
+  private accept(
+    { id, sentAtMs }: Request,
+    reply: Reply | typeof noReply,
+    generation: number,
+  ): readonly FeedEntry[] | null {
+    const { identity, shard } = this.options;
+    if (this.isClosed || generation !== this.generation || reply === noReply) return null;
+    // The other connection has delivered some of these entries.
+    if (id !== this.next) return null;
+    if (reply === 'TOOOLD') {
+      this.restart(false);
+      return null;
+    }
     // Redis has no key with the name of the stream.
     if (reply === null)
       throw new TgcacheError('UNSUPPORTED', 'this server is not a node of tgcache');
@@ -259,26 +340,23 @@ export class FeedReader {
     if (last.event === 'mark') {
       this.user.checkMark?.(last);
       if (this.mark?.shard === last.shard && isOfOtherLog(last.position, this.mark.position)) {
-        return identity.reportReplaced(shard);
+        identity.reportReplaced(shard);
+        return null;
       }
       this.mark = last;
     }
     this.knownAtMs = sentAtMs;
     this.next = last.id;
     this.failures = 0;
-    if (last.event === 'mark') {
-      this.user.take(received, sentAtMs);
-      this.provenAtMs = sentAtMs;
-      this.user.proven?.();
-      this.measureLag(received);
-      if (received.length > 1 && restMs > 0) await this.pause(restMs);
-      return;
-    }
-    // More entries follow. The next request is sent first, so that the node prepares its answer
-    // while this one is processed. Clients write at the end of an event loop iteration.
-    this.nextQuestion = this.request(connection, null);
-    await new Promise((resolve) => setImmediate(resolve));
-    if (isWanted()) this.user.take(received, sentAtMs);
+    return received;
+  }
+
+  private deliver(received: readonly FeedEntry[], sentAtMs: number): void {
+    this.user.take(received, sentAtMs);
+    if (received.at(-1)!.event !== 'mark') return;
+    this.provenAtMs = Math.max(this.provenAtMs, sentAtMs);
+    this.user.proven?.();
+    this.measureLag(received);
   }
 
   private request(connection: OwnConnection, blockMs: number | null): Request {
@@ -287,7 +365,7 @@ export class FeedReader {
     const answer = this.ask(connection, command);
     // Avoids an unhandled rejection if the connection is closed before the answer is awaited.
     answer.catch(() => {});
-    return { sentAtMs, answer };
+    return { id: this.next, sentAtMs, answer };
   }
 
   /** Closes the connection when it is silent for too long. */

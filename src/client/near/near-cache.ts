@@ -282,6 +282,15 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     return mapOf(distinct, await Promise.all(values));
   }
 
+  /**
+   * Resolves when later reads see all writes and invalidations that were acknowledged before this
+   * call, in any process. In an outage it fails with the code `UNREACHABLE`.
+   */
+  async caughtUp(): Promise<void> {
+    this.checkOpen();
+    await this.store.caughtUp();
+  }
+
   /** Stores a value in the cluster. Resolves when the write is acknowledged. */
   async set(key: string, value: T, options: EntryOptions<T> = {}): Promise<void> {
     this.checkOpen();

@@ -30,6 +30,7 @@ import { checkName } from '../names.js';
 import { type FeedsUser, ShardFeeds, type ShardId } from '../shards/shard-feeds.js';
 import { TagVersions } from '../tag-versions.js';
 import { noTags, parseStored, type Versions, withTags } from '../tagged.js';
+import { bounded } from '../waiting.js';
 import { Entries } from './entries.js';
 import { Entry, entryBytes } from './entry.js';
 import { EvictionShield } from './fills/eviction-shield.js';
@@ -118,6 +119,9 @@ const shares = { idle: 0.2, silence: 0.3, rest: 0.01 };
  */
 const feedPaceMsMax = 10_000;
 
+/** The interval in ms at which `caughtUp` checks the feed while its own request has no answer. */
+const catchUpCheckMs = 50;
+
 export class NearStore<T> implements FeedsUser {
   readonly keyspace: Keyspace;
   readonly tags: TagVersions;
@@ -126,6 +130,8 @@ export class NearStore<T> implements FeedsUser {
   readonly shield: EvictionShield;
   private readonly sizes = new HeapSizes();
   private readonly touches: Touches;
+  /** The time of the newest call of `caughtUp` that has succeeded. */
+  caughtUpAtMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
   private readonly sender: CommandSender;
   private readonly tagged = new TagIndex();
@@ -202,6 +208,20 @@ export class NearStore<T> implements FeedsUser {
    */
   get stalenessMs(): number {
     return elapsedMs() - this.feeds.provenAtMs;
+  }
+
+  /** Resolves when the feed has reported all changes that were acknowledged before the call. */
+  async caughtUp(): Promise<void> {
+    const sinceMs = elapsedMs();
+    while (this.feeds.provenAtMs < sinceMs) {
+      if (this.isClosed) throw new TgcacheError('CLOSED', 'the cache was closed');
+      if (this.reachability.isLost || elapsedMs() - sinceMs > this.keyspace.timeoutMs) {
+        const text = 'the cluster is unreachable, so the cache cannot catch up';
+        throw new TgcacheError('UNREACHABLE', text);
+      }
+      await bounded(this.feeds.hurry(sinceMs), { ms: catchUpCheckMs, keepsProcess: true });
+    }
+    this.caughtUpAtMs = Math.max(this.caughtUpAtMs, sinceMs);
   }
 
   /** Forgets all values at once. Commands can be sent until `lastWork` resolves. */

@@ -38,6 +38,12 @@ export class ShardFeeds {
     return this.readers.get(shard)?.provenAtMs ?? Number.NEGATIVE_INFINITY;
   }
 
+  /** Asks the shards at once whose proof is older than this time. Some may fail to answer. */
+  hurry(sinceMs: number): Promise<unknown> {
+    const behind = [...this.readers.values()].filter(({ provenAtMs }) => provenAtMs < sinceMs);
+    return Promise.all(behind.map((reader) => reader.hurry()));
+  }
+
   start(): void {
     this.directory.listeners.add(this.follow);
     this.follow();

@@ -1,7 +1,7 @@
 /**
  * Implements `getOrLoad` for calls that the near cache cannot answer: which load a call shares, how
  * long it waits, and when it gets a stale value. A call takes nothing from a load that was last
- * confirmed more than `maxStaleness` before the call began.
+ * confirmed more than `maxStaleness` before the call began, or before `caughtUp`.
  */
 
 import { elapsedMs } from '../../clock.js';
@@ -59,7 +59,8 @@ export class Loads<T> {
     // Invalid names throw here. After any other error of the cluster the loader is called.
     checkName(key, 'key');
     const nowMs = elapsedMs();
-    const sinceMs = nowMs - this.parts.store.maxStalenessMs;
+    const { maxStalenessMs, caughtUpAtMs } = this.parts.store;
+    const sinceMs = Math.max(nowMs - maxStalenessMs, caughtUpAtMs);
     const caller = LoaderNode.current();
     const call = { key, source, settings, caller, sinceMs, isRefresh: false, dueMs: null };
     const isStale = near?.value !== undefined && nowMs < near.dueMs;
