@@ -58,6 +58,7 @@ const computing = inSystem(
  */
 const patient = inSystem(
   'client/package',
+  'client/postgres/{agreement,sql}',
   'cluster/peer-secret',
   'cluster/clients/{changes,collections,script-senders,scripts}',
   'cluster/upgrade/{compaction,links,public-names,rolling,scripts}',

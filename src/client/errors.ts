@@ -15,6 +15,7 @@
  * - `TIMEOUT`: the command was not executed within its time limit, and will not be.
  * - `TOO_LARGE`: the keys of a replica take more than `maxBytes`.
  * - `UNCERTAIN`: the command was executed once or not at all, see `UncertainError`.
+ * - `UNPROVEN`: a cache with a `source` may lack changes of its database.
  * - `UNREACHABLE`: no node answers.
  * - `UNREADABLE`: the codec cannot read a value.
  * - `UNSUPPORTED`: the server or the package `redis` lacks what is needed.
@@ -32,6 +33,7 @@ export type ErrorCode =
   | 'TIMEOUT'
   | 'TOO_LARGE'
   | 'UNCERTAIN'
+  | 'UNPROVEN'
   | 'UNREACHABLE'
   | 'UNREADABLE'
   | 'UNSUPPORTED'

@@ -18,6 +18,13 @@ export {
 } from './near/near-cache.js';
 export type { LoadOptions, NearCacheOptions, WhenDisconnected } from './near/options.js';
 export {
+  type PostgresPool,
+  type PostgresSource,
+  postgres,
+  postgresSql,
+  type WatchOptions,
+} from './postgres/postgres.js';
+export {
   type RateLimit,
   type RateLimitOptions,
   type RateLimitResult,
@@ -30,4 +37,5 @@ export {
   replica,
 } from './replica/replica.js';
 export type { ReplicaChange } from './replica/state.js';
+export type { SourceStats } from './source/agreement.js';
 export type { EntryOptions } from './writes.js';

@@ -12,6 +12,8 @@ const missKeys = `${libraryKeys}miss:`;
  * only while that is the same, so deleting all keys under the prefix stops the running loads.
  */
 export const guardKeys = `${libraryKeys}fills`;
+/** Keys that begin with this hold the proofs of a `source`. `clear` leaves them alone. */
+export const sourceKeys = `${libraryKeys}source:`;
 
 /** Stored instead of a lease when the loader returned no value. */
 export const noValueMarker = '-';

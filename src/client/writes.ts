@@ -5,7 +5,7 @@ import { isRefused, isTooNew } from './connect/outcome.js';
 import type { Reply } from './driver/driver.js';
 import { type Duration, milliseconds, millisecondsLeft } from './duration.js';
 import type { Keyspace } from './keyspace.js';
-import { guardKeys, loadKey, tagKey } from './library-keys.js';
+import { guardKeys, loadKey, sourceKeys, tagKey } from './library-keys.js';
 import { checkName } from './names.js';
 import { refuseUnknown } from './option-checks.js';
 import { hashTagFor } from './shards/hash-slots.js';
@@ -208,7 +208,8 @@ export class Writes<T> {
       let cursor = '0';
       do {
         const reply = await keyspace.read(['SCAN', cursor, 'MATCH', pattern, 'COUNT', scanCount]);
-        const [next, keys] = reply as readonly [Reply, readonly Buffer[]];
+        const [next, found] = reply as readonly [Reply, readonly Buffer[]];
+        const keys = found.filter((key) => !key.includes(sourceKeys));
         cursor = String(next);
         if (keys.length > 0) await keyspace.delete(keys);
         deleted(keys.map((key) => keyspace.keyOf(key)));

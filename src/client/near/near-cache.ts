@@ -11,6 +11,8 @@ import { driverOf, type RedisClient } from '../driver/driver-of.js';
 import { TgcacheError } from '../errors.js';
 import { notifySafely } from '../listeners.js';
 import { checkName } from '../names.js';
+import type { SourceStats } from '../source/agreement.js';
+import { unproven } from '../source/proven-reads.js';
 import { bounded } from '../waiting.js';
 import { type EntryOptions, parseEntryOptions, storedMsFor, Writes } from '../writes.js';
 import type { Entry } from './entry.js';
@@ -66,6 +68,8 @@ export interface NearCacheStats {
    * ago. Infinity until the first contact with the cluster.
    */
   readonly stalenessMs: number;
+  /** How far the cache is behind its `source`. A cache without a source lacks this field. */
+  readonly source?: SourceStats;
 }
 
 /** Type of `this` for calls in which the cache has a type for its values. */
@@ -83,6 +87,10 @@ export interface NearCacheEvents {
   connected: [];
   /** Emitted when the cached values may be older than `maxStaleness`. */
   disconnected: [];
+  /** Emitted when the cache is known to be within `maxLag` of its `source` (again). */
+  proven: [];
+  /** Emitted when it is not, so that reads miss, and for each new cause. It is also an `error`. */
+  unproven: [error: Error];
   /**
    * Emitted for errors outside of calls, once for each outage of the cluster. The cache continues
    * to work. Without a listener these errors are ignored.
@@ -137,6 +145,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
         counts: this.counts,
         invalidated: (key) => this.emitInvalidation(key),
         evicted: (key) => this.emitEviction(key),
+        onProof: (error) => this.emitProof(error),
         onError,
       },
     });
@@ -160,8 +169,17 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   get stats(): NearCacheStats {
     const { size: entries, bytes, stalenessMs } = this.store;
     const connected = stalenessMs <= this.settings.maxStalenessMs;
+    const source = this.store.agreement?.stats;
     const pendingInvalidations = this.pending.size;
-    return { ...this.counts, pendingInvalidations, entries, bytes, connected, stalenessMs };
+    return {
+      ...this.counts,
+      pendingInvalidations,
+      entries,
+      bytes,
+      connected,
+      stalenessMs,
+      ...(source && { source }),
+    };
   }
 
   /**
@@ -284,16 +302,18 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
 
   /**
    * Resolves when later reads see all writes and invalidations that were acknowledged before this
-   * call, in any process. In an outage it fails with the code `UNREACHABLE`.
+   * call, in any process. In an outage it fails with the code `UNREACHABLE`. With a `source` it
+   * also waits for all that the database has committed, and fails with `UNPROVEN` after `maxLag`.
    */
   async caughtUp(): Promise<void> {
     this.checkOpen();
+    if (this.store.agreement !== null) await this.store.agreement.caughtUp();
     await this.store.caughtUp();
   }
 
   /** Stores a value in the cluster. Resolves when the write is acknowledged. */
   async set(key: string, value: T, options: EntryOptions<T> = {}): Promise<void> {
-    this.checkOpen();
+    this.checkWritable('set');
     const expiry = parseEntryOptions(options, 'set', this.settings.loads);
     const { tags } = expiry;
     const bytes = this.writes.encode(value);
@@ -318,7 +338,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     change: Change<T>,
     options: EntryOptions<T> = {},
   ): Promise<T | undefined> {
-    this.checkOpen();
+    this.checkWritable('update');
     const { loads: defaults } = this.settings;
     const given = parseEntryOptions(options, 'update', defaults);
     const ttl = options.ttl === undefined ? null : given.ttl;
@@ -393,6 +413,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
       this.loads.close(this.closedBy),
       this.writes.order.ended(),
       this.pending.close(),
+      this.store.agreement?.close(),
     ]);
     await this.store.close(bounded(lastWork, { ms: closeMsMax, keepsProcess: true }));
     if (this.pending.size === 0) return;
@@ -438,7 +459,12 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     if (old !== null) return old.value as T | undefined;
     this.counts.misses++;
     this.loads.storeNow(key);
-    return (await this.store.read(key, this.settings.loads)).value;
+    try {
+      return (await this.store.read(key, this.settings.loads)).value;
+    } catch (error) {
+      if (error === unproven) return undefined;
+      throw error;
+    }
   }
 
   private async loadOne(
@@ -471,12 +497,13 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   }
 
   /**
-   * Returns an old entry if the cluster is unreachable and `whenDisconnected` allows entries of its
-   * age. Returns null otherwise.
+   * Returns an old entry if the cluster is unreachable or the source has no proof, and
+   * `whenDisconnected` allows entries of its age. Returns null otherwise.
    */
   private staleWhileDisconnected(key: string): Entry | null {
     const { whenDisconnected } = this.settings;
-    if (typeof whenDisconnected !== 'number' || !this.store.reachability.isLost) return null;
+    if (typeof whenDisconnected !== 'number') return null;
+    if (!this.store.reachability.isLost && !this.store.agreement?.hasLapsed) return null;
     const old = this.store.any(key);
     if (old === null || old.ageMs > whenDisconnected) return null;
     this.counts.stale++;
@@ -487,7 +514,21 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     if (this.closedBy !== null) throw this.closedBy;
   }
 
+  /** A written value could follow the invalidation of a newer row, and then stay. */
+  private checkWritable(caller: string): void {
+    this.checkOpen();
+    if (this.store.agreement === null) return;
+    throw new TypeError(
+      `${caller}() does not work in a cache with a source: write the database, and use getOrLoad()`,
+    );
+  }
+
   // Events
+
+  private emitProof(error: Error | null): void {
+    notifySafely(() => (error === null ? this.emit('proven') : this.emit('unproven', error)));
+    if (error !== null) this.reportError(error);
+  }
 
   private emitInvalidation(key: string): void {
     this.counts.invalidations++;

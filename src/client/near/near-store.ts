@@ -28,9 +28,13 @@ import {
 import { isAfter, isFillAt, type LogPosition, logStart } from '../log-position.js';
 import { checkName } from '../names.js';
 import { type FeedsUser, ShardFeeds, type ShardId } from '../shards/shard-feeds.js';
+import { Agreement } from '../source/agreement.js';
+import { ProvenReads, unproven } from '../source/proven-reads.js';
+import type { InvalidationSource } from '../source/source.js';
 import { TagVersions } from '../tag-versions.js';
 import { noTags, parseStored, type Versions, withTags } from '../tagged.js';
 import { bounded } from '../waiting.js';
+import { Writes } from '../writes.js';
 import { Entries } from './entries.js';
 import { Entry, entryBytes } from './entry.js';
 import { EvictionShield } from './fills/eviction-shield.js';
@@ -83,6 +87,8 @@ export interface NearStoreParts<T> {
   readonly bytesMax: number;
   readonly maxStalenessMs: number;
   readonly pending: Pick<PendingInvalidations, 'covers' | 'acknowledged'>;
+  readonly source: InvalidationSource | null;
+  readonly maxLagMs: number;
   readonly listener: NearStoreListener;
 }
 
@@ -96,6 +102,8 @@ export interface NearStoreListener {
   /** Called when a change in the cluster has removed an entry. */
   invalidated(key: string): void;
   evicted(key: string): void;
+  /** Called with null when there is a proof of the source, and with the cause when it ends. */
+  readonly onProof: (error: Error | null) => void;
   onError(error: Error): void;
 }
 
@@ -126,7 +134,9 @@ export class NearStore<T> implements FeedsUser {
   readonly keyspace: Keyspace;
   readonly tags: TagVersions;
   readonly watches = new Watches();
-  readonly reads: Reads;
+  readonly reads: Pick<Reads, 'read'>;
+  /** Null if the cache has no source. */
+  readonly agreement: Agreement | null = null;
   readonly shield: EvictionShield;
   private readonly sizes = new HeapSizes();
   private readonly touches: Touches;
@@ -181,6 +191,17 @@ export class NearStore<T> implements FeedsUser {
     this.keyspace = new Keyspace(this.sender, fullPrefix);
     this.tags = new TagVersions(this.keyspace);
     this.reads = new Reads(this.keyspace);
+    if (parts.source !== null) {
+      this.agreement = new Agreement({
+        source: parts.source,
+        maxLagMs: parts.maxLagMs,
+        keyspace: this.keyspace,
+        writes: new Writes(this.keyspace, this.tags, parts.codec),
+        nodes,
+        onChange: listener.onProof,
+      });
+      this.reads = new ProvenReads(this.reads, this.agreement);
+    }
     this.shield = new EvictionShield(this.keyspace, this.onError);
     this.touches = new Touches(this.keyspace, this.onError);
     this.entries = new Entries(parts, (entry, isEvicted) => {
@@ -241,7 +262,9 @@ export class NearStore<T> implements FeedsUser {
   fresh(key: string): Entry | undefined {
     const entry = this.entries.get(key);
     if (entry === undefined) return undefined;
-    const since = elapsedMs(this.clock) - this.maxStalenessMs;
+    const nowMs = elapsedMs(this.clock);
+    if (this.agreement !== null && nowMs > this.agreement.provenUntilMs) return undefined;
+    const since = nowMs - this.maxStalenessMs;
     if (this.feeds.provenAtMs < since && this.asOfMs(entry) < since) return undefined;
     this.entries.use(entry);
     this.touches.used(entry);
@@ -252,7 +275,7 @@ export class NearStore<T> implements FeedsUser {
   any(key: string): { readonly entry: Entry; readonly ageMs: number } | null {
     const entry = this.entries.get(key);
     if (entry === undefined) return null;
-    return { entry, ageMs: elapsedMs() - this.asOfMs(entry) };
+    return { entry, ageMs: Math.max(elapsedMs() - this.asOfMs(entry), this.agreement?.lagMs ?? 0) };
   }
 
   /** A value needs only the feeds of its own shards, and none if it was just read. */
@@ -482,7 +505,7 @@ export class NearStore<T> implements FeedsUser {
 
   // FeedsUser
 
-  take(received: readonly FeedEntry[], sentAtMs: number): void {
+  take(received: readonly FeedEntry[], sentAtMs: number, shard: ShardId): void {
     this.errors.recovered();
     for (const each of received) {
       const { event, key, position } = each;
@@ -491,10 +514,12 @@ export class NearStore<T> implements FeedsUser {
       else if (key !== null) this.takeChange(this.keyspace.keyOf(key), event, position);
       else if (event !== 'place') this.takeFlush(position);
     }
+    this.agreement?.take(received, sentAtMs, shard);
   }
 
   restart(shard: ShardId, mayBeOtherLog: boolean): void {
     this.feedStarts.delete(shard);
+    this.agreement?.broke(shard);
     if (mayBeOtherLog) this.watches.cleared('');
     else if (this.feeds.shards.includes(shard)) return;
     // No mark will come with which the positions of the values can be compared.
@@ -502,7 +527,7 @@ export class NearStore<T> implements FeedsUser {
   }
 
   readonly onError = (error: Error): void => {
-    if (!this.isClosed) this.errors.report(error);
+    if (!this.isClosed && error !== unproven) this.errors.report(error);
   };
 
   stats(): Readonly<Record<string, string | number>> {

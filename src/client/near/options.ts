@@ -4,6 +4,7 @@ import { type Codec, checkCodec, codecs } from '../codecs.js';
 import type { KeyPrefixOptions } from '../driver/driver-of.js';
 import { type Duration, milliseconds } from '../duration.js';
 import { atLeast1, checkBoolean, refuseOther, refuseUnknown } from '../option-checks.js';
+import type { InvalidationSource } from '../source/source.js';
 import { type EntryOptions, type Expiry, entryOptions, expiryOf } from '../writes.js';
 
 /** Options of `getOrLoad` and `getManyOrLoad`. Missing ones are taken from the near cache. */
@@ -74,6 +75,16 @@ export interface NearCacheOptions<T> extends Omit<LoadOptions<T>, 'signal'>, Key
    */
   readonly whenDisconnected?: WhenDisconnected;
   /**
+   * The database that invalidates this cache, such as `postgres(pool)`. The cache may then clear
+   * its `prefix` at any time, and refuses `set` and `update`. The default is none.
+   */
+  readonly source?: InvalidationSource;
+  /**
+   * Maximum time by which the cache may be behind its `source`. Beyond it, reads miss. The default
+   * is `'5s'`, and the minimum is one second.
+   */
+  readonly maxLag?: Duration;
+  /**
    * Takes a lease for each load, which costs two more writes. Set it while processes with version
    * 0.8 or older of this library call `clear(start)` or delete with `update` under the same prefix.
    * The default is false.
@@ -107,6 +118,8 @@ export interface CacheSettings<T> {
   readonly entriesMax: number;
   readonly bytesMax: number;
   readonly maxStalenessMs: number;
+  readonly source: InvalidationSource | null;
+  readonly maxLagMs: number;
   readonly whenDisconnected: 'read-through' | 'fail' | number;
   readonly retriesInvalidations: boolean;
   readonly loads: LoadSettings;
@@ -133,6 +146,8 @@ const cacheOptions: ReadonlySet<string> = new Set([
   'maxBytes',
   'useClientPrefix',
   'maxStaleness',
+  'source',
+  'maxLag',
   'whenDisconnected',
   'leases',
   'retryInvalidations',
@@ -140,6 +155,7 @@ const cacheOptions: ReadonlySet<string> = new Set([
 
 /** Minimum of `maxStaleness`. A shorter time would be used up by the network alone. */
 const maxStalenessMsMin = 50;
+const maxLagMsMin = 1000;
 
 export function parseCacheOptions<T>(options: NearCacheOptions<T>): CacheSettings<T> {
   refuseUnknown(options, cacheOptions, 'nearCache');
@@ -164,6 +180,7 @@ export function parseCacheOptions<T>(options: NearCacheOptions<T>): CacheSetting
     entriesMax: atLeast1(maxEntries, 'maxEntries'),
     bytesMax: atLeast1(maxBytes, 'maxBytes'),
     maxStalenessMs,
+    ...parseSourceOptions(options),
     whenDisconnected:
       typeof whenDisconnected === 'object'
         ? milliseconds(whenDisconnected.staleFor, 'staleFor')
@@ -183,6 +200,22 @@ export function parseCacheOptions<T>(options: NearCacheOptions<T>): CacheSetting
       signal: null,
     }),
   };
+}
+
+function parseSourceOptions<T>({ source, maxLag, prefix = '' }: NearCacheOptions<T>) {
+  const maxLagMs = milliseconds(maxLag ?? '5s', 'maxLag');
+  if (source === undefined) {
+    if (maxLag !== undefined) throw new TypeError('maxLag needs a source, such as postgres(pool)');
+    return { source: null, maxLagMs };
+  }
+  if (typeof source?.openOutbox !== 'function') {
+    throw new TypeError('source must be the result of postgres(pool)');
+  }
+  if (prefix === '') {
+    throw new TypeError('a cache with a source needs a prefix, because it may delete all its keys');
+  }
+  if (maxLagMs < maxLagMsMin) throw new RangeError(`maxLag must be at least ${maxLagMsMin} ms`);
+  return { source, maxLagMs };
 }
 
 /** Parses the options of the function `caller`. `defaults` applies where an option is missing. */

@@ -4,6 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
+import { pgbouncer, postgresProgram } from '../../../bench/peers/postgres.js';
 import { compiled } from '../../../jepsen-lite/node-cluster.js';
 
 /** Debian's packages for Python belong to this interpreter, whichever is first in the PATH. */
@@ -57,6 +58,8 @@ const tools = {
   ],
   'redis-cli': [apt('redis-tools'), 'redis-cli', '--version'],
   'redis-benchmark': [apt('redis-tools'), 'redis-benchmark', '--version'],
+  postgresql: [apt('postgresql'), postgresProgram('postgres'), '--version'],
+  pgbouncer: [apt('pgbouncer'), pgbouncer, '--version'],
   haproxy: [apt('haproxy'), 'haproxy', '-v'],
   nutcracker: [apt('nutcracker'), 'nutcracker', '--version'],
   nginx: [apt('nginx libnginx-mod-stream'), 'nginx', '-v'],

@@ -29,6 +29,8 @@ export class Page {
     private readonly name: string,
     /** The nodes of the cluster. The first takes the place of port 7001 in the page. */
     private readonly urls: readonly string[],
+    /** The variables that the page tells its reader to set. */
+    private readonly variables: Readonly<Record<string, string>> = {},
   ) {
     this.text = readFileSync(path.join(examples, name, 'README.md'), 'utf8');
   }
@@ -57,7 +59,7 @@ export class Page {
   }
 
   private get environment(): Record<string, string> {
-    return { TGCACHE: this.urls.join() };
+    return { ...this.variables, TGCACHE: this.urls.join() };
   }
 
   /** With the ports of this run. */

@@ -50,6 +50,8 @@ export interface Call<T> {
   readonly caller: LoaderNode | null;
   /** The result must include all invalidations that were acknowledged by this time. */
   readonly sinceMs: number;
+  /** The same for a load that has taken nothing from the cluster. */
+  readonly directSinceMs: number;
   /** True for the part of a call that continues in the background, as there is a stale value. */
   readonly isRefresh: boolean;
   /** When `hardTimeout` ends. Null until the call waits for a loader. */
@@ -124,13 +126,15 @@ export class Load<T> {
     call: Call<T>,
     onStale: (old: T) => Promise<T | undefined>,
   ): Promise<T | undefined | typeof outdated> {
-    const { settings, sinceMs, isRefresh } = call;
+    const { settings, isRefresh } = call;
     const bounds = { signal: isRefresh ? null : settings.signal };
     this.callers++;
     this.isRefresh ||= isRefresh;
     let timeout: unknown;
     try {
       await bounded(this.read.reached, bounds);
+      const isDirect = this.state !== 'lookup' && this.lookup.found === null;
+      const sinceMs = isDirect ? call.directSinceMs : call.sinceMs;
       if (!this.isProven(sinceMs) && !(await bounded(this.confirm(sinceMs), bounds)))
         return outdated;
       // A stale value must not follow the new one.

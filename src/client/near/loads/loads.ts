@@ -59,10 +59,20 @@ export class Loads<T> {
     // Invalid names throw here. After any other error of the cluster the loader is called.
     checkName(key, 'key');
     const nowMs = elapsedMs();
-    const { maxStalenessMs, caughtUpAtMs } = this.parts.store;
+    const { maxStalenessMs, caughtUpAtMs, agreement } = this.parts.store;
     const sinceMs = Math.max(nowMs - maxStalenessMs, caughtUpAtMs);
+    const directSinceMs = Math.min(sinceMs, agreement?.sharedSinceMs ?? sinceMs);
     const caller = LoaderNode.current();
-    const call = { key, source, settings, caller, sinceMs, isRefresh: false, dueMs: null };
+    const call = {
+      key,
+      source,
+      settings,
+      caller,
+      sinceMs,
+      directSinceMs,
+      isRefresh: false,
+      dueMs: null,
+    };
     const isStale = near?.value !== undefined && nowMs < near.dueMs;
     return isStale
       ? this.newOrOld(call, near.value as T, null)

@@ -1,0 +1,238 @@
+/**
+ * Keeps a near cache in agreement with its source. It knows whether there is a proof within
+ * `maxLag`, asks for one when it is needed, and becomes the relay if there is none.
+ */
+import { elapsedMs } from '../clock.js';
+import { TgcacheError } from '../errors.js';
+import type { FeedEntry } from '../feed-entries.js';
+import type { ShardId } from '../shards/shard-feeds.js';
+import { type Proof, Proofs } from './proofs.js';
+import { type Message, newId, Records } from './records.js';
+import { echoMsMax, Relay, type RelayParts } from './relay.js';
+import type { InvalidationSource, Outbox } from './source.js';
+
+/** How a near cache stands to its `source`. */
+export interface SourceStats {
+  /** True if `lagMs` is within `maxLag`. Otherwise reads miss. */
+  readonly proven: boolean;
+  /**
+   * The cache has every invalidation that was committed longer ago than this, in ms. Infinity until
+   * the first proof.
+   */
+  readonly lagMs: number;
+  /** Why there is no proof, or null if there is one. */
+  readonly cause: string | null;
+  /** True if this process applies the outbox at present. */
+  readonly relaying: boolean;
+}
+
+export interface AgreementParts extends Pick<RelayParts, 'keyspace' | 'writes' | 'nodes'> {
+  readonly source: InvalidationSource;
+  readonly maxLagMs: number;
+  /** Called with null when there is a proof again, and with an error for each new cause. */
+  readonly onChange: (error: Error | null) => void;
+}
+
+const renewMsMax = 1000;
+const leaseMsMin = 1000;
+const tickMsMax = 250;
+/** Maximum time in ms for which reads wait for the first proof after the start of a feed. */
+const graceMs = 1000;
+/** After an error, other processes get this number of ticks to take over. */
+const ticksAfterError = 3;
+
+export class Agreement {
+  private readonly proofs: Proofs;
+  private readonly records: Records;
+  private readonly outbox: Outbox;
+  private readonly renewMs: number;
+  private readonly tickMs: number;
+  private readonly timer: NodeJS.Timeout;
+  private relay: Relay | null = null;
+  private isAsking = false;
+  /** True if a request for a pass must be sent as soon as that is possible. */
+  private mustAsk = true;
+  /** A caller of `caughtUp` waits for a proof of this time. */
+  private neededAtMs = Number.NEGATIVE_INFINITY;
+  private lastMessage = { kind: '', atMs: elapsedMs() };
+  private begunAtMs = elapsedMs();
+  private restUntilMs = 0;
+  /** When the cache was created, or when a feed broke while there was a proof. */
+  private startedAtMs = elapsedMs();
+  /** The last error of any relay since the last proof. */
+  private failure: Error | null = null;
+  private reportedCause: string | null | undefined;
+  private isClosed = false;
+
+  constructor(private readonly parts: AgreementParts) {
+    const { keyspace, source, maxLagMs } = parts;
+    this.renewMs = Math.min(renewMsMax, maxLagMs / 5);
+    this.tickMs = Math.min(tickMsMax, maxLagMs / 10);
+    this.outbox = source.openOutbox(keyspace.prefix);
+    this.records = new Records(keyspace, Math.max(leaseMsMin, 2 * this.renewMs));
+    this.proofs = new Proofs(keyspace, (message) => this.takeMessage(message));
+    this.timer = setInterval(() => this.tick(), this.tickMs).unref();
+  }
+
+  /** The time until which the values in the near cache may be returned. */
+  get provenUntilMs(): number {
+    return this.proofs.provenAtMs + this.parts.maxLagMs;
+  }
+
+  get lagMs(): number {
+    return elapsedMs() - this.proofs.provenAtMs;
+  }
+
+  /** True if there is no proof within `maxLag`. */
+  get hasLapsed(): boolean {
+    return elapsedMs() > this.provenUntilMs;
+  }
+
+  /** Without a proof, a call may share the query of a loader that began after this time. */
+  get sharedSinceMs(): number {
+    return this.hasLapsed ? elapsedMs() - this.parts.maxLagMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** The proof for a read of the cluster that is sent now, or null if there is none. */
+  get proof(): Proof | null {
+    return this.hasLapsed ? null : this.proofs.newest;
+  }
+
+  get stats(): SourceStats {
+    const { lagMs } = this;
+    const proven = lagMs <= this.parts.maxLagMs;
+    return { proven, lagMs, cause: proven ? null : this.cause, relaying: this.relay !== null };
+  }
+
+  /** Returns `proof`, after a short wait if the first one of a feed is still to come. */
+  async expectedProof(): Promise<Proof | null> {
+    const leftMs = this.startedAtMs + graceMs - elapsedMs();
+    const isKnown = () => this.proof !== null || this.failure !== null || this.isClosed;
+    if (leftMs >= 5) await this.proofs.until(isKnown, leftMs, true);
+    return this.proof;
+  }
+
+  /** Resolves when the feeds have reported a whole pass that began after this call. */
+  async caughtUp(): Promise<void> {
+    const { proofs } = this;
+    const calledAtMs = elapsedMs();
+    const before = proofs.newest;
+    this.neededAtMs = calledAtMs;
+    this.mustAsk = true;
+    void this.ask();
+    const isOver = () =>
+      this.isClosed || (proofs.provenAtMs >= calledAtMs && proofs.newest !== before);
+    if (!(await proofs.until(isOver, this.parts.maxLagMs, true))) throw this.newError();
+    if (this.isClosed) throw new TgcacheError('CLOSED', 'the cache was closed');
+  }
+
+  /** Call after the near cache has applied these entries of a feed. */
+  take(received: readonly FeedEntry[], sentAtMs: number, feed: ShardId): void {
+    this.proofs.take(received, sentAtMs, feed);
+    if (this.proofs.newest === null) this.proofs.wake();
+    void this.ask();
+  }
+
+  /** Call when a feed may have missed changes. */
+  broke(feed: ShardId): void {
+    if (this.proof !== null) this.startedAtMs = elapsedMs();
+    this.mustAsk = true;
+    this.proofs.broke(feed);
+  }
+
+  /** Resolves when another process can take over. */
+  async close(): Promise<void> {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    clearInterval(this.timer);
+    this.proofs.wake();
+    this.relay?.stop();
+    this.outbox.disconnect();
+    if (this.relay !== null || this.isAsking) await this.records.leave('').catch(this.fail);
+  }
+
+  private get isFollowing(): boolean {
+    return elapsedMs() - this.proofs.followedAtMs < echoMsMax;
+  }
+
+  private get cause(): string {
+    const silentMs = elapsedMs() - this.lastMessage.atMs;
+    if (!this.isFollowing || (this.failure === null && silentMs > this.records.leaseMs)) {
+      return 'the cluster or one of its shards does not answer';
+    }
+    return this.failure?.message ?? 'the relay has not finished applying the outbox';
+  }
+
+  private newError(): Error {
+    const text = `'${this.parts.keyspace.prefix}' may lack changes of its database: ${this.cause}`;
+    return new TgcacheError('UNPROVEN', text, this.failure ?? undefined);
+  }
+
+  private takeMessage({ kind, text }: Message): void {
+    this.lastMessage = { kind, atMs: elapsedMs() };
+    if (kind === 'begun') this.begunAtMs = elapsedMs();
+    if (kind === 'asked' && this.relay !== null) this.relay.isAsked = true;
+    if (kind === 'proven') this.failure = null;
+    if (kind === 'left' && text !== '' && !this.failure?.message.startsWith(text)) {
+      this.failure = new Error(text);
+    }
+    this.report();
+  }
+
+  private tick(): void {
+    const { proofs, lastMessage } = this;
+    const nowMs = elapsedMs();
+    const lacksRelay = lastMessage.kind === 'left' || nowMs - this.begunAtMs > this.records.leaseMs;
+    const neededAtMs = Math.max(this.neededAtMs, nowMs - this.parts.maxLagMs / 2);
+    const lacksProof = proofs.newest === null || proofs.provenAtMs < neededAtMs;
+    // One request serves all processes, so a fleet sends no more of them than one process.
+    const isQuiet = nowMs - lastMessage.atMs >= this.tickMs / 2 && nowMs >= this.restUntilMs;
+    this.mustAsk ||= (lacksRelay || lacksProof) && isQuiet;
+    void this.ask();
+    this.relay?.keepLease().catch(this.fail);
+    this.report();
+  }
+
+  private async ask(): Promise<void> {
+    while (this.mustAsk && !this.isAsking && !this.isClosed && this.isFollowing) {
+      this.mustAsk = false;
+      this.isAsking = true;
+      const id = newId();
+      this.proofs.asking(id);
+      const wantsLease = this.relay === null && elapsedMs() >= this.restUntilMs;
+      const hasLease = await this.records.ask(id, wantsLease).catch(this.fail);
+      this.isAsking = false;
+      if (hasLease && !this.isClosed) void this.runRelay();
+    }
+  }
+
+  private async runRelay(): Promise<void> {
+    const { outbox, records, proofs, renewMs } = this;
+    this.relay = new Relay({ ...this.parts, outbox, records, proofs, renewMs });
+    try {
+      await this.relay.run();
+    } catch (error) {
+      this.fail(error as Error);
+      if (!this.isClosed) records.leave((error as Error).message).catch(this.fail);
+    } finally {
+      this.relay = null;
+      outbox.disconnect();
+    }
+  }
+
+  private readonly fail = (error: Error): void => {
+    this.failure = error;
+    this.restUntilMs = elapsedMs() + ticksAfterError * this.tickMs;
+    this.proofs.wake();
+  };
+
+  private report(): void {
+    const { cause } = this.stats;
+    const isStarting =
+      this.reportedCause === undefined && elapsedMs() - this.startedAtMs < this.parts.maxLagMs;
+    if (cause !== null && this.failure === null && isStarting) return;
+    if (cause === this.reportedCause || this.isClosed) return;
+    this.reportedCause = cause;
+    this.parts.onChange(cause === null ? null : this.newError());
+  }
+}

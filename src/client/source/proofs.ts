@@ -1,0 +1,150 @@
+/**
+ * Follows the messages of relays in the feeds of a near cache, and dates their proofs on the clock
+ * of this process. A relay queries the database after its message `begun` is acknowledged. So that
+ * query is later than each request of the feed whose answer did not have the message yet.
+ */
+import { elapsedMs } from '../clock.js';
+import type { FeedEntry } from '../feed-entries.js';
+import type { Keyspace } from '../keyspace.js';
+import { sourceKeys } from '../library-keys.js';
+import type { ShardId } from '../shards/shard-feeds.js';
+import { bounded } from '../waiting.js';
+import { type Message, onlyShard, parseMessage, placesIn, shardsOf } from './records.js';
+
+/** For each shard, the message `proven`. Its text is the name of the proof. */
+export type Proof = ReadonlyMap<string, Message>;
+
+interface Pass {
+  atMs: number;
+  readonly begunIn: Set<string>;
+  readonly proof: Map<string, Message>;
+}
+
+const never = Number.NEGATIVE_INFINITY;
+/** Maximum number of passes, and of own requests, that are remembered. */
+const rememberedMax = 128;
+
+export class Proofs {
+  /** The feeds have reported all invalidations that were committed before this time. */
+  provenAtMs = never;
+  /** The newest proof. Null if there was none since the last break of a feed. */
+  newest: Proof | null = null;
+  /** Counts the breaks of feeds. At each, the cluster may have lost writes or moved keys. */
+  breaks = 0;
+  private readonly passes = new Map<string, Pass>();
+  /** When the request for the last mark of each feed was sent. */
+  private readonly markedAtMs = new Map<ShardId, number>();
+  private readonly asksSentAtMs = new Map<string, number>();
+  /** The same for the last request of this process for a pass that each feed has reported. */
+  private readonly askedAtMs = new Map<ShardId, number>();
+  private readonly waiters = new Set<() => void>();
+
+  constructor(
+    private readonly keyspace: Keyspace,
+    private readonly onMessage: (message: Message) => void,
+  ) {}
+
+  /** The ids of the last passes in this cluster. */
+  get recentPasses(): string[] {
+    return [...this.passes.keys()];
+  }
+
+  /** The time up to which all feeds that carry messages are known to work. */
+  get followedAtMs(): number {
+    const shards = this.shards;
+    if (shards[0] === onlyShard) return Math.max(never, ...this.markedAtMs.values());
+    return Math.min(...shards.map((shard) => this.markedAtMs.get(shard) ?? never));
+  }
+
+  /** Call after the near cache has applied these entries. */
+  take(received: readonly FeedEntry[], sentAtMs: number, feed: ShardId): void {
+    for (const { event, key } of received) {
+      if (event === 'mark') this.markedAtMs.set(feed, sentAtMs);
+      const message = event === 'append' ? parseMessage(this.keyspace.keyOf(key!)) : null;
+      if (message !== null) this.takeMessage(message, feed);
+    }
+  }
+
+  /** Call when a feed may have missed changes. */
+  broke(feed: ShardId): void {
+    this.breaks++;
+    this.newest = null;
+    this.markedAtMs.delete(feed);
+    this.askedAtMs.delete(feed);
+    for (const { begunIn, proof } of this.passes.values()) {
+      begunIn.clear();
+      proof.clear();
+    }
+    this.wake();
+  }
+
+  /** Call before a request for a pass is sent. Passes that follow it in the log begin after now. */
+  asking(id: string): void {
+    remember(this.asksSentAtMs, id, elapsedMs());
+  }
+
+  hasBegun(pass: string): boolean {
+    return this.shards.every((shard) => this.passes.get(pass)?.begunIn.has(shard));
+  }
+
+  hasEnded(pass: string): boolean {
+    return this.shards.every((shard) => this.passes.get(pass)?.proof.has(shard));
+  }
+
+  /** Waits for a condition, which is checked at each `wake`. Returns false after `ms`. */
+  async until(condition: () => boolean, ms: number, keepsProcess: boolean): Promise<boolean> {
+    if (condition()) return true;
+    let check!: () => void;
+    const met = new Promise<boolean>((resolve) => {
+      check = () => condition() && resolve(true);
+    });
+    this.waiters.add(check);
+    const isMet = (await bounded(met, { ms, keepsProcess })) === true;
+    this.waiters.delete(check);
+    return isMet;
+  }
+
+  wake(): void {
+    for (const check of this.waiters) check();
+  }
+
+  private get shards(): string[] {
+    return shardsOf(placesIn(this.keyspace));
+  }
+
+  private takeMessage(message: Message, feed: ShardId): void {
+    const { key, kind, text } = message;
+    const shard = key === sourceKeys ? onlyShard : String(feed);
+    // A relay that does not know of a move yet writes the record of one shard to another.
+    if (!key.endsWith(shard)) return;
+    const askedAtMs = kind === 'asked' ? this.asksSentAtMs.get(text) : undefined;
+    if (askedAtMs !== undefined) this.askedAtMs.set(feed, askedAtMs);
+    if (kind === 'begun') this.takeBegin(text, shard, feed);
+    if (kind === 'proven') this.takeProof(message, shard);
+    this.onMessage(message);
+    this.wake();
+  }
+
+  private takeBegin(id: string, shard: string, feed: ShardId): void {
+    const pass = this.passes.get(id) ?? { atMs: never, begunIn: new Set(), proof: new Map() };
+    remember(this.passes, id, pass);
+    pass.begunIn.add(shard);
+    const earlier = [this.markedAtMs, this.askedAtMs].map((times) => times.get(feed) ?? never);
+    pass.atMs = Math.max(pass.atMs, ...earlier);
+  }
+
+  private takeProof(message: Message, shard: string): void {
+    const id = message.text.split('.')[0]!;
+    const pass = this.passes.get(id);
+    if (!pass?.begunIn.has(shard)) return;
+    pass.proof.set(shard, message);
+    if (!this.hasEnded(id) || pass.atMs < this.provenAtMs) return;
+    this.provenAtMs = pass.atMs;
+    this.newest = new Map(pass.proof);
+  }
+}
+
+function remember<Value>(map: Map<string, Value>, id: string, value: Value): void {
+  map.set(id, value);
+  if (map.size > rememberedMax) map.delete(map.keys().next().value!);
+}

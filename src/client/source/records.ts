@@ -1,0 +1,199 @@
+/**
+ * What relays keep in the cluster, and the messages that they send through its feeds. A message is
+ * the name of a key that one script creates and deletes. It uses APPEND, because links and imports
+ * never cause that event, so a copy of the keys gets no messages.
+ */
+import { randomBytes } from 'node:crypto';
+import type { Reply } from '../driver/driver.js';
+import type { Keyspace } from '../keyspace.js';
+import { sourceKeys } from '../library-keys.js';
+import { Script } from '../script.js';
+import { hashTagFor, hashTagOf } from '../shards/hash-slots.js';
+
+/** Stands for the shard if all keys of the prefix are in one log. */
+export const onlyShard = '';
+
+/** Where a record is stored. */
+export interface Place {
+  readonly shard: string;
+  readonly key: string;
+  /** A shard has a second record, which sends no messages, in case the slot of the first moves. */
+  readonly isSecond: boolean;
+}
+
+/** What a record said when a pass began. */
+export interface Found {
+  readonly shard: string;
+  /** The shard has all invalidations that the database has deleted, if that has one of these. */
+  readonly receipts: readonly string[];
+  /** All shards that got these receipts. */
+  readonly shards: readonly string[];
+}
+
+export interface Message {
+  /** The key of the record that has sent it. */
+  readonly key: string;
+  readonly kind: string;
+  readonly text: string;
+}
+
+/** After this time in ms without a relay, the next one clears the prefix. */
+const recordMs = 24 * 3_600_000;
+/** A record names its last proofs, because a reader's feed may not have reported the newest. */
+const proofCharactersMax = 400;
+const causeCharactersMax = 500;
+
+/** The time serves only the lease and the names of proofs. No promise depends on it. */
+const shared = `#!lua flags=allow-oom
+local key, relay, leaseMs, isSecond = KEYS[1], ARGV[1], tonumber(ARGV[2]), ARGV[3] == 'true'
+local isRead, record = pcall(cjson.decode, redis.call('GET', key) or '{}')
+if not isRead or type(record) ~= 'table' then record = {} end
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local function save()
+  local text = cjson.encode(record)
+  -- Older clusters have no NOEVICT.
+  if redis.pcall('SET', key, text, 'PX', ${recordMs}, 'NOEVICT').err then
+    redis.call('SET', key, text, 'PX', ${recordMs})
+  end
+end
+local function send(kind, text)
+  if isSecond then return end
+  local name = key .. ' ' .. kind .. ' ' .. text
+  redis.call('APPEND', name, '-')
+  redis.call('DEL', name)
+end
+local function takeLease()
+  local isOthers = record.relay and record.relay ~= relay
+  if isOthers and math.abs(now - record.leasedAt) < record.leaseMs then return false end
+  record.relay, record.leasedAt, record.leaseMs = relay, now, leaseMs
+  return true
+end`;
+
+const askScript = new Script(`${shared}
+send('asked', ARGV[4])
+if ARGV[5] ~= 'true' or not takeLease() then return 0 end
+save()
+return 1`);
+
+const beginScript = new Script(`${shared}
+if ARGV[5] == 'true' and not takeLease() then return nil end
+record.pass = ARGV[4]
+save()
+send('begun', ARGV[4])
+return {record.receipts or '[]', record.shards or '[]'}`);
+
+const holdScript = new Script(`${shared}
+if record.relay ~= relay then return 0 end
+takeLease()
+save()
+return 1`);
+
+const endScript = new Script(`${shared}
+if record.pass ~= ARGV[4] then return 0 end
+-- A command that is sent again to a restored cluster must give its proof another name.
+local name = ARGV[4] .. '.' .. now % 1000000
+record.pass, record.receipts, record.shards = nil, ARGV[5], ARGV[6]
+record.proofs = string.sub(name .. ' ' .. (record.proofs or ''), 1, ${proofCharactersMax})
+save()
+send('proven', name)
+return 1`);
+
+const leaveScript = new Script(`${shared}
+if record.relay ~= relay then return 0 end
+record.relay = nil
+save()
+send('left', ARGV[4])
+return 1`);
+
+export class Records {
+  private readonly relay = newId();
+
+  constructor(
+    private readonly keyspace: Keyspace,
+    readonly leaseMs: number,
+  ) {}
+
+  /** Asks for a pass. Returns true if this process now has the lease, and so has to make it. */
+  async ask(id: string, wantsLease: boolean): Promise<boolean> {
+    return Number(await this.run(askScript, this.leasePlace, id, String(wantsLease))) === 1;
+  }
+
+  /** Renews the lease. Returns false if another process has taken it. */
+  async hold(): Promise<boolean> {
+    return Number(await this.run(holdScript, this.leasePlace)) === 1;
+  }
+
+  /** Releases the lease. `cause` is empty unless the relay has failed. */
+  async leave(cause: string): Promise<void> {
+    await this.run(leaveScript, this.leasePlace, cause.slice(0, causeCharactersMax));
+  }
+
+  /** Begins a pass, which ends all earlier ones. Returns null if another process has the lease. */
+  async begin(places: readonly Place[], pass: string): Promise<Found[] | null> {
+    const first = await this.run(beginScript, places[0]!, pass, 'true');
+    if (!Array.isArray(first)) return null;
+    const others = places.slice(1).map((place) => this.run(beginScript, place, pass, 'false'));
+    return [first, ...(await Promise.all(others))].map((reply, nth) => {
+      const [receipts, shards] = (reply as Reply[]).map((list) => JSON.parse(String(list)));
+      return { shard: places[nth]!.shard, receipts, shards };
+    });
+  }
+
+  /** Writes the proof of a pass. Returns false if that is no longer the newest one. */
+  async end(places: readonly Place[], pass: string, receipts: readonly string[]): Promise<boolean> {
+    const lists = [receipts, shardsOf(places)].map((list) => JSON.stringify(list));
+    const replies = places.map((place) => this.run(endScript, place, pass, ...lists));
+    return (await Promise.all(replies)).every((reply) => Number(reply) === 1);
+  }
+
+  private get leasePlace(): Place {
+    return placesIn(this.keyspace)[0]!;
+  }
+
+  private run(script: Script, { key, isSecond }: Place, ...args: string[]): Promise<Reply> {
+    const common = [this.relay, String(this.leaseMs), String(isSecond)];
+    return script.run(this.keyspace, [key], [...common, ...args]);
+  }
+}
+
+export function newId(): string {
+  return randomBytes(6).toString('base64url');
+}
+
+/** Returns the places of all records: the first and the last slot of each shard. */
+export function placesIn({ directory, prefix }: Keyspace): Place[] {
+  if (!directory.isSharded || hashTagOf(Buffer.from(prefix)) !== null) {
+    return [{ shard: onlyShard, key: sourceKeys, isSecond: false }];
+  }
+  return directory.shards.flatMap(({ id, slots }) =>
+    [...new Set([...slots.slice(0, 1), ...slots.slice(-1)])].map((slot, nth) => ({
+      shard: id,
+      key: sourceKeys + hashTagFor(slot) + id,
+      isSecond: nth > 0,
+    })),
+  );
+}
+
+export function shardsOf(places: readonly Place[]): string[] {
+  return [...new Set(places.map(({ shard }) => shard))];
+}
+
+/** Returns true if no shard has gone back behind this receipt. A new shard needs none. */
+export function haveReceipt(found: readonly Found[], receipt: string): boolean {
+  const having = found.filter(({ receipts }) => receipts.includes(receipt));
+  const present = new Set(having.map(({ shard }) => shard));
+  return having.length > 0 && having.every(({ shards }) => shards.every((id) => present.has(id)));
+}
+
+/** Returns true if the log from which this record was read contains the proof. */
+export function hasProof(record: Buffer | null, name: string): boolean {
+  return record?.includes(`${name} `) === true;
+}
+
+/** Parses the name of a key that got APPEND. Returns null if it is no message. */
+export function parseMessage(name: string): Message | null {
+  if (!name.startsWith(sourceKeys)) return null;
+  const [key, kind, ...words] = name.split(' ');
+  return kind === undefined ? null : { key: key!, kind, text: words.join(' ') };
+}

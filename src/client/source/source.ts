@@ -1,0 +1,55 @@
+/** What the relay needs of a database. README.md in this folder explains the terms. */
+
+/** A database that records invalidations in its transactions. Create it with `postgres()`. */
+export interface InvalidationSource {
+  /** Opens the outbox for the relay of a near cache. Applications do not call this. */
+  openOutbox(prefix: string): Outbox;
+}
+
+/** How far the outbox is applied. */
+export interface Progress {
+  /** The receipt that the database has. */
+  readonly receipt: string;
+  /** Stands for a set of committed transactions. Only the database interprets it. */
+  readonly cursor: string;
+}
+
+/** The name is a key, a tag or the start of keys, without the prefix. */
+export type Invalidation = readonly [kind: 'key' | 'tag' | 'clear', name: string];
+
+/** The cursor includes all that was committed before the read was sent. */
+export interface Batch extends Progress {
+  readonly invalidations: readonly Invalidation[];
+}
+
+export interface ReadRequest {
+  /** It replaces the stored cursor if the database still has its receipt. */
+  readonly after: Progress | null;
+  /** Above this number of rows, the batch has one invalidation that clears the prefix. */
+  readonly rowsMax: number;
+  /** Also checks that the database has not gone back, and that it records all changes. */
+  readonly isForProof: boolean;
+}
+
+export interface Claim {
+  readonly receipt: string;
+  /** The recent receipts of this cluster. Another one that is in use belongs to a rival. */
+  readonly ownReceipts: readonly string[];
+  /** The name by which rivals learn who has the prefix. */
+  readonly holder: string;
+}
+
+/** The rows of one prefix. The relay makes one call at a time, and each has a time limit. */
+export interface Outbox {
+  /** Returns null if changes may be missing in the outbox, so that it must be claimed. */
+  read(request: ReadRequest): Promise<Batch | null>;
+  /** Skips all committed rows, and returns the new cursor. Rejects if there is a rival. */
+  claim(claim: Claim): Promise<string>;
+  /**
+   * Stores the progress if the database still has the receipt `before`, and deletes some of the
+   * applied rows. After `more`, another call deletes further ones.
+   */
+  settle(before: string, progress: Progress): Promise<'done' | 'more' | 'refused'>;
+  /** Closes the connection. The next call opens a new one. */
+  disconnect(): void;
+}

@@ -1,0 +1,74 @@
+/** A model of the outbox in a database. Its cursor is the number of commits. */
+import type {
+  Invalidation,
+  InvalidationSource,
+  Outbox,
+  Progress,
+} from '../../../src/client/source/source.js';
+import { now, pass } from '../scenario/index.js';
+
+const holdMs = 5000;
+
+export class ModelOutbox {
+  rows: { readonly commit: number; readonly invalidation: Invalidation }[] = [];
+  /** Null before the first claim, and after the database has lost commits. */
+  stored: Progress | null = null;
+  isDown = false;
+  queries = 0;
+  claims = 0;
+  private commits = 0;
+  private relayedAtMs = 0;
+  private holder = '';
+
+  commit(invalidation: Invalidation): void {
+    this.rows.push({ commit: ++this.commits, invalidation });
+  }
+
+  /** Returns the source for one process. `travel` delays or fails each request and each answer. */
+  source(travel: (step: string) => Promise<unknown> = () => pass(1)): InvalidationSource {
+    const call = async <Result>(name: string, run: () => Result): Promise<Result> => {
+      this.queries++;
+      await travel(`before ${name}`);
+      if (this.isDown) throw new Error('the database is down');
+      const result = run();
+      await travel(`after ${name}`);
+      return result;
+    };
+    const outbox: Outbox = {
+      read: ({ after, rowsMax, isForProof }) =>
+        call(isForProof ? 'read' : 'poll', () => {
+          if (this.stored === null) return null;
+          const { receipt, cursor } = after?.receipt === this.stored.receipt ? after : this.stored;
+          const rows = this.rows.filter(({ commit }) => commit > Number(cursor));
+          const invalidations: Invalidation[] =
+            rows.length > rowsMax ? [['clear', '']] : rows.map((row) => row.invalidation);
+          return { receipt, cursor: String(this.commits), invalidations };
+        }),
+      claim: ({ receipt, ownReceipts, holder }) =>
+        call('claim', () => {
+          const isOthers = this.stored !== null && !ownReceipts.includes(this.stored.receipt);
+          if (isOthers && now() - this.relayedAtMs < holdMs) {
+            throw new Error(`the invalidations go to another cache (${this.holder})`);
+          }
+          this.claims++;
+          this.holder = holder;
+          this.store({ receipt, cursor: String(this.commits) });
+          return String(this.commits);
+        }),
+      settle: (before, progress) =>
+        call('settle', () => {
+          if (this.stored?.receipt !== before) return 'refused';
+          this.store(progress);
+          this.rows = this.rows.filter(({ commit }) => commit > Number(progress.cursor));
+          return 'done';
+        }),
+      disconnect: () => {},
+    };
+    return { openOutbox: () => outbox };
+  }
+
+  private store(progress: Progress): void {
+    this.stored = progress;
+    this.relayedAtMs = now();
+  }
+}

@@ -1,0 +1,125 @@
+/** A database with products, and near caches in front of it. All of it ends with its test. */
+import type pg from 'pg';
+import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import { PostgresServer, poolAt } from '../../../../bench/peers/postgres.js';
+import {
+  connect,
+  type NearCache,
+  type NearCacheOptions,
+  nearCache,
+  type PostgresSource,
+  postgres,
+} from '../../../../src/client/index.js';
+import { waitFor } from '../../../harness/processes/clusters.js';
+import { needs } from '../../../harness/processes/tools.js';
+import { type RealNode, startRealNode } from '../../../harness/scenario/real-node.js';
+import type { Given } from '../../../harness/scenario/test-node.js';
+
+export const prefix = 'shop:';
+export const products = { prefix, keys: ['product:{id}'] };
+let databases = 0;
+
+/** Starts one server for all tests of a file. */
+export function sharedServer(): () => PostgresServer {
+  let server: PostgresServer;
+  beforeAll(async () => {
+    needs('postgresql');
+    server = await PostgresServer.create();
+  });
+  afterAll(() => server?.remove());
+  return () => server;
+}
+
+export async function startNode(set: Given = {}): Promise<RealNode> {
+  const node = await startRealNode(set);
+  onTestFinished(() => node.stop());
+  return node;
+}
+
+export class Shop {
+  readonly pool: pg.Pool;
+  readonly source: PostgresSource;
+
+  private constructor(
+    private readonly port: number,
+    readonly database: string,
+  ) {
+    this.pool = this.newPool();
+    this.source = postgres(this.pool);
+  }
+
+  /** The products 1 to 100 have the price 0, and their table is watched. */
+  static async create({ port }: { readonly port: number }): Promise<Shop> {
+    const database = `shop${++databases}`;
+    const admin = poolAt(port);
+    await admin.query(`CREATE DATABASE ${database}`).finally(() => admin.end());
+    const shop = new Shop(port, database);
+    await shop.sql(`CREATE TABLE products (id integer UNIQUE, price integer DEFAULT 0, brand text);
+      INSERT INTO products SELECT generate_series(1, 100)`);
+    await shop.source.install();
+    await shop.source.watch('products', products);
+    return shop;
+  }
+
+  newPool(options: pg.PoolConfig = {}): pg.Pool {
+    const pool = poolAt(this.port, { database: this.database, ...options });
+    onTestFinished(() => pool.end());
+    return pool;
+  }
+
+  /** Returns the first column of the result. */
+  async sql(text: string, ...values: unknown[]): Promise<unknown[]> {
+    const results = [await this.pool.query({ text, values, rowMode: 'array' })].flat();
+    return results.at(-1)!.rows.map(([first]) => first);
+  }
+
+  /** Begins a transaction with these statements, and leaves it open. */
+  async begin(text: string): Promise<pg.PoolClient> {
+    const client = await this.pool.connect();
+    onTestFinished(() => client.release(true));
+    await client.query(`BEGIN; ${text}`);
+    return client;
+  }
+
+  async cacheAt(
+    { url }: { readonly url: string },
+    options: NearCacheOptions<unknown> = {},
+  ): Promise<NearCache<unknown>> {
+    const client = await connect({ servers: [url] });
+    const cache = nearCache(client, { prefix, ttl: '1h', source: this.source, ...options });
+    onTestFinished(() => cache.close().finally(() => client.destroy()));
+    return cache;
+  }
+
+  price(cache: NearCache<unknown>, id: number): Promise<unknown> {
+    const load = async () => (await this.sql('SELECT price FROM products WHERE id = $1', id))[0];
+    return cache.getOrLoad(`product:${id}`, load);
+  }
+
+  /** Waits until the products are near hits. */
+  async warm(cache: NearCache<unknown>, ...ids: number[]): Promise<void> {
+    await caughtUp(cache);
+    await waitFor('near hits', async () => {
+      await Promise.all(ids.map((id) => this.price(cache, id)));
+      return ids.every((id) => cache.peek(`product:${id}`) !== undefined) || null;
+    });
+  }
+
+  async drained(): Promise<void> {
+    const rows = () => this.sql('SELECT 1 FROM tgcache.outbox LIMIT 1');
+    await waitFor('an empty outbox', async () => (await rows()).length === 0 || null);
+  }
+}
+
+/** Waits for a new proof, also if that takes longer than `maxLag`. */
+export async function caughtUp(cache: NearCache<unknown>): Promise<void> {
+  await waitFor('a proof', () => cache.caughtUp().then(() => true));
+}
+
+export async function lapse(cache: NearCache<unknown>, expected: RegExp): Promise<void> {
+  await waitFor(`the cause ${expected}`, () => {
+    const { cause } = cache.stats.source!;
+    if (cause !== null && expected.test(cause)) return true;
+    throw new Error(`the cause is ${cause}`);
+  });
+}
