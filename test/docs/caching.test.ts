@@ -16,6 +16,7 @@ interface Shop {
   readonly cache: library.NearCache<unknown>;
   readonly pages: library.NearCache<unknown>;
   getProduct(id: number): Promise<unknown>;
+  getSavedProduct(id: number): Promise<unknown>;
   getProductIfAny(id: number): Promise<unknown>;
   getProducts(ids: number[]): Promise<Map<string, unknown>>;
   listProducts(page: number): Promise<unknown>;
@@ -130,8 +131,8 @@ it('serves an expired value while it is loaded, but no invalidated one', async (
   await expect(one.getBestsellers()).rejects.toThrow('the database is down');
 });
 
-it('keeps answering in an outage, but cannot invalidate', async () => {
-  const { node, warn, one } = await startShops();
+it('keeps answering in an outage, and invalidates after it', async () => {
+  const { node, warn, one, other } = await startShops();
   await one.getProduct(7);
   await one.pages.getOrLoad('start', async () => 'old');
   await pass(1000);
@@ -140,5 +141,10 @@ it('keeps answering in an outage, but cannot invalidate', async () => {
   expect(await one.getProduct(7)).toEqual(cheaperLamp);
   expect(await one.pages.getOrLoad('start', async () => 'new')).toBe('old');
   expect(warn).toHaveBeenCalled();
+  expect(await other.getSavedProduct(7)).toEqual(cheaperLamp);
   await node.start();
+  await pass(3000);
+  expect(await other.getProduct(7)).toEqual(cheaperLamp);
+  await one.setPrice(7, 400);
+  expect(await other.getSavedProduct(7)).toEqual(lamp);
 });
