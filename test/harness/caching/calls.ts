@@ -17,6 +17,8 @@ export class Calls {
   private readonly database = new Database();
   /** Rows that are locked while their new value is written to the cache. */
   private readonly locked = new Set<string>();
+  /** The time at which the last successful `caughtUp` of each cache was called. */
+  private readonly caughtUpAtMs = new Map<object, number>();
   private bursts = 0;
 
   constructor(private readonly world: World) {}
@@ -29,6 +31,7 @@ export class Calls {
     const key = world.pick(keys[0]!, ...keys);
     const kind = world.below(20);
     if (world.keyv !== null && world.oneIn(6)) this.useKeyv(world.keyv, key);
+    else if (kind < 2 && world.isCurrent) this.catchUp(process, key);
     else if (kind < 11) this.load(process, key);
     else if (kind < 13) this.read(process, key);
     else if (kind < 17) this.invalidate(process, key);
@@ -81,12 +84,22 @@ export class Calls {
   }
 
   private expectation({ cache, options, outageMs }: Process, key: string, what: string) {
-    const stalenessMs = Math.max(options.maxStaleness, outageMs);
+    const behindMs = now() - (this.caughtUpAtMs.get(cache) ?? Number.NEGATIVE_INFINITY);
+    const stalenessMs = Math.min(Math.max(options.maxStaleness, outageMs), behindMs);
     const faultOf = this.database.expectation(key, cache, stalenessMs, this.world.cachesMisses);
     return (found: Found) => {
       const fault = faultOf(found);
       if (fault !== null) this.world.violate(1, `${what} ${fault}`);
     };
+  }
+
+  private catchUp(process: Process, key: string): void {
+    const beganMs = now();
+    this.start(process, 'caughtUp', async () => {
+      await process.cache.caughtUp();
+      this.caughtUpAtMs.set(process.cache, beganMs);
+      this.load(process, key);
+    });
   }
 
   private load(process: Process, key: string, loaderMs?: number): void {
@@ -101,7 +114,11 @@ export class Calls {
     );
     const caller = new AbortController();
     if (abortMs < never) setTimeout(() => caller.abort(intended), abortMs);
-    const all = { ...options, signal: caller.signal };
+    const all = {
+      ...options,
+      ...(world.isCurrent && world.oneIn(15) && { ttl: () => 0 }),
+      signal: caller.signal,
+    };
     const isMany = world.oneIn(4) && world.isCurrent;
     // The keys of one call share their tags.
     const others = keys.filter((each) => String(world.tagsOf(each)) === String(options.tags));

@@ -3,6 +3,7 @@
  * checks four rules:
  *
  * 1. A call that begins `maxStaleness` after an invalidation was acknowledged gets no older row.
+ *    Neither does one that follows `caughtUp`.
  * 2. Each call settles within its time limits and heeds its signal. No rejection is unhandled. The
  *    writes of one cache to one key keep their order. The statistics count each call of a loader.
  * 3. Without invalidation or eviction, a key is loaded once in its TTL, and reads become near hits.
@@ -13,6 +14,7 @@
 import * as current from '../../../src/client/index.js';
 import { now, pass, until } from '../scenario/index.js';
 import { Calls } from './calls.js';
+import { checkDemand } from './demands.js';
 import { checkSurroundings } from './surroundings.js';
 import { intended, type Library, type Options, type Process, prefix, World } from './world.js';
 
@@ -37,6 +39,7 @@ export async function checkCaching(
     await checkHits(world);
     await checkExpiry(world);
     if (world.isCurrent) await checkSurroundings(world);
+    if (world.isCurrent) await checkDemand(world);
     await world.end();
   } finally {
     for (const back of restore) back();

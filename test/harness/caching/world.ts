@@ -231,7 +231,7 @@ export class World {
     for (const cluster of this.clusters) cluster.end();
   }
 
-  private async connect(options: Partial<library.ConnectOptions> = {}) {
+  async connect(options: Partial<library.ConnectOptions> = {}) {
     const { urls } = this.pick(...this.clusters);
     const client = await this.library.connect({
       ...options,

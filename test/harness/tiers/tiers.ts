@@ -32,7 +32,7 @@ const slow = {
   'admin/restore': ['history'],
   client: ['endings', 'lost-answers', 'outage', 'rate-limit'],
   'client/connect': ['identity', 'line', 'options', 'silence'],
-  'client/near': ['loads'],
+  'client/near': ['linear', 'loads'],
   'client/shards': ['tools'],
   'client/source': ['relay'],
   cluster: ['acl', 'leases', 'one-server', 'outages', 'received-snapshot', 'restore-from'],

@@ -2,12 +2,15 @@
 
 import { expect, it, onTestFinished } from 'vitest';
 import { Silence } from '../../../../src/client/connect/silence.js';
+import { EvictionShield } from '../../../../src/client/near/fills/eviction-shield.js';
 import { FillQueue } from '../../../../src/client/near/fills/fill-queue.js';
 import { GuardedFill } from '../../../../src/client/near/fills/guarded-fill.js';
 import { Lease } from '../../../../src/client/near/fills/lease.js';
 import { BatchSource } from '../../../../src/client/near/loads/batch-source.js';
 import { Loads } from '../../../../src/client/near/loads/loads.js';
+import { LoaderNode } from '../../../../src/client/near/loads/wait-graph.js';
 import { NearStore } from '../../../../src/client/near/near-store.js';
+import { PendingInvalidations } from '../../../../src/client/near/pending-invalidations.js';
 import { TagVersions } from '../../../../src/client/tag-versions.js';
 import { WriteOrder } from '../../../../src/client/write-order.js';
 import { FeedRead } from '../../../../src/features/changes/feed-read.js';
@@ -63,6 +66,19 @@ const bugs: readonly (readonly [rule: number, name: string, Plant])[] = [
   [1, 'packed changes are left out', replace(FeedRead, 'pack', () => () => 1)],
   [3, 'a batch does not wait for its keys', replace(BatchSource, 'preparing', doNothing)],
   [3, 'queued fills are dropped', replace(FillQueue, 'add', doNothing)],
+  [1, 'caughtUp does not wait', replace(NearStore, 'caughtUp', doNothing)],
+  [1, 'failed invalidations are forgotten', replace(PendingInvalidations, 'add', doNothing)],
+  [2, 'batches wait for each other', replace(LoaderNode, 'canWaitFor', () => () => true)],
+  [
+    2,
+    'tagged writes take a round trip each',
+    replace(
+      WriteOrder,
+      'run',
+      withArgument(0, (write) => ({ ...write, overwrites: false })),
+    ),
+  ],
+  [3, 'tags and leases are evicted first', replace(EvictionShield, 'evicted', doNothing)],
   [4, 'leases are not released', replace(Lease, 'release', doNothing)],
   [
     4,
