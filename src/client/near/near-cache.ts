@@ -258,7 +258,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
       (options === undefined ||
         (entry.hasCheckedCaller && options.staleFor === undefined && !options.signal?.aborted));
     if (!isPlainHit || !isAnswer(entry, this.settings.loads))
-      return this.loadOne(key, load, options ?? {}, entry);
+      return this.loadOne(key, load, entry, options);
     this.counts.hits++;
     return entry.promised as Promise<T>;
   }
@@ -470,8 +470,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   private async loadOne(
     key: string,
     load: Loader<T>,
-    options: LoadOptions<T>,
     entry: Entry | undefined,
+    options: LoadOptions<T> = {},
   ): Promise<T | undefined> {
     this.checkOpen();
     const settings = parseLoadOptions(options, 'getOrLoad', this.settings.loads);

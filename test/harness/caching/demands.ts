@@ -29,10 +29,11 @@ export async function checkDemand(world: World): Promise<void> {
 async function burst(world: World, open: Open): Promise<void> {
   const cache = await open({ tags: ['t'] });
   await cache.set('k', -1);
-  const beganMs = now();
+  let beganMs = now();
   await cache.set('k', -1, { tags: ['new'] });
   const [oneMs, count] = [now() - beganMs, 80];
   if (world.oneIn(2)) await world.plain.del(`${prefix}\0tag:t`);
+  beganMs = now();
   const writes = namesOf(count).map((name, nth) =>
     world.oneIn(10)
       ? cache.delete('k')

@@ -9,8 +9,6 @@ import type { LoadSettings } from '../options.js';
 
 /** While a load runs, the versions that it needs have at least this TTL in ms. */
 const versionMsMin = 30_000;
-/** The TTL in ms that a function is assumed to give in a full cluster, until it has given one. */
-const firstGuessMs = 86_400_000;
 /** The share of the longest computed TTL that is still expected after each further value. */
 const decay = 0.99;
 /**
@@ -23,7 +21,7 @@ const countEveryMs = 10_000;
 export class EvictionShield {
   /** True once the feed has reported an eviction. */
   private isFull = false;
-  private computedMs: number | null = null;
+  private computedMs = 0;
   private protectedLeases = 0;
   private protectedLeasesMax = 0;
   private countedAtMs = Number.NEGATIVE_INFINITY;
@@ -40,7 +38,7 @@ export class EvictionShield {
 
   /** Call with each TTL that a function has given to a loaded value. */
   computed(ttlMs: number | null): void {
-    this.computedMs = Math.max(ttlMs ?? 0, Math.floor((this.computedMs ?? 0) * decay));
+    this.computedMs = Math.max(ttlMs ?? 0, Math.floor(this.computedMs * decay));
   }
 
   /** The guard is protected, so it must expire. */
@@ -51,7 +49,7 @@ export class EvictionShield {
   /** In a full cluster, tags get the TTL that their value is expected to get. Null means none. */
   tagMsFor(settings: LoadSettings): number | null {
     if (!this.isFull || typeof settings.ttl === 'number') return this.guardMsFor(settings);
-    return settings.ttl === null ? null : Math.max(versionMsMin, this.computedMs ?? firstGuessMs);
+    return settings.ttl === null ? null : Math.max(versionMsMin, this.computedMs);
   }
 
   /** Returns true if another lease may be protected. Then call `leaseEnded` after it. */
