@@ -209,6 +209,10 @@ export const agreedLimits = {
    * Maximum number of keys that eviction spares for another round before it evicts one in any case.
    */
   evictionStepsMax: 256,
+  /** Maximum number of such steps that evictions save up, for a long row of keys in use. */
+  savedEvictionStepsMax: 16_384,
+  /** Number of keys of the other queue that an eviction tries when it has no steps left. */
+  otherQueueSteps: 16,
   /**
    * Work of compaction, in steps of about 15 ns (compaction/steps.ts): for each entry, for each ms
    * of the log's time, for each KiB of an entry, and at most in one entry.
@@ -238,6 +242,8 @@ export const agreedLimits = {
    * dropped.
    */
   touchSlotsMax: 32_768,
+  /** Maximum number of missed keys in one batch of touches. */
+  touchMissesMax: 8192,
   /** Maximum number of moves of slots that a shard remembers. The oldest ended ones go first. */
   shardMovesMax: 64,
   /** Epochs that a repair skips for steps that no log remembers. 64-bit tokens hold 32,768. */

@@ -175,6 +175,13 @@ const table = {
   nonZeroVersions: 10,
   /** There are guarded fills, fences, the history of removals, and SET with NOEVICT. */
   guardedFills: 10,
+
+  /** Each write counts as one use of each of its keys, and so does any other change of a key. */
+  usesOfAllWrites: 11,
+  /** All new keys pass through probation, whose share grows when reads miss evicted keys. */
+  adaptiveProbation: 11,
+  /** `allkeys-lru` and `volatile-lru` are policies of their own, and no names of TLRU. */
+  lruPolicies: 11,
 };
 
 /** The level of the cluster from which each feature or behaviour is on. */

@@ -1,6 +1,15 @@
 /** The values that shared settings have in a cluster, whatever its nodes were started with. */
-import { memoryLimitSetting, workLimitSetting } from '../statemachine/api/admission.js';
-import type { SharedSettings } from './group.js';
+
+import {
+  memoryLimitSetting,
+  policyAtLevel,
+  policyInForce,
+  policySetting,
+  settingsOfPolicy,
+  workLimitSetting,
+} from '../statemachine/api/admission.js';
+import { levelSetting } from '../statemachine/api/entries.js';
+import type { SettingPairs, SharedSettings } from './group.js';
 
 /** The only shared setting that may be empty, and that only newer members know. */
 export const keepPrefixes = 'keep-prefixes';
@@ -9,15 +18,28 @@ export const commandLimits = [memoryLimitSetting, workLimitSetting];
 
 type Shared = Pick<SharedSettings, 'clusterSetting'>;
 
+const levelOf = (shared: Shared): number => Number(shared.clusterSetting(levelSetting));
+
 /** Returns whether the first leader has logged its settings. */
 export function isFormed(shared: Shared): boolean {
-  return shared.clusterSetting('maxmemory-policy') !== null;
+  return shared.clusterSetting(policySetting) !== null;
 }
 
 /** Returns null if the cluster has no value, so that each node uses its own. */
 export function sharedValue(shared: Shared, name: string): string | null {
+  if (name === policySetting) return policyInForce(shared, levelOf(shared));
   const value = shared.clusterSetting(name);
   if (commandLimits.includes(name) && isFormed(shared)) return value ?? '0';
   // Empty settings are not stored.
   return name === keepPrefixes ? (value ?? '') : value;
+}
+
+/** Returns what sharedValue() would return if the setting were set to this value. */
+export function effectiveValue(shared: Shared, name: string, value: string): string {
+  return name === policySetting ? policyAtLevel(value, levelOf(shared)) : value;
+}
+
+/** Returns what the log stores for a shared setting. */
+export function storedPairs(name: string, value: string): SettingPairs {
+  return name === policySetting ? settingsOfPolicy(value) : [[name, value]];
 }

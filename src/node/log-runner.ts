@@ -154,6 +154,7 @@ export class LogRunner {
     this.recorder = this.makeRecorder();
     parts.snapshotter = this.snapshotter;
     state.onTouch = this.touches.note;
+    state.onMiss = this.touches.noteMiss;
     state.replace(recovered.machine);
     this.undo.snapshotLoaded();
     logClock.replayed(recovered.machine.nowMs);

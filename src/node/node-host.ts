@@ -7,6 +7,7 @@
 import { agreedLimits } from '../agreed-limits.js';
 import { TgError } from '../errors.js';
 import { storingMembers } from '../group/node-status.js';
+import { storedPairs } from '../group/shared-values.js';
 import { spareNodesSetting } from '../group/spare-nodes.js';
 import { formatHostPort, isAnyHost, readHostPort } from '../net/host-port.js';
 import type { Clock, LogStore, PeerHello, SnapshotStore, Trust } from '../ports.js';
@@ -586,5 +587,5 @@ function clusterSettings({ settings }: NodeConfig): (readonly [string, string])[
   return settings
     .list()
     .filter((name) => settings.isClusterWide(name))
-    .map((name) => [name, settings.get(name)] as const);
+    .flatMap((name) => storedPairs(name, settings.get(name)));
 }

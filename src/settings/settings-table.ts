@@ -184,10 +184,8 @@ const yesOrNo = oneOfAliases(
  * other keys.
  */
 const policyAliases: ReadonlyMap<string, string> = new Map([
-  ['allkeys-lru', 'allkeys-tlru'],
   ['allkeys-lfu', 'allkeys-tlru'],
   ['allkeys-random', 'allkeys-tlru'],
-  ['volatile-lru', 'volatile-tlru'],
   ['volatile-lfu', 'volatile-tlru'],
   ['volatile-random', 'volatile-tlru'],
   ['volatile-ttl', 'volatile-tlru'],
@@ -381,7 +379,7 @@ const memoryRows: readonly Row[] = [
     name: 'maxmemory-policy',
     default: 'allkeys-tlru',
     schema: oneOfAliases(
-      ['allkeys-tlru', 'volatile-tlru', 'tlru-due', 'noeviction'],
+      ['allkeys-tlru', 'volatile-tlru', 'allkeys-lru', 'volatile-lru', 'tlru-due', 'noeviction'],
       policyAliases,
     ),
     remark: policyRemark,

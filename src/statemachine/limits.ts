@@ -46,9 +46,9 @@ export const machineLimits = {
   readyBytesMax: 640 * MiB,
   /**
    * Limits of the eviction preview: keys that are checked for it, and the sample that shows how
-   * other keys are used.
+   * other keys are used. The first exceeds the steps of one eviction, so that its key is found.
    */
-  previewStepsMax: 4096,
+  previewStepsMax: 20_000,
   previewSampleKeys: 2048,
   /**
    * Number of the first pages of the slab, and of another region, that have a buffer of their own.

@@ -18,6 +18,7 @@ import {
   databaseOf,
   decodeSettings,
   decodeWallClock,
+  formedSetting,
   levelSetting,
   opcodeOf,
   PayloadKind,
@@ -25,6 +26,7 @@ import {
 } from './entries/batch-format.js';
 import { decodeTouches } from './entries/touches.js';
 import { Steps } from './keyspace/compaction/steps.js';
+import { lruSetting, policyInForce, policySetting } from './keyspace/eviction/policy-setting.js';
 import { Keyspace } from './keyspace/keyspace.js';
 import { KeyspaceRestorer, type RestoreMode } from './keyspace/keyspace-restorer.js';
 import { DATABASES_MAX } from './keyspace/records/databases.js';
@@ -171,12 +173,17 @@ export class StateMachine {
     this.localContext.onTouch = run;
   }
 
+  /** Called with the hash of each key that a local read missed, while misses matter. */
+  set onMiss(run: ((hash: number) => void) | null) {
+    this.localContext.onMiss = run;
+  }
+
   /**
    * False until the first leader has written its settings to the log. ACL users may be there
    * earlier.
    */
   get settingsInitialised(): boolean {
-    return this.settings.has('maxmemory-policy');
+    return this.settings.has(policySetting);
   }
 
   /** The level of the cluster (levels.ts). */
@@ -307,6 +314,8 @@ export class StateMachine {
     const { changes, size } = this.keyspace;
     this.keyspace.beginWrite(this.namedKeys.of(spec, this.applyContext.database));
     applyWrite(this.applyContext, spec, this.args, reply);
+    // A limit may have ended a script in the middle of a command.
+    this.applyContext.writeArgs = null;
     this.keyspace.endWrite();
     if (this.keyspace.changes !== changes || this.keyspace.size !== size) this.changingWrites++;
   }
@@ -396,7 +405,8 @@ export class StateMachine {
       case PayloadKind.check:
         return;
       case PayloadKind.touches: {
-        const { slots, validAt } = decodeTouches(body, 0, body.length);
+        const { slots, validAt, missed = [] } = decodeTouches(body, 0, body.length);
+        for (const hash of missed) this.keyspace.misses?.missed(hash);
         return this.keyspace.applyTouches(slots, validAt);
       }
       case PayloadKind.settings:
@@ -415,11 +425,17 @@ export class StateMachine {
   /** Sets the level unless it is already higher: two leaders may have logged the change. */
   private raiseLevel(pairs: readonly (readonly [string, string])[]): void {
     const level = levelIn(pairs.find(([name]) => name === levelSetting)?.[1]);
-    if (level <= this.level) return;
+    const before = this.level;
+    if (level <= before) return;
     this.settings.set(levelSetting, String(level));
+    // An upgrade changes no running policy. But a new cluster logs its settings before its level.
+    const earlier = Math.max(before, Number(this.settings.get(formedSetting)));
+    if (earlier < Level.lruPolicies && level >= Level.lruPolicies)
+      this.settings.set(lruSetting, '');
     this.settingsEntries++;
     this.useLevel(level);
     this.useSettings();
+    this.keyspace.levelRaised(before);
   }
 
   private get keptPrefixes(): string {
@@ -434,7 +450,7 @@ export class StateMachine {
   private useSettings(): void {
     if (!this.settingsInitialised) return;
     const number = (name: string) => Number(this.settings.get(name) ?? 0);
-    const policy = (this.settings.get('maxmemory-policy') ?? 'allkeys-tlru') as PolicyName;
+    const policy = policyInForce(this, this.level) as PolicyName;
     if (policyNumbers[policy] === undefined) {
       throw new TgError('UNKNOWN_FORMAT', `the log asks for the policy ${policy}`);
     }

@@ -120,6 +120,7 @@ const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
     streamedValueBytesMin: 16 * KiB,
     borrowingBytesMax: 1024 * MiB,
   },
+  11: { savedEvictionStepsMax: 16_384, otherQueueSteps: 16, touchMissesMax: 8192 },
 };
 const actual = { ...agreedLimits, FAR_DUE_MAX_MS };
 

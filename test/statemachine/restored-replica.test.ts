@@ -114,7 +114,9 @@ class Replicas {
     const { random } = this;
     const slots = new Set(Array.from({ length: 40 }, () => random(2500)));
     const validAt = (this.whole.keyspace.changes - random(50)) >>> 0;
-    const batch = { validAt, slots: Int32Array.from(slots).sort() };
+    const keys = Array.from({ length: 100 }, () => randomWords(random)[1] ?? '');
+    const missed = Int32Array.from(keys, (key) => this.whole.keyspace.hashOf(argsOf(key), 0, 0));
+    const batch = { validAt, slots: Int32Array.from(slots).sort(), missed };
     this.apply(encodeTouchEntry(this.stampMs, random(2 ** 30), encodeTouches(batch)));
   }
 }
@@ -125,6 +127,8 @@ describe('a replica restored from snapshots', () => {
       ['allkeys-tlru', '0', '700'],
       ['allkeys-tlru', '300000', '0'],
       ['volatile-tlru', '300000', '0'],
+      ['allkeys-lru', '0', '700'],
+      ['volatile-lru', '300000', '0'],
       ['tlru-due', '0', '700'],
       ['noeviction', '0', '0'],
     ]),

@@ -7,6 +7,7 @@ import { Args } from '../../resp/args.js';
 import { tokenPrefix } from '../../server/acl/tokens.js';
 import { userNameOf } from '../../server/acl/user-settings.js';
 import type { Server } from '../../server/server.js';
+import { lruSetting } from '../../statemachine/api/admission.js';
 import { specByName } from '../../statemachine/api/commands.js';
 import { isName, jsonIn, jsonText } from '../../statemachine/api/links.js';
 import {
@@ -181,7 +182,8 @@ async function adopt(
   const tokens = acl.tokens.all
     .filter(({ user }) => !staying.has(user))
     .map(({ id }) => [tokenPrefix + id, ''] as const);
-  const pairs = new Map([...ownUsers, ...tokens, ...settings]);
+  // A shard of an older release does not name the setting for LRU.
+  const pairs = new Map([[lruSetting, ''], ...ownUsers, ...tokens, ...settings]);
   const outcome = await sharedSettings.changeSettings([...pairs]);
   if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
 }

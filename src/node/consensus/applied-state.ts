@@ -26,6 +26,7 @@ export class AppliedState {
   receivedBytes: number | null = null;
   /** Called with the slot of each key that a read on this node used. */
   onTouch: ((slot: number) => void) | null = null;
+  onMiss: ((hash: number) => void) | null = null;
   /** Called with the size of keys that have become garbage. */
   onKeysReleased: ((bytes: number) => void) | null = null;
   /** The callbacks of whenApplied(), in the order of the calls. */
@@ -106,6 +107,7 @@ export class AppliedState {
     this.machine = machine;
     this.loadingProgress.restoredBytes = 0;
     machine.onTouch = this.onTouch;
+    machine.onMiss = this.onMiss;
     machine.keyspace.listen(this.listener);
     if (this.scriptHost !== null) machine.scripts.host = this.scriptHost;
     this.listener?.flushed?.();

@@ -1,7 +1,7 @@
 /**
- * Replicates the use of keys for eviction. Every node records which slots its own reads touched,
- * once per time window. Followers send their touches to the leader, which logs them. Nothing is
- * recorded or sent while the keyspace is far from its limit.
+ * Replicates the use of keys for eviction. Every node records which slots its own reads touched and
+ * which evicted keys they missed, once per time window. Followers send these to the leader, which
+ * logs them. No touch is recorded while the keyspace is far from its limit.
  */
 import { decodeTouchesMessage, encodeTouchesMessage } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
@@ -9,6 +9,7 @@ import {
   decodeTouches,
   encodeTouchEntry,
   encodeTouches,
+  MissCollector,
   TouchCollector,
 } from '../../statemachine/api/entries.js';
 import type { AppliedState } from '../consensus/applied-state.js';
@@ -37,7 +38,7 @@ export class TouchWindow {
   tick({ evicted, size }: { readonly evicted: number; readonly size: number }): boolean {
     this.ticks++;
     const evictedNow = evicted - this.evictedBefore;
-    if (this.ticks < windowTicksMax && evictedNow < size * evictedShare) return false;
+    if (this.ticks < windowTicksMax && evictedNow < Math.max(1, size * evictedShare)) return false;
     this.ticks = 0;
     this.evictedBefore = evicted;
     return true;
@@ -45,14 +46,17 @@ export class TouchWindow {
 }
 
 export interface TouchesOptions {
-  readonly state: AppliedState;
-  readonly consensus: Consensus;
+  readonly state: Pick<AppliedState, 'machine'>;
+  readonly consensus: Pick<Consensus, 'isLeader'> & {
+    log(encode: (stampMs: number, seed: number) => Uint8Array): unknown;
+  };
   /** The message may be lost, because touches only influence eviction. */
   readonly sendToLeader: (payload: Uint8Array) => void;
 }
 
 export class Touches {
   private readonly collector = new TouchCollector();
+  private readonly misses = new MissCollector();
   private readonly window = new TouchWindow();
 
   constructor(private readonly options: TouchesOptions) {}
@@ -62,19 +66,25 @@ export class Touches {
     this.collector.note(this.options.state.machine.keyspace, slot);
   };
 
+  /** Records that a read of this node missed the key with this hash. */
+  readonly noteMiss = (hash: number): void => {
+    this.misses.note(this.options.state.machine.keyspace, hash);
+  };
+
   tick(): void {
     const { keyspace } = this.options.state.machine;
-    if (!keyspace.isReleased && this.window.tick(keyspace)) this.endWindow();
+    if (keyspace.isReleased) return;
+    if (this.window.tick(keyspace) || this.collector.isFull || this.misses.isFull) this.endWindow();
   }
 
   /** Logs the touches on the leader, or sends them to it. */
   private endWindow(): void {
-    if (this.collector.count === 0) return;
     const { state, consensus } = this.options;
     const { keyspace } = state.machine;
     const slots = this.collector.drain(keyspace);
-    if (slots.length === 0) return;
-    const touches = encodeTouches({ validAt: keyspace.changes, slots });
+    const missed = this.misses.drain(keyspace);
+    if (slots.length + missed.length === 0) return;
+    const touches = encodeTouches({ validAt: keyspace.changes, slots, missed });
     if (consensus.isLeader) return this.log(touches);
     this.options.sendToLeader(encodeTouchesMessage(touches));
   }

@@ -10,6 +10,7 @@ import type { Clock } from '../../ports.js';
 import type { Configuration, NodeId } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';
 import { isOrderToRaise } from '../../statemachine/api/commands.js';
+import { formedSetting } from '../../statemachine/api/entries.js';
 import { neededLevel, type SpecBase } from '../../statemachine/api/specs.js';
 
 export interface ClusterLevelOptions {
@@ -30,12 +31,6 @@ export interface ClusterLevelOptions {
 
 /** Time for which nodes can return to the older version after the last one was upgraded. */
 const downgradeMs = 60 * 60 * 1000;
-
-/**
- * The level that the members of a new cluster had. It is among the first settings, so that every
- * leader knows that there is no older version to return to.
- */
-const formedSetting = 'formed-at-level';
 
 export class ClusterLevel {
   /** Level of this build. */

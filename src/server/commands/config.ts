@@ -5,7 +5,13 @@ import type { Group, GroupReport, SettingPairs, SharedSettings } from '../../gro
 import { LogWriter } from '../../group/log-writer.js';
 import { seenBy } from '../../group/nodes.js';
 import { changeRefusal, olderNodes, refusalText } from '../../group/refusals.js';
-import { commandLimits, keepPrefixes, sharedValue } from '../../group/shared-values.js';
+import {
+  commandLimits,
+  effectiveValue,
+  keepPrefixes,
+  sharedValue,
+  storedPairs,
+} from '../../group/shared-values.js';
 import { Level } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
@@ -266,15 +272,17 @@ async function share(
     return client.reply.error(error);
   }
   const before = (name: string) =>
-    parts.sharedSettings.clusterSetting(name) ?? changes.find((each) => each.name === name)!.before;
+    sharedValue(parts.sharedSettings, name) ?? changes.find((each) => each.name === name)!.before;
   const described = [...values].map(([name, value]) =>
-    name === 'requirepass' ? name : `${name} from '${before(name)}' to '${value}'`,
+    name === 'requirepass'
+      ? name
+      : `${name} from '${before(name)}' to '${effectiveValue(parts.sharedSettings, name, value)}'`,
   );
   const outcome = await acl.change(client, args, () =>
     [...values].flatMap(([name, value]): SettingPairs => {
       if (name === password?.name) return acl.settingsForPassword(bytesOfSetting(password.value));
       if (name === 'maxmemory') return parts.report.memory.settingsFor(value);
-      return name === keyEventsSetting ? sharedKeyEvents(value) : [[name, value]];
+      return name === keyEventsSetting ? sharedKeyEvents(value) : storedPairs(name, value);
     }),
   );
   if (outcome !== null && !isUncertain(outcome)) revert(parts, changes);

@@ -4,6 +4,7 @@ import { arch, platform, release, totalmem } from 'node:os';
 import type { Group, GroupReport, KeyspaceInfo, SharedSettings } from '../../group/group.js';
 import type { CertificateFacts, LeaseReport } from '../../group/node-reports.js';
 import { leaderNode, redisNodeId, replicaNodes, seenBy, selfNode } from '../../group/nodes.js';
+import { sharedValue } from '../../group/shared-values.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -271,7 +272,7 @@ function memory(parts: InfoCommandParts): Fields {
   const { usedBytes, unfreedBytes, allocatedBytes, keptBytes, keys } = parts.report.keyspaceInfo();
   const used = usedBytes + unfreedBytes + parts.extensions.usedBytes;
   const setting = (name: string) =>
-    parts.sharedSettings.clusterSetting(name) ?? parts.settings.redisValue(name) ?? '';
+    sharedValue(parts.sharedSettings, name) ?? parts.settings.redisValue(name) ?? '';
   // Without a limit nothing is ever evicted. Job queues check for this policy by name.
   const { maxmemory } = parts.report.memory;
   const isLimited = maxmemory > 0 || Number(setting('maxkeys')) > 0;

@@ -1,7 +1,7 @@
 /** Finds settings that may not do what an operator expects. Features add their own notices. */
 import type { GroupReport, SharedSettings } from '../../group/group.js';
 import type { Notice } from '../../group/node-reports.js';
-import { commandLimits, isFormed, sharedValue } from '../../group/shared-values.js';
+import { commandLimits, effectiveValue, isFormed, sharedValue } from '../../group/shared-values.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 
 export interface NoticeParts {
@@ -23,7 +23,7 @@ function overriding(parts: NoticeParts, name: string): string | null {
 function* ignoredSettings(parts: NoticeParts): Iterable<Notice> {
   for (const [name, configured] of parts.settings.configured) {
     const used = overriding(parts, name);
-    if (used === null || used === configured) continue;
+    if (used === null || used === effectiveValue(parts.sharedSettings, name, configured)) continue;
     yield {
       check: 'ignored-setting',
       nodes: [parts.nodeId],

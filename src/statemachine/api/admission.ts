@@ -5,6 +5,13 @@
 export { memoryLimitSetting, plannedMemorySetting, workLimitSetting } from '../bytes/budget.js';
 export { capacityText } from '../bytes/capacity-error.js';
 export {
+  lruSetting,
+  policyAtLevel,
+  policyInForce,
+  policySetting,
+  settingsOfPolicy,
+} from '../keyspace/eviction/policy-setting.js';
+export {
   memoryCapacitySetting,
   memoryHeadroomSetting,
   valueTooLargeText,

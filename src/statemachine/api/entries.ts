@@ -12,8 +12,10 @@ export {
   encodeSettings,
   encodeTouchEntry,
   encodeWallClock,
+  formedSetting,
   isCheck,
   isSettings,
+  levelSetting,
   opcodeOf,
   PayloadKind,
   PayloadReader,
@@ -21,7 +23,7 @@ export {
   restampBatch,
   stampPlace,
 } from '../entries/batch-format.js';
-export { decodeTouches, encodeTouches, TouchCollector } from '../entries/touches.js';
+export { decodeTouches, encodeTouches, MissCollector, TouchCollector } from '../entries/touches.js';
 export { type LoggedCommand, listCommands, shownName } from '../machine/entry-contents.js';
 export {
   indexBytesSetting,

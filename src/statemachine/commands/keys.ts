@@ -65,8 +65,9 @@ function rename(onlyIfAbsent: boolean): WriteSpec['apply'] {
       const entry = entryOf(keyspace, slot);
       // Its elements are still jobs, also while a worker has them under another name.
       const staysKept = keyspace.kept(slot) === Kept.waitedFor;
+      const uses = keyspace.usesToCarry(slot);
       keyspace.remove(slot);
-      putAs(context, args, entry, context.database, staysKept);
+      keyspace.addCarriedUses(putAs(context, args, entry, context.database, staysKept), uses);
       context.notify('g', 'rename_from', args, 1);
       context.notify('g', 'rename_to', args, 2);
     }
@@ -149,7 +150,7 @@ function steadyValue(keyspace: KeyspaceView, slot: number): Uint8Array {
 
 /**
  * Stores the entry under the name in argument 2, with exactly its TTL. default-ttl and max-ttl
- * apply only if it was kept and no longer is.
+ * apply only if it was kept and no longer is. Returns its slot.
  */
 function putAs(
   context: ApplyContext,
@@ -157,7 +158,7 @@ function putAs(
   { type, value, due, edited, wasExempt }: Entry,
   database: number,
   staysKept = false,
-): void {
+): number {
   const { keyspace } = context;
   const name = new ByteRange(args.bytes, args.start(2), args.end(2));
   // Redis deletes the old key and creates a new one.
@@ -167,9 +168,10 @@ function putAs(
   const slot = keyspace.put(name, new ByteRange(value), due, database, type);
   if (edited) keyspace.markEdited(slot);
   if (staysKept) keyspace.keepKey(slot);
-  if (!wasExempt || keyspace.isExempt(slot)) return;
+  if (!wasExempt || keyspace.isExempt(slot)) return slot;
   const limited = context.limited(due);
   if (limited !== due) keyspace.setDue(slot, limited);
+  return slot;
 }
 
 /** Returns the first live key from a random slot on. The work is bounded by the number of slots. */

@@ -81,7 +81,7 @@ const objectReads: readonly ReadSpec[] = [
       name: 'freq',
       arity: 3,
       since: '4.0.0',
-      summary: 'Returns how often a key was used recently, from 0 to 3 (under a TLRU policy).',
+      summary: 'Returns how often a key was used recently, from 0 to 3 (under TLRU or LRU).',
     },
     91,
     ofKey(nil, ({ keyspace }, slot, reply) => {

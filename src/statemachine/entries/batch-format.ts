@@ -63,6 +63,12 @@ export function isSettings(payload: Uint8Array): boolean {
 export const levelSetting = 'level';
 
 /**
+ * The level that the members of a new cluster had. It is among the first settings, so that every
+ * leader knows that there is no older version to return to.
+ */
+export const formedSetting = 'formed-at-level';
+
+/**
  * Tells the node that sent commands to the leader that they are in this entry. So it can answer its
  * clients when it applies the entry.
  */

@@ -2,7 +2,8 @@
  * Collects the uses of keys by local reads and encodes them for the log. The collector belongs to
  * the node and is no part of the state. It records each slot once per window, and only if the use
  * has an effect. An encoded batch has the count of changes at which the slots were valid, followed
- * by the sorted slots as deltas.
+ * by the sorted slots as deltas. From Level.adaptiveProbation on, the hashes of evicted keys that
+ * reads have missed may follow.
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
@@ -27,9 +28,13 @@ export class TouchCollector {
     return this.held;
   }
 
+  get isFull(): boolean {
+    return this.count === agreedLimits.touchSlotsMax;
+  }
+
   /** Call when a read has used the key in this slot. */
   note(keyspace: TouchedKeyspace, slot: number): void {
-    if (this.held === agreedLimits.touchSlotsMax) return;
+    if (this.isFull) return;
     const word = slot >>> 5;
     if (word >= this.noted.length) this.widen(word);
     const bit = 1 << (slot & 31);
@@ -63,23 +68,55 @@ export class TouchCollector {
   }
 }
 
+/** The part of the keyspace that the collector of misses needs. */
+export interface MissedKeyspace {
+  readonly misses: { wantsMiss(hash: number): boolean } | null;
+}
+
+/** Collects the evicted keys that local reads miss. */
+export class MissCollector {
+  private readonly hashes = new Int32Array(agreedLimits.touchMissesMax);
+  private held = 0;
+
+  get isFull(): boolean {
+    return this.held === this.hashes.length;
+  }
+
+  note(keyspace: MissedKeyspace, hash: number): void {
+    if (!this.isFull && keyspace.misses?.wantsMiss(hash)) this.hashes[this.held++] = hash;
+  }
+
+  /** Ends the window. Returns each key once, without those that were stored again meanwhile. */
+  drain({ misses }: MissedKeyspace): Int32Array {
+    const left = this.hashes.subarray(0, this.held).filter((hash) => misses?.wantsMiss(hash));
+    this.held = 0;
+    return left.sort().filter((hash, at) => hash !== left[at - 1]);
+  }
+}
+
 export interface TouchBatch {
   /** The value of Keyspace.changes when the slots were collected. */
   readonly validAt: number;
   readonly slots: Int32Array;
+  /** The hashes of missed keys, if there are any. */
+  readonly missed?: Int32Array;
 }
 
 const VARINT_BYTES_MAX = 5;
 
 /** `slots` must be in ascending order without duplicates. */
-export function encodeTouches({ validAt, slots }: TouchBatch): Uint8Array {
-  const bytes = new Uint8Array((slots.length + 2) * VARINT_BYTES_MAX);
+export function encodeTouches({ validAt, slots, missed }: TouchBatch): Uint8Array {
+  const bytes = new Uint8Array((slots.length + (missed?.length ?? 0) + 3) * VARINT_BYTES_MAX);
   let at = writeVarint(bytes, 0, validAt >>> 0);
   at = writeVarint(bytes, at, slots.length);
   let previous = -1;
   for (let index = 0; index < slots.length; index++) {
     at = writeVarint(bytes, at, slots[index]! - previous - 1);
     previous = slots[index]!;
+  }
+  if (missed !== undefined && missed.length > 0) {
+    at = writeVarint(bytes, at, missed.length);
+    for (const hash of missed) at = writeVarint(bytes, at, hash >>> 0);
   }
   return bytes.slice(0, at);
 }
@@ -97,8 +134,12 @@ export function decodeTouches(bytes: Uint8Array, start: number, end: number): To
     if (previous > 0x7fffffff) throw damaged();
     slots[index] = previous;
   }
-  reader.finish();
-  return { validAt, slots };
+  if (reader.isAtEnd) return { validAt, slots };
+  const length = reader.next();
+  if (length === 0 || length > agreedLimits.touchMissesMax) throw damaged();
+  const missed = Int32Array.from({ length }, () => reader.next());
+  if (!reader.isAtEnd) throw damaged();
+  return { validAt, slots, missed };
 }
 
 function writeVarint(bytes: Uint8Array, start: number, value: number): number {
@@ -138,7 +179,7 @@ class VarintReader {
     throw damaged();
   }
 
-  finish(): void {
-    if (this.at !== this.end) throw damaged();
+  get isAtEnd(): boolean {
+    return this.at === this.end;
   }
 }

@@ -4,8 +4,10 @@
  * exists. A position (buffer, start, length) is only valid until the next change.
  */
 
+import type { Args } from '../../resp/args.js';
 import type { Budget } from '../bytes/budget.js';
 import type { ByteRange } from '../bytes/byte-ranges.js';
+import type { MissObserver } from './eviction/eviction.js';
 import type { EvictionPreview } from './eviction/eviction-preview.js';
 import type { KeptNames } from './eviction/kept-names.js';
 import type { KeyListener } from './records/key-listener.js';
@@ -114,6 +116,10 @@ export interface StreamedView extends KeyspaceView {
   canEvict(): boolean;
   /** A preview of the next evictions, valid until the next change. */
   readonly outlook: EvictionPreview;
+  /** Null while misses do not matter for eviction. */
+  readonly misses: MissObserver | null;
+  /** Returns the hash by which `misses` knows the key in argument `index`. */
+  hashOf(args: Args, index: number, database: number): number;
   /** The names of keys that are never evicted. */
   readonly names: KeptNames;
   /** Keys that are never evicted, whatever the policy is: number, and sum of their charges. */
@@ -218,12 +224,12 @@ export interface MutableKeyspace extends KeyspaceView {
   markEdited(slot: number): void;
   /**
    * Sets a deadline; 0 removes the TTL. Counts as a modification (as in Redis, EXPIRE affects
-   * WATCH), but not as a touch.
+   * WATCH) and a touch.
    */
   setDue(slot: number, dueMs: number): void;
   remove(slot: number): void;
   /**
-   * Moves the key to a database that does not hold it. Counts as a modification, not as a touch.
+   * Moves the key to a database that does not hold it. Counts as a modification and a touch.
    */
   moveTo(slot: number, database: number): void;
   /** Exchanges the contents of two databases. */
@@ -233,4 +239,17 @@ export interface MutableKeyspace extends KeyspaceView {
   touch(slot: number): void;
   /** Removes all keys. */
   flush(): void;
+}
+
+/** What lets a write count as exactly one use of each of its keys. */
+export interface UseCounting {
+  /** Until endCommand(), only the first change of a key counts as a touch. Returns `changes`. */
+  beginCommand(): number;
+  endCommand(): void;
+  readonly changes: number;
+  /** Returns true if the slot has the same key and version as when `changes` was `validAt`. */
+  isUnchanged(slot: number, validAt: number): boolean;
+  /** Returns the uses that a key has under a new name, with the renaming as one more. */
+  usesToCarry(slot: number): number;
+  addCarriedUses(slot: number, uses: number): void;
 }

@@ -183,6 +183,8 @@ export class SpaceReclaimer {
       return 0;
     }
     this.nums[Num.expiredMembers] = this.nums[Num.expiredMembers]! + removed;
+    // The new version discards the reads that are not logged yet, so it counts in their place.
+    if (this.state.level >= Level.usesOfAllWrites) this.policy.touched(slot);
     this.entries.saveTree(slot, expiring);
     this.entries.reportEvent(slot, 'h', 'hexpired');
     if (fields !== null) this.entries.reportFields(slot, 'hexpired', fields);

@@ -26,6 +26,7 @@ export class LocalReadContext implements ReadContext {
   clockMs = 0;
   random: () => number = () => 0;
   onTouch: ((slot: number) => void) | null = null;
+  onMiss: ((hash: number) => void) | null = null;
   /** False if the current read does not count as a use of its keys (CLIENT NO-TOUCH). */
   counts = true;
   /** Number of lookups that found a key; `misses` counts the others (INFO keyspace_hits). */
@@ -58,7 +59,11 @@ export class LocalReadContext implements ReadContext {
   }
 
   missed(args: Args, index: number): void {
-    const { listener } = this.keyspace;
+    const { keyspace } = this;
+    if (this.counts && keyspace.misses !== null) {
+      this.onMiss?.(keyspace.hashOf(args, index, this.database));
+    }
+    const { listener } = keyspace;
     if (listener?.event === undefined) return;
     listener.event('m', 'keymiss', args.bytes, args.start(index), args.end(index), this.database);
   }
@@ -81,6 +86,7 @@ export class LogApplyContext implements ApplyContext {
   maxTtlMs = 0;
   returnsElements = false;
   isAdmitted = false;
+  writeArgs: Args | null = null;
   answerBytes = Number.POSITIVE_INFINITY;
   /** The key and the value that are being written. The same two objects serve all writes. */
   private readonly key = new ByteRange();
@@ -118,11 +124,13 @@ export class LogApplyContext implements ApplyContext {
   find(args: Args, index: number): number {
     const slot = this.peek(args, index);
     if (slot === ABSENT) this.missed(args, index);
-    else this.keyspace.touch(slot);
+    else if (args !== this.writeArgs) this.keyspace.touch(slot);
     return slot;
   }
 
   missed(args: Args, index: number): void {
+    const { keyspace } = this;
+    keyspace.misses?.missed(keyspace.hashOf(args, index, this.database));
     this.notify('m', 'keymiss', args, index);
   }
 

@@ -8,13 +8,8 @@ import { execOpcode, forEachQueued } from '../commands/transaction.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
 import type { NamedSlots } from '../keyspace/orders/own-keys.js';
 import type { KeyspaceSpec } from '../specs/command-spec.js';
-import { keyPositions } from '../specs/key-arguments.js';
+import { hasOneKey, keyPositions } from '../specs/key-arguments.js';
 import { specByOpcode } from './logged-commands.js';
-
-function hasOneKey({ keys, opcode }: KeyspaceSpec): boolean {
-  if (opcode === execOpcode) return false;
-  return keys.first > 0 && keys.last === keys.first && keys.storedAt === undefined;
-}
 
 export class NamedKeys implements NamedSlots {
   private spec: KeyspaceSpec | null = null;
@@ -38,7 +33,7 @@ export class NamedKeys implements NamedSlots {
   has(slot: number): boolean {
     const spec = this.spec!;
     // The keyspace itself protects the key that it is changing.
-    if (hasOneKey(spec)) return false;
+    if (spec.opcode !== execOpcode && hasOneKey(spec)) return false;
     this.slots ??= this.find(spec);
     return this.slots.has(slot);
   }

@@ -12,6 +12,7 @@ import { CHARGE_OVERHEAD_BYTES, chargeFor } from '../keyspace/state/keyspace-sta
 import type { ApplyContext, ReadContext, SpecBase, WriteSpec } from './command-spec.js';
 import { heldBytes } from './key-access.js';
 import { keyPositions } from './key-arguments.js';
+import { beginUses, endUses } from './key-uses.js';
 import { slotRefusal } from './slot-guard.js';
 import { applyWithinCapacity } from './within-capacity.js';
 
@@ -93,17 +94,18 @@ export function applyWrite(
     error ??= context.parts.refusal(spec, args, context.level);
   }
   if (error !== null) return reply.error(error);
-  if (context.isAdmitted) spec.apply(context, args, reply);
-  else {
+  if (!context.isAdmitted) {
     const fits = context.level < Level.refusalAboveMaxmemory || hasRoom(context, spec, args);
     if (!fits) return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
     if (!context.returnsElements && !fitsBesideKept(context, spec, args)) {
       return reply.error(fullText(context.keyspace));
     }
-    if (context.level < Level.nodeCapacities || context.returnsElements)
-      spec.apply(context, args, reply);
-    else applyWithinCapacity(context, spec, args, reply);
   }
+  const before = beginUses(context, spec, args);
+  if (context.isAdmitted || context.returnsElements || context.level < Level.nodeCapacities) {
+    spec.apply(context, args, reply);
+  } else applyWithinCapacity(context, spec, args, reply);
+  if (before !== null) endUses(context, spec, args, before);
   context.keyspace.keepPace();
   context.keyspace.listener?.applied?.(spec, args);
 }

@@ -15,6 +15,7 @@ import type {
   MutableTrees,
   StreamedView,
   UndoableChanges,
+  UseCounting,
 } from '../keyspace/keyspace-view.js';
 import type { EventClass } from '../keyspace/records/key-listener.js';
 
@@ -307,7 +308,7 @@ export interface ReadContext {
   find(args: Args, index: number): number;
   /** Looks up a key argument without recording a use (TYPE, TTL, EXISTS ...). */
   peek(args: Args, index: number): number;
-  /** Notifies subscribers that a read found no key (Redis: keymiss). find() calls it. */
+  /** Tells eviction and subscribers (keymiss) that a read found no key. find() calls it. */
   missed(args: Args, index: number): void;
   /** Returns an unsigned 32-bit number. In apply it is derived from the entry's seed. */
   random(): number;
@@ -318,7 +319,10 @@ export interface ReadContext {
 }
 
 export interface ApplyContext extends ReadContext {
+  /** The arguments of the running write if key-uses.ts counts the uses of its keys, or null. */
+  writeArgs: Args | null;
   readonly keyspace: MutableKeyspace &
+    UseCounting &
     MutableTrees &
     KeepingKeyspace &
     ExpiryCounts &

@@ -105,3 +105,8 @@ export function useOfKey(spec: SpecBase, args: Args, nth: number): KeyUse {
   if (spec.keys.storedAt !== undefined && nth > 0) return storedUse;
   return spec.keys.useOf?.(args) ?? uses[Math.min(nth, uses.length - 1)]!;
 }
+
+/** Returns true if the command has one key, whatever its arguments are. */
+export function hasOneKey({ keys }: Pick<SpecBase, 'keys'>): boolean {
+  return keys.first > 0 && keys.last === keys.first && keys.storedAt === undefined;
+}

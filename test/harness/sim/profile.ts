@@ -247,7 +247,9 @@ function settingsOf(random: Random, evicting: boolean): Record<string, string> {
     'read-consistency': consistencies[random(consistencies.length)]!,
     'follower-writes': ['forward', 'auto', 'redirect', 'redirect'][random(4)]!,
     ...(evicting ? { maxkeys: String(4 + random(8)) } : {}),
-    ...(evicting && random(3) === 0 ? { 'maxmemory-policy': 'tlru-due' } : {}),
+    ...(evicting
+      ? { 'maxmemory-policy': ['tlru-due', 'allkeys-tlru', 'allkeys-lru'][random(3)]! }
+      : {}),
     'replica-reads': random(3) === 0 ? 'local' : 'linearizable',
   };
 }

@@ -57,7 +57,7 @@ describe('CONFIG', () => {
     // A change that was not made causes no warning.
     await useRefusingNode();
     keepNotes();
-    await ask(client, 'CONFIG SET maxmemory-policy volatile-lru');
+    await ask(client, 'CONFIG SET maxmemory-policy volatile-lfu');
     expect(notes).toHaveLength(1);
   });
 

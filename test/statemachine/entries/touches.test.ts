@@ -5,6 +5,7 @@ import { TgError } from '../../../src/errors.js';
 import {
   decodeTouches,
   encodeTouches,
+  MissCollector,
   TouchCollector,
 } from '../../../src/statemachine/entries/touches.js';
 import { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
@@ -110,5 +111,32 @@ describe('batch of touches', () => {
     const huge = encodeTouches({ validAt: 0, slots: new Int32Array(0) });
     huge[1] = 0xff;
     expect(() => decodeTouches(huge, 0, huge.length)).toThrow(TgError);
+  });
+});
+
+describe('misses', () => {
+  it('are bounded, and reported once unless their keys were stored again', () => {
+    const ghosts = new Set([-5, 7, 9]);
+    const keyspace = { misses: { wantsMiss: (hash: number) => ghosts.has(hash) } };
+    const collector = new MissCollector();
+    for (let round = 0; round < 5000; round++) {
+      for (const hash of [9, 7, 1, -5]) collector.note(keyspace, hash);
+    }
+    expect(collector.isFull).toBe(true);
+    ghosts.delete(7);
+    expect([...collector.drain(keyspace)]).toEqual([-5, 9]);
+    expect(collector.drain(keyspace)).toHaveLength(0);
+  });
+
+  it('follow the slots, and are refused if bytes are missing or left over', () => {
+    const roundTrip = fc.property(fc.int32Array({ minLength: 1 }), (missed) => {
+      const batch = { validAt: 3, slots: Int32Array.of(4), missed };
+      const bytes = Uint8Array.of(...encodeTouches(batch), 1);
+      expect(decodeTouches(bytes, 0, bytes.length - 1)).toEqual(batch);
+      for (const end of [bytes.length - 2, bytes.length]) {
+        expect(() => decodeTouches(bytes, 0, end)).toThrow(TgError);
+      }
+    });
+    fc.assert(roundTrip, { seed: 1 });
   });
 });

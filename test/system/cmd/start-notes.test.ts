@@ -20,7 +20,7 @@ it('a node without the library for checksums serves, and says what to install', 
 it('a node in a pod starts, and logs its addresses and the values of its settings', async () => {
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-notes-'));
   const config = path.join(dir, 'node.yaml');
-  writeFileSync(config, 'requirepass: ""\nmaxmemory-policy: volatile-lru\n');
+  writeFileSync(config, 'requirepass: ""\nmaxmemory-policy: volatile-lfu\n');
   const [client, peer] = (await freePorts(2)) as [number, number];
   const words = [
     ...['start', '--id', 'n1', '--data-dir', path.join(dir, 'data'), '--config', config],
@@ -36,7 +36,7 @@ it('a node in a pod starts, and logs its addresses and the values of its setting
   try {
     await waitFor('the node', () => (log.includes('started with') ? true : null));
     expect(log).toContain('node.yaml:1: requirepass is empty');
-    expect(log).toContain('volatile-lru is replaced by volatile-tlru');
+    expect(log).toContain('volatile-lfu is replaced by volatile-tlru');
     expect(log).toMatch(/clients get the address \S+, because 0\.0\.0\.0/);
     expect(log).not.toContain(slowChecksums);
     // Nothing listens there.

@@ -10,8 +10,9 @@ import type { Limit } from './texts.js';
 
 const mainQueueText =
   'Each use keeps a key for one more round. Others are evicted if probation is within its share.';
-/** Share of the limit that is meant for new keys. */
-const newShare = 0.1;
+const probationText = 'New keys start here. The share grows if they are evicted before their use.';
+/** The share of probation at nodes that do not report it. */
+const fixedShare = 0.1;
 
 type Part = BarPart & { readonly dot: string; readonly text: string };
 
@@ -69,24 +70,29 @@ function Out({ perMinute }: { perMinute: number }) {
 const figureOf = ({ keys, bytes }: EvictionQueue, { usedBytes }: Eviction) =>
   `${plural(keys, 'key')}, ${percent(usedBytes === 0 ? 0 : bytes / usedBytes)} of the memory`;
 
+function memoryPart({ bytes }: EvictionQueue, { usedBytes }: Eviction): readonly Part[] {
+  const share = usedBytes === 0 ? 0 : bytes / usedBytes;
+  return [{ share, tone: 'soft', dot: 's', text: `${percent(share)} of the memory` }];
+}
+
 /** With `tlru-due`, uses do not count: the key that expires first is evicted first. */
 function DueQueues({ view }: { view: Eviction }) {
   const { main, heap } = view.queues;
-  const part = ({ bytes }: EvictionQueue, tone: string): readonly Part[] => {
-    const share = view.usedBytes === 0 ? 0 : bytes / view.usedBytes;
-    return [{ share, tone, dot: 's', text: `${percent(share)} of the memory` }];
-  };
   return (
     <div class="queues">
       <Queue
         title="Keys without a TTL"
         figure={plural(main.keys, 'key')}
-        parts={part(main, 'soft')}
+        parts={memoryPart(main, view)}
       >
         They are evicted when no other keys are left, the least recently used ones first.
       </Queue>
       <p class="queue-arrow">then</p>
-      <Queue title="Keys with a TTL" figure={plural(heap.keys, 'key')} parts={part(heap, 'soft')}>
+      <Queue
+        title="Keys with a TTL"
+        figure={plural(heap.keys, 'key')}
+        parts={memoryPart(heap, view)}
+      >
         The key that expires first is evicted first.
       </Queue>
       <Out perMinute={view.lately.evictedPerMinute} />
@@ -94,7 +100,34 @@ function DueQueues({ view }: { view: Eviction }) {
   );
 }
 
-function newParts(share: number): readonly Part[] {
+/** With LRU only the last use counts, and the newest keys are safe. */
+function LruQueues({ view }: { view: Eviction }) {
+  const { main, probation } = view.queues;
+  return (
+    <div class="queues">
+      <Queue
+        title="New keys"
+        figure={plural(probation.keys, 'key')}
+        parts={memoryPart(probation, view)}
+      >
+        They stay until 1% of the capacity has been written after them.
+      </Queue>
+      <p class="queue-arrow">then</p>
+      <Queue title="Main area" figure={plural(main.keys, 'key')} parts={memoryPart(main, view)}>
+        {`The least recently used key is evicted first.${withoutTtlText(view)}`}
+      </Queue>
+      <Out perMinute={view.lately.evictedPerMinute} />
+    </div>
+  );
+}
+
+function withoutTtlText({ queues, kept }: Eviction): string {
+  // This queue also has the keys that no policy evicts.
+  const keys = queues.none.keys - kept.keys;
+  return keys <= 0 ? '' : ` Keys without a TTL are never evicted (${count(keys)}).`;
+}
+
+function newParts(share: number, newShare: number): readonly Part[] {
   const over = Math.max(0, share - newShare);
   if (over === 0) {
     const text = `within the share of ${percent(newShare)}`;
@@ -113,24 +146,26 @@ function newParts(share: number): readonly Part[] {
 
 export function Queues({ view, limit }: { view: Eviction; limit: Limit }) {
   if (view.policy === 'tlru-due') return <DueQueues view={view} />;
-  const { main, probation, none } = view.queues;
+  if (view.policy.endsWith('-lru')) return <LruQueues view={view} />;
+  const { main, probation } = view.queues;
   const share = limit.isMemory ? probation.bytes / view.maxmemory : probation.keys / view.maxkeys;
   const isNext = view.nextFrom === 'probation';
-  // This queue also has the keys that no policy evicts.
-  const lasting = none.keys - view.kept.keys;
-  const kept = lasting <= 0 ? '' : ` Keys without a TTL are never evicted (${count(lasting)}).`;
   return (
     <div class="queues">
       <Queue title="Main area" figure={figureOf(main, view)} parts={usesParts(main)}>
-        {`${mainQueueText}${kept}`}
+        {`${mainQueueText}${withoutTtlText(view)}`}
       </Queue>
       <p class="queue-arrow">
         <Icon name="left" />
         used <br />
         twice
       </p>
-      <Queue title="Probation" figure={percent(share)} parts={newParts(share)}>
-        {`New keys start here. Next eviction: ${isNext ? 'from here' : 'from the main area'}.`}
+      <Queue
+        title="Probation"
+        figure={percent(share)}
+        parts={newParts(share, view.probationShare ?? fixedShare)}
+      >
+        {`${probationText} Next eviction: ${isNext ? 'from here' : 'from the main area'}.`}
       </Queue>
       <Out perMinute={view.lately.evictedPerMinute} />
     </div>

@@ -140,9 +140,7 @@ export function meaning(view: Eviction, limit: Limit | null): string {
     parts.push(`At the current growth, the limit is reached in ${about(limit.fullInMs)}.`);
   }
   if (seesLoop) {
-    parts.push(
-      'An application cycles through more keys than fit, so most new keys are evicted soon.',
-    );
+    parts.push('An application cycles through more keys than fit, so only a part of them is kept.');
   }
   if (policy !== 'noeviction') parts.push(keptText(view), 'All nodes evict the same keys.');
   else if (!isFull(limit)) parts.push('When it is reached, writes are rejected.');
@@ -174,8 +172,10 @@ export function reason(row: EvictionRow): string {
       return 'No other key expires sooner';
     case 'idle-longest':
       return 'No TTL, and least recently used';
+    case 'least-recent':
+      return 'Least recently used';
     case 'proven':
-      return `${capital(times[uses ?? 2]!)}: moves to the main area`;
+      return `Counts as ${times[uses ?? 2]!}: moves to the main area`;
     case 'small':
       return 'Counts as used twice because it is small';
     case 'paid':

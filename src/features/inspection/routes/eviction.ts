@@ -33,6 +33,7 @@ const fromOf: Readonly<Partial<Record<EvictionRow['why'], Eviction['nextFrom']>>
   'rounds-given': 'main',
   'ends-first': 'heap',
   'idle-longest': 'main',
+  'least-recent': 'main',
 };
 
 /** Summarizes the recent evictions: over the last hour, and growth per minute. */
@@ -132,6 +133,7 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
       prefixes: server.sharedSettings.clusterSetting('keep-prefixes') ?? '',
     },
     evictedWithoutTtlMsAgo: parts.evictedJobs.msAgo,
+    probationShare: outlook.probationShare,
     nextFrom: nextToLeave && (fromOf[nextToLeave.why] ?? null),
     seesLoop: outlook.seesLoop,
     hidden: next.length - rows.length,

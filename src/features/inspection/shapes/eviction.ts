@@ -22,7 +22,9 @@ export type EvictionReason =
    */
   | 'ends-first'
   | 'idle-longest'
-  /** Kept: a new key that was used twice, or counts as used because it is small. */
+  /** Evicted under LRU: no other key was unused for longer. */
+  | 'least-recent'
+  /** Kept: a new key that was used twice, or counts as used because it has returned or is small. */
   | 'proven'
   | 'small'
   /** Kept: a proven key with enough uses for another round. */
@@ -49,7 +51,13 @@ export interface EvictionRow {
 }
 
 export interface Eviction {
-  readonly policy: 'noeviction' | 'allkeys-tlru' | 'volatile-tlru' | 'tlru-due';
+  readonly policy:
+    | 'noeviction'
+    | 'allkeys-tlru'
+    | 'volatile-tlru'
+    | 'tlru-due'
+    | 'allkeys-lru'
+    | 'volatile-lru';
   /** 0 means no limit. */
   readonly maxmemory: number;
   readonly maxkeys: number;
@@ -58,11 +66,11 @@ export interface Eviction {
   readonly queues: {
     /** New keys. */
     readonly probation: EvictionQueue;
-    /** Proven keys. Under `tlru-due`, keys without a TTL. */
+    /** Proven keys. Under LRU, all that are not new. Under `tlru-due`, keys without a TTL. */
     readonly main: EvictionQueue;
     /** Under `tlru-due`, keys with a TTL. */
     readonly heap: EvictionQueue;
-    /** Keys that are never evicted. Under `volatile-tlru` these are keys without a TTL. */
+    /** Keys that are never evicted. Under a volatile policy these are keys without a TTL. */
     readonly none: EvictionQueue;
   };
   /**
@@ -80,11 +88,16 @@ export interface Eviction {
    * key may be a job. Null if that has not happened since this node started.
    */
   readonly evictedWithoutTtlMsAgo: number | null;
+  /**
+   * The share of the nearer limit that probation may hold under TLRU, from 0 to 1. It grows when
+   * reads miss evicted keys that are not set again. Nodes before 0.10.0 do not report it.
+   */
+  readonly probationShare?: number;
   /** The queue from which the next key is evicted, or null if none is. */
   readonly nextFrom: 'probation' | 'main' | 'heap' | null;
   /**
-   * Whether clients read keys in a loop that is larger than the memory. Most new keys are then
-   * evicted at once.
+   * Whether clients read keys in a loop that is larger than the memory. A part of the loop is then
+   * kept.
    */
   readonly seesLoop: boolean;
   /**

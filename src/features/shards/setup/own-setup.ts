@@ -1,7 +1,7 @@
 /** The functions and settings of this shard, in a form in which shards compare them. */
 import { createHash } from 'node:crypto';
 import type { SettingPairs } from '../../../group/group.js';
-import { commandLimits } from '../../../group/shared-values.js';
+import { commandLimits, sharedValue } from '../../../group/shared-values.js';
 import type { Server } from '../../../server/server.js';
 import { commonSettings, comparable } from '../../../settings/shard-settings.js';
 
@@ -25,12 +25,10 @@ export function ownSetup(parts: SetupParts): Setup {
 }
 
 function commonSetup({ group, sharedSettings, settings }: SetupParts): Setup {
-  const inForce = (name: string) => {
-    if (!settings.isClusterWide(name)) return settings.redisValue(name) ?? '';
-    // Empty settings are not stored.
-    const unstored = name === 'keep-prefixes' ? '' : settings.redisValue(name);
-    return sharedSettings.clusterSetting(name) ?? unstored ?? '';
-  };
+  const inForce = (name: string) =>
+    (settings.isClusterWide(name) ? sharedValue(sharedSettings, name) : null) ??
+    settings.redisValue(name) ??
+    '';
   return {
     settings: commonSettings.map((name) => [name, comparable(name, inForce(name))]),
     libraries: group.state.scripts.store.allLibraries.map((library) => {

@@ -126,6 +126,10 @@ function applySet(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (allowed) storeSet(context, args, options, slot);
   // A writer that only updates what is cached has a newer value than a running load.
   else if (options.xx) invalidateAbsent(context, args, 1);
+  else if (options.positionAt !== 0 && slot === ABSENT) {
+    const { keyspace, database } = context;
+    keyspace.misses?.fillRefused(keyspace.hashOf(args, 1, database));
+  }
   if (options.get) return;
   if (!allowed) reply.nil();
   else if (options.withPosition) reply.text(positionOfFill(context, args));

@@ -5,10 +5,12 @@
 
 import { machineLimits } from '../../limits.js';
 import { Int, Num } from '../memory/header.js';
+import { WHOLE } from '../orders/probation-share.js';
 import { Queue } from '../records/record-table.js';
 import { isLimited } from '../state/capacity.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
-import type { EvictionPolicy, Previewed } from './eviction.js';
+import { type EvictionPolicy, nearerLimit, type Previewed } from './eviction.js';
+import { evictableCapacity } from './tlru-rules.js';
 
 export interface NextKey extends Previewed {
   /**
@@ -47,11 +49,21 @@ export class EvictionPreview {
   }
 
   /**
-   * True if the duel found that keys are used in a loop larger than the memory. Then most new keys
-   * are evicted at once.
+   * True if the duel found that keys are used in a loop larger than the memory. Then some new keys
+   * count as proven, so that a part of the loop stays.
    */
   get seesLoop(): boolean {
     return this.state.duel.seesLoop;
+  }
+
+  /** The share of the nearer limit that probation may hold under TLRU, from 0 to 1. */
+  get probationShare(): number {
+    const { state } = this;
+    const { nums, ints } = state.header;
+    const nearer = nearerLimit(state.header, nums[Num.usedBytes]!, ints[Int.size]!);
+    const limit = nums[nearer === 'bytes' ? Num.maxmemory : Num.maxkeys]!;
+    const evictable = limit === 0 ? 1 : Math.max(0, evictableCapacity(state, nearer)) / limit;
+    return (evictable * state.share.millionths) / WHOLE;
   }
 
   get isLimited(): boolean {

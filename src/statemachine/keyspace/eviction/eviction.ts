@@ -21,6 +21,14 @@ export function shortageOf({ nums }: Header, usedBytes: number, keys: number): S
   return maxkeys > 0 && keys > maxkeys ? 'keys' : null;
 }
 
+/** Returns the setting that these bytes and keys are closer to. */
+export function nearerLimit({ nums }: Header, usedBytes: number, keys: number): Shortage {
+  const maxmemory = nums[Num.maxmemory]!;
+  const maxkeys = nums[Num.maxkeys]!;
+  if (maxkeys === 0) return 'bytes';
+  return maxmemory > 0 && usedBytes * maxkeys >= keys * maxmemory ? 'bytes' : 'keys';
+}
+
 /** Number of keys in a row that TLRU postpones within their queues. */
 export const POSTPONED_IN_PLACE = 16;
 
@@ -44,7 +52,9 @@ export type EvictionCause =
    * longest time.
    */
   | 'ends-first'
-  | 'idle-longest';
+  | 'idle-longest'
+  /** LRU: no other key was unused for longer. */
+  | 'least-recent';
 
 export type RetentionCause =
   /** The key was used on probation and moves to the main queue. */
@@ -65,7 +75,18 @@ export interface Previewed {
   readonly why: EvictionCause | RetentionCause;
 }
 
+/** Learns from reads that miss evicted keys (rule 8 of README.md). It knows keys by their hash. */
+export interface MissObserver {
+  /** Returns true if missed() would have an effect. The local filter of misses uses it. */
+  wantsMiss(hash: number): boolean;
+  missed(hash: number): void;
+  /** A client has loaded the key again, but was not allowed to store it. */
+  fillRefused(hash: number): void;
+}
+
 export interface EvictionPolicy {
+  /** Null if misses do not matter to this policy. */
+  readonly misses: MissObserver | null;
   /** A new key has its record, value and due time. The policy adds it to a queue. */
   inserted(slot: number): void;
   /** The key was used. */

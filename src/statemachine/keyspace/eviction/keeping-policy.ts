@@ -9,7 +9,7 @@ import { hashOfName } from '../records/key-hash.js';
 import { ABSENT, Field, Kept } from '../records/record-table.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
 import { isKeptIn, isTree } from '../trees/collection.js';
-import type { EvictionPolicy, Previewed, Shortage } from './eviction.js';
+import type { EvictionPolicy, MissObserver, Previewed, Shortage } from './eviction.js';
 import type { KeptNames } from './kept-names.js';
 
 export class KeepingPolicy implements EvictionPolicy {
@@ -18,6 +18,10 @@ export class KeepingPolicy implements EvictionPolicy {
     private readonly state: KeyspaceState,
     private readonly names: KeptNames,
   ) {}
+
+  get misses(): MissObserver | null {
+    return this.policy.misses;
+  }
 
   inserted(slot: number): void {
     const reason = this.reasonFor(slot);

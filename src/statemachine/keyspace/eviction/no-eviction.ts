@@ -9,6 +9,8 @@ import type { EvictionPolicy } from './eviction.js';
 import type { TlruPolicy } from './tlru.js';
 
 export class NoEvictionPolicy implements EvictionPolicy {
+  readonly misses = null;
+
   constructor(private readonly places: TlruPolicy) {}
 
   inserted(slot: number): void {

@@ -2,6 +2,7 @@
 import type { KeyspaceState } from '../state/keyspace-state.js';
 import type { PolicyName } from '../state/policy-numbers.js';
 import type { EvictionPolicy } from './eviction.js';
+import { LruPolicy } from './lru.js';
 import { NoEvictionPolicy } from './no-eviction.js';
 import { TlruPolicy } from './tlru.js';
 import { DuePolicy } from './tlru-due.js';
@@ -12,6 +13,10 @@ export function createPolicy(name: PolicyName, state: KeyspaceState): EvictionPo
       return new TlruPolicy(state, false);
     case 'volatile-tlru':
       return new TlruPolicy(state, true);
+    case 'allkeys-lru':
+      return new LruPolicy(state, false);
+    case 'volatile-lru':
+      return new LruPolicy(state, true);
     case 'tlru-due':
       return new DuePolicy(state);
     case 'noeviction':

@@ -12,6 +12,8 @@ import type { KeyspaceState } from '../state/keyspace-state.js';
 import type { EvictionPolicy, Previewed } from './eviction.js';
 
 export class DuePolicy implements EvictionPolicy {
+  readonly misses = null;
+
   constructor(private readonly state: KeyspaceState) {}
 
   inserted(slot: number): void {

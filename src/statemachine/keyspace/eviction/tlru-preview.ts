@@ -2,11 +2,28 @@
  * Predicts what TLRU would do next. It goes through both queues from their ends by the same rules
  * as TlruPolicy.victim, and keeps the changes that this would cause outside of the state.
  */
-import { agreedLimits } from '../../../agreed-limits.js';
 import { Int, Num } from '../memory/header.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
-import { type EvictionCause, type Previewed, type Shortage, shortageOf } from './eviction.js';
-import { firstUses, isOverShare, isProven, roundCost } from './tlru-rules.js';
+import {
+  type EvictionCause,
+  nearerLimit,
+  type Previewed,
+  type Shortage,
+  shortageOf,
+} from './eviction.js';
+import {
+  firstUses,
+  isProbationNext,
+  isProven,
+  lastStep,
+  roundCost,
+  type Search,
+  searchPhase,
+  spentAfter,
+  stepsAllowed,
+  stepsInMainAfter,
+  usesInMain,
+} from './tlru-rules.js';
 
 interface Waiting {
   readonly slot: number;
@@ -20,8 +37,10 @@ export class TlruPreview {
   private probationCount: number;
   private readonly probation: Iterator<number, undefined>;
   private readonly main: Iterator<number, undefined>;
-  /** The next slot of the main queue, or undefined if all have been considered. */
+  /** The next slot of each queue, or undefined if all have been considered. */
   private mainSlot: number | undefined;
+  private probationSlot: number | undefined;
+  private spentSteps: number;
   /**
    * Keys that would have moved to the head of the main queue. They are considered after all others.
    */
@@ -40,25 +59,21 @@ export class TlruPreview {
     this.probation = state.probation.oldestFirst();
     this.main = state.main.oldestFirst();
     this.mainSlot = this.main.next().value;
+    this.probationSlot = this.probation.next().value;
+    this.spentSteps = nums[Num.spentEvictionSteps]!;
   }
 
   *keys(): Generator<Previewed> {
     for (;;) {
       const shortage = shortageOf(this.state.header, this.usedBytes, this.size);
-      const charge = yield* this.untilOneLeaves(shortage ?? this.nextShortage());
+      const charge = yield* this.untilOneLeaves(
+        shortage ?? nearerLimit(this.state.header, this.usedBytes, this.size),
+      );
       if (charge === null) return;
       // Above a limit, keys are evicted until it is met. After that, each evicted key is replaced
       // by a new one.
       if (shortage === null) this.come(charge);
     }
-  }
-
-  /** Returns the limit that is closer to being reached. */
-  private nextShortage(): Shortage {
-    const { nums } = this.state.header;
-    const [maxmemory, maxkeys] = [nums[Num.maxmemory]!, nums[Num.maxkeys]!];
-    if (maxkeys === 0) return 'bytes';
-    return this.usedBytes * maxkeys >= this.size * maxmemory && maxmemory > 0 ? 'bytes' : 'keys';
   }
 
   /**
@@ -67,29 +82,30 @@ export class TlruPreview {
    */
   private *untilOneLeaves(shortage: Shortage): Generator<Previewed, number | null> {
     const { state } = this;
-    for (let step = 0; ; step++) {
-      const fromProbation = this.isProbationNext(shortage);
+    const allowed = stepsAllowed(state, this.spentSteps);
+    const last = lastStep(state, allowed);
+    for (let step = 0, stepsInMain = 0; ; step++) {
+      const search = searchPhase(stepsInMain, step >= allowed);
+      const fromProbation = this.isProbationNext(shortage, search);
       const next = fromProbation ? this.nextOnProbation() : this.nextInMain();
       if (next === null) return null;
       const { slot, uses } = next;
       const charge = state.chargeOf(slot);
       if (fromProbation) this.leaveProbation(charge);
+      stepsInMain = stepsInMainAfter(stepsInMain, fromProbation);
       if (this.isPassedOver(slot, charge)) {
-        if (step >= agreedLimits.evictionStepsMax) return null;
+        if (step >= last) return null;
         continue;
       }
-      const { nums } = state.header;
-      const [keys, bytes] = [
-        this.size - nums[Num.keptKeys]!,
-        this.usedBytes - nums[Num.keptBytes]!,
-      ];
-      const mean = keys === 0 ? 0 : Math.floor(bytes / keys);
-      const left = fromProbation ? firstUses(charge, mean) : uses - roundCost(charge, mean);
-      const usesForSize = fromProbation ? Math.min(uses, left) : 0;
+      const mean = state.meanCharge(this.usedBytes, this.size);
+      const first = firstUses(charge, mean);
+      const left = fromProbation ? usesInMain(state, uses, first) : uses - roundCost(charge, mean);
+      const usesForSize = fromProbation ? Math.min(uses, first) : 0;
       const stays = fromProbation ? isProven(uses) : left >= 0;
-      if (!stays || step >= agreedLimits.evictionStepsMax) {
+      if (!stays || step >= last) {
         const why: EvictionCause = stays ? 'rounds-given' : fromProbation ? 'unproven' : 'unpaid';
         yield { slot, uses, usesForSize, leaves: true, why };
+        this.spentSteps = spentAfter(this.spentSteps, step);
         this.go(charge);
         return charge;
       }
@@ -99,16 +115,21 @@ export class TlruPreview {
     }
   }
 
-  private isProbationNext(shortage: Shortage): boolean {
+  private isProbationNext(shortage: Shortage, search: Search): boolean {
     if (this.probationCount === 0) return false;
-    const isMainEmpty = this.mainSlot === undefined && this.movedAt === this.moved.length;
-    const { header } = this.state;
-    return isMainEmpty || isOverShare(header, shortage, this.probationBytes, this.probationCount);
+    if (this.mainSlot === undefined && this.movedAt === this.moved.length) return true;
+    const { state, probationSlot: slot } = this;
+    if (shortage !== 'bytes') {
+      return isProbationNext(state, shortage, this.probationCount, 1, search);
+    }
+    const oldest = slot === undefined ? 0 : state.chargeOf(slot);
+    return isProbationNext(state, shortage, this.probationBytes, oldest, search);
   }
 
   /** Returns null if the only other keys on probation do not exist yet. */
   private nextOnProbation(): Waiting | null {
-    const slot = this.probation.next().value;
+    const slot = this.probationSlot;
+    this.probationSlot = this.probation.next().value;
     return slot === undefined ? null : { slot, uses: this.state.records.use(slot) };
   }
 

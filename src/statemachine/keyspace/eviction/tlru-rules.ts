@@ -2,11 +2,16 @@
  * The numbers in rules 3 and 4 of README.md, for the policy and for its preview. They use
  * integers only.
  */
-import { type Header, Int, Num } from '../memory/header.js';
+import { agreedLimits } from '../../../agreed-limits.js';
+import { Level } from '../../../levels.js';
+import { Int, Num } from '../memory/header.js';
+import { SHARE_MIN, WHOLE } from '../orders/probation-share.js';
+import type { KeyspaceState } from '../state/keyspace-state.js';
 import type { Shortage } from './eviction.js';
 
 /** Number of uses with which a key moves from probation to the main queue. */
-const PROVEN_USE = 2;
+export const PROVEN_USE = 2;
+export const USE_MAX = 3;
 
 /** Rule 3: returns the uses with which a new key begins. Small keys need fewer further uses. */
 export function firstUses(charge: number, meanCharge: number): number {
@@ -24,19 +29,81 @@ export function roundCost(charge: number, meanCharge: number): number {
   return charge > 4 * meanCharge ? 2 : 1;
 }
 
-/**
- * Rule 4: returns true if probation holds more than 10% of the capacity, without what the keys take
- * that are never evicted.
- */
-export function isOverShare(
-  { nums, ints }: Header,
-  shortage: Shortage,
-  probationBytes: number,
-  probationCount: number,
-): boolean {
+export function isAdaptive({ level }: KeyspaceState): boolean {
+  return level >= Level.adaptiveProbation;
+}
+
+/** Rule 4: returns the uses with which a proven key enters the main queue. */
+export function usesInMain(state: KeyspaceState, uses: number, usesForSize: number): number {
+  return isAdaptive(state) ? Math.max(usesForSize, uses - PROVEN_USE) : usesForSize;
+}
+
+/** Returns the limit without what cannot be evicted, in bytes or in keys as the shortage is. */
+export function evictableCapacity({ header }: KeyspaceState, shortage: Shortage): number {
+  const { nums, ints } = header;
   if (shortage === 'bytes') {
-    return probationBytes * 10 > nums[Num.maxmemory]! - nums[Num.keptBytes]!;
+    return nums[Num.maxmemory]! - nums[Num.keptBytes]! - nums[Num.persistentBytes]!;
   }
   const keys = shortage === 'keys' ? nums[Num.maxkeys]! : ints[Int.size]!;
-  return probationCount * 10 > keys - nums[Num.keptKeys]!;
+  return keys - nums[Num.keptKeys]! - nums[Num.persistentKeys]!;
+}
+
+/** Rule 3: returns true if less than 1 % of the capacity was written after a key on probation. */
+export function isNew(writtenAfter: number, capacity: number): boolean {
+  return writtenAfter * 100 < capacity;
+}
+
+/**
+ * The phases of the search for a victim. First probation may grow to its share (rule 8). That ends
+ * after a few keys of the main queue, so that it takes the place of dead keys and not of those in
+ * use. Without steps left, the search tries the queue that would not be next.
+ */
+export type Search = 'growing' | 'usual' | 'other-queue';
+const GROWING_STEPS_MAX = 2;
+
+/** A key that enters the main queue pays for the steps that another one needs to leave it. */
+export function stepsInMainAfter(steps: number, isFromProbation: boolean): number {
+  return isFromProbation ? steps - (USE_MAX + 1) : steps + 1;
+}
+
+export function searchPhase(stepsInMain: number, isOutOfSteps: boolean): Search {
+  if (isOutOfSteps) return 'other-queue';
+  return stepsInMain < GROWING_STEPS_MAX ? 'growing' : 'usual';
+}
+
+/**
+ * Rule 4: returns true if the oldest key on probation is checked next, and not that of the main
+ * queue. `held` is what probation holds and `oldest` what that key counts, in the unit of the
+ * shortage.
+ */
+export function isProbationNext(
+  state: KeyspaceState,
+  shortage: Shortage,
+  held: number,
+  oldest: number,
+  search: Search,
+): boolean {
+  const capacity = evictableCapacity(state, shortage);
+  if (!isAdaptive(state)) return held * 10 > capacity;
+  if (isNew(held - oldest, capacity)) return false;
+  const share = search === 'growing' ? state.share.millionths : SHARE_MIN;
+  const isOverShare = held * WHOLE > capacity * share;
+  return search === 'other-queue' ? !isOverShare : isOverShare;
+}
+
+/** Rule 4: returns how many keys an eviction may spare, if `spent` of the saved steps are used. */
+export function stepsAllowed(state: KeyspaceState, spent: number): number {
+  const saved = isAdaptive(state) ? agreedLimits.savedEvictionStepsMax - spent : 0;
+  return agreedLimits.evictionStepsMax + saved;
+}
+
+/** Rule 4: returns the step at which an eviction takes a key, however it was used. */
+export function lastStep(state: KeyspaceState, allowed: number): number {
+  return allowed + (isAdaptive(state) ? agreedLimits.otherQueueSteps : 0);
+}
+
+/** Returns how many of the saved steps are used after an eviction that has taken `steps`. */
+export function spentAfter(spent: number, steps: number): number {
+  const owed = spent + steps - agreedLimits.evictionStepsMax;
+  return Math.max(0, Math.min(owed, agreedLimits.savedEvictionStepsMax));
 }

@@ -1,10 +1,9 @@
 /**
- * TLRU, which is rules 2 to 6 of README.md. New keys begin in a queue on probation, and
+ * TLRU, which is rules 2 to 6 and 8 of README.md. New keys begin in a queue on probation, and
  * those that prove useful move to the main queue. Ghosts remember removed keys, and a duel detects
  * loops. Under `allkeys-tlru` all keys are in the queues, under `volatile-tlru` only those with a
  * due time. It uses integers only.
  */
-import { agreedLimits } from '../../../agreed-limits.js';
 import { Int, Num } from '../memory/header.js';
 import { Ghost } from '../orders/ghosts.js';
 import { ABSENT, Field, Queue } from '../records/record-table.js';
@@ -12,24 +11,65 @@ import { isLimited } from '../state/capacity.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
 import {
   type EvictionPolicy,
+  type MissObserver,
   POSTPONED_IN_PLACE,
   type Previewed,
   type Shortage,
 } from './eviction.js';
 import { TlruPreview } from './tlru-preview.js';
-import { firstUses, isOverShare, isProven, roundCost } from './tlru-rules.js';
+import {
+  firstUses,
+  isAdaptive,
+  isProbationNext,
+  isProven,
+  lastStep,
+  PROVEN_USE,
+  roundCost,
+  type Search,
+  searchPhase,
+  spentAfter,
+  stepsAllowed,
+  stepsInMainAfter,
+  USE_MAX,
+  usesInMain,
+} from './tlru-rules.js';
 
-const USE_MAX = 3;
-
-export class TlruPolicy implements EvictionPolicy {
+export class TlruPolicy implements EvictionPolicy, MissObserver {
   constructor(
-    private readonly state: KeyspaceState,
-    private readonly volatileOnly: boolean,
+    protected readonly state: KeyspaceState,
+    protected readonly volatileOnly: boolean,
   ) {}
 
   inserted(slot: number): void {
+    if (this.isPersistent(slot)) this.state.setAside(slot);
+    else if (isAdaptive(this.state)) this.admit(slot);
+    else this.admitAtEarlierLevel(slot);
+  }
+
+  /** Puts a key at the head of probation. It counts as proven if rule 5 or 6 says so. */
+  protected admit(slot: number): void {
     const { state } = this;
-    if (this.volatileOnly && !state.records.hasDue(slot)) return;
+    const { records, duel } = state;
+    const hash = records.get(slot, Field.hash);
+    const isInLoop = duel.countInsert(hash);
+    const ghost = this.takeGhost(hash);
+    const isChosen = ghost !== Ghost.none || (isInLoop && duel.isLucky());
+    const uses = ghost === Ghost.hot ? USE_MAX : isChosen ? PROVEN_USE : this.initialUse(slot);
+    if (uses > records.use(slot)) records.setUse(slot, uses);
+    state.pushProbation(slot, true);
+    state.share.countInsert();
+  }
+
+  private takeGhost(hash: number): number {
+    const { ghosts, share } = this.state;
+    const ghost = ghosts.takeAny(hash);
+    if (ghost === Ghost.cold || ghost === Ghost.missed) share.countReturn(ghost === Ghost.missed);
+    return ghost;
+  }
+
+  /** Below Level.adaptiveProbation a new key may skip probation, or be the next to be evicted. */
+  private admitAtEarlierLevel(slot: number): void {
+    const { state } = this;
     const hash = state.records.get(slot, Field.hash);
     const thrash = state.duel.countInsert(hash);
     const ghost = state.ghosts.take(hash);
@@ -50,10 +90,11 @@ export class TlruPolicy implements EvictionPolicy {
   dueChanged(slot: number, _had: boolean): void {
     if (!this.volatileOnly) return;
     const { state } = this;
-    const has = state.records.hasDue(slot);
-    const queue = state.records.queue(slot);
-    if (!has) state.detach(slot);
-    else if (queue === Queue.none) state.pushProbation(slot, true);
+    if (!state.records.hasDue(slot)) return state.setAside(slot);
+    if (state.records.queue(slot) !== Queue.none) return;
+    state.detach(slot);
+    if (isAdaptive(state)) this.admit(slot);
+    else state.pushProbation(slot, true);
   }
 
   leaving(slot: number): void {
@@ -67,9 +108,8 @@ export class TlruPolicy implements EvictionPolicy {
   adopt(slot: number): void {
     const { state } = this;
     const queue = state.records.queue(slot);
-    if (this.volatileOnly && !state.records.hasDue(slot)) {
-      state.detach(slot);
-    } else if (queue === Queue.none || queue === Queue.heap) {
+    if (this.isPersistent(slot)) state.setAside(slot);
+    else if (queue === Queue.none || queue === Queue.heap) {
       state.detach(slot);
       state.main.pushTail(slot);
     }
@@ -77,23 +117,28 @@ export class TlruPolicy implements EvictionPolicy {
 
   victim(protectedSlot: number, shortage: Shortage): number {
     const { state } = this;
+    const { nums } = state.header;
     // The limit prevents one write from going through a whole queue of hot keys.
-    for (let step = 0; ; step++) {
+    const allowed = stepsAllowed(state, nums[Num.spentEvictionSteps]!);
+    const last = lastStep(state, allowed);
+    let slot: number;
+    let step = 0;
+    for (let stepsInMain = 0; ; step++) {
+      const search = searchPhase(stepsInMain, step >= allowed);
       const probation = state.probation.oldest(protectedSlot);
       const main = state.main.oldest(protectedSlot);
       const fromProbation =
-        probation !== ABSENT && (main === ABSENT || this.probationIsFull(shortage));
-      const slot = fromProbation ? probation : main;
-      if (slot === ABSENT) return slot;
-      if (this.volatileOnly && !state.records.hasDue(slot)) {
-        // A policy for all keys queued this one, and the sweep has not reached it yet.
-        if (step >= agreedLimits.evictionStepsMax) return ABSENT;
-        state.detach(slot);
-        continue;
-      }
-      if (step >= agreedLimits.evictionStepsMax) return slot;
-      if (!(fromProbation ? this.promote(slot) : this.spare(slot))) return slot;
+        probation !== ABSENT &&
+        (main === ABSENT || this.isProbationNext(probation, shortage, search));
+      slot = fromProbation ? probation : main;
+      if (slot === ABSENT || step >= last) break;
+      stepsInMain = stepsInMainAfter(stepsInMain, fromProbation);
+      // A policy for all keys may have queued this one, if the sweep has not reached it yet.
+      if (this.isPersistent(slot)) state.setAside(slot);
+      else if (!(fromProbation ? this.promote(slot) : this.spare(slot))) break;
     }
+    nums[Num.spentEvictionSteps] = spentAfter(nums[Num.spentEvictionSteps]!, step);
+    return slot === ABSENT || this.isPersistent(slot) ? ABSENT : slot;
   }
 
   postpone(slot: number, inRow: number): void {
@@ -125,19 +170,41 @@ export class TlruPolicy implements EvictionPolicy {
   }
 
   wantsTouch(slot: number): boolean {
-    const { records } = this.state;
-    if (records.use(slot) >= USE_MAX) return false;
-    return !this.volatileOnly || records.hasDue(slot);
+    return this.state.records.use(slot) < USE_MAX && !this.isPersistent(slot);
+  }
+
+  get misses(): MissObserver | null {
+    return isAdaptive(this.state) ? this : null;
+  }
+
+  wantsMiss(hash: number): boolean {
+    return this.state.ghosts.hasCold(hash);
+  }
+
+  missed(hash: number): void {
+    if (this.state.ghosts.markMissed(hash)) this.state.share.countMiss();
+  }
+
+  fillRefused(hash: number): void {
+    // The next fill still finds a ghost, and misses of a hot one do not count.
+    if (this.takeGhost(hash) !== Ghost.none) this.state.ghosts.add(hash, true);
+  }
+
+  /** Returns true if this policy may not evict the key, because it has no TTL. */
+  protected isPersistent(slot: number): boolean {
+    return this.volatileOnly && !this.state.records.hasDue(slot);
   }
 
   private initialUse(slot: number): number {
     return firstUses(this.state.chargeOf(slot), this.state.meanCharge());
   }
 
-  private probationIsFull(shortage: Shortage): boolean {
-    const { header } = this.state;
-    const { nums, ints } = header;
-    return isOverShare(header, shortage, nums[Num.probationBytes]!, ints[Int.probationCount]!);
+  private isProbationNext(oldest: number, shortage: Shortage, search: Search): boolean {
+    const { state } = this;
+    const isBytes = shortage === 'bytes';
+    const held = isBytes ? state.header.nums[Num.probationBytes]! : state.probation.count;
+    const own = isBytes ? state.chargeOf(oldest) : 1;
+    return isProbationNext(state, shortage, held, own, search);
   }
 
   /** Moves the key to the main queue and returns true, or returns false if it must be evicted. */
@@ -145,7 +212,7 @@ export class TlruPolicy implements EvictionPolicy {
     const { state } = this;
     if (!isProven(state.records.use(slot))) return false;
     state.detach(slot);
-    state.records.setUse(slot, this.initialUse(slot));
+    state.records.setUse(slot, usesInMain(state, state.records.use(slot), this.initialUse(slot)));
     state.main.pushHead(slot);
     return true;
   }

@@ -67,15 +67,30 @@ export const Num = {
   ownReleaseStep: 32,
   /** Number of such keys that eviction has passed over since it last found another one. */
   postponedInRow: 33,
+  /** Keys that a volatile policy cannot evict, as they have no TTL: number, and sum of charges. */
+  persistentKeys: 34,
+  persistentBytes: 35,
+  /** By how many millionths of the capacity probation has grown (orders/probation-share.ts). */
+  probationGrowth: 36,
+  /** New keys in the present period of that share, and those of them that had been evicted. */
+  periodInserts: 37,
+  periodReturns: 38,
+  /** Evicted keys that reads have missed, and such keys that were stored again after all. */
+  periodMisses: 39,
+  periodLateReturns: 40,
+  /** How many of the saved steps of eviction are used up. */
+  spentEvictionSteps: 41,
   /** Total size of the separate buffers that are in use. */
-  longBytes: 34,
+  longBytes: 42,
   /** What the data may take at the smallest voter, or 0; and what that node has beyond it. */
-  memoryCapacity: 35,
-  memoryHeadroom: 36,
+  memoryCapacity: 43,
+  memoryHeadroom: 44,
 } as const;
 
 /** A snapshot has only these first numbers. The others are counted, or come from the settings. */
-export const NUM_COUNT = 34;
+export const NUM_COUNT = 42;
+/** At levels 7 to 10 a snapshot has only these first numbers. The others are zero. */
+export const OWN_KEYS_NUM_COUNT = 34;
 /** At level 6 a snapshot has only these first numbers. The others are zero. */
 export const COMPACTED_NUM_COUNT = 30;
 /** Below level 6 a snapshot has only these first numbers. The others are zero or are counted. */

@@ -4,7 +4,7 @@
  * removal in ticks, which count evictions. A ghost is valid for as many evictions as 1.35 times the
  * number of keys. The table starts empty and grows by one set at a time. A new set is a copy of the
  * one from which it is split, because a fingerprint does not tell to which of the two a ghost
- * belongs.
+ * belongs. A ghost that a read has missed has the inverse of its fingerprint.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -18,7 +18,8 @@ const SETS_MIN = 64;
 const GROWTH_STEPS = 8;
 const HOT = 1;
 
-export const Ghost = { none: 0, cold: 1, hot: 2 } as const;
+/** A cold ghost was evicted, and so was a missed one. A hot one expired or was deleted. */
+export const Ghost = { none: 0, cold: 1, hot: 2, missed: 3 } as const;
 
 export class GhostTable {
   private readonly ints: Int32Array;
@@ -38,18 +39,50 @@ export class GhostTable {
   /** Removes the ghost of the key and returns its kind. */
   take(hash: number): number {
     const mixed = rehash(hash);
+    const way = this.find(mixed, fingerprint(mixed), ~HOT);
+    if (way < 0) return Ghost.none;
+    const isHot = ((this.table.get(way) >>> 16) & HOT) !== 0;
+    this.table.set(way, 0);
+    if (isHot) return Ghost.hot;
+    this.returned++;
+    return Ghost.cold;
+  }
+
+  /** Like take(), but also finds a ghost that markMissed() has changed. */
+  takeAny(hash: number): number {
+    const ghost = this.take(hash);
+    if (ghost !== Ghost.none) return ghost;
+    const mixed = rehash(hash);
+    const way = this.find(mixed, fingerprint(~mixed));
+    if (way < 0) return Ghost.none;
+    this.table.set(way, 0);
+    this.returned++;
+    return Ghost.missed;
+  }
+
+  hasCold(hash: number): boolean {
+    const mixed = rehash(hash);
+    return this.find(mixed, fingerprint(mixed)) >= 0;
+  }
+
+  /** Turns the cold ghost of the key into a missed one. Returns false if it has none. */
+  markMissed(hash: number): boolean {
+    const mixed = rehash(hash);
+    const way = this.find(mixed, fingerprint(mixed));
+    if (way < 0) return false;
+    this.table.set(way, (fingerprint(~mixed) << 16) | (this.table.get(way) & 0xffff));
+    return true;
+  }
+
+  /** Returns the position of the valid ghost whose bits in `mask` equal `print`, or -1. */
+  private find(mixed: number, print: number, mask = 0xffff): number {
     const at = this.setOf(mixed);
-    if (at < 0) return Ghost.none;
-    const wanted = fingerprint(mixed);
+    if (at < 0) return -1;
     for (let way = at; way < at + WAYS; way++) {
       const word = this.table.get(way);
-      if (((word >>> 16) & ~HOT) !== wanted || !this.isValid(word)) continue;
-      this.table.set(way, 0);
-      if (((word >>> 16) & HOT) !== 0) return Ghost.hot;
-      this.returned++;
-      return Ghost.cold;
+      if (((word >>> 16) & mask) === print && this.isValid(word)) return way;
     }
-    return Ghost.none;
+    return -1;
   }
 
   add(hash: number, hot: boolean): void {

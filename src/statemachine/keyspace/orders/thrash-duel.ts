@@ -9,7 +9,7 @@ const GROUP_A = 0;
 const GROUP_B = 1;
 const WEIGHT = 16;
 const HALVE_EVERY = 1024;
-/** In thrash mode one of this many new keys is still inserted in the main queue. */
+/** In thrash mode one of this many new keys gets to the main queue without a use. */
 const LUCKY_EVERY = 32;
 
 export class ThrashDuel {

@@ -41,7 +41,7 @@ export const Field = {
   key: 4,
   /**
    * Next record towards the head of the queue. In the due heap: the position. For a key that is
-   * never evicted: KEPT.
+   * never evicted: KEPT or PERSISTENT.
    */
   queuePrevious: 5,
   /**
@@ -67,6 +67,8 @@ export const Queue = { none: 0, probation: 1, main: 2, heap: 3 } as const;
 
 /** The value of Field.queuePrevious for a key that is never evicted, which is in no queue. */
 const KEPT = -2;
+/** Its value for a key that a volatile policy leaves out of the queues, as it has no TTL. */
+const PERSISTENT = -3;
 
 /** Why a key is never evicted (keyspace/eviction/keeping-policy.ts). */
 export const Kept = { no: 0, waitedFor: 1, byPrefix: 2, byValue: 3, untilDue: 4 } as const;
@@ -449,6 +451,15 @@ export class RecordTable {
     const at = this.at(slot);
     words[at + Field.queuePrevious] = reason === Kept.no ? 0 : KEPT;
     words[at + Field.queueNext] = reason;
+  }
+
+  isPersistent(slot: number): boolean {
+    return this.get(slot, Field.queuePrevious) === PERSISTENT;
+  }
+
+  /** The record must be in no queue. */
+  setPersistent(slot: number, isPersistent: boolean): void {
+    this.set(slot, Field.queuePrevious, isPersistent ? PERSISTENT : 0);
   }
 
   setQueue(slot: number, queue: number): void {

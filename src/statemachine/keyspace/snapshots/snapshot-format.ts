@@ -14,6 +14,7 @@ import {
   type Header,
   Int,
   NUM_COUNT,
+  OWN_KEYS_NUM_COUNT,
   SIZE_CLASSES,
 } from '../memory/header.js';
 import { classBytes } from '../memory/size-classes.js';
@@ -28,11 +29,18 @@ export const SNAPSHOT_MAGIC = 0x534b4754;
  * ends the header with a word that has a bit for each region (Kind) of the snapshot.
  * The third one has the numbers of compaction in the header, and after that word one for each page
  * of records: its length if it is packed, otherwise 0. The fourth one adds the numbers that
- * protect the keys of a write from its evictions.
+ * protect the keys of a write from its evictions, and the fifth those of the share of probation.
  */
-export const Version = { first: 1, withRegions: 2, compacted: 3, withOwnKeys: 4 } as const;
+export const Version = {
+  first: 1,
+  withRegions: 2,
+  compacted: 3,
+  withOwnKeys: 4,
+  withShare: 5,
+} as const;
 
 export function versionAt(level: number): number {
+  if (level >= Level.adaptiveProbation) return Version.withShare;
   if (level >= Level.evictionSparesOwnKeys) return Version.withOwnKeys;
   if (level >= Level.compaction) return Version.compacted;
   return level >= Level.snapshotRegions ? Version.withRegions : Version.first;
@@ -40,7 +48,8 @@ export function versionAt(level: number): number {
 
 /** Returns how many of the header's `nums` a snapshot of this version has. */
 export function numCountOf(version: number): number {
-  if (version >= Version.withOwnKeys) return NUM_COUNT;
+  if (version >= Version.withShare) return NUM_COUNT;
+  if (version >= Version.withOwnKeys) return OWN_KEYS_NUM_COUNT;
   return version >= Version.compacted ? COMPACTED_NUM_COUNT : EARLY_NUM_COUNT;
 }
 

@@ -15,6 +15,7 @@ import { UndoLog } from '../memory/undo-log.js';
 import { DueHeap } from '../orders/due-heap.js';
 import { GhostTable } from '../orders/ghosts.js';
 import { OwnKeys } from '../orders/own-keys.js';
+import { ProbationShare } from '../orders/probation-share.js';
 import { RecencyQueue } from '../orders/recency-queue.js';
 import { ThrashDuel } from '../orders/thrash-duel.js';
 import { Databases } from '../records/databases.js';
@@ -110,6 +111,7 @@ export class KeyspaceState {
   readonly heap: DueHeap;
   readonly ghosts: GhostTable;
   readonly duel: ThrashDuel;
+  readonly share: ProbationShare;
   readonly ownKeys: OwnKeys;
   readonly databases: Databases;
   readonly nodes: Nodes;
@@ -163,6 +165,7 @@ export class KeyspaceState {
     this.heap = new DueHeap(ints(heap), this.records, header);
     this.ghosts = new GhostTable(ints(ghosts), header);
     this.duel = new ThrashDuel(header);
+    this.share = new ProbationShare(header);
     this.ownKeys = new OwnKeys(this.records, header);
     this.databases = new Databases(header);
     this.nodes = new Nodes(this.blocks);
@@ -256,10 +259,14 @@ export class KeyspaceState {
   }
 
   /** Mean charge of the keys that may be evicted, rounded down, or 0 without such keys. */
-  meanCharge(): number {
-    const { ints, nums } = this.header;
-    const keys = ints[Int.size]! - nums[Num.keptKeys]!;
-    return keys === 0 ? 0 : Math.floor((nums[Num.usedBytes]! - nums[Num.keptBytes]!) / keys);
+  meanCharge(
+    usedBytes = this.header.nums[Num.usedBytes]!,
+    size = this.header.ints[Int.size]!,
+  ): number {
+    const { nums } = this.header;
+    const keys = size - nums[Num.keptKeys]! - nums[Num.persistentKeys]!;
+    const bytes = usedBytes - nums[Num.keptBytes]! - nums[Num.persistentBytes]!;
+    return keys === 0 ? 0 : Math.floor(bytes / keys);
   }
 
   /** Takes the key out of its queue and never evicts it, for this reason (Kept). */
@@ -275,6 +282,21 @@ export class KeyspaceState {
     nums[Num.keptBytes] = nums[Num.keptBytes]! + bytes;
   }
 
+  /** Takes a key without a TTL out of its queue, because the policy evicts only keys with one. */
+  setAside(slot: number): void {
+    if (this.records.isPersistent(slot)) return;
+    this.detach(slot);
+    if (this.level < Level.adaptiveProbation) return;
+    this.records.setPersistent(slot, true);
+    this.countPersistent(1, this.chargeOf(slot));
+  }
+
+  private countPersistent(keys: number, bytes: number): void {
+    const { nums } = this.header;
+    nums[Num.persistentKeys]! += keys;
+    nums[Num.persistentBytes]! += bytes;
+  }
+
   pushProbation(slot: number, atHead: boolean): void {
     const { nums } = this.header;
     if (atHead) this.probation.pushHead(slot);
@@ -286,6 +308,10 @@ export class KeyspaceState {
   detach(slot: number): void {
     switch (this.records.queue(slot)) {
       case Queue.none:
+        if (this.records.isPersistent(slot)) {
+          this.countPersistent(-1, -this.chargeOf(slot));
+          this.records.setPersistent(slot, false);
+        }
         if (this.records.kept(slot) === Kept.no) break;
         this.countKept(-1, -this.chargeOf(slot));
         this.records.setKept(slot, Kept.no);
@@ -312,5 +338,6 @@ export class KeyspaceState {
     if (this.records.queue(slot) === Queue.probation) {
       nums[Num.probationBytes] = nums[Num.probationBytes]! + bytes;
     } else if (this.records.kept(slot) !== Kept.no) this.countKept(0, bytes);
+    else if (this.records.isPersistent(slot)) this.countPersistent(0, bytes);
   }
 }

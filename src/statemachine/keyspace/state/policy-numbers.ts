@@ -6,6 +6,8 @@ export const policyNumbers = {
   'allkeys-tlru': 1,
   'volatile-tlru': 2,
   'tlru-due': 3,
+  'allkeys-lru': 4,
+  'volatile-lru': 5,
 } as const;
 
 export type PolicyName = keyof typeof policyNumbers;
@@ -18,4 +20,9 @@ for (const name of Object.keys(policyNumbers) as PolicyName[]) {
 /** Returns null if no policy has this number. */
 export function policyName(number: number): PolicyName | null {
   return policyNames[number] ?? null;
+}
+
+/** Returns true if the policy evicts only keys with a TTL. */
+export function isVolatile(policy: PolicyName): boolean {
+  return policy === 'volatile-tlru' || policy === 'volatile-lru';
 }

@@ -20,6 +20,7 @@ import { copyBytes } from '../../bytes/byte-ranges.js';
 import { typeOfCode } from '../../commands/value-types.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import { Kept } from '../../keyspace/keyspace-view.js';
+import { isVolatile } from '../../keyspace/state/policy-numbers.js';
 import { HANDLE_BYTES, isTree, rootIn } from '../../keyspace/trees/collection.js';
 import { chargeOf } from '../../keyspace/trees/item-tree.js';
 import { writeLength } from '../../keyspace/trees/lengths.js';
@@ -123,7 +124,7 @@ export class MovedKeys {
   openingMarks(record: number): number {
     const { keyspace } = this;
     if (!this.mayEvict) return 0;
-    if (keyspace.isEvictable(record)) return keyspace.policy === 'volatile-tlru' ? KeyMark.due : 0;
+    if (keyspace.isEvictable(record)) return isVolatile(keyspace.policy) ? KeyMark.due : 0;
     // The target knows the prefixes and the policy, but no other reason to protect the key.
     const reason = keyspace.kept(record);
     return reason === Kept.waitedFor || reason === Kept.byValue ? KeyMark.kept : 0;

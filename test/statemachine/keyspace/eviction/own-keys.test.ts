@@ -69,14 +69,20 @@ const writes: readonly (readonly [number, ...string[]])[] = [
   [200, 'eval', script(200), '0', share(0.3)],
 ];
 
-describe.each(['allkeys-tlru', 'volatile-tlru', 'tlru-due'])('under %s', (policy) => {
+describe.each([
+  ['allkeys-tlru', '7'],
+  ['volatile-tlru', '7'],
+  ['tlru-due', '7'],
+  ['allkeys-tlru', '11'],
+  ['volatile-lru', '11'],
+])('under %s at level %s', (policy, level) => {
   it.each(
     firstInQuick(1, [
       ['in the same entry', 1000],
       ['in later entries', 1e9],
     ]),
   )('a write keeps its keys if it evicts %s', (_, pacedBytesMin) => {
-    const cache = full(policy);
+    const cache = full(policy, level);
     slowly(pacedBytesMin);
     for (const [keys, ...words] of writes) {
       const machine = restored(cache);
@@ -86,18 +92,10 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'tlru-due'])('under %s', (policy
     }
   });
 
-  it('level 6 evicts the value, as release 0.5.0 does', () => {
-    const machine = full(policy, '6');
-    slowly();
-    machine.run('set', 'large', share(30));
-    settle(machine);
-    expect(count(machine, 'large')).toBe(0);
-  });
-
   it('a transaction and a script keep the keys that they change later', () => {
     const body = "redis.call('set', 'large', ARGV[1]) return redis.call('incr', KEYS[1])";
     for (const isScript of [false, true]) {
-      const machine = full(policy);
+      const machine = full(policy, level);
       machine.run('set', 'counter', '41');
       const reply = isScript
         ? machine.run('eval', body, '1', 'counter', share(99.8))
@@ -111,7 +109,7 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'tlru-due'])('under %s', (policy
     const move = ['blmove', 'from', 'to', 'LEFT', 'LEFT', '0'];
     const handOut = argsOf('hand-out', 'n1/a', '1', '1', '', '0', ...move);
     for (const waits of [false, true]) {
-      const machine = full(policy);
+      const machine = full(policy, level);
       machine.run('rpush', 'from', share(30), 'rest');
       if (waits) machine.runArgs(handOutSpec.opcode, handOut);
       else machine.run(...move);
@@ -120,7 +118,7 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'tlru-due'])('under %s', (policy
   });
 
   it('other writes and snapshots may come while evictions are owed', () => {
-    const machine = full(policy);
+    const machine = full(policy, level);
     // The versions of keys wrap at 2^32, and are negative as words.
     for (let skip = 0; skip < 3; skip++) machine.machine.keyspace.skipVersions();
     slowly();
@@ -139,7 +137,7 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'tlru-due'])('under %s', (policy
   });
 
   it('of two values that do not fit together, the older one is evicted', () => {
-    const machine = full(policy);
+    const machine = full(policy, level);
     slowly();
     for (const key of ['older', 'newer']) machine.run('set', key, share(55));
     for (const key of names('small', 5)) machine.run('set', key, 'value');
@@ -148,14 +146,14 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'tlru-due'])('under %s', (policy
   });
 
   it('the limit holds for a write whose keys alone exceed it', () => {
-    const machine = full(policy);
+    const machine = full(policy, level);
     expect(machine.run('eval', script(3000), '0', share(0.3))).toBe('$-1\r\n');
     expect(machine.machine.keyspace.usedBytes).toBeLessThanOrEqual(maxmemory);
     expect(machine.machine.keyspace.usedBytes).toBeGreaterThan(0.99 * maxmemory);
   });
 
   it('memory stays near the limit if writes follow one that has changed all keys', () => {
-    const settings = { level: '7', 'default-ttl': '100', 'maxmemory-policy': policy };
+    const settings = { level, 'default-ttl': '100', 'maxmemory-policy': policy };
     const machine = new CommandMachine(Object.entries(settings));
     const { keyspace } = machine.machine;
     machine.run('eval', script(5000), '0', 'value');
@@ -169,7 +167,7 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'tlru-due'])('under %s', (policy
   });
 
   it('maxkeys evicts only other keys', () => {
-    const machine = full(policy);
+    const machine = full(policy, level);
     machine.replay(encodeSettings(machine.nowMs, 1, [['maxkeys', '100']]));
     machine.run('mset', ...pairs(names('k', 100), 'value'));
     settle(machine);
@@ -178,7 +176,7 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'tlru-due'])('under %s', (policy
 
   it('random writes keep their keys, and memory stays bounded', () => {
     const next = random(7);
-    const machine = full(policy);
+    const machine = full(policy, level);
     slowly(1000);
     for (let round = 0; round < howMany(quickOr(100, 300), 10_000); round++) {
       const keys = names(`${next(20)}:`, 1 + next(next(4) === 0 ? 200 : 3));
@@ -196,3 +194,14 @@ it('tlru-due returns to its strict order when the evictions are done', () => {
   machine.run('set', 'next', share(5), 'ex', '9999');
   expect(names('k', 3).map((key) => count(machine, key))).toEqual([0, 1, 1]);
 });
+
+it.each(['allkeys-tlru', 'volatile-tlru', 'tlru-due'])(
+  'at level 6, %s evicts the value, as release 0.5.0 does',
+  (policy) => {
+    const machine = full(policy, '6');
+    slowly();
+    machine.run('set', 'large', share(30));
+    settle(machine);
+    expect(count(machine, 'large')).toBe(0);
+  },
+);

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { agreedLimits } from '../../../../src/agreed-limits.js';
 import { inspectionLimits } from '../../../../src/features/inspection/limits.js';
+import { newestLevel } from '../../../../src/levels.js';
 import type { Previewed } from '../../../../src/statemachine/keyspace/eviction/eviction.js';
 import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { hashBytes } from '../../../../src/statemachine/keyspace/records/key-hash.js';
@@ -24,6 +25,8 @@ function configure(keyspace: Keyspace, policy: PolicyName, limit: Limit, most: n
  */
 function filled(seed: number, policy: PolicyName, limit: Limit): Keyspace {
   const keyspace = new Keyspace();
+  // Some seeds check the rules of earlier levels.
+  if (seed % 4 !== 0 || policy.endsWith('-lru')) keyspace.level = newestLevel();
   const next = random(seed);
   const keys = 20 + next(400);
   const most = Math.ceil(keys / (1 + next(3)));
@@ -73,12 +76,12 @@ function leaving(keyspace: Keyspace): PreviewedKey[] {
     });
 }
 
-const cases = (['allkeys-tlru', 'volatile-tlru', 'tlru-due'] as const).flatMap((policy) =>
-  (['maxmemory', 'maxkeys'] as const).map((limit) => [policy, limit] as const),
-);
+const cases = (
+  ['allkeys-tlru', 'volatile-tlru', 'tlru-due', 'allkeys-lru', 'volatile-lru'] as const
+).flatMap((policy) => (['maxmemory', 'maxkeys'] as const).map((limit) => [policy, limit] as const));
 
 describe.each(firstInQuick(1, cases))('under %s with %s', (policy, limit) => {
-  const runs = { numRuns: howMany(10, 400), seed: 5 };
+  const runs = { numRuns: howMany(16, 400), seed: 5 };
 
   itLong('keys are evicted in the predicted order when a limit is lowered', () => {
     let seen = 0;

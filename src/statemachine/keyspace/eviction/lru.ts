@@ -1,0 +1,89 @@
+/**
+ * The policies `allkeys-lru` and `volatile-lru`, as a mode of the queues of TLRU. The main queue is
+ * in the order of the last use. Probation holds only the newest hundredth of the capacity, so that
+ * uses of other keys cannot push a new key to the end.
+ */
+import { agreedLimits } from '../../../agreed-limits.js';
+import { Int, Num } from '../memory/header.js';
+import { ABSENT, Field, Queue } from '../records/record-table.js';
+import { nearerLimit, type Previewed } from './eviction.js';
+import { TlruPolicy } from './tlru.js';
+import { evictableCapacity, isNew } from './tlru-rules.js';
+
+export class LruPolicy extends TlruPolicy {
+  override get misses(): null {
+    return null;
+  }
+
+  protected override admit(slot: number): void {
+    const { state } = this;
+    // Here ghosts only tell operators how many evicted keys are set again.
+    state.ghosts.take(state.records.get(slot, Field.hash));
+    state.pushProbation(slot, true);
+    this.endProbation();
+  }
+
+  /** Moves the keys that are no longer new to the main queue. */
+  private endProbation(): void {
+    const { state } = this;
+    const { header, probation } = state;
+    const limit = nearerLimit(header, header.nums[Num.usedBytes]!, header.ints[Int.size]!);
+    const capacity = evictableCapacity(state, limit);
+    for (let step = 0; step < agreedLimits.evictionStepsMax && probation.count > 0; step++) {
+      const slot = probation.oldest(ABSENT);
+      const writtenAfter =
+        limit === 'bytes'
+          ? header.nums[Num.probationBytes]! - state.chargeOf(slot)
+          : probation.count - 1;
+      if (isNew(writtenAfter, capacity)) return;
+      state.detach(slot);
+      state.main.pushHead(slot);
+    }
+  }
+
+  override touched(slot: number): void {
+    // The uses do not decide here, but OBJECT FREQ shows them, and a later policy may need them.
+    super.touched(slot);
+    const { records, main, probation } = this.state;
+    const queue = records.queue(slot);
+    if (queue === Queue.main) main.moveToHead(slot);
+    else if (queue === Queue.probation) probation.moveToHead(slot);
+  }
+
+  override leaving(): void {}
+
+  override victim(protectedSlot: number): number {
+    const { state } = this;
+    for (let step = 0; step < agreedLimits.evictionStepsMax; step++) {
+      const oldest = state.main.oldest(protectedSlot);
+      const slot = oldest === ABSENT ? state.probation.oldest(protectedSlot) : oldest;
+      if (slot === ABSENT || !this.isPersistent(slot)) return slot;
+      // A policy for all keys queued this one, and the sweep has not reached it yet.
+      state.setAside(slot);
+    }
+    return ABSENT;
+  }
+
+  override *preview(): Generator<Previewed> {
+    const { main, probation, records, header } = this.state;
+    let skipped = 0;
+    for (const queue of [main, probation]) {
+      for (const slot of queue.oldestFirst()) {
+        const hasExpired = records.hasDue(slot) && records.dueMs(slot) <= header.nums[Num.nowMs]!;
+        if (!hasExpired && !this.isPersistent(slot)) {
+          yield { slot, uses: null, usesForSize: 0, leaves: true, why: 'least-recent' };
+        } else if (++skipped > agreedLimits.evictionStepsMax) return;
+      }
+    }
+  }
+
+  override evicting(slot: number): void {
+    const { records, ghosts } = this.state;
+    ghosts.countEviction();
+    ghosts.add(records.get(slot, Field.hash), false);
+  }
+
+  override wantsTouch(slot: number): boolean {
+    return !this.isPersistent(slot);
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * Rule 2 of ../keyspace/eviction/README.md for writes: as in Redis, a write is a use of each of its
+ * keys, also if it changes nothing. The keyspace counts the keys that change, and this file the
+ * others, so no command has to.
+ */
+import { Level } from '../../levels.js';
+import type { Args } from '../../resp/args.js';
+import { ABSENT } from '../keyspace/keyspace-view.js';
+import type { ApplyContext, WriteSpec } from './command-spec.js';
+import { hasOneKey, keyPositions } from './key-arguments.js';
+
+/** Call before a write. Returns the argument for endUses(), or null if that is not needed. */
+export function beginUses(context: ApplyContext, spec: WriteSpec, args: Args): number | null {
+  if (context.level < Level.usesOfAllWrites || runsOtherCommands(spec)) return null;
+  context.writeArgs = args;
+  return context.keyspace.beginCommand();
+}
+
+/** The commands within such a write count their own keys. */
+function runsOtherCommands({ group, commandAt, keys }: WriteSpec): boolean {
+  return keys.first === 0 || commandAt !== undefined || group === 'scripting';
+}
+
+/** Call after a write. Counts a use of each of its keys that it has left unchanged. */
+export function endUses(context: ApplyContext, spec: WriteSpec, args: Args, before: number): void {
+  const { keyspace, database } = context;
+  context.writeArgs = null;
+  keyspace.endCommand();
+  if (hasOneKey(spec) ? keyspace.changes !== before : changesAllKeys(spec)) return;
+  for (const key of keyPositions(spec, args)) {
+    const slot = keyspace.find(args.bytes, args.start(key), args.end(key), database);
+    if (slot !== ABSENT && keyspace.isUnchanged(slot, before)) keyspace.touch(slot);
+  }
+}
+
+/** These commands may have many keys, which need not be looked up a second time. */
+function changesAllKeys({ name }: WriteSpec): boolean {
+  return name === 'mset' || name === 'del' || name === 'unlink';
+}
