@@ -6,8 +6,10 @@ import { median } from '../load/load-result.js';
 import { Progress } from '../results/progress.js';
 import { type Cell, measureCells } from './cells.js';
 import { benchLive } from './live.js';
-import { redisPolicies } from './redis-model.js';
+import { OwnReplay } from './own-replay.js';
+import { RedisModel, redisPolicies } from './redis-model.js';
 import { allWorkloads, capacityShares, haveTraces } from './workloads.js';
+import { type Found, runWrittenFirst, writtenFirst } from './written-first.js';
 
 export interface HitsOptions {
   readonly only?: string;
@@ -30,9 +32,15 @@ export async function benchHits({
   rate,
   live,
 }: HitsOptions): Promise<readonly Cell[]> {
-  if (!haveTraces()) throw new Error('../shared/data/traces is not there: nothing to replay');
+  const hasRun = benchWrittenFirst(only ?? '', policy, Number(rate));
+  if (hasRun && only !== undefined && !haveTraces()) return [];
+  if (!haveTraces()) throw new Error('../shared/data/traces is not there: no trace to replay');
   const names = (await allWorkloads()).map(({ name }) => name);
   const chosen = names.filter((name) => name.includes(only ?? ''));
+  if (chosen.length === 0) {
+    if (hasRun) return [];
+    throw new Error(`no workload has '${only}' in its name`);
+  }
   const progress = new Progress(process.stderr);
   progress.expect(chosen.length);
   const cells: Cell[] = [];
@@ -49,6 +57,37 @@ export async function benchHits({
   summarize(cells);
   if (Number(live) > 0) await benchLive(Number(live));
   return cells;
+}
+
+/** Prints the table of data that is written first. Returns false if none of it is chosen. */
+function benchWrittenFirst(only: string, policy: string, requestsPerSecond: number): boolean {
+  const chosen = writtenFirst.filter(({ name }) => `written first: ${name}`.includes(only));
+  if (chosen.length === 0) return false;
+  const policies = [...new Set([policy, 'allkeys-lru'])];
+  const print = (name: string, texts: readonly string[]) =>
+    console.log(`${name.padEnd(24)}${texts.map((text) => text.padStart(26)).join('')}`);
+  const describe = ({ data, worstTurnover, loaded }: Found) =>
+    [data, worstTurnover, loaded]
+      .map((each) => (Number.isNaN(each) ? '-' : percent(each)).padStart(7))
+      .join('');
+  console.log(
+    'Found in % from the third turnover on: all, in the worst turnover, and of loaded keys',
+  );
+  print('written first', [...policies, 'Redis, allkeys-lru']);
+  for (const workload of chosen) {
+    const own = policies.map((policy) =>
+      runWrittenFirst(
+        workload,
+        (trace, capacity) => new OwnReplay(trace, { capacity, policy, requestsPerSecond }),
+      ),
+    );
+    const redis = runWrittenFirst(
+      workload,
+      (trace, capacity) => new RedisModel(trace, capacity, 'allkeys-lru'),
+    );
+    print(workload.name, [...own, redis].map(describe));
+  }
+  return true;
 }
 
 const gain = ({ own, redis }: Cell, over: (typeof redisPolicies)[number]) =>

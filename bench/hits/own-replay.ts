@@ -3,7 +3,7 @@
  * local reads, their touches are logged at the end of each window, and a pulse follows a deadline.
  */
 import { newestLevel } from '../../src/levels.js';
-import { TouchWindow } from '../../src/node/operations/touches.js';
+import { Touches } from '../../src/node/operations/touches.js';
 import { tickMs } from '../../src/node/time/ticker.js';
 import { Args } from '../../src/resp/args.js';
 import { nullSink } from '../../src/resp/reply-sink.js';
@@ -14,12 +14,19 @@ import {
   encodeLevel,
   encodePulse,
   encodeSettings,
-  encodeTouchEntry,
 } from '../../src/statemachine/entries/batch-format.js';
-import { encodeTouches, TouchCollector } from '../../src/statemachine/entries/touches.js';
+import { settingsOfPolicy } from '../../src/statemachine/keyspace/eviction/policy-setting.js';
 import { StateMachine } from '../../src/statemachine/state-machine.js';
 import { keyName } from '../load/loads.js';
-import { type Capacity, keyBytes, noTtlMs, Op, type Trace, valueBytesOf } from './workloads.js';
+import {
+  type Cache,
+  type Capacity,
+  keyBytes,
+  noTtlMs,
+  replay,
+  type Trace,
+  valueBytesOf,
+} from './workloads.js';
 
 export interface OwnOptions {
   readonly capacity: Capacity;
@@ -37,13 +44,24 @@ export interface OwnResult {
 const opcodes = new Map(keyspaceSpecs.map(({ name, opcode }) => [name, opcode]));
 const epochMs = 1_700_000_000_000;
 
-export class OwnReplay {
+export class OwnReplay implements Cache {
   private readonly machine = new StateMachine();
-  private readonly collector = new TouchCollector();
-  private readonly window = new TouchWindow();
+  private readonly touches = new Touches({
+    state: { machine: this.machine },
+    consensus: {
+      isLeader: true,
+      log: (encode) => {
+        const payload = encode(this.nowMs, 0);
+        this.touchBytes += payload.length;
+        this.entry(payload);
+      },
+    },
+    sendToLeader: () => {},
+  });
   private readonly writer = new BatchWriter();
   private readonly args = new Args();
   private readonly words: Uint8Array;
+  private ticks = 0;
   private touchBytes = 0;
   private nowMs = epochMs;
 
@@ -57,32 +75,28 @@ export class OwnReplay {
     const settings = [
       ['maxkeys', String(keys)],
       ['maxmemory', String(bytes)],
-      ['maxmemory-policy', options.policy],
+      ...settingsOfPolicy(options.policy),
     ] as const;
     this.entry(encodeLevel(epochMs, 0, newestLevel()));
     this.entry(encodeSettings(epochMs, 0, settings));
-    const { keyspace } = this.machine;
-    this.machine.onTouch = (slot) => this.collector.note(keyspace, slot);
+    this.machine.onTouch = this.touches.note;
+    this.machine.onMiss = this.touches.noteMiss;
   }
 
   run(): OwnResult {
-    const { n, key, op, dtMs } = this.trace;
+    const { hits, gets } = replay(this.trace, this);
+    return { hits: hits / gets, logBytesPerGet: this.touchBytes / gets };
+  }
+
+  beginRequest(at: number): void {
     const perTick = (this.options.requestsPerSecond * tickMs) / 1000;
-    let gets = 0;
-    let nextTick = perTick;
-    for (let at = 0; at < n; at++) {
-      this.nowMs = epochMs + Math.floor(at * dtMs);
-      for (; at >= nextTick; nextTick += perTick) {
-        if (this.window.tick(this.machine.keyspace)) this.endWindow();
-      }
-      const what = op === null ? Op.get : op[at];
-      if (what === Op.get) {
-        gets++;
-        if (!this.get(key[at]!)) this.set(key[at]!);
-      } else if (what === Op.set) this.set(key[at]!);
-      else this.delete(key[at]!);
-    }
-    return { hits: this.machine.hits / gets, logBytesPerGet: this.touchBytes / gets };
+    this.nowMs = epochMs + Math.floor(at * this.trace.dtMs);
+    for (; at >= (this.ticks + 1) * perTick; this.ticks++) this.touches.tick();
+  }
+
+  has(key: number): boolean {
+    this.begin(key);
+    return this.machine.presentContext(0).peek(this.args, 1) >= 0;
   }
 
   private entry(payload: Uint8Array): void {
@@ -92,18 +106,7 @@ export class OwnReplay {
     machine.endEntry();
   }
 
-  private endWindow(): void {
-    const { collector, machine } = this;
-    const { keyspace } = machine;
-    const slots = collector.drain(keyspace);
-    if (slots.length === 0) return;
-    const touches = encodeTouches({ validAt: keyspace.changes, slots });
-    const payload = encodeTouchEntry(this.nowMs, 0, touches);
-    this.touchBytes += payload.length;
-    this.entry(payload);
-  }
-
-  private get(key: number): boolean {
+  get(key: number): boolean {
     const { machine, args, nowMs } = this;
     const dueMs = machine.keyspace.nextDueMs();
     if (dueMs !== 0 && dueMs <= nowMs) this.entry(encodePulse(nowMs, 0));
@@ -121,7 +124,7 @@ export class OwnReplay {
     args.push(0, keyBytes);
   }
 
-  private set(key: number): void {
+  set(key: number): void {
     const { args, words, trace } = this;
     this.begin(key);
     const ttlMs = trace.ttlMs[key]!;
@@ -136,7 +139,7 @@ export class OwnReplay {
     this.write('set');
   }
 
-  private delete(key: number): void {
+  delete(key: number): void {
     this.begin(key);
     this.write('del');
   }

@@ -5,7 +5,7 @@
  * tenth of a sample is due. It makes all cells comparable without waiting out their wall time;
  * live.ts checks it against a server.
  */
-import { type Capacity, noTtlMs, Op, type Trace } from './workloads.js';
+import { type Cache, type Capacity, noTtlMs, replay, type Trace } from './workloads.js';
 
 export const redisPolicies = ['allkeys-lru', 'allkeys-lfu', 'volatile-ttl'] as const;
 export type RedisPolicy = (typeof redisPolicies)[number];
@@ -53,7 +53,7 @@ class KeySet {
   }
 }
 
-export class RedisModel {
+export class RedisModel implements Cache {
   private readonly held: KeySet;
   private readonly expires: KeySet;
   private readonly due: Float64Array;
@@ -62,6 +62,7 @@ export class RedisModel {
   private readonly counters: Uint8Array;
   /** Candidates, the best last. */
   private pool: { readonly key: number; readonly score: number }[] = [];
+  private nowMs = 0;
   private usedBytes = 0;
   private nextCycleMs = 0;
   private state = 12_345;
@@ -80,21 +81,17 @@ export class RedisModel {
 
   /** Hits of the trace's GETs, 0 to 1. */
   run(): number {
-    const { n, key, op, dtMs } = this.trace;
-    let gets = 0;
-    let hits = 0;
-    for (let at = 0; at < n; at++) {
-      const nowMs = at * dtMs;
-      this.cycles(nowMs);
-      const what = op === null ? Op.get : op[at];
-      if (what === Op.get) {
-        gets++;
-        if (this.get(key[at]!, nowMs)) hits++;
-        else this.set(key[at]!, nowMs);
-      } else if (what === Op.set) this.set(key[at]!, nowMs);
-      else this.remove(key[at]!);
-    }
+    const { hits, gets } = replay(this.trace, this);
     return hits / gets;
+  }
+
+  beginRequest(at: number): void {
+    this.nowMs = at * this.trace.dtMs;
+    this.cycles(this.nowMs);
+  }
+
+  has(key: number): boolean {
+    return this.held.has(key) && this.due[key]! > this.nowMs;
   }
 
   private readonly random = (below: number): number => {
@@ -104,20 +101,22 @@ export class RedisModel {
     return (this.state >>> 0) % below;
   };
 
-  private get(key: number, nowMs: number): boolean {
+  get(key: number): boolean {
+    const { nowMs } = this;
     if (!this.held.has(key)) return false;
     if (this.due[key]! <= nowMs) {
-      this.remove(key);
+      this.delete(key);
       return false;
     }
     this.used(key, nowMs);
     return true;
   }
 
-  private set(key: number, nowMs: number): void {
+  set(key: number): void {
+    const { nowMs } = this;
     if (!this.makeRoom(nowMs)) return;
     const dueMs = nowMs + this.trace.ttlMs[key]!;
-    if (this.held.has(key) && this.due[key]! <= nowMs) this.remove(key);
+    if (this.held.has(key) && this.due[key]! <= nowMs) this.delete(key);
     if (this.held.has(key)) this.used(key, nowMs);
     else {
       this.held.add(key);
@@ -129,7 +128,7 @@ export class RedisModel {
     if (dueMs < noTtlMs) this.expires.add(key);
   }
 
-  private remove(key: number): void {
+  delete(key: number): void {
     if (!this.held.has(key)) return;
     this.held.remove(key);
     this.expires.remove(key);
@@ -173,7 +172,7 @@ export class RedisModel {
       this.populate(from, nowMs);
       for (let best = this.pool.pop(); best !== undefined; best = this.pool.pop()) {
         if (!from.has(best.key)) continue;
-        this.remove(best.key);
+        this.delete(best.key);
         break;
       }
     }
@@ -214,7 +213,7 @@ export class RedisModel {
       for (let sample = 0; sample < count; sample++) {
         const key = this.expires.draw(this.random);
         if (this.due[key]! > nowMs) continue;
-        this.remove(key);
+        this.delete(key);
         expired++;
         if (this.expires.size === 0) return false;
       }

@@ -159,3 +159,29 @@ export function valueBytesOf({ size }: Trace, key: number): number {
 
 /** Due dates of keys without a TTL lie beyond this. */
 export const noTtlMs = 1e14;
+
+/** A cache whose keys are numbers. */
+export interface Cache {
+  /** Lets the time pass until the request with this number. */
+  beginRequest(at: number): void;
+  get(key: number): boolean;
+  /** Like get(), but the cache does not notice it. */
+  has(key: number): boolean;
+  set(key: number): void;
+  delete(key: number): void;
+}
+
+export function replay({ n, key, op }: Trace, cache: Cache): { hits: number; gets: number } {
+  let [hits, gets] = [0, 0];
+  for (let at = 0; at < n; at++) {
+    cache.beginRequest(at);
+    const what = op === null ? Op.get : op[at];
+    if (what === Op.get) {
+      gets++;
+      if (cache.get(key[at]!)) hits++;
+      else cache.set(key[at]!);
+    } else if (what === Op.set) cache.set(key[at]!);
+    else cache.delete(key[at]!);
+  }
+  return { hits, gets };
+}

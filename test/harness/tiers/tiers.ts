@@ -81,7 +81,7 @@ const slow = {
   'statemachine/commands/exec': ['limits'],
   'statemachine/commands/hashes': ['field-expiry-model'],
   'statemachine/keyspace/compaction': ['bounds'],
-  'statemachine/keyspace/eviction': ['own-keys', 'preview'],
+  'statemachine/keyspace/eviction': ['own-keys', 'preview', 'written-first'],
   'statemachine/keyspace/state': ['streamed-reads'],
   'statemachine/lua': ['hostile'],
   'statemachine/scripts': ['budget', 'ended-scripts'],
