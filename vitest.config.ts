@@ -42,7 +42,7 @@ const systemSimulations = inSystem('cluster/sim/**/*');
 /** They only compute, or run in virtual time, so their results are the same on a busy machine. */
 const computing = inSystem(
   'client/locks/locks-random',
-  'client/near/planted',
+  'client/{near,source}/planted',
   'cluster/state',
   'cluster/upgrade/{older-results,same-state}',
   'features/links/{link-failover,link-night,ring}',

@@ -34,7 +34,7 @@ const slow = {
   'client/connect': ['identity', 'line', 'options', 'silence'],
   'client/near': ['linear', 'loads'],
   'client/shards': ['tools'],
-  'client/source': ['relay'],
+  'client/source': ['relay', 'seeds'],
   cluster: ['acl', 'leases', 'one-server', 'outages', 'received-snapshot', 'restore-from'],
   'cluster/sim': ['busy-apply', 'forwarded-writes'],
   'features/exporting': ['edits'],

@@ -1,0 +1,265 @@
+/**
+ * The seeded check for caches with a source. The writers only commit, and never call the cache. In
+ * addition to the faults of check.ts, relays hang and crash, and both the cluster and the database
+ * go back in time. Its rules have the same numbers:
+ *
+ * 1. A read that begins `maxLag + maxStaleness` after a commit, or after `caughtUp`, includes it.
+ * 2. Each call settles, and no rejection is unhandled.
+ * 3. After the faults, reads become near hits. Without faults no proof lapses, and only the first
+ *    relay clears the prefix.
+ * 4. The outbox becomes empty.
+ */
+import * as library from '../../../src/client/index.js';
+import type { Invalidation } from '../../../src/client/source/source.js';
+import { now, pass, until } from '../scenario/index.js';
+import { restart } from '../scenario/shards.js';
+import { backupOf } from '../sim/backups.js';
+import { catchAll } from './check.js';
+import { Database, type Found, type Row } from './database.js';
+import { ModelOutbox } from './outbox.js';
+import { keys as busyKeys, intended, prefix, World } from './world.js';
+
+/** Each key changes rarely, so that no later commit hides a lost invalidation. */
+const keys = [...busyKeys, ...'cdefgh'];
+const faultCodes = ['TIMEOUT', 'UNCERTAIN', 'UNREACHABLE', 'UNPROVEN'];
+
+interface Process {
+  readonly name: string;
+  readonly cache: library.NearCache<Row | null>;
+  readonly boundMs: number;
+  /** Ends it. After a crash it sends nothing more. */
+  end(isCrash: boolean): Promise<void>;
+}
+
+export async function checkSource(seed: number): Promise<World['violations']> {
+  const world = new World(seed, library, true);
+  const restore = ['unhandledRejection', 'uncaughtException'].map((event) =>
+    catchAll(event, (error) => error === intended || world.violate(2, `${event}: ${error}`)),
+  );
+  try {
+    await world.start();
+    await Promise.all(world.processes.map(({ cache }) => cache.close()));
+    await world.keyv?.disconnect();
+    await new Run(world).run();
+    await world.end();
+  } finally {
+    for (const back of restore) back();
+  }
+  return world.violations;
+}
+
+class Run {
+  private readonly database = new Database();
+  private readonly outbox = new ModelOutbox();
+  private readonly processes = new Set<Process>();
+  private readonly open = new Set<{ readonly what: string }>();
+  /** What happens to the next relay that reaches this step. */
+  private trap: { readonly step: string; spring(): Promise<unknown> } | null = null;
+  private started = 0;
+
+  constructor(private readonly world: World) {}
+
+  async run(): Promise<void> {
+    const { world } = this;
+    await this.limitKeys(world.pick(0, 0, 12));
+    for (let count = 2 + world.below(2); count > 0; count--) await this.addProcess();
+    let isOver = false;
+    const story = (world.hasFaults ? this.disturb() : pass(3000)).finally(() => {
+      isOver = true;
+    });
+    while (!isOver) {
+      if (world.oneIn(10)) this.commit(world.pick(...keys));
+      else this.read(world.pick(...this.processes), world.pick(...keys));
+      await pass(world.pick(0.3, 2, 10, 30, 100, 200));
+    }
+    await story;
+    await this.checkEnd();
+    await Promise.all(Array.from(this.processes, (process) => process.end(false)));
+  }
+
+  private async limitKeys(count: number): Promise<void> {
+    for (const { leader } of this.world.clusters) {
+      await leader.command('CONFIG', 'SET', 'maxkeys', count);
+    }
+  }
+
+  private async addProcess(): Promise<void> {
+    const { world, outbox } = this;
+    const name = `process ${this.started++}`;
+    const client = await library.connect({ servers: world.pick(...world.clusters).urls });
+    const [maxLag, maxStaleness] = [world.pick(1000, 1000, 2000), world.pick(100, 300, 1000)];
+    const outageMs = world.oneIn(6) ? 3000 : 0;
+    const options = {
+      ...world.drawOptions(),
+      ...(world.oneIn(2) && { ttl: 600_000 }),
+      ...(outageMs > 0 && { whenDisconnected: { staleFor: outageMs } }),
+      maxEntries: world.pick(2, 1000),
+      maxLag,
+      maxStaleness,
+    };
+    const source = outbox.source(async (step) => {
+      await pass(world.pick(0.3, 1, 5));
+      const { trap } = this;
+      if (trap?.step !== step) return;
+      this.trap = null;
+      world.tell(`the relay of ${name} is held ${step}`);
+      await trap.spring();
+    });
+    const cache = library.nearCache(client, { ...options, prefix, source });
+    cache.on('unproven', ({ message }) => {
+      world.tell(`${name}: ${message}`);
+      if (!world.hasFaults) world.violate(3, `${name} has lost its proof: ${message}`);
+    });
+    world.tell(`${name} starts with ${JSON.stringify(options)}`);
+    const process: Process = {
+      name,
+      cache,
+      boundMs: Math.max(maxLag + maxStaleness, outageMs),
+      end: async (isCrash) => {
+        this.processes.delete(process);
+        if (isCrash) client.destroy();
+        await cache.close();
+        if (!isCrash) client.destroy();
+      },
+    };
+    this.processes.add(process);
+  }
+
+  private commit(key: string): void {
+    const { world } = this;
+    const tags = world.tagsOf(key).slice(world.oneIn(8) ? 0 : 1);
+    const invalidation: Invalidation = world.oneIn(8)
+      ? ['clear', world.pick('', key[0]!, key, key)]
+      : world.pick<Invalidation>(['key', key], ...tags.map((tag) => ['tag', tag] as const));
+    world.tell(`${key} is committed with ${invalidation}`);
+    this.database.change(key, !world.oneIn(4))(this.outbox);
+    this.outbox.commit(invalidation);
+    if (world.oneIn(4)) this.read(world.pick(...this.processes), key, true);
+  }
+
+  private read(process: Process, key: string, catchesUp = false): void {
+    const { world, database } = this;
+    const { cache, name, boundMs } = process;
+    const way = world.pick('getOrLoad', 'getOrLoad', 'getManyOrLoad', 'get', 'peek');
+    const after = catchesUp ? ' after caughtUp' : '';
+    const call = { what: `${way}(${key})${after} of ${name} from ${Math.round(now())} ms` };
+    const faultOf = database.expectation(key, cache, catchesUp ? 0 : boundMs, false);
+    const options = { tags: world.tagsOf(key) };
+    const load = async () => {
+      const row = database.read(key);
+      await pass(world.oneIn(20) ? 3500 : world.pick(1, 5, 30, 300));
+      return row;
+    };
+    const loadMany = async () => new Map([[key, await load()]]);
+    const read = async (): Promise<Found> => {
+      if (catchesUp) await cache.caughtUp();
+      if (way === 'getOrLoad') return cache.getOrLoad(key, load, options);
+      if (way !== 'getManyOrLoad') return cache[way](key);
+      return (await cache.getManyOrLoad([key], loadMany, options)).get(key);
+    };
+    const check = (found: Found) => {
+      const fault = found === undefined && !way.endsWith('Load') ? null : faultOf(found);
+      if (fault !== null) world.violate(1, `${call.what} ${fault}`);
+    };
+    const checkError = ({ code, stack }: Error & { readonly code: string }) => {
+      const isAllowed = code === 'LOAD_TIMEOUT' || (world.hasFaults && faultCodes.includes(code));
+      if (!isAllowed && this.processes.has(process)) world.violate(2, `${call.what}: ${stack}`);
+    };
+    world.tell(call.what);
+    this.open.add(call);
+    void read()
+      .then(check, checkError)
+      .then(() => this.open.delete(call));
+  }
+
+  private async disturb(): Promise<void> {
+    const { world } = this;
+    const faults = [
+      () => world.disturb(),
+      () => this.stopDatabase(),
+      () => this.atAnyStep(() => this.commitDuring(world.pick(500, 3500))),
+      () => this.atAnyStep(() => Promise.reject(intended)),
+      () => this.atAnyStep(() => this.replaceRelay()),
+      () => this.restoreCluster(),
+      () => this.restoreCluster(),
+    ];
+    for (let count = 0; count < 3; count++) {
+      await pass(world.pick(200, 1500));
+      await world.pick(...faults)();
+    }
+  }
+
+  /** Runs a fault while the relay is held at one of its steps. An error goes to the relay. */
+  private atAnyStep(fault: () => Promise<unknown>): Promise<unknown> {
+    const { world } = this;
+    const step = `${world.pick('before', 'after')} ${world.pick('read', 'poll', 'settle')}`;
+    return new Promise<void>((resolve) => {
+      this.trap = { step, spring: () => fault().finally(resolve) };
+    });
+  }
+
+  private commitDuring(ms: number): Promise<unknown> {
+    for (const key of keys) if (this.world.oneIn(3)) this.commit(key);
+    return pass(ms);
+  }
+
+  private async replaceRelay(): Promise<void> {
+    const relay = [...this.processes].find(({ cache }) => cache.stats.source!.relaying);
+    await relay?.end(!this.world.oneIn(3));
+    await this.addProcess();
+  }
+
+  private async stopDatabase(): Promise<void> {
+    const { world, outbox } = this;
+    world.tell('the relays lose the database');
+    outbox.isDown = true;
+    await this.commitDuring(world.pick(50, 3500));
+    outbox.isDown = false;
+    if (world.oneIn(2)) return;
+    world.tell('the database is restored');
+    for (const key of keys) this.database.change(key, true)(outbox);
+    outbox.stored = null;
+  }
+
+  private async restoreCluster(): Promise<void> {
+    const { world } = this;
+    const cluster = world.pick(...world.clusters);
+    if (cluster.nodes.length > 1) return world.disturb();
+    let backup = null as ReturnType<typeof backupOf> | null;
+    await this.atAnyStep(() => {
+      backup = backupOf(cluster.leader.sim);
+      return this.commitDuring(0);
+    });
+    if (world.oneIn(2)) await pass(2500);
+    await this.atAnyStep(async () => {
+      await restart(cluster, backup);
+      if (world.clusters.length > 1) await cluster.leader.command('TGCACHE', 'SHARD', 'REPAIR');
+    });
+  }
+
+  private async checkEnd(): Promise<void> {
+    const { world, outbox, processes } = this;
+    const within = async (ms: number, holds: () => boolean) => {
+      const endMs = now() + ms;
+      await until(() => holds() || now() > endMs);
+      return holds();
+    };
+    await within(50_000, () => this.open.size === 0);
+    for (const { what } of this.open) world.violate(2, `${what} never settles`);
+    await this.limitKeys(0);
+    const calmAtMs = now();
+    const isProven = ({ cache }: Process) => cache.stats.source!.lagMs < now() - calmAtMs;
+    await within(20_000, () => [...processes].every(isProven));
+    if (!(await within(3000, () => outbox.rows.length === 0))) world.violate(4, 'rows remain');
+    if (!world.hasFaults && outbox.claims > 1) world.violate(3, 'the prefix was claimed again');
+    for (const process of processes) {
+      const { cache, name } = process;
+      await cache.getOrLoad(name, () => ({ version: 0 }), { ttl: 60_000 });
+      await cache.get(name);
+      await pass(50);
+      if (cache.peek(name) === undefined) world.violate(3, `${name} has no near hit`);
+    }
+    for (const process of processes) for (const key of keys) this.read(process, key, true);
+    await until(() => this.open.size === 0);
+  }
+}
