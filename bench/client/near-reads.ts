@@ -71,10 +71,10 @@ export async function benchNear(rounds: number, keyCount: number): Promise<void>
   }
 }
 
-const medianOf = (numbers: readonly number[]) =>
+export const medianOf = (numbers: readonly number[]) =>
   [...numbers].sort((one, other) => one - other)[Math.floor(numbers.length / 2)]!;
 
-async function readsPerSecond(
+export async function readsPerSecond(
   { name, read }: Way,
   keys: readonly string[],
   prng: Prng,

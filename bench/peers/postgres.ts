@@ -83,7 +83,8 @@ export class PostgresServer {
   /** Runs a program of PostgreSQL in the directory of the server, and returns its output. */
   async run(name: string, ...args: string[]): Promise<string> {
     const words = [...starterArgs, postgresProgram(name), ...args];
-    return (await promisify(execFile)(starter, words, { cwd: this.runner.dir })).stdout;
+    const options = { cwd: this.runner.dir, env: { ...process.env, PGDATABASE: 'postgres' } };
+    return (await promisify(execFile)(starter, words, options)).stdout;
   }
 
   async start(): Promise<void> {
