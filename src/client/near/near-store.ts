@@ -199,6 +199,7 @@ export class NearStore<T> implements FeedsUser {
         writes: new Writes(this.keyspace, this.tags, parts.codec),
         nodes,
         onChange: listener.onProof,
+        onError: this.onError,
       });
       this.reads = new ProvenReads(this.reads, this.agreement);
     }

@@ -31,6 +31,7 @@ export interface AgreementParts extends Pick<RelayParts, 'keyspace' | 'writes' |
   readonly maxLagMs: number;
   /** Called with null when there is a proof again, and with an error for each new cause. */
   readonly onChange: (error: Error | null) => void;
+  readonly onError: (error: Error) => void;
 }
 
 const renewMsMax = 1000;
@@ -40,6 +41,8 @@ const tickMsMax = 250;
 const graceMs = 1000;
 /** After an error, other processes get this number of ticks to take over. */
 const ticksAfterError = 3;
+const causesMax = 100;
+const errorEveryMs = 60_000;
 
 export class Agreement {
   private readonly proofs: Proofs;
@@ -61,7 +64,9 @@ export class Agreement {
   private startedAtMs = elapsedMs();
   /** The last error of any relay since the last proof. */
   private failure: Error | null = null;
-  private reportedCause: string | null | undefined;
+  /** The reported causes of the present lapse, or only null while there is a proof. */
+  private readonly reported = new Set<string | null>();
+  private errorReportedAtMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
 
   constructor(private readonly parts: AgreementParts) {
@@ -213,7 +218,9 @@ export class Agreement {
       await this.relay.run();
     } catch (error) {
       this.fail(error as Error);
-      if (!this.isClosed) records.leave((error as Error).message).catch(this.fail);
+      if (this.isClosed) return;
+      records.leave((error as Error).message).catch(this.fail);
+      this.reportError(error as Error);
     } finally {
       this.relay = null;
       outbox.disconnect();
@@ -226,13 +233,22 @@ export class Agreement {
     this.proofs.wake();
   };
 
+  /** Some errors never end the proof, such as one that only keeps rows from being deleted. */
+  private reportError(error: Error): void {
+    if (this.hasLapsed || elapsedMs() - this.errorReportedAtMs < errorEveryMs) return;
+    this.errorReportedAtMs = elapsedMs();
+    this.parts.onError(error);
+  }
+
   private report(): void {
+    const { reported } = this;
     const { cause } = this.stats;
-    const isStarting =
-      this.reportedCause === undefined && elapsedMs() - this.startedAtMs < this.parts.maxLagMs;
+    const isStarting = reported.size === 0 && elapsedMs() - this.startedAtMs < this.parts.maxLagMs;
     if (cause !== null && this.failure === null && isStarting) return;
-    if (cause === this.reportedCause || this.isClosed) return;
-    this.reportedCause = cause;
+
+    if (reported.has(cause) || this.isClosed) return;
+    if (cause === null || reported.has(null) || reported.size >= causesMax) reported.clear();
+    reported.add(cause);
     this.parts.onChange(cause === null ? null : this.newError());
   }
 }

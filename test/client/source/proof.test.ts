@@ -33,7 +33,7 @@ it('all kinds of reads miss from maxLag on, and hit again with the next proof', 
   const events: string[] = [];
   cache.on('proven', () => events.push('proven'));
   cache.on('unproven', ({ message }) => events.push(message));
-  cache.on('error', (error) => events.push((error as { code?: string }).code!));
+  cache.on('error', (error) => 'code' in error && events.push(String(error.code)));
   const old = { ttl: 100, staleFor: '1h' } as const;
   await Promise.all([fleet.read(cache, 'near'), fleet.read(relay, 'far')]);
   await cache.getOrLoad('missing', () => undefined);

@@ -38,6 +38,28 @@ it('applies keys, tags, clears and the ends of cached misses, and deletes their 
   expect(fleet.outbox).toMatchObject({ rows: [], claims: 1 });
 });
 
+it('reports an error that does not end the proof, once', async () => {
+  const fleet = new Fleet(await startNode());
+  const cache = await fleet.add();
+  await pass(100);
+  const errors: string[] = [];
+  cache.on('error', ({ message }) => errors.push(message));
+  fleet.onStep = (step) => step === 'before settle' && Promise.reject(new Error('disk full'));
+  await pass(7000);
+  expect([errors, fleet.outbox.claims]).toEqual([['disk full'], 1]);
+});
+
+itLong('keeps its lease during a clear that takes longer', async () => {
+  const fleet = new Fleet(await startNode());
+  const [relay, other] = [await fleet.add(), await fleet.add()];
+  fleet.outbox.stored = null;
+  fleet.onStep = (step) => step === 'after claim' && pass(8000);
+  await pass(7000);
+  expect(other.stats.source!.cause).toBe('the relay has not finished applying the outbox');
+  await proven(other);
+  expect([relay.stats.source!.relaying, fleet.outbox.claims]).toEqual([true, 2]);
+});
+
 it('clears the values that are older than the outbox', async () => {
   const node = await startNode();
   await node.command('MSET', 'p:k', 7, 'other', 7);
