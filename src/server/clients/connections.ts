@@ -37,6 +37,7 @@ interface ClientState {
 export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
   readonly clients: Map<number, Client>;
   readonly live: LiveSettings;
+  readonly senders: ClientParts['senders'] & { readonly base: number };
   readonly group: ClientParts['group'] & Pick<Group, 'status' | 'onChange'>;
   readonly acl: ClientParts['acl'] & {
     readonly defaultIsOpen: boolean;
@@ -47,16 +48,23 @@ export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
   readonly states: readonly ClientState[];
 }
 
+/**
+ * Client ids begin at a random number below this one, so that the id of a connection to another
+ * node names no client here. They still fit into the 32 bits that some libraries have for them.
+ */
+const idBaseEnd = 2 ** 30;
+
 export const fullText = 'ERR max number of clients reached';
 
 export class Connections {
   private listeners: readonly ClientListener[] = [];
   private readonly clientParts: ClientParts;
-  private nextId = 1;
+  private nextId: number;
   private isStopping = false;
   private wasWrong = false;
 
   constructor(private readonly parts: ConnectionsParts) {
+    this.nextId = 1 + (parts.senders.base % idBaseEnd);
     this.clientParts = { ...parts, onClose: (client) => this.closed(client) };
     parts.group.onChange(() => this.closeMisled());
   }

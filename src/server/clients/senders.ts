@@ -35,13 +35,16 @@ export class Senders {
   private readonly known = new Map<number, Sender>();
   /** Clients of other nodes, by node and number. */
   private readonly others = new Map<string, Sender>();
+  /** A random number, from which this process counts its senders and its clients. */
+  readonly base: number;
   private last: number;
 
   constructor(
     private readonly nodeId: string,
     chance: Pick<Chance, 'below'>,
   ) {
-    this.last = chance.below(numberEnd);
+    this.base = chance.below(numberEnd);
+    this.last = this.base;
   }
 
   /** Returns the number of a new sender, from 1 on. */

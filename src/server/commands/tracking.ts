@@ -94,7 +94,10 @@ function parse(parts: TrackingCommandParts, args: Args): Request | string {
       if (!/^\d{1,15}$/.test(text)) return 'ERR Invalid client ID';
       request.redirect = Number(text);
       if (!parts.clients.has(request.redirect)) {
-        return 'ERR The client ID you want redirect to does not exist';
+        return (
+          'ERR The client ID you want redirect to does not exist at this node: ' +
+          'open both connections to the same node, or use RESP3 without REDIRECT'
+        );
       }
     } else if (args.is(at, 'PREFIX') && more) request.prefixes.push(args.text(++at));
     else if (args.is(at, 'BCAST')) request.broadcast = true;

@@ -240,7 +240,9 @@ describe('others', () => {
     ]);
     expect(await redis.wait(2, 100)).toBe(2);
     expect(await redis.time()).toHaveLength(2);
-    expect(await redis.client('LIST')).toMatch(/^id=1 addr=127\.0\.0\.1:\d+ .* cmd=client\|list /);
+    expect(await redis.client('LIST')).toMatch(
+      /^id=\d+ addr=127\.0\.0\.1:\d+ .* cmd=client\|list /,
+    );
   });
 
   it('SHUTDOWN closes and tells', async () => {

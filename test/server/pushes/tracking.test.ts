@@ -342,8 +342,7 @@ describe('CLIENT TRACKING', () => {
 
   it('REDIRECT gives messages to a RESP2 listener; a lost one is told', async () => {
     const [listener, reader, writer] = [await open(2), await open(), await open()];
-    listener.send(encode('CLIENT', 'ID'));
-    const id = (await listener.take(4)).slice(1, 2);
+    const id = String(await listener.call('CLIENT', 'ID'));
     await talk(
       listener,
       ['SUBSCRIBE', '__redis__:invalidate'],
@@ -411,7 +410,9 @@ describe('CLIENT TRACKING', () => {
     await refused(tracking('PREFIX', 'a'), 'PREFIX option requires BCAST mode to be enabled');
     await refused(tracking('OPTIN', 'OPTOUT'), "You can't specify both OPTIN mode and OPTOUT mode");
     await refused(tracking('BCAST', 'OPTIN'), 'OPTIN and OPTOUT are not compatible with BCAST');
-    const nobody = 'The client ID you want redirect to does not exist';
+    const nobody =
+      'The client ID you want redirect to does not exist at this node: ' +
+      'open both connections to the same node, or use RESP3 without REDIRECT';
     await refused(tracking('REDIRECT', '99'), nobody);
     await refused(tracking('NONSENSE'), 'syntax error');
     await refused(
