@@ -300,7 +300,7 @@ function createMetrics(options: ServerOptions, { live, clients, extensions }: Ba
     usage: new UsageMeter({ group, clock, live, stats, slowLog, latency }),
     answerTimes: new ResponseTimes(clock),
     machineUsage,
-    diagnosis: new Diagnosis({ ...options, stats, machineUsage, extensions }),
+    diagnosis: new Diagnosis({ ...options, clients, stats, machineUsage, extensions }),
   };
 }
 

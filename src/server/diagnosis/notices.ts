@@ -3,9 +3,11 @@ import type { GroupReport, SharedSettings } from '../../group/group.js';
 import type { Notice } from '../../group/node-reports.js';
 import { commandLimits, effectiveValue, isFormed, sharedValue } from '../../group/shared-values.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
+import type { Client } from '../clients/client.js';
 
 export interface NoticeParts {
   readonly nodeId: string;
+  readonly clients: ReadonlyMap<number, Client>;
   readonly report: GroupReport;
   readonly settings: SettingsAccess;
   readonly sharedSettings: SharedSettings;
@@ -55,9 +57,39 @@ function* leftoverRestore({ nodeId, settings }: NoticeParts): Iterable<Notice> {
   };
 }
 
+/** Maximum number of clients that a notice names, and of the characters of each name. */
+const namedClientsMax = 3;
+const nameCharsMax = 60;
+
+/** After it has followed a MOVING, node-redis no longer reconnects when its node crashes. */
+function* movableNodeRedis({ nodeId, settings, clients }: NoticeParts): Iterable<Notice> {
+  if (settings.redisValue('maint-notifications') !== 'yes') return;
+  const names = new Set<string>();
+  for (const { session, address } of clients.values()) {
+    if (session.maintenance === null || !session.libraryName.startsWith('node-redis')) continue;
+    names.add(session.name.slice(0, nameCharsMax) || address.replace(/:\d+$/, ''));
+    if (names.size === namedClientsMax) break;
+  }
+  if (names.size === 0) return;
+  yield {
+    check: 'movable-node-redis',
+    nodes: [nodeId],
+    cause:
+      `Clients with node-redis, such as ${[...names].sort().join(', ')}, have asked for ` +
+      'maintenance notifications. Once moved, they may not reconnect after a crash.',
+    remedy:
+      "Give them maintNotifications: 'disabled', or set maint-notifications to no at all nodes.",
+  };
+}
+
 /** Returns none before the node knows the present settings of its cluster. */
 export function findNotices(parts: NoticeParts): Notice[] {
   const { sharedSettings } = parts;
   if (sharedSettings.settingsKnown !== 'current' || !isFormed(sharedSettings)) return [];
-  return [...ignoredSettings(parts), ...missingLimits(parts), ...leftoverRestore(parts)];
+  return [
+    ...ignoredSettings(parts),
+    ...missingLimits(parts),
+    ...leftoverRestore(parts),
+    ...movableNodeRedis(parts),
+  ];
 }

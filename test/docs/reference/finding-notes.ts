@@ -49,5 +49,7 @@ export const notices = {
     'A member still has `restore-from`. If all disks are lost, that old backup is restored again.',
   'missing-link':
     'A [former home](../scale/regions.md#move-the-home) has old keys and no link back.',
+  'movable-node-redis':
+    'A client may [not reconnect](../develop/redis-clients.md#when-the-leader-changes) later.',
   'unnamed-shard': 'A node of a shard has no [`shard-name`](../scale/shards.md#grow-and-shrink).',
 };
