@@ -182,6 +182,8 @@ const table = {
   adaptiveProbation: 11,
   /** `allkeys-lru` and `volatile-lru` are policies of their own, and no names of TLRU. */
   lruPolicies: 11,
+  /** RENAME and COPY count a collection and a longer name against `maxmemory`. */
+  chargedRenames: 11,
 };
 
 /** The level of the cluster from which each feature or behaviour is on. */

@@ -1,5 +1,6 @@
 /** Commands for keys of any type: DEL, EXISTS, TYPE, RENAME, COPY, FLUSHALL ... */
 
+import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { copiedBytesPerStep } from '../bytes/budget.js';
@@ -8,6 +9,7 @@ import { ABSENT, type KeyspaceView } from '../keyspace/keyspace-view.js';
 import { Kept } from '../keyspace/records/record-table.js';
 import { isTree } from '../keyspace/trees/collection.js';
 import { machineLimits } from '../limits.js';
+import { fullText } from '../specs/apply-write.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext, WriteSpec } from '../specs/command-spec.js';
 import { copyValue, lookUp, removeOrInvalidate } from '../specs/key-access.js';
 import {
@@ -54,6 +56,19 @@ function countFound(find: (context: ReadContext, args: Args, index: number) => n
   };
 }
 
+/** As in Redis, a key can be renamed at `maxmemory`, unless its name grows by more than this. */
+const freeNameGrowthMax = 1024;
+
+function hasSpaceForName(context: ApplyContext, args: Args, slot: number): boolean {
+  const growth = args.length(2) - args.length(1);
+  const { keyspace, level, isAdmitted } = context;
+  if (growth <= freeNameGrowthMax || level < Level.chargedRenames || isAdmitted) return true;
+  const { maxmemory, usedBytes, keptBytes } = keyspace;
+  if (maxmemory === 0 || usedBytes + growth <= maxmemory) return true;
+  const staying = keptBytes + (keyspace.kept(slot) === Kept.no ? keyspace.charge(slot) : 0);
+  return keyspace.canEvict() && staying + growth <= maxmemory;
+}
+
 function rename(onlyIfAbsent: boolean): WriteSpec['apply'] {
   return (context, args, reply) => {
     const { keyspace } = context;
@@ -61,6 +76,7 @@ function rename(onlyIfAbsent: boolean): WriteSpec['apply'] {
     if (slot === ABSENT) return reply.error(noSuchKey);
     const same = sameArgument(args, 1, 2);
     if (onlyIfAbsent && (same || context.peek(args, 2) !== ABSENT)) return reply.integer(0);
+    if (!hasSpaceForName(context, args, slot)) return reply.error(fullText(keyspace));
     if (!same) {
       const entry = entryOf(keyspace, slot);
       // Its elements are still jobs, also while a worker has them under another name.

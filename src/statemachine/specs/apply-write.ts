@@ -52,8 +52,17 @@ function resultCharge(context: ReadContext, spec: WriteSpec, args: Args): number
   if (resultBytes === undefined && movesValue === undefined) return null;
   const key = movesValue ? 2 : keys.first;
   const bytes = resultBytes?.(context, args) ?? heldBytes(context, args, 1);
-  const inTree = treeBytes?.(context, args) ?? 0;
+  const inTree = treeBytes?.(context, args) ?? (movesValue ? movedTreeBytes(context, args) : 0);
   return chargeFor(args.length(key), bytes + inTree);
+}
+
+/** Returns what the members of the first key count, if the second one has a longer name. */
+function movedTreeBytes(context: ReadContext, args: Args): number {
+  if (context.level < Level.chargedRenames || args.length(2) <= args.length(1)) return 0;
+  const slot = context.peek(args, 1);
+  if (slot === ABSENT) return 0;
+  const { keyspace } = context;
+  return keyspace.charge(slot) - chargeFor(args.length(1), keyspace.valueLength(slot));
 }
 
 /**

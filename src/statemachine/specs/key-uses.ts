@@ -1,7 +1,7 @@
 /**
- * Rule 2 of ../keyspace/eviction/README.md for writes: as in Redis, a write is a use of each of its
- * keys, also if it changes nothing. The keyspace counts the keys that change, and this file the
- * others, so no command has to.
+ * Rule 2 of ../keyspace/eviction/README.md for writes: as in Redis, a write is a use of each of
+ * its keys, also if it changes nothing. The keyspace counts the keys that change, and this file
+ * the others, so no command has to.
  */
 import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';

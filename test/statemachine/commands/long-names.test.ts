@@ -91,3 +91,19 @@ it.each(
   } while (cursor !== '0');
   expect(found.sort()).toEqual(names.sort());
 });
+
+it.each([
+  [10, /^\+OK/],
+  [11, /^-OOM/],
+])('at level %i, RENAME to a name for which there is no space gives %s', (level, expected) => {
+  const holding = (policy: string, ...lists: string[]) => {
+    const settings = { level: String(level), maxmemory: '100000', 'maxmemory-policy': policy };
+    const machine = new CommandMachine(Object.entries(settings));
+    for (const key of lists) machine.run('rpush', key, 'x'.repeat(60_000));
+    return (length: number) => machine.run('rename', 'a', 'n'.repeat(length));
+  };
+  expect(holding('allkeys-tlru', 'a')(50_000)).toMatch(expected);
+  expect(holding('allkeys-tlru', 'a')(30_000)).toBe('+OK\r\n');
+  expect(holding('noeviction', 'a', 'b')(1026)).toMatch(expected);
+  expect(holding('noeviction', 'a', 'b')(1025)).toBe('+OK\r\n');
+});

@@ -1,7 +1,7 @@
 /**
- * Rule 8 of TLRU (../eviction/README.md): the share of the capacity that probation may hold. It grows
- * when reads miss evicted keys that no client stores again, such as sessions and results, and
- * shrinks slowly otherwise. It uses integers only.
+ * Rule 8 of TLRU (../eviction/README.md): the share of the capacity that probation may hold. It
+ * grows when reads miss evicted keys that no client stores again, such as sessions and results,
+ * and shrinks slowly otherwise. It uses integers only.
  */
 import { type Header, Int, Num } from '../memory/header.js';
 
