@@ -42,13 +42,13 @@ function useCount() {
     asked.current.abort();
     setState(nothing);
   };
-  const run = async (chosen: Chosen) => {
+  const run = async (chosen: Chosen, action: Action | null) => {
     forget();
     asked.current = new AbortController();
     const { signal } = asked.current;
     setState({ ...nothing, isCounting: true });
     try {
-      setState({ ...nothing, counted: await countKeys(chosen, signal) });
+      setState({ ...nothing, counted: await countKeys(chosen, action === 'delete', signal) });
     } catch (error) {
       if (signal.aborted) return;
       const trouble =
@@ -141,11 +141,11 @@ export function ManyKeys() {
   useEffect(() => {
     setChosen(inAddress);
     if (inAddress.match === '') forget();
-    else void run(inAddress);
+    else void run(inAddress, action);
   }, [address]);
   const count = () => {
     const link = linkTo('many', { ...chosen });
-    if (link === linkTo('many', { ...inAddress })) void run(chosen);
+    if (link === linkTo('many', { ...inAddress })) void run(chosen, action);
     else goTo(link, { replace: true });
   };
   return (
@@ -155,7 +155,11 @@ export function ManyKeys() {
         <Form
           {...state}
           action={action}
-          onAction={setAction}
+          onAction={(next) => {
+            setAction(next);
+            const hasCount = state.counted !== null || state.isCounting;
+            if (next === 'delete' && hasCount) void run(chosen, next);
+          }}
           chosen={chosen}
           onChoose={(next) => {
             setChosen(next);

@@ -86,6 +86,26 @@ it('a count returns what the user needs to know before the job', async () => {
   expect(await count('match=none')).toMatchObject({ keys: 0, samples: [] });
 });
 
+it('a count with a fence stops loads under the literal prefix, or says why not', async () => {
+  const [position] = (await node.command('TGCACHE', 'GET', 'k')) as string[];
+  const fill = (key: string) => node.command('SET', key, 'v', 'IFUNCHANGED', position!);
+  expect(await count('match=s*')).not.toHaveProperty('whyNotFenced');
+  expect((await count('match=*s&fence')).whyNotFenced).toContain('no literal prefix');
+  await run('ACL', 'SETUSER', 'unfenced', 'on', '>pw', '~*', '+@all', '-tgcache|fence');
+  const headers = logIn('unfenced');
+  const { body } = await node.http('GET', '/v1/key-count?match=s*&fence', { headers });
+  expect(JSON.parse(String(body)).whyNotFenced).toMatch(/^NOPERM/);
+  expect(await fill('s*:1')).toBe('OK');
+  expect((await count('match=s%5C*:%5B12%5D*&fence')).whyNotFenced).toBeNull();
+  expect([await fill('s*:2'), await fill('s:2')]).toEqual([null, 'OK']);
+});
+
+it('a count with a fence raises no level', async () => {
+  const { leader } = await startCluster({ nodes: 1, level: 9 });
+  const { body } = await leader.http('GET', '/v1/key-count?match=s*&fence');
+  expect(JSON.parse(String(body)).whyNotFenced).toBe('that needs level 10');
+});
+
 describe('a job', () => {
   it('deletes the counted keys, and none that were set later', async () => {
     await setMany('s:', 500);

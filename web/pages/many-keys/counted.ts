@@ -1,6 +1,7 @@
 /** Counts the keys for a bulk action. */
 import type { KeyCount } from '../../../src/features/inspection/shapes/jobs.js';
 import type { NearCaches } from '../../../src/features/inspection/shapes/near-caches.js';
+import { ResponseError } from '../../data/api.js';
 import { keyText } from '../../data/bytes.js';
 import { type MissingShard, readAll, sumOf } from '../../data/shards.js';
 
@@ -29,8 +30,28 @@ export function queryOf({ db, match, type }: Chosen): string {
 /** Counting takes longer than other reads, as it searches all keys. */
 const countMsMax = 60_000;
 
-export async function countKeys(chosen: Chosen, signal: AbortSignal): Promise<Counted> {
-  const path = `v1/key-count?${queryOf(chosen)}`;
+/** Before a deletion it stops running loads, which would store their keys afterwards. */
+export async function countKeys(
+  chosen: Chosen,
+  isForDeletion: boolean,
+  signal: AbortSignal,
+): Promise<Counted> {
+  if (!isForDeletion) return countAll(chosen, '', signal);
+  const fenced = await countAll(chosen, '&fence=true', signal).catch((error: unknown) => {
+    if (error instanceof ResponseError && error.status === 400) return null;
+    throw error;
+  });
+  if (fenced?.missing.length === 0) {
+    const [whyNotFenced = null] = fenced.parts.flatMap((part) => part.whyNotFenced ?? []);
+    return { ...fenced, whyNotFenced };
+  }
+  // Nodes before 0.10.0 refuse the parameter.
+  const whyNotFenced = 'a node has an older release or does not respond';
+  return { ...(await countAll(chosen, '', signal)), whyNotFenced };
+}
+
+async function countAll(chosen: Chosen, more: string, signal: AbortSignal): Promise<Counted> {
+  const path = `v1/key-count?${queryOf(chosen)}${more}`;
   const { answers, missing } = await readAll<KeyCount>(path, { msMax: countMsMax, signal });
   const parts = answers.map(({ shard, value }) => ({ ...value, shard }));
   const sum = (field: 'keys' | 'bytes' | 'soonGone' | 'notExportable' | 'usedMost') =>

@@ -229,6 +229,12 @@ function Offer({ action, counted, onBegun }: FormProps & { readonly counted: Cou
           permission for DUMP.
         </p>
       )}
+      {action === 'delete' && counted.whyNotFenced !== null && (
+        <p class="hint">
+          Keys that applications are loading now may still be stored:{' '}
+          {counted.whyNotFenced ?? 'count again to stop those loads'}.
+        </p>
+      )}
       {action !== 'export' && action !== 'import' && (
         <Confirm key={at} counted={counted} action={action} onBegun={onBegun} />
       )}

@@ -3,6 +3,7 @@
  * changes them, even if the client disconnects.
  */
 
+import { Level } from '../../../levels.js';
 import { commandOf, commandOfAll } from '../../../resp/words.js';
 import { collect } from '../../http/all-nodes.js';
 import { Caller } from '../../http/caller.js';
@@ -27,9 +28,26 @@ interface Parts {
   readonly jobs: RunningJobs;
 }
 
+/** Returns the bytes with which each key that matches the pattern begins. */
+function literalPrefix(pattern: Buffer): Buffer {
+  const [literal] = /^(?:[^*?[\\]|\\.)*/s.exec(pattern.toString('latin1'))!;
+  return Buffer.from(literal.replace(/\\(.)/gs, '$1'), 'latin1');
+}
+
+/** Stops the running loads of keys that match. Returns null, or why that is not certain. */
+async function fence({ caller, query, server }: Exchange): Promise<string | null> {
+  const prefix = literalPrefix(query.bytes('match') ?? Buffer.alloc(0));
+  if (prefix.length === 0) return 'the pattern has no literal prefix';
+  // The command would raise the level, after which there is no rollback.
+  if (server.group.level < Level.guardedFills) return `that needs level ${Level.guardedFills}`;
+  const reply = await caller.ask(commandOf('TGCACHE', 'FENCE', prefix));
+  return reply instanceof Error ? reply.message : null;
+}
+
 async function countKeys(exchange: Exchange<Parts>): Promise<void> {
   const { response, server } = exchange;
   await select(exchange);
+  const fenced = exchange.query.flag('fence') ? { whyNotFenced: await fence(exchange) } : {};
   const figures = new KeyStats(server.chance);
   const isLeftOut = undumpable(exchange);
   let [until, notExportable]: [string | null, number] = [null, 0];
@@ -48,6 +66,7 @@ async function countKeys(exchange: Exchange<Parts>): Promise<void> {
     soonGone,
     usedMost,
     notExportable,
+    ...fenced,
     until: (until ?? momentNow(server.group.keyspace())) + ownLabel(exchange),
     samples: samples.map(encodePart),
   };
@@ -228,6 +247,11 @@ export const jobRoutes: readonly Route<Parts>[] = [
     parameters: [
       { name: 'match', type: 'string', about: 'Only keys that match this pattern, as in KEYS.' },
       { name: 'type', type: 'string', about: 'Only values of this type.' },
+      {
+        name: 'fence',
+        type: 'boolean',
+        about: 'First stops guarded fills under the literal prefix of `match`, for a deletion.',
+      },
       databaseParameter,
     ],
     answers: { 200: 'The count.', ...conditionFailed },

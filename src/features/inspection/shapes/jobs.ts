@@ -11,6 +11,8 @@ export interface KeyCount {
   readonly usedMost: number | null;
   /** The number of keys that need DUMP to be exported, for which the user has no permission. */
   readonly notExportable: number;
+  /** Only with `fence`: null if running loads can no longer store such keys, or why they may. */
+  readonly whyNotFenced?: string | null;
   /** Some of the keys. */
   readonly samples: readonly string[];
   /** Identifies this moment. A job with this value leaves keys alone that are set later. */
