@@ -7,6 +7,7 @@
  *   node cmd/prepare.mjs                  install and build everything
  *   node cmd/prepare.mjs start [FLAGS]    install, build the program, and run `cluster start`
  *   node cmd/prepare.mjs package          the script `prepare`: build the program for `npm pack`
+ *   node cmd/prepare.mjs client           install, and build only the client library
  *
  * npm also runs `prepare` after `npm ci` and `npm install` in a clone, and when a git URL is
  * installed. package.json calls this file only if it exists, because a Dockerfile may run `npm ci`
@@ -103,9 +104,14 @@ if (isFollowing && !existsSync(compiler)) {
   process.exit(0);
 }
 /** The projects to build: all of them, those in a package, or those that start a cluster. */
-const projects = { package: ['cmd', 'src/client', 'src/testing'], start: ['cmd'] }[mode];
+const projects = {
+  package: ['cmd', 'src/client', 'src/testing'],
+  start: ['cmd'],
+  client: ['src/client'],
+}[mode];
 run(process.execPath, compiler, '-b', ...(projects ?? ['.', ...features]));
-if (mode === 'package') deleteStaleOutput(root);
+if (mode === 'package' || mode === 'client') deleteStaleOutput(root);
+if (mode === 'client') process.exit(0);
 await buildBundle();
 buildConsole();
 if (mode === 'start') {

@@ -9,6 +9,7 @@ import path from 'node:path';
 export function deleteStaleOutput(root) {
   for (const folder of ['cmd', 'src']) {
     const output = path.join(root, 'dist', folder);
+    if (!existsSync(output)) continue;
     for (const name of readdirSync(output, { recursive: true })) {
       const [, base] = /^(.*)\.(?:js|d\.ts)$/.exec(name) ?? [];
       if (base === undefined || existsSync(path.join(root, folder, `${base}.ts`))) continue;

@@ -253,6 +253,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'node:crypto',
     'node:events',
     'node:timers/promises',
+    'node:util',
     'node:zlib',
   ],
   'src/node/': [

@@ -2,6 +2,7 @@
  * Codecs: how values are converted to bytes and back. When a codec reads bytes that another codec
  * wrote, `decode` may throw, but it never returns a value that was not stored.
  */
+import { types } from 'node:util';
 import { type CompressionOptions, compressorOf } from './compression.js';
 import { richFromText, richToText } from './rich-json.js';
 
@@ -62,7 +63,7 @@ const text: Codec<string> = {
 
 const bytes: Codec<Uint8Array> = {
   encode: (value) => {
-    if (!(value instanceof Uint8Array)) throw new TypeError(`not bytes: ${typeof value}`);
+    if (!types.isUint8Array(value)) throw new TypeError(`not bytes: ${typeof value}`);
     return value;
   },
   decode: (value) => value,

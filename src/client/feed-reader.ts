@@ -24,6 +24,7 @@ import type { KnownNodes } from './driver/known-nodes.js';
 import { TgcacheError } from './errors.js';
 import { type FeedEntry, parseFeedEntries } from './feed-entries.js';
 import { isOfOtherLog } from './log-position.js';
+import { noRequest } from './no-request.js';
 import { bounded, pause, timedOut } from './waiting.js';
 
 export interface FeedUser {
@@ -149,7 +150,7 @@ export class FeedReader {
   /** Starts reading. Call it only once. */
   start(): void {
     this.options.identity.listeners.add(this);
-    void this.run();
+    void noRequest.runInAsyncScope(() => this.run());
   }
 
   /** Tries to advance `provenAtMs` at once. It may use a request that was sent before. */

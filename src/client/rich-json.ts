@@ -3,6 +3,7 @@
  * NaN, the infinities and -0. Such a value is written as `{"$": [kind, content]}`. An object of the
  * application with a member `$` is written in the same form, so the two cannot be confused.
  */
+import { types } from 'node:util';
 
 const mark = '$';
 
@@ -56,10 +57,11 @@ function foldObject(value: object, parents: readonly object[]): unknown {
   const inside = [...parents, value];
   const foldEach = (items: Iterable<unknown>) => Array.from(items, (item) => fold(item, inside));
   if (Array.isArray(value)) return foldEach(value);
-  if (value instanceof Date) return marked('date', foldNumber(value.getTime()));
-  if (value instanceof Map) return marked('map', foldEach([...value].flat(1)));
-  if (value instanceof Set) return marked('set', foldEach(value));
-  if (value instanceof Uint8Array) return marked('bytes', Buffer.from(value).toString('base64'));
+  // `instanceof` would miss the objects of another realm, as under Jest.
+  if (types.isDate(value)) return marked('date', foldNumber(value.getTime()));
+  if (types.isMap(value)) return marked('map', foldEach([...value].flat(1)));
+  if (types.isSet(value)) return marked('set', foldEach(value));
+  if (types.isUint8Array(value)) return marked('bytes', Buffer.from(value).toString('base64'));
   const prototype = Object.getPrototypeOf(value);
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
     throw new TypeError(`cannot store an instance of ${prototype.constructor?.name ?? 'a class'}`);

@@ -1,4 +1,5 @@
 /** Values to bytes and back, and lengths of time in words. */
+import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
@@ -108,4 +109,13 @@ it('durations are milliseconds or text', () => {
       'ttl must be a number of milliseconds or a text',
     );
   }
+});
+
+it('takes the objects of another realm', () => {
+  const other = runInNewContext(
+    '[new Date(5), new Map([[1, {}]]), new Set([1]), Uint8Array.of(7)]',
+  );
+  const own = [new Date(5), new Map([[1, {}]]), new Set([1]), Buffer.of(7)];
+  expect(codecs.rich.decode(Buffer.from(codecs.rich.encode(other)))).toEqual(own);
+  expect([...codecs.bytes.encode(other[3])]).toEqual([7]);
 });

@@ -47,7 +47,7 @@ async function startShops() {
   const warn = vi.fn();
   const blocks = blocksOf(page, 'js');
   const source = `${blocks.slice(0, -1).join('')} async function shutDown() { ${blocks.at(-1)} }`
-    .replace(/import (.*) from 'tgcache'/, 'const $1 = library')
+    .replace(/import (.*) from 'tgcache-client'/, 'const $1 = library')
     .replace('redis://127.0.0.1:7001', node.url);
   const names = source.match(/(?<=function )\w+/g)!.join();
   const body = `return (async () => { ${source}; return { cache, pages, ${names} }; })()`;

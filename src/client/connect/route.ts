@@ -6,6 +6,7 @@
 
 import type { Address } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
+import { noRequest } from '../no-request.js';
 import { pause } from '../waiting.js';
 import type { ClusterMap } from './cluster-map.js';
 import { type Access, Connection, openMsMaxOf } from './connection.js';
@@ -66,7 +67,9 @@ export class Route {
     this.map = parts.map;
     parts.identity.listeners.add(this);
     this.responseTimes = new ResponseTimes(parts.map, (address) => this.open(address));
-    this.refresher = setInterval(() => void this.refresh(), refreshEveryMs).unref();
+    this.refresher = noRequest.runInAsyncScope(() =>
+      setInterval(() => void this.refresh(), refreshEveryMs).unref(),
+    );
   }
 
   /** The address of the connection, or of the next one if there is none. */

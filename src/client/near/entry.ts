@@ -1,17 +1,12 @@
 /** One key in a near cache, linked into the queue that decides which entry is evicted. */
-import { AsyncResource } from 'node:async_hooks';
+
 import type { LogPosition } from '../log-position.js';
+import { noRequest } from '../no-request.js';
 
 const noPositions: ReadonlyMap<string, LogPosition> = new Map();
 
 /** The memory in bytes that an entry takes without its key, value and tags. */
 export const entryBytes = 350;
-
-/**
- * Before Node.js 24, a promise keeps the AsyncLocalStorage contexts in which it was created. Those
- * of entries are created in this one, so that they do not keep the state of a request.
- */
-const noRequest = new AsyncResource('tgcache');
 
 interface EntryFields extends Pick<Entry, 'key' | 'value' | 'position' | 'readAtMs' | 'charge'> {
   readonly tagPositions?: Entry['tagPositions'] | undefined;

@@ -103,6 +103,15 @@ const checkMsMax = 10_000;
 /** Maximum time in ms for which `close` waits for writes, fills and the release of leases. */
 const closeMsMax = 1000;
 
+/** What the store for Keyv needs of its cache. */
+export interface CacheInternals<T> {
+  readonly store: NearStore<T>;
+  readonly settings: CacheSettings<T>;
+  readonly counts: { hits: number; misses: number };
+  readonly encode: (value: T) => Buffer;
+  readonly staleWhileDisconnected: (key: string) => Entry | null;
+}
+
 /** Keeps values of the cluster in memory. Create it with `nearCache()`. */
 export class NearCache<T> extends EventEmitter<NearCacheEvents> implements AsyncDisposable {
   private readonly settings: CacheSettings<T>;
@@ -419,6 +428,14 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     if (this.pending.size === 0) return;
     const text = 'the cache was closed with failed invalidations, so old values may come back';
     this.reportError(new TgcacheError('CLOSED', `${text}: clear its prefix`));
+  }
+
+  /** The package exports only the type of this class, so applications cannot call this. */
+  static internalsOf<T>(cache: NearCache<T>): CacheInternals<T> {
+    const { store, settings, counts } = cache;
+    const staleWhileDisconnected = (key: string) => cache.staleWhileDisconnected(key);
+    const encode = (value: T) => cache.writes.encode(value);
+    return { store, settings, counts, encode, staleWhileDisconnected };
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -32,6 +32,7 @@ const slow = {
   'admin/restore': ['history'],
   client: ['endings', 'lost-answers', 'outage', 'rate-limit'],
   'client/connect': ['identity', 'line', 'options', 'silence'],
+  'client/keyv': ['guarded'],
   'client/near': ['linear', 'loads'],
   'client/shards': ['tools'],
   'client/source': ['relay', 'seeds'],

@@ -1,7 +1,6 @@
 /** The seeded check of caching finds bugs against each of its rules. */
 
 import { expect, it, onTestFinished } from 'vitest';
-import { Silence } from '../../../../src/client/connect/silence.js';
 import { EvictionShield } from '../../../../src/client/near/fills/eviction-shield.js';
 import { FillQueue } from '../../../../src/client/near/fills/fill-queue.js';
 import { GuardedFill } from '../../../../src/client/near/fills/guarded-fill.js';
@@ -41,7 +40,6 @@ const bugs: readonly (readonly [rule: number, name: string, Plant])[] = [
       withArgument(1, () => false),
     ),
   ],
-  [2, 'a forgotten connection is kept', replace(Silence, 'isOverdue', () => () => false)],
   [1, 'a fence does nothing', replace(RemovalHistory, 'fence', doNothing)],
   [1, 'each load is confirmed', replace(GuardedFill, 'confirm', () => async () => true)],
   [

@@ -2,10 +2,10 @@
 import { createCache } from 'cache-manager';
 import { Keyv, type KeyvOptions } from 'keyv';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { codecs, type KeyvStoreOptions, keyvStore } from '../../src/client/index.js';
-import { hostApplications } from '../harness/scenario/applications.js';
-import { pass, startNode, until } from '../harness/scenario/index.js';
-import { connectTo } from './application.js';
+import { codecs, type KeyvStoreOptions, keyvStore } from '../../../src/client/index.js';
+import { hostApplications } from '../../harness/scenario/applications.js';
+import { now, pass, startNode, until } from '../../harness/scenario/index.js';
+import { connectTo } from '../application.js';
 
 beforeEach(hostApplications);
 
@@ -37,7 +37,7 @@ it('answers cache-manager from memory until another process changes the value', 
   expect(await other.get('7')).toBeUndefined();
 });
 
-it('cannot keep wrap from storing a value that was deleted during its load', async () => {
+it('without guardFills, wrap stores a value that was deleted during its load', async () => {
   const cache = createCache({ stores: [await keyvAt(await startNode())] });
   await cache.wrap('k', () => cache.del('k').then(() => 'old'));
   expect(await cache.get('k')).toBe('old');
@@ -73,12 +73,12 @@ it('takes each TTL that Keyv takes, and a codec', async () => {
   const node = await startNode();
   const keyv = await keyvAt(node, {}, { prefix: 'p:', codec: codecs.compressed(codecs.text) });
   const left = [];
-  for (const ttl of [0, 5000.5, Number.POSITIVE_INFINITY, -1]) {
+  for (const ttl of [0, 5000.5, Number.POSITIVE_INFINITY, -1, '7000', '0'] as number[]) {
     expect(await keyv.set('k', 'x'.repeat(5000), ttl)).toBe(true);
     expect(await node.command('STRLEN', 'p:keyv/keyv:k')).toBeLessThan(100);
     left.push(await node.command('TTL', 'p:keyv/keyv:k'));
   }
-  expect(left).toEqual([-1, 5, -1, -2]);
+  expect(left).toEqual([-1, 5, -1, -2, 7, -1]);
 });
 
 it('emits the error of a read that Keyv takes for a miss', async () => {
@@ -88,4 +88,49 @@ it('emits the error of a read that Keyv takes for a miss', async () => {
   await keyv.disconnect();
   expect(await keyv.get('k')).toBeUndefined();
   expect(errors).toMatchObject([{ code: 'CLOSED' }]);
+});
+
+it('takes a new namespace until its first use', async () => {
+  const node = await startNode();
+  const keyv = await keyvAt(node);
+  keyv.namespace = 'users';
+  expect(await keyv.setMany([{ key: 'k', value: 1 }])).toEqual([true]);
+  expect(await keyv.has(['k', 'other'])).toEqual([true, false]);
+  expect(await node.command('KEYS', '*')).toEqual(['keyv:users/users:k']);
+  expect(() => Object.assign(keyv, { namespace: 'late' })).toThrow("the namespace 'users'");
+});
+
+it('leaves no old value after disconnect, as long as the client is open', async () => {
+  const client = await connectTo(await startNode());
+  const store = keyvStore(client);
+  for (const key of 'abcd') await store.set(key, 'old');
+  await store.disconnect();
+  expect(await Promise.all([store.delete('a'), store.delete('b')])).toEqual([true, true]);
+  await expect(store.set('c', 'new')).rejects.toMatchObject({ code: 'CLOSED' });
+  expect(await client.keys('*')).toEqual(['keyv:/d']);
+  await store.clear();
+  expect(await client.keys('*')).toEqual([]);
+  await client.close();
+  await expect(store.delete('a')).rejects.toMatchObject({ code: 'CLOSED' });
+});
+
+it.each([false, true])('in an outage only writes wait, with guardFills %s', async (guardFills) => {
+  const node = await startNode();
+  const keyv = await keyvAt(node, {}, { guardFills, whenDisconnected: { staleFor: '1m' } });
+  const cache = createCache({ stores: [keyv] });
+  await cache.wrap('near', () => 'old');
+  await pass(500);
+  node.crash();
+  await pass(2000);
+  const beganMs = now();
+  for (const key of 'abc') {
+    expect(await cache.wrap(key, () => 'row')).toBe('row');
+    expect(await cache.wrap('near', () => 'row')).toBe('old');
+  }
+  expect(now() - beganMs).toBeLessThan(600);
+
+  const write = keyv.set('session', 1);
+  await pass(3000);
+  await node.start();
+  expect(await write).toBe(true);
 });

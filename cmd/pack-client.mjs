@@ -1,0 +1,52 @@
+/**
+ * Packs the compiled `src/client` as the package tgcache-client, which has no required dependency
+ * and no install script. `npm run pack:client` builds it first.
+ *
+ *   node cmd/pack-client.mjs [FOLDER]     the folder for the file; the default is dist
+ */
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
+const destination = path.resolve(process.argv[2] ?? path.join(root, 'dist'));
+const { version, license, engines, peerDependencies, peerDependenciesMeta } = JSON.parse(
+  readFileSync(path.join(root, 'package.json'), 'utf8'),
+);
+const manifest = {
+  name: 'tgcache-client',
+  version,
+  description: 'The Node.js library of tgcache: a client, near caches, locks and rate limits',
+  license,
+  type: 'commonjs',
+  engines,
+  main: './index.js',
+  types: './index.d.ts',
+  exports: {
+    '.': { types: './index.d.ts', default: './index.js' },
+    './package.json': './package.json',
+  },
+  peerDependencies,
+  peerDependenciesMeta,
+};
+const readme = `# ${manifest.name}
+
+${manifest.description}.
+It has the exports of the package tgcache, without the server. The manual of tgcache describes them.
+`;
+
+const folder = mkdtempSync(path.join(tmpdir(), 'tgcache-client-'));
+try {
+  cpSync(path.join(root, 'dist', 'src', 'client'), folder, { recursive: true });
+  cpSync(path.join(root, 'LICENSE'), path.join(folder, 'LICENSE'));
+  writeFileSync(path.join(folder, 'README.md'), readme);
+  writeFileSync(path.join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
+  mkdirSync(destination, { recursive: true });
+  const words = ['pack', '--loglevel=error', '--pack-destination', destination, folder];
+  const name = execFileSync('npm', words, { cwd: folder, encoding: 'utf8' }).trim();
+  console.log(path.join(destination, name));
+} finally {
+  rmSync(folder, { recursive: true });
+}

@@ -1,0 +1,74 @@
+/** Reads and writes for Keyv. Reads and fills do not wait during a known outage. */
+import { isOutage } from '../connect/outcome.js';
+import { TgcacheError } from '../errors.js';
+import { type CacheInternals, NearCache } from '../near/near-cache.js';
+
+export interface Access {
+  get(key: string): Promise<string | undefined>;
+  /** `ttlMs` is null for no expiry. */
+  set(key: string, text: string, ttlMs: number | null): Promise<void>;
+  close(): void;
+}
+
+/** Maximum number of remembered misses. Beyond it, their fills wait in an outage as writes do. */
+const missedMax = 10_000;
+
+export class PlainAccess implements Access {
+  readonly inner: CacheInternals<string>;
+  /** The keys whose next `set` is probably a fill. */
+  private readonly missed = new Set<string>();
+
+  constructor(readonly cache: NearCache<string>) {
+    this.inner = NearCache.internalsOf(cache);
+  }
+
+  async get(key: string): Promise<string | undefined> {
+    let text: string | undefined;
+    try {
+      text = await this.read(key);
+      return text;
+    } finally {
+      if (this.missed.size >= missedMax) this.missed.clear();
+      if (text === undefined) this.missed.add(key);
+    }
+  }
+
+  async set(key: string, text: string, ttlMs: number | null): Promise<void> {
+    const written = this.cache.set(key, text, ttlMs === null ? {} : { ttl: ttlMs });
+    if (!this.missed.delete(key)) return written;
+    // It is sent in an outage too, because it may be a write. Its caller gets an error in time.
+    written.catch(() => {});
+    await this.unlessDown(() => written, 'UNCERTAIN');
+  }
+
+  close(): void {
+    this.missed.clear();
+  }
+
+  /** Reads a key without expecting a fill. */
+  async read(key: string): Promise<string | undefined> {
+    const { store, counts, staleWhileDisconnected } = this.inner;
+    const fresh = store.fresh(key);
+    if (fresh !== undefined) counts.hits++;
+    const entry = fresh ?? staleWhileDisconnected(key);
+    if (entry !== null) return entry.value as string | undefined;
+    return this.unlessDown(() => this.cache.get(key), 'UNREACHABLE');
+  }
+
+  /** Settles as `call` does, or fails with the code as soon as an outage is known. */
+  async unlessDown<Result>(
+    call: () => Promise<Result>,
+    code: 'UNREACHABLE' | 'UNCERTAIN',
+  ): Promise<Result> {
+    const answer = await this.inner.store.reachability.ask(async () => {
+      const result = call();
+      await result.catch((error: unknown) => {
+        if (error instanceof TgcacheError && isOutage(error)) throw error;
+      });
+      return { result };
+    });
+    if (answer !== null) return answer.result;
+    const effect = code === 'UNCERTAIN' ? ', so the key may or may not be written' : '';
+    throw new TgcacheError(code, `the cluster is unreachable${effect}`);
+  }
+}

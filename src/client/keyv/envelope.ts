@@ -1,0 +1,28 @@
+/** Looks into the texts that Keyv stores by default: `{"value":...,"expires":UNIX_MS}`. */
+
+const expiryFormat = /"expires":([\d.]+)\}$/;
+const expiryCharsMax = 40;
+/** Keyv reads the clock up to about this time in ms after the store has. */
+const laterMs = 10;
+/** Two fills of one value may differ by this time in ms in their expiry. */
+const sameExpiryMs = 1000;
+
+/** Returns false if Keyv or cache-manager will take the text for a miss. */
+export function hasValue(text: string | undefined): text is string {
+  if (text === undefined || text === '{}' || text.startsWith('{"expires":')) return false;
+  return !isExpired(text, Date.now() + laterMs);
+}
+
+export function isExpired(text: string, atMs = Date.now()): boolean {
+  return atMs > expiryOf(text);
+}
+
+/** Returns true if the stored text has the same value as the new one, and does not outlast it. */
+export function standsFor(stored: string, text: string): boolean {
+  const isSame = stored.replace(expiryFormat, '') === text.replace(expiryFormat, '');
+  return isSame && expiryOf(stored) <= expiryOf(text) + sameExpiryMs;
+}
+
+function expiryOf(text: string): number {
+  return Number(expiryFormat.exec(text.slice(-expiryCharsMax))?.[1] ?? Number.POSITIVE_INFINITY);
+}

@@ -1,0 +1,156 @@
+/**
+ * Implements `guardFills`. Keyv does not say which `get` a `set` belongs to, or whether it belongs
+ * to any. So a `set` uses the ticket of the oldest open miss of its key, which is safe for all.
+ */
+import { checkName } from '../names.js';
+import { Lookup } from '../near/fills/lookup.js';
+import type { Ticket } from '../near/fills/ticket.js';
+import { noRequest } from '../no-request.js';
+import type { Access, PlainAccess } from './access.js';
+import { hasValue, standsFor } from './envelope.js';
+import { Misses, missMsMax } from './misses.js';
+
+/** Maximum numbers of tickets, and of keys with open misses. Beyond them the oldest tenth goes. */
+export const openMax = { tickets: 10_000, keys: 100_000 };
+const ticketMsMax = 60_000;
+
+interface Held {
+  readonly lookup: Lookup<string>;
+  readonly ticket: Ticket<string>;
+  readonly expiry: NodeJS.Timeout;
+}
+
+export class GuardedAccess implements Access {
+  private readonly misses = new Map<string, Misses>();
+  private readonly tickets = new Map<string, Held>();
+  /** Until this time, any `set` may belong to a miss for which there was no space. */
+  private overflowUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly plain: PlainAccess) {}
+
+  async get(key: string): Promise<string | undefined> {
+    const { store, counts, staleWhileDisconnected } = this.plain.inner;
+    const fresh = store.fresh(key);
+    const text = (fresh ?? staleWhileDisconnected(key))?.value as string | undefined;
+    if (hasValue(text)) {
+      if (fresh !== undefined) counts.hits++;
+      return text;
+    }
+    checkName(key, 'key');
+    counts.misses++;
+    const misses = this.misses.get(key);
+    // The feed does not report the deletion of an absent key.
+    if (misses?.areOld) await this.tickets.get(key)?.ticket.confirm();
+    if (misses !== undefined && this.tickets.get(key)?.ticket.checkRevoked() !== false) {
+      await misses.reduce();
+      if (misses.count === 0 && this.misses.get(key) === misses) this.forget(key);
+    }
+    return this.lookUp(key);
+  }
+
+  async set(key: string, text: string, ttlMs: number | null): Promise<void> {
+    const misses = this.misses.get(key);
+    const hasOverflow = performance.now() < this.overflowUntilMs;
+    if (misses === undefined || misses.count === 0) {
+      await (hasOverflow ? this.deleteOther(key, text) : this.plain.set(key, text, ttlMs));
+      return;
+    }
+    if (hasOverflow) this.dropTicket(key);
+    const held = this.takeTicket(key);
+    misses.answer();
+    if (misses.count === 0) this.forget(key);
+    if (held !== undefined) {
+      const fill = this.fill(key, held, text, ttlMs);
+      misses.fill = Promise.allSettled([fill]);
+      if (await fill) return;
+    } else await misses.fill;
+    if (!(await this.deleteOther(key, text))) misses.wasRefused = true;
+  }
+
+  close(): void {
+    for (const key of this.misses.keys()) this.forget(key);
+  }
+
+  private async lookUp(key: string): Promise<string | undefined> {
+    const { store, settings } = this.plain.inner;
+    const lookup = new Lookup(
+      { store, key, settings: settings.loads },
+      { accepts: ({ value }) => hasValue(value) },
+    );
+    const result = await lookup.run();
+    if (result.kind === 'ticket' && !this.misses.has(key)) this.hold(key, lookup, result.ticket);
+    else void lookup.close();
+    if (result.kind === 'value') return result.value;
+    this.missesOf(key).add();
+    return undefined;
+  }
+
+  /** Returns true if the text was stored. */
+  private async fill(
+    key: string,
+    { lookup, ticket }: Held,
+    text: string,
+    ttlMs: number | null,
+  ): Promise<boolean> {
+    const { store, encode } = this.plain.inner;
+    try {
+      const bytes = encode(text);
+      return (await ticket.fill({ value: store.decode(key, bytes), bytes, ttlMs })) === 'stored';
+    } finally {
+      void lookup.close();
+    }
+  }
+
+  /**
+   * A refused `set` may be a write, so no other value may stay. Returns true if the key has this
+   * value. Deleting that, or an absent key, would let processes undo each other's fills forever.
+   */
+  private deleteOther(key: string, text: string): Promise<boolean> {
+    const { cache, inner } = this.plain;
+    return this.plain.unlessDown(async () => {
+      const { value } = await inner.store.read(key, inner.settings.loads);
+      if (value === undefined) return false;
+      if (standsFor(value, text)) return true;
+      await cache.delete(key);
+      return false;
+    }, 'UNCERTAIN');
+  }
+
+  private missesOf(key: string): Misses {
+    const known = this.misses.get(key);
+    if (known !== undefined) return known;
+    for (const old of surplusOf(this.misses, openMax.keys)) {
+      if (!this.misses.get(old)!.areOld) this.overflowUntilMs = performance.now() + missMsMax;
+      this.forget(old);
+    }
+    const misses = new Misses();
+    this.misses.set(key, misses);
+    return misses;
+  }
+
+  private hold(key: string, lookup: Lookup<string>, ticket: Ticket<string>): void {
+    for (const old of surplusOf(this.tickets, openMax.tickets)) this.dropTicket(old);
+    const expire = () => setTimeout(() => this.dropTicket(key), ticketMsMax).unref();
+    this.tickets.set(key, { lookup, ticket, expiry: noRequest.runInAsyncScope(expire) });
+  }
+
+  private takeTicket(key: string): Held | undefined {
+    const held = this.tickets.get(key);
+    this.tickets.delete(key);
+    clearTimeout(held?.expiry);
+    return held;
+  }
+
+  private dropTicket(key: string): void {
+    void this.takeTicket(key)?.lookup.close();
+  }
+
+  private forget(key: string): void {
+    this.misses.delete(key);
+    this.dropTicket(key);
+  }
+}
+
+function surplusOf(map: ReadonlyMap<string, unknown>, max: number): readonly string[] {
+  return map.size < max ? [] : [...map.keys()].slice(0, max / 10);
+}

@@ -1,0 +1,234 @@
+/**
+ * A storage adapter for Keyv 5 and 6 on a near cache. It only has the shape that Keyv expects, and
+ * imports nothing of it. Keyv 6 passes on its namespace only to a store with all these methods.
+ *
+ * A key in the cluster is the prefix, the percent-encoded namespace, a slash, and the key that Keyv
+ * passes. Keyv's own `namespace:` is not enough for `clear`: it can be switched off, and the keys
+ * of the namespace `a:b` begin like those of `a`.
+ */
+
+import { EventEmitter } from 'node:events';
+import { type Codec, codecs } from '../codecs.js';
+import type { RedisClient } from '../driver/driver-of.js';
+import { milliseconds } from '../duration.js';
+import { notifySafely } from '../listeners.js';
+import { type NearCache, type NearCacheStats, nearCache } from '../near/near-cache.js';
+import type { NearCacheOptions } from '../near/options.js';
+import { checkBoolean, refuseUnknown } from '../option-checks.js';
+import { type Access, PlainAccess } from './access.js';
+import { isExpired } from './envelope.js';
+import { GuardedAccess } from './guarded-access.js';
+
+const nearOptions = [
+  'maxEntries',
+  'maxBytes',
+  'maxStaleness',
+  'whenDisconnected',
+  'useClientPrefix',
+  'retryInvalidations',
+] as const;
+const knownOptions: ReadonlySet<string> = new Set([
+  'prefix',
+  'codec',
+  'guardFills',
+  ...nearOptions,
+]);
+/** Maximum number of keys in one deletion. */
+const deletedKeysMax = 1000;
+
+/** Options of `keyvStore()`. The TTL and the namespace are options of Keyv. */
+export interface KeyvStoreOptions
+  extends Pick<NearCacheOptions<string>, (typeof nearOptions)[number]> {
+  /** The text before each key in the cluster, which must not be empty. The default is `'keyv:'`. */
+  readonly prefix?: string;
+  /** How the texts that Keyv serializes are converted to bytes. The default is `codecs.text`. */
+  readonly codec?: Codec<string>;
+  /**
+   * Keeps `wrap` and `CacheInterceptor` from storing a value whose key was deleted during its load.
+   * A `set` after a miss may then leave its key without a value, so do not use it for sessions. The
+   * default is false.
+   */
+  readonly guardFills?: boolean;
+}
+
+/** The store of one Keyv. Create it with `keyvStore()`. */
+export class KeyvStore extends EventEmitter {
+  /** Keyv requires this member of each store. It has no effect. */
+  readonly opts: Record<string, unknown> = {};
+  private readonly cache: NearCache<string>;
+  /** Null until Keyv has set the namespace. */
+  private name: string | null = null;
+  private keyStart = '/';
+  private isUsed = false;
+  /** The number of listeners for errors when the namespace was set. Each Keyv adds one before. */
+  private listenersAtNaming = 0;
+  private readonly newCache: () => NearCache<string>;
+  private readonly plain: PlainAccess;
+  private access: Access;
+  private isDisconnected = false;
+  /** The cache of the deletions that run after `disconnect`, and their number. */
+  private late: { readonly cache: NearCache<string>; calls: number } | null = null;
+
+  constructor(client: RedisClient, options: KeyvStoreOptions) {
+    super();
+    refuseUnknown(options, knownOptions, 'keyvStore');
+    const { prefix = 'keyv:', codec = codecs.text, guardFills = false, ...others } = options;
+    checkBoolean(guardFills, 'guardFills');
+    if (prefix === '') {
+      throw new TypeError('keyvStore(): prefix must not be empty, or clear() deletes other keys');
+    }
+    this.newCache = () => nearCache(client, { ...others, prefix, codec });
+    this.cache = this.newCache();
+    this.plain = new PlainAccess(this.cache);
+    this.access = guardFills ? new GuardedAccess(this.plain) : this.plain;
+    this.cache.on('error', (error) => this.reportError(error));
+  }
+
+  /**
+   * The namespace, which Keyv sets. It can be changed until the first use, but not by a second
+   * Keyv: `clear` does not learn who calls it, so one would delete the keys of the other.
+   */
+  get namespace(): string | undefined {
+    return this.name || undefined;
+  }
+
+  set namespace(namespace: string | undefined) {
+    const name = namespace ?? '';
+    const isShared = this.name !== null && this.listenerCount('error') > this.listenersAtNaming;
+    if ((this.isUsed || isShared) && (this.name ?? '') !== name) {
+      throw new TypeError(
+        `this store already has the namespace '${this.name ?? ''}': use a new one, as in ` +
+          `new Keyv({ store: keyvStore(client), namespace: '${name}' })`,
+      );
+    }
+    this.keyStart = `${encodeURIComponent(name)}/`;
+    this.name = name;
+    this.listenersAtNaming = this.listenerCount('error');
+  }
+
+  /** The counters and the state of the near cache. */
+  get stats(): NearCacheStats {
+    return this.cache.stats;
+  }
+
+  /** Returns the text that Keyv has stored, or `undefined` if the key does not exist. */
+  async get<Value = string>(key: string): Promise<Value | undefined> {
+    try {
+      return (await this.access.get(this.keyOf(key))) as Value | undefined;
+    } catch (error) {
+      // Keyv takes a failed read for a miss, and does not emit the error as it does for writes.
+      this.reportError(error);
+      throw error;
+    }
+  }
+
+  /** Does the same for several keys, with few commands. */
+  getMany<Value = string>(keys: readonly string[]): Promise<(Value | undefined)[]> {
+    return Promise.all(keys.map((key) => this.get<Value>(key)));
+  }
+
+  /** Returns true if the key exists. A failed read emits `error`, and counts as a miss. */
+  async has(key: string): Promise<boolean> {
+    const text = await this.plain.read(this.keyOf(key)).catch((error) => this.reportError(error));
+    return typeof text === 'string' && !isExpired(text);
+  }
+
+  /** Does the same for several keys. */
+  hasMany(keys: readonly string[]): Promise<boolean[]> {
+    return Promise.all(keys.map((key) => this.has(key)));
+  }
+
+  /**
+   * Stores a text for `ttl` ms, which may be a string of digits. Without one, or with 0, it does
+   * not expire.
+   */
+  async set(key: string, value: string, ttl?: number | string): Promise<void> {
+    const given = typeof ttl === 'string' && /^\d+$/.test(ttl) ? Number(ttl) : ttl;
+    const isOver = typeof given === 'number' && given < 0;
+    // A value that has already expired, or cannot be stored any more, still replaces the old one.
+    if (isOver || this.isDisconnected) await this.delete(key);
+    if (isOver) return;
+    const isEndless = !given || given === Number.POSITIVE_INFINITY;
+    const ttlMs = isEndless ? null : milliseconds(given as number, 'ttl');
+    await this.access.set(this.keyOf(key), value, ttlMs);
+  }
+
+  /** Does the same for several keys. Keyv returns the result, which is `true` for each. */
+  async setMany<Result = boolean[]>(
+    entries: readonly { key: string; value: string; ttl?: number | string }[],
+  ): Promise<Result> {
+    await Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
+    return entries.map(() => true) as Result;
+  }
+
+  /** Deletes a key, and returns true if it existed. */
+  delete(key: string): Promise<boolean> {
+    return this.deleteMany([key]);
+  }
+
+  /** Deletes keys, and returns true if any of them existed. */
+  async deleteMany(keys: readonly string[]): Promise<boolean> {
+    const counts: Promise<number>[] = [];
+    for (let at = 0; at < keys.length; at += deletedKeysMax) {
+      const some = keys.slice(at, at + deletedKeysMax).map((key) => this.keyOf(key));
+      counts.push(this.invalidate((cache) => cache.delete(...some)));
+    }
+    return (await Promise.all(counts)).some((count) => count > 0);
+  }
+
+  /** Deletes the keys of this namespace, and no others. */
+  clear(): Promise<void> {
+    return this.invalidate((cache) => cache.clear(this.keyOf('')));
+  }
+
+  /** Closes the near cache. The client stays open, and deletions work as long as it does. */
+  disconnect(): Promise<void> {
+    this.isDisconnected = true;
+    this.access.close();
+    this.access = this.plain;
+    return this.cache.close();
+  }
+
+  private keyOf(key: string): string {
+    this.isUsed = true;
+    return this.keyStart + key;
+  }
+
+  /** A framework may disconnect its stores before its last requests have ended. */
+  private async invalidate<Result>(
+    call: (cache: NearCache<string>) => Promise<Result>,
+  ): Promise<Result> {
+    if (!this.isDisconnected) return call(this.cache);
+    this.late ??= { cache: this.newCache(), calls: 0 };
+    const { late } = this;
+    late.calls++;
+    try {
+      return await call(late.cache);
+    } finally {
+      if (--late.calls === 0) {
+        this.late = null;
+        await late.cache.close();
+      }
+    }
+  }
+
+  private reportError(error: unknown): void {
+    if (this.listenerCount('error') === 0) return;
+    notifySafely(() => {
+      try {
+        this.emit('error', error);
+      } catch (thrown) {
+        // Keyv 6 throws the error back if it has no listener. An outage must not end the process.
+        if (thrown !== error) throw thrown;
+      }
+    });
+  }
+}
+
+/**
+ * Creates a store that gives Keyv, and so cache-manager and NestJS, a near cache:
+ * `new Keyv(keyvStore(client))`. `client` is a client of `connect()`, node-redis or ioredis.
+ */
+export function keyvStore(client: RedisClient, options: KeyvStoreOptions = {}): KeyvStore {
+  return new KeyvStore(client, options);
+}

@@ -1,0 +1,62 @@
+/**
+ * Counts the misses of one key that no `set` has followed yet. Any of them may be the one that the
+ * next `set` belongs to, so the key gets a new ticket only when all are answered or given up.
+ */
+import { pause } from '../waiting.js';
+
+/** The time in ms after which a miss may be given up. Its loader has probably failed. */
+export const missMsMax = 10_000;
+/** New loads are held back until no `set` has come for this time in ms. */
+const quietMs = 500;
+const checkMs = 10;
+
+export class Misses {
+  count = 0;
+  /** The fill that has used the ticket. Null if there was none. */
+  fill: Promise<unknown> | null = null;
+  /** True after a `set` has left the key without a value. */
+  wasRefused = false;
+  private missedAtMs = 0;
+  private answeredAtMs = 0;
+  /** How many were left when no more answers came, and when these are given up. */
+  private silent: { count: number; readonly untilMs: number } | null = null;
+  private draining: Promise<void> | null = null;
+
+  get areOld(): boolean {
+    return performance.now() - this.missedAtMs >= missMsMax;
+  }
+
+  add(): void {
+    this.count++;
+    this.missedAtMs = performance.now();
+  }
+
+  answer(): void {
+    this.count--;
+    this.answeredAtMs = performance.now();
+    if (this.silent !== null) this.silent.count = Math.min(this.silent.count, this.count);
+  }
+
+  /**
+   * Call it before another miss, if the ticket no longer holds. It may wait for the running loads,
+   * because those of a busy key would otherwise overlap forever.
+   */
+  async reduce(): Promise<void> {
+    if (this.areOld) this.count = 0;
+    else if (this.silent !== null && performance.now() >= this.silent.untilMs) {
+      this.count -= this.silent.count;
+      this.silent = null;
+    }
+    if (this.count === 0 || !this.wasRefused || this.silent !== null) return;
+    this.draining ??= this.drain().finally(() => {
+      this.draining = null;
+    });
+    await this.draining;
+  }
+
+  private async drain(): Promise<void> {
+    const isQuiet = () => performance.now() - this.answeredAtMs >= quietMs;
+    while (this.count > 0 && !isQuiet() && !this.areOld) await pause(checkMs);
+    this.silent = { count: this.count, untilMs: this.missedAtMs + missMsMax };
+  }
+}

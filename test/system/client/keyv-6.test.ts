@@ -1,0 +1,68 @@
+/** The store under Keyv 6. It is installed here, because cache-manager needs 5 in the project. */
+import { createRequire } from 'node:module';
+import { keyvApiTests, keyvNamespaceTest, keyvValueTests } from '@keyv/test-suite';
+import { Keyv as Keyv5 } from 'keyv';
+import { startLocal } from 'tgcache/testing';
+import * as vitest from 'vitest';
+import { connect, type KeyvStore, keyvStore } from '../../../src/client/index.js';
+import { waitFor } from '../../harness/processes/clusters.js';
+import { ClientProject } from './client-project.js';
+
+const { afterAll, afterEach, expect, it } = vitest;
+const project = new ClientProject();
+await project.install('keyv@6');
+const { Keyv } = createRequire(`${project.dir}/`)('keyv') as { Keyv: typeof Keyv5 };
+const cluster = await startLocal({ nodes: 1 });
+const client = await connect({ servers: [...cluster.urls] });
+const stores: KeyvStore[] = [];
+
+function newStore(guardFills = false): KeyvStore {
+  stores.push(keyvStore(client, { guardFills }));
+  return stores.at(-1)!;
+}
+
+afterEach(() => Promise.all(stores.splice(0).map((store) => store.disconnect())));
+afterAll(async () => {
+  client.destroy();
+  project.remove();
+  await cluster.stop();
+});
+
+/** The suite is that of Keyv 5. This case expects one result, where 6 has one for each key. */
+const changedCase = '.deleteMany([keys]) with nonexistent keys resolves to false';
+const forKeyv6 = async () =>
+  expect(await new Keyv(newStore()).deleteMany(['x', 'y'])).toEqual([false, false]);
+const adapted = (name: string, run: () => void) => it(name, name === changedCase ? forKeyv6 : run);
+for (const suite of [keyvApiTests, keyvValueTests, keyvNamespaceTest]) {
+  vitest.describe(suite.name, () => suite({ ...vitest, it: adapted as typeof it }, Keyv, newStore));
+}
+
+it('clears only its namespace', async () => {
+  await cluster.flush();
+  const all = [{}, { namespace: 'a' }, { namespace: 'a::b' }].map(
+    (options) => new Keyv(newStore(), options),
+  );
+  for (const keyv of all) await keyv.set('k', 1);
+  for (const [at, keyv] of all.entries()) {
+    await keyv.clear();
+    expect([await keyv.has('k'), await client.dbSize()]).toEqual([false, 2 - at]);
+  }
+});
+
+it('shares keys with a Keyv 5 without its prefix, and guards fills', async () => {
+  const old = new Keyv5(newStore(), { namespace: 'n', useKeyPrefix: false });
+  const keyv = new Keyv(newStore(true), { namespace: 'n' });
+  await keyv.get(['a', 'b']);
+  await old.delete('a');
+  await keyv.setMany(['a', 'b'].map((key) => ({ key, value: 1, ttl: 600_000 })));
+  expect(await old.get(['a', 'b'])).toEqual([undefined, 1]);
+  expect(await client.ttl('keyv:n/b')).toBeLessThanOrEqual(600);
+});
+
+it('fails only calls in an outage, if Keyv has no listener for errors', async () => {
+  const store = newStore();
+  const keyv = new Keyv(store);
+  await cluster.kill('n1');
+  await waitFor('the outage', async () => !store.stats.connected || null);
+  await expect(keyv.get('k')).rejects.toMatchObject({ code: 'UNREACHABLE' });
+});
