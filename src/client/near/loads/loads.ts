@@ -61,7 +61,8 @@ export class Loads<T> {
     const nowMs = elapsedMs();
     const { maxStalenessMs, caughtUpAtMs, agreement } = this.parts.store;
     const sinceMs = Math.max(nowMs - maxStalenessMs, caughtUpAtMs);
-    const directSinceMs = Math.min(sinceMs, agreement?.sharedSinceMs ?? sinceMs);
+    const sharedSinceMs = Math.max(agreement?.sharedSinceMs ?? sinceMs, caughtUpAtMs);
+    const directSinceMs = Math.min(sinceMs, sharedSinceMs);
     const caller = LoaderNode.current();
     const call = {
       key,
