@@ -505,7 +505,7 @@ describe('imports', () => {
     expect(folders.length).toBeGreaterThan(4);
     // These return strings with the log position, which the state machine does not know, and wait
     // for entries of streams.
-    const needType = ['changes/placed-get', 'changes/xread', 'waiting/blocking-xread'].map(
+    const needType = ['changes/get-and-unchanged', 'changes/xread', 'waiting/blocking-xread'].map(
       (name) => `src/features/${name}.ts`,
     );
     // Search reads the fields of hashes and documents.

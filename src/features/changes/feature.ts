@@ -4,8 +4,8 @@ import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';
 import { ChangeFeed, holdChanges } from './change-feed.js';
 import { FeedReaders } from './feed-readers.js';
+import { getCommand, unchangedCommand } from './get-and-unchanged.js';
 import { nearCommand } from './near-command.js';
-import { placedGet, unchangedCommand } from './placed-get.js';
 import { changeRoutes } from './routes.js';
 import { feedXread } from './xread.js';
 
@@ -23,7 +23,7 @@ function create({ server }: FeatureHost): Changes {
   return {
     feed,
     feedReaders,
-    subcommands: [placedGet({ group }), unchangedCommand({ group }), nearCommand({ feedReaders })],
+    subcommands: [getCommand({ group }), unchangedCommand({ group }), nearCommand({ feedReaders })],
     variants: [feedXread({ group, clock, table, acl, feed, feedReaders })],
     answers: { [holdChanges]: (details) => feed.holdForOthers(details) },
     checks: [() => feed.tick()],

@@ -17,11 +17,11 @@ import { positionText } from './change.js';
 import { ShardLabel } from './shard-label.js';
 
 /** The parts of the server that these commands use. */
-export interface PlacedGetParts {
+export interface PositionParts {
   readonly group: Group;
 }
 
-export function placedGet({ group }: PlacedGetParts): SessionReadSpec {
+export function getCommand({ group }: PositionParts): SessionReadSpec {
   const label = new ShardLabel(group);
   return {
     kind: 'session-read',
@@ -52,7 +52,7 @@ export function placedGet({ group }: PlacedGetParts): SessionReadSpec {
   };
 }
 
-export function unchangedCommand({ group }: PlacedGetParts): SessionReadSpec {
+export function unchangedCommand({ group }: PositionParts): SessionReadSpec {
   const label = new ShardLabel(group);
   return {
     kind: 'session-read',
