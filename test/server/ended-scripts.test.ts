@@ -64,3 +64,10 @@ it('sends no messages, notifications and invalidations of a script that was ende
   const received = await client.take(expected.join('').length);
   for (const part of expected) expect(received).toContain(part);
 });
+
+it('PUBLISH in a script delivers its message, and counts no subscriber', async () => {
+  await client.call('SUBSCRIBE', 'news');
+  // Redisson's JCache waits for as many answers as this counts, so an estimate could hang it.
+  expect(await node.command('EVAL', "return redis.call('PUBLISH', 'news', 'sent')", 0)).toBe(0);
+  await client.until(() => client.received.includes('sent'));
+});

@@ -77,6 +77,9 @@ export interface Covered {
   transfers: number;
   pauses: number;
   diskFaults: number;
+  /** Links that were clogged, disconnected or made to lose messages. */
+  linkFaults: number;
+  wallJumps: number;
 }
 
 const hourMs = 3_600_000;
@@ -91,6 +94,8 @@ export class Nemesis {
     transfers: 0,
     pauses: 0,
     diskFaults: 0,
+    linkFaults: 0,
+    wallJumps: 0,
   };
   /** True after the last fault. Nothing restarts or heals on its own then. */
   private over = false;
@@ -179,6 +184,7 @@ export class Nemesis {
         leader.enter(() => leader.host?.driver?.act((core) => core.transferLeadership(other.id)));
         return;
       case 'wall-jump':
+        this.covered.wallJumps++;
         node.wallOffsetMs += ((fault.amount - 500) / 100) * hourMs;
         return;
       case 'remove':
@@ -224,13 +230,16 @@ export class Nemesis {
         this.covered.partitions++;
         return this.cut([[node.id, other.id]], fault);
       case 'clog':
+        this.covered.linkFaults++;
         this.links.clog(node.id, other.id, fault.amount);
         this.later(fault.forMs * 2, () => this.links.unclog(node.id, other.id));
         return;
       case 'disconnect':
+        this.covered.linkFaults++;
         this.links.disconnect(node.id, other.id);
         return;
       case 'loss': {
+        this.covered.linkFaults++;
         const before = this.links.loss;
         this.links.loss = 100 + (fault.amount % 500);
         this.later(fault.forMs, () => {

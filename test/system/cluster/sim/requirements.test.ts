@@ -71,7 +71,8 @@ describe('elections and replication', () => {
 
   it('requirements 21, 24: messages are lost, duplicated, delayed and reordered', async () => {
     const weather = { loss: 50, duplicate: 200, delayMaxMs: 40 };
-    await meet({ kinds: ['clog', 'loss', 'disconnect'], profile: weather });
+    const met = await meet({ kinds: ['clog', 'loss', 'disconnect'], profile: weather });
+    expect(met.linkFaults).toBe(seedsEach * 12);
   });
 
   it('requirements 28, 29: leaders lose entries that they appended', async () => {
@@ -102,7 +103,8 @@ describe('elections and replication', () => {
 
   it('requirements 32, 33, 60: wall clocks differ by hours and jump', async () => {
     const kinds = ['wall-jump', 'wall-jump', 'crash-leader', 'transfer'] as const;
-    await meet({ kinds, faults: 16, profile: { wildWalls: true } });
+    const met = await meet({ kinds, faults: 16, profile: { wildWalls: true } });
+    expect(met.wallJumps).toBeGreaterThan(seedsEach * 3);
   });
 });
 
@@ -123,12 +125,17 @@ describe('snapshots and members', () => {
 
 describe('progress', () => {
   const kinds = ['crash', 'cut', 'pause', 'slow-disk', 'halves'] as const;
+  const expectEachKind = (met: Totals) => {
+    for (const kind of ['crashes', 'partitions', 'pauses', 'diskFaults']) {
+      expect(met[kind], kind).toBeGreaterThan(0);
+    }
+  };
 
   it('requirement 57: all nodes reach the same state after all faults are healed', async () => {
-    await meet({ kinds, profile: { healAll: true } });
+    expectEachKind(await meet({ kinds, profile: { healAll: true } }));
   });
 
   it('requirement 64: a majority continues while the other nodes stay broken', async () => {
-    await meet({ kinds, profile: { healAll: false, voters: 5 } });
+    expectEachKind(await meet({ kinds, profile: { healAll: false, voters: 5 } }));
   });
 });
