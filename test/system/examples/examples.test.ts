@@ -1,7 +1,7 @@
 /** The examples do what their pages say, with three real nodes. */
 
-import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type LocalCluster, startLocal } from 'tgcache/testing';
@@ -37,6 +37,13 @@ describe('examples', () => {
     await page.start();
     return page;
   }
+
+  it('the race has the outcome that the README shows', () => {
+    const root = new URL('../../../', import.meta.url);
+    const words = ['examples/race.mjs', cluster.urls[0]!];
+    const output = execFileSync(process.execPath, words, { cwd: root, encoding: 'utf8' });
+    expect(readFileSync(new URL('README.md', root), 'utf8')).toContain(`text\n${output}\`\`\``);
+  });
 
   /** The nginx of the page. */
   function startNginx(server: string): void {
