@@ -120,7 +120,7 @@ tests:
             exp_annotations:
               summary: No node that can be scraped is the leader
               action: If cluster status shows a leader, repair the scrape. Otherwise start nodes until a majority runs, and recover only if it is lost for good.
-              manual: docs/operate/backups.md#recover-after-the-loss-of-the-majority
+              manual: docs/operate/troubleshooting.md#there-is-no-leader
       - eval_time: 12m
         alertname: TgcacheMemberReplaced
         exp_alerts:

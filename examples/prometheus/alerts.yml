@@ -19,7 +19,7 @@ groups:
         annotations:
           summary: No node that can be scraped is the leader
           action: If cluster status shows a leader, repair the scrape. Otherwise start nodes until a majority runs, and recover only if it is lost for good.
-          manual: docs/operate/backups.md#recover-after-the-loss-of-the-majority
+          manual: docs/operate/troubleshooting.md#there-is-no-leader
       - alert: TgcacheMemberReplaced
         expr: max by (cluster) (tgcache_replaced_members) > 0
         labels: { severity: warning }
