@@ -24,8 +24,8 @@ export async function openAccounts(port: number, servers: string[]) {
     return new Map(rows);
   };
   const read = async (keys: readonly string[], from = cache) => {
-    for (let at = 0; at < keys.length; at += 1000) {
-      await from.getManyOrLoad(keys.slice(at, at + 1000), load);
+    for (let at = 0; at < keys.length; at += 200) {
+      await from.getManyOrLoad(keys.slice(at, at + 200), load);
     }
   };
   const close = () => cache.close().then(() => Promise.all([client.close(), pool.end()]));

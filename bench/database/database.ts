@@ -22,13 +22,13 @@ interface Options {
 
 const commits = 500;
 const idleSeconds = 10;
-const cachedRows = 50_000;
+const cachedRows = 20_000;
 const change = `UPDATE ${table} SET abalance = abalance + 1`;
 
 const print = (name: string, text: string) => console.log(name.padEnd(42) + text);
 const whole = (number: number) => Math.round(number).toLocaleString('en');
 const secondsSince = (ms: number) => `${((machineMs() - ms) / 1000).toFixed(1)} s`;
-const proof = ({ cache }: Accounts) => until('a proof', () => cache.caughtUp());
+const proof = ({ cache }: Pick<Accounts, 'cache'>) => until('a proof', () => cache.caughtUp());
 
 export async function benchDatabase({ processes, scale, seconds }: Options): Promise<void> {
   const [server, cluster] = [
@@ -56,14 +56,14 @@ export async function benchDatabase({ processes, scale, seconds }: Options): Pro
 }
 
 async function measureHits({ cache, client, read }: Accounts): Promise<void> {
-  const keys = firstKeys(10_000);
+  const keys = firstKeys(2000);
   const plain = nearCache<number>(client, { prefix: 'plain:', ttl: '1h' });
   const prng = new Prng();
   const rates: number[][] = [[], []];
   // The first round is for the compiler.
   for (let round = 0; round <= 15; round++) {
     for (const [at, each] of [cache, plain].entries()) {
-      do await each.caughtUp().then(() => read(keys, each));
+      do await proof({ cache: each }).then(() => read(keys, each));
       while (keys.some((key) => each.peek(key) === undefined));
       await rest(50);
       const way = { name: `cache ${at}`, isOurs: true, read: (key: string) => each.get(key) };

@@ -21,6 +21,8 @@ import { keys as busyKeys, intended, prefix, World } from './world.js';
 
 /** Each key changes rarely, so that no later commit hides a lost invalidation. */
 const keys = [...busyKeys, ...'cdefgh'];
+const ways = ['getOrLoad', 'getOrLoad', 'getManyOrLoad', 'get', 'peek'] as const;
+const steps = ['read', 'poll', 'settle'].flatMap((name) => [`before ${name}`, `after ${name}`]);
 const faultCodes = ['TIMEOUT', 'UNCERTAIN', 'UNREACHABLE', 'UNPROVEN'];
 
 interface Process {
@@ -56,15 +58,20 @@ class Run {
   /** What happens to the next relay that reaches this step. */
   private trap: { readonly step: string; spring(): Promise<unknown> } | null = null;
   private started = 0;
+  private slowMs = 0;
+  private readonly hasFaults: boolean;
 
-  constructor(private readonly world: World) {}
+  constructor(private readonly world: World) {
+    this.hasFaults = !world.oneIn(5);
+  }
 
   async run(): Promise<void> {
     const { world } = this;
     await this.limitKeys(world.pick(0, 0, 12));
     for (let count = 2 + world.below(2); count > 0; count--) await this.addProcess();
+    await this.warm();
     let isOver = false;
-    const story = (world.hasFaults ? this.disturb() : pass(3000)).finally(() => {
+    const story = (this.hasFaults ? this.disturb() : pass(3000)).finally(() => {
       isOver = true;
     });
     while (!isOver) {
@@ -91,14 +98,14 @@ class Run {
     const outageMs = world.oneIn(6) ? 3000 : 0;
     const options = {
       ...world.drawOptions(),
-      ...(world.oneIn(2) && { ttl: 600_000 }),
+      ...(!world.oneIn(4) && { ttl: 600_000 }),
       ...(outageMs > 0 && { whenDisconnected: { staleFor: outageMs } }),
       maxEntries: world.pick(2, 1000),
       maxLag,
       maxStaleness,
     };
     const source = outbox.source(async (step) => {
-      await pass(world.pick(0.3, 1, 5));
+      await pass(this.slowMs + world.pick(0.3, 1, 5));
       const { trap } = this;
       if (trap?.step !== step) return;
       this.trap = null;
@@ -108,7 +115,7 @@ class Run {
     const cache = library.nearCache(client, { ...options, prefix, source });
     cache.on('unproven', ({ message }) => {
       world.tell(`${name}: ${message}`);
-      if (!world.hasFaults) world.violate(3, `${name} has lost its proof: ${message}`);
+      if (!this.hasFaults) world.violate(3, `${name} has lost its proof: ${message}`);
     });
     world.tell(`${name} starts with ${JSON.stringify(options)}`);
     const process: Process = {
@@ -134,13 +141,30 @@ class Run {
     world.tell(`${key} is committed with ${invalidation}`);
     this.database.change(key, !world.oneIn(4))(this.outbox);
     this.outbox.commit(invalidation);
-    if (world.oneIn(4)) this.read(world.pick(...this.processes), key, true);
+    const process = world.pick(...this.processes);
+    if (world.oneIn(4)) this.read(process, key, true);
+    const probe = { what: `the read of ${key} at its bound` };
+    this.open.add(probe);
+    void pass(process.boundMs).then(() => {
+      this.open.delete(probe);
+      if (this.processes.has(process)) this.read(process, key);
+    });
   }
 
-  private read(process: Process, key: string, catchesUp = false): void {
+  /** Only a key that is cached can show that its invalidation is lost. */
+  private warm(): Promise<void> {
+    for (const key of keys) this.read(this.world.pick(...this.processes), key, false, 'getOrLoad');
+    return pass(350);
+  }
+
+  private read(
+    process: Process,
+    key: string,
+    catchesUp = false,
+    way = this.world.pick(...ways),
+  ): void {
     const { world, database } = this;
     const { cache, name, boundMs } = process;
-    const way = world.pick('getOrLoad', 'getOrLoad', 'getManyOrLoad', 'get', 'peek');
     const after = catchesUp ? ' after caughtUp' : '';
     const call = { what: `${way}(${key})${after} of ${name} from ${Math.round(now())} ms` };
     const faultOf = database.expectation(key, cache, catchesUp ? 0 : boundMs, false);
@@ -162,7 +186,7 @@ class Run {
       if (fault !== null) world.violate(1, `${call.what} ${fault}`);
     };
     const checkError = ({ code, stack }: Error & { readonly code: string }) => {
-      const isAllowed = code === 'LOAD_TIMEOUT' || (world.hasFaults && faultCodes.includes(code));
+      const isAllowed = code === 'LOAD_TIMEOUT' || (this.hasFaults && faultCodes.includes(code));
       if (!isAllowed && this.processes.has(process)) world.violate(2, `${call.what}: ${stack}`);
     };
     world.tell(call.what);
@@ -177,22 +201,26 @@ class Run {
     const faults = [
       () => world.disturb(),
       () => this.stopDatabase(),
-      () => this.atAnyStep(() => this.commitDuring(world.pick(500, 3500))),
-      () => this.atAnyStep(() => Promise.reject(intended)),
-      () => this.atAnyStep(() => this.replaceRelay()),
+      () => this.slowDatabase(),
+      () => this.atStep(() => this.commitDuring(world.pick(500, 3500))),
+      () => this.atStep(() => Promise.reject(intended)),
+      () => this.atStep(() => this.replaceRelay()),
       () => this.restoreCluster(),
       () => this.restoreCluster(),
     ];
     for (let count = 0; count < 3; count++) {
-      await pass(world.pick(200, 1500));
       await world.pick(...faults)();
+      await pass(world.pick(100, 1200));
+      for (const key of keys) this.read(world.pick(...this.processes), key, true);
+      await this.warm();
     }
   }
 
   /** Runs a fault while the relay is held at one of its steps. An error goes to the relay. */
-  private atAnyStep(fault: () => Promise<unknown>): Promise<unknown> {
-    const { world } = this;
-    const step = `${world.pick('before', 'after')} ${world.pick('read', 'poll', 'settle')}`;
+  private atStep(
+    fault: () => Promise<unknown>,
+    step = this.world.pick(...steps),
+  ): Promise<unknown> {
     return new Promise<void>((resolve) => {
       this.trap = { step, spring: () => fault().finally(resolve) };
     });
@@ -207,6 +235,14 @@ class Run {
     const relay = [...this.processes].find(({ cache }) => cache.stats.source!.relaying);
     await relay?.end(!this.world.oneIn(3));
     await this.addProcess();
+  }
+
+  private async slowDatabase(): Promise<void> {
+    this.world.tell('the database is slow');
+    this.slowMs = this.world.pick(300, 1200);
+    await this.atStep(() => this.commitDuring(0), 'after read');
+    await pass(2500);
+    this.slowMs = 0;
   }
 
   private async stopDatabase(): Promise<void> {
@@ -226,15 +262,19 @@ class Run {
     const cluster = world.pick(...world.clusters);
     if (cluster.nodes.length > 1) return world.disturb();
     let backup = null as ReturnType<typeof backupOf> | null;
-    await this.atAnyStep(() => {
+    const backUp = () => {
       backup = backupOf(cluster.leader.sim);
       return this.commitDuring(0);
-    });
-    if (world.oneIn(2)) await pass(2500);
-    await this.atAnyStep(async () => {
+    };
+    const restore = async () => {
       await restart(cluster, backup);
       if (world.clusters.length > 1) await cluster.leader.command('TGCACHE', 'SHARD', 'REPAIR');
-    });
+    };
+    // No receipt shows the loss of what a single poll has deleted.
+    const step = world.oneIn(2) ? 'before poll' : undefined;
+    await this.atStep(backUp, step);
+    if (step === undefined && !world.oneIn(3)) await pass(2500);
+    await this.atStep(restore, step);
   }
 
   private async checkEnd(): Promise<void> {
@@ -251,7 +291,7 @@ class Run {
     const isProven = ({ cache }: Process) => cache.stats.source!.lagMs < now() - calmAtMs;
     await within(20_000, () => [...processes].every(isProven));
     if (!(await within(3000, () => outbox.rows.length === 0))) world.violate(4, 'rows remain');
-    if (!world.hasFaults && outbox.claims > 1) world.violate(3, 'the prefix was claimed again');
+    if (!this.hasFaults && outbox.claims > 1) world.violate(3, 'the prefix was claimed again');
     for (const process of processes) {
       const { cache, name } = process;
       await cache.getOrLoad(name, () => ({ version: 0 }), { ttl: 60_000 });

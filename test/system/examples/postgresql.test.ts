@@ -28,7 +28,8 @@ it('the code and the SQL of the guide run', async () => {
   );
   const [shop, node] = [await Shop.create(server()), await startNode()];
   const blocks = Array.from(guide.matchAll(/^```js\n(.*?)^```/gms), ([, code]) => code);
-  const script = `${blocks.join('').replace('redis://127.0.0.1:7001', node.url)}
+  const code = blocks.join('').replace('tgcache-client', 'tgcache');
+  const script = `${code.replace('redis://127.0.0.1:7001', node.url)}
     console.log(String([(await getProduct(7)).price, (await setPrice(7, 5)).price]));
     await cache.close();
     await Promise.all([client.close(), pool.end()]);`;
