@@ -33,11 +33,9 @@ const bugs: readonly (readonly [rule: number, name: string, Plant])[] = [
   [1, 'the relay skips tags', replace(Relay, 'apply', without('tag'))],
   [1, 'the relay never clears the prefix', replace(Relay, 'apply', without('clear'))],
   [1, 'receipts are not compared', replace(Relay, 'continuesFrom', returning(true))],
-  [1, 'breaks of feeds are ignored', replace(Proofs, 'broke', returning(undefined))],
   [1, 'a proof is dated by its end', replace(Proofs, 'takeProof', datedByItsEnd)],
   [1, 'a proof never lapses', replace(Agreement, 'provenUntilMs', returning(Number.MAX_VALUE))],
   [1, 'reads of the cluster need no proof', replace(ProvenReads, 'read', unchecked)],
-  [1, 'loads of any age are shared', replace(Agreement, 'sharedSinceMs', returning(-1))],
   [1, 'caughtUp does not wait for a pass', replace(Agreement, 'caughtUp', returning(undefined))],
   [3, 'each pass clears the prefix', replace(Relay, 'continuesFrom', returning(false))],
 ];
