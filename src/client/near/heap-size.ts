@@ -29,13 +29,17 @@ export class HeapSizes {
   /** Hashes of recent names, short strings and shapes. Only their first use takes memory. */
   private readonly recent = new Int32Array(recentMax);
 
-  /** Visits at most `objectsMax` objects, because some codecs give values that contain cycles. */
-  of(value: unknown, objectsMax: number): number {
+  /** `isTree` saves the search for objects that occur twice, which parsed JSON does not have. */
+  of(value: unknown, objectsMax: number, isTree: boolean): number {
     const objects: object[] = [];
+    const seen = isTree ? null : new Set<object>();
     let bytes = 0;
     const add = (each: unknown) => {
       if (typeof each !== 'object' || each === null) bytes += this.ofPrimitive(each);
-      else if (objects.length < objectsMax) objects.push(each);
+      else if (objects.length < objectsMax && !seen?.has(each)) {
+        seen?.add(each);
+        objects.push(each);
+      }
     };
     add(value);
     for (const object of objects) {

@@ -492,9 +492,10 @@ export class NearStore<T> implements FeedsUser {
     for (const tag of tags) charge += tagBytes.each + tag.length;
     if (raw === null || value === undefined) return charge;
     const encoded = codec.decodedSize?.(parseStored(raw).value) ?? raw.length;
-    const decoded = this.sizes.of(value, encoded);
+    const isJson = codec === codecs.json;
+    const decoded = this.sizes.of(value, encoded, isJson);
     // The values of other codecs may hold memory that cannot be seen.
-    return charge + (codec === codecs.json ? decoded : Math.max(decoded, encoded));
+    return charge + (isJson ? decoded : Math.max(decoded, encoded));
   }
 
   /** Returns true if changes after this position may never be reported. */

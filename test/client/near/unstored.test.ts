@@ -1,4 +1,5 @@
 /** When the result of a loader is stored, and what its callers get if it is not. */
+import { deserialize, serialize } from 'node:v8';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { codecs, type NearCacheOptions } from '../../../src/client/index.js';
 import { firstInQuick } from '../../harness/quick.js';
@@ -62,6 +63,16 @@ it('callers get a value that is not stored, and the statistics count it', async 
   await pass(50);
   await cache.close();
   expect(await closed).toBe(1);
+});
+
+it('a value whose parts refer to each other is counted once, and stays in memory', async () => {
+  const codec = { encode: serialize, decode: deserialize };
+  const cache = await cacheAt(await startNode(), { codec, maxBytes: 1_000_000 });
+  const order = { items: [] as object[] };
+  for (let id = 0; id < 1000; id++) order.items.push({ id, order });
+  await cache.getOrLoad('k', () => order);
+  expect(cache.stats.entries).toBe(1);
+  expect(cache.stats.bytes).toBeLessThan(100_000);
 });
 
 describe.each(firstInQuick(1, ['tlru-due', 'allkeys-tlru', 'volatile-tlru']))('at %s', (policy) => {
