@@ -84,6 +84,11 @@ const ownOptions = [
 
 /** The default time limit of a command in ms. */
 const timeoutMs = 10_000;
+/**
+ * The time in ms after which a node counts as hung although `connectTimeout` is 0. Linux gives up
+ * after about as long. Nodes that were down are tried again only when all attempts have ended.
+ */
+const hungMsMax = 120_000;
 
 /**
  * Connects to a cluster and resolves with a client of node-redis. When its node fails, the client
@@ -151,7 +156,7 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
   const access = {
     makeClient: (address: Address) => connectionTo(address, newClient, settings),
     database: settings.database ?? 0,
-    ...(connectTimeout !== undefined && { connectMsMax: connectTimeout || timerMsMax }),
+    ...(connectTimeout !== undefined && { connectMsMax: connectTimeout || hungMsMax }),
   };
   const identity = identityAt(() => [...servers.addresses, ...preference.preferred], access);
   return makeClient({

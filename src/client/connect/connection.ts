@@ -10,6 +10,8 @@ import { isRefusal, isRefused, isUnknownCommand } from './outcome.js';
 
 /** Maximum number of response times that are kept. */
 const timesMax = 5;
+/** Opening a connection takes up to five round trips: for TCP, TLS, the login and the checks. */
+const openRoundTripsMax = 6;
 
 export type CommandArguments = readonly redis.RedisArgument[];
 /** How node-redis converts a reply. */
@@ -174,6 +176,11 @@ export class Connection {
   /** The round trip time in ms. Single answers may be late because the process was busy. */
   get roundTripMs(): number {
     return Math.min(...this.timesMs);
+  }
+
+  /** The time in ms that another connection over this distance may need. It is 0 if unknown. */
+  get reopenMs(): number {
+    return this.timesMs.length === 0 ? 0 : Math.ceil(openRoundTripsMax * this.roundTripMs);
   }
 
   /** Ends the watches of a transaction that will not come on this connection. */

@@ -29,7 +29,7 @@ export class Prober {
     this.probed = connection;
     clearTimeout(this.unused);
     try {
-      const second = await this.reach(connection.address);
+      const second = await this.reach(connection);
       if (this.probed !== connection) return second.close(new Error('the probe is not needed'));
       this.second = second;
       connection.aliveAtMs = performance.now();
@@ -58,7 +58,7 @@ export class Prober {
   }
 
   /** Resolves with a connection on which the node has just answered. */
-  private async reach(address: Address): Promise<Connection> {
+  private async reach({ address, reopenMs }: Connection): Promise<Connection> {
     const { second } = this;
     if (second !== null && !second.isLost) {
       // This command needs no permission, unlike PING. An error of the node is an answer too.
@@ -67,7 +67,7 @@ export class Prober {
         throw new Error('no answer in time');
       if (!second.isLost || this.second !== second) return second;
     }
-    const opened = await this.open(address, answerMsMax);
+    const opened = await this.open(address, Math.max(answerMsMax, reopenMs));
     opened.client.unref();
     return opened;
   }

@@ -77,7 +77,21 @@ it('0 means no limit for the time and the queue', async () => {
 it.each([5000, 0])('connectTimeout %i allows a slow connection', async (connectTimeout) => {
   const node = await started();
   scenario().setDistance('test', node.region, 450);
-  expect(await (await open(node, { socket: { connectTimeout } })).incr('n')).toBe(1);
+  const client = await open(node, { socket: { connectTimeout } });
+  expect(await client.incr('n')).toBe(1);
+  // The node is probed meanwhile, on a connection that is as slow.
+  expect(await client.xRead({ key: 's', id: '$' }, { BLOCK: 5000 })).toBeNull();
+});
+
+it('with connectTimeout 0, a hung node does not keep a client from the others', async () => {
+  const [node, hung] = [await started(), await startNode()];
+  hung.pause();
+  const client = await open(node, { servers: [node.url, hung.url], socket: { connectTimeout: 0 } });
+  node.crash();
+  await pass(110_000);
+  await node.start();
+  await pass(12_000);
+  expect(client.isReady).toBe(true);
 });
 
 it('each ignored option warns by its name, once, and has no effect', async () => {
