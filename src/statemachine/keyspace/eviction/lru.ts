@@ -26,19 +26,23 @@ export class LruPolicy extends TlruPolicy {
   /** Moves the keys that are no longer new to the main queue. */
   private endProbation(): void {
     const { state } = this;
-    const { header, probation } = state;
-    const limit = nearerLimit(header, header.nums[Num.usedBytes]!, header.ints[Int.size]!);
-    const capacity = evictableCapacity(state, limit);
-    for (let step = 0; step < agreedLimits.evictionStepsMax && probation.count > 0; step++) {
-      const slot = probation.oldest(ABSENT);
-      const writtenAfter =
-        limit === 'bytes'
-          ? header.nums[Num.probationBytes]! - state.chargeOf(slot)
-          : probation.count - 1;
-      if (isNew(writtenAfter, capacity)) return;
+    for (let step = 0; step < agreedLimits.evictionStepsMax && this.hasOldOnProbation; step++) {
+      const slot = state.probation.oldest(ABSENT);
       state.detach(slot);
       state.main.pushHead(slot);
     }
+  }
+
+  private get hasOldOnProbation(): boolean {
+    const { state } = this;
+    const { header, probation } = state;
+    if (probation.count === 0) return false;
+    const limit = nearerLimit(header, header.nums[Num.usedBytes]!, header.ints[Int.size]!);
+    const writtenAfter =
+      limit === 'bytes'
+        ? header.nums[Num.probationBytes]! - state.chargeOf(probation.oldest(ABSENT))
+        : probation.count - 1;
+    return !isNew(writtenAfter, evictableCapacity(state, limit));
   }
 
   override touched(slot: number): void {
@@ -47,7 +51,8 @@ export class LruPolicy extends TlruPolicy {
     const { records, main, probation } = this.state;
     const queue = records.queue(slot);
     if (queue === Queue.main) main.moveToHead(slot);
-    else if (queue === Queue.probation) probation.moveToHead(slot);
+    // New keys stay in the order of their creation. But TLRU may have left old ones there.
+    else if (queue === Queue.probation && this.hasOldOnProbation) probation.moveToHead(slot);
   }
 
   override leaving(): void {}

@@ -111,7 +111,9 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     if (this.isPersistent(slot)) state.setAside(slot);
     else if (queue === Queue.none || queue === Queue.heap) {
       state.detach(slot);
-      state.main.pushTail(slot);
+      // The key may be new, and its reads were not recorded, so it must not be the next to go.
+      if (isAdaptive(state)) state.main.pushHead(slot);
+      else state.main.pushTail(slot);
     }
   }
 

@@ -60,6 +60,29 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'allkeys-lru', 'volatile-lru'] a
       expect(keyspace.evicted).toBeGreaterThan(500);
     });
 
+    it('keeps a new key while all others are used, also the other new ones', () => {
+      const keyspace = limited({ maxkeys: 1000, policy });
+      const old = names('old', 1000);
+      write(keyspace, [...old, 'new']);
+      for (const key of names('later', 8)) {
+        use(keyspace, old);
+        write(keyspace, [key]);
+      }
+      expect(has(keyspace, 'new')).toBe(true);
+    });
+
+    it('does not begin with a key that has just lost its protection', () => {
+      const keyspace = limited({ maxkeys: 1000, policy });
+      keyspace.keepPrefixes('new');
+      for (const key of names('old', 999)) keyspace.setUses(put(keyspace, key, 'v', FAR), 0, true);
+      write(keyspace, ['new']);
+      keyspace.keepPrefixes('');
+      keyspace.advance(1);
+      expect(keyspace.keptKeys).toBe(0);
+      write(keyspace, names('later', 8));
+      expect(has(keyspace, 'new')).toBe(true);
+    });
+
     it('evicts a new key if nothing else can go', () => {
       const keyspace = limited({ maxmemory: 100_000, policy });
       put(keyspace, 'large', new Uint8Array(99_900), FAR);
@@ -79,6 +102,15 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'allkeys-lru', 'volatile-lru'] a
     });
   },
 );
+
+it('after a change to LRU, uses count for the keys that TLRU had on probation', () => {
+  const keyspace = limited({ maxkeys: 1000 });
+  write(keyspace, names('old', 1000));
+  keyspace.configure({ maxmemory: 0, maxkeys: 1000, policy: 'allkeys-lru' });
+  use(keyspace, ['old0']);
+  write(keyspace, ['new']);
+  expect(lost(keyspace, names('old', 1000))).toEqual(['old1']);
+});
 
 it('an eviction without steps left takes an unused key of the other queue', () => {
   const sessions = names('session', 2 * agreedLimits.savedEvictionStepsMax);
