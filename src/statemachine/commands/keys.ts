@@ -65,6 +65,8 @@ function hasSpaceForName(context: ApplyContext, args: Args, slot: number): boole
   if (growth <= freeNameGrowthMax || level < Level.chargedRenames || isAdmitted) return true;
   const { maxmemory, usedBytes, keptBytes } = keyspace;
   if (maxmemory === 0 || usedBytes + growth <= maxmemory) return true;
+  // The key that is replaced frees more than its name.
+  if (context.peek(args, 2) !== ABSENT) return true;
   const staying = keptBytes + (keyspace.kept(slot) === Kept.no ? keyspace.charge(slot) : 0);
   return keyspace.canEvict() && staying + growth <= maxmemory;
 }

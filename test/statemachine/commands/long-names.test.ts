@@ -107,3 +107,11 @@ it.each([
   expect(holding('noeviction', 'a', 'b')(1026)).toMatch(expected);
   expect(holding('noeviction', 'a', 'b')(1025)).toBe('+OK\r\n');
 });
+
+it('RENAME needs no space for a long name that exists', () => {
+  const settings = { level: '11', maxmemory: '100000', 'maxmemory-policy': 'noeviction' };
+  const machine = new CommandMachine(Object.entries(settings));
+  const long = 'n'.repeat(2000);
+  for (const key of ['a', long]) machine.run('rpush', key, 'x'.repeat(60_000));
+  expect(machine.run('rename', 'a', long)).toBe('+OK\r\n');
+});
