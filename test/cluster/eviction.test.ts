@@ -1,5 +1,6 @@
 /** Eviction at whole nodes: misses at followers, and the LRU policies in upgrades and shards. */
 import { expect, it } from 'vitest';
+import { changesToOrder } from '../../src/features/shards/sharing/ordered-changes.js';
 import { type Cluster, pass, type ScenarioNode, startCluster } from '../harness/scenario/index.js';
 import { moveSlots, rangeOfKey, startShards } from '../harness/scenario/shards.js';
 
@@ -97,4 +98,33 @@ it('slots move between shards with LRU and with TLRU', async () => {
   await moveSlots(a, b, rangeOfKey('k'));
   await moveSlots(b, a, rangeOfKey('k'));
   expect(await a.leader.command('GET', 'k')).toBe('v');
+});
+
+it('CONFIG SET gives LRU to a sharing shard that has reached level 11 last', async () => {
+  const set = { maxmemory: '9mb' };
+  const shards = await startShards(2, { nodes: 1, level: 10, isShared: true, set });
+  for (const shard of shards) {
+    const node = shard.leader;
+    await node.stop();
+    node.sim.level = 11;
+    await node.start();
+    await shard.ready();
+    await node.command('TGCACHE', 'RAISE-LEVEL');
+    await expectPolicy(node, 'allkeys-tlru');
+    expect(await setPolicy(node, 'allkeys-lru')).toBe('OK');
+    await expectPolicy(node, 'allkeys-lru');
+  }
+});
+
+it('a policy from a shard of an older release ends LRU', () => {
+  const policy = ['maxmemory-policy', 'allkeys-tlru'] as const;
+  expect(changesToOrder([policy], [policy])).toEqual([['evicts-by-lru', '']]);
+  expect(changesToOrder([], [['max-ttl', '1']])).toEqual([['max-ttl', '1']]);
+});
+
+it('the plan for sharing names the policy once, and by its public name', async () => {
+  const [a] = await startShards(2, { nodes: 1 });
+  await setPolicy(a.leader, 'volatile-lru');
+  const plan = JSON.parse(String(await a.leader.command('TGCACHE', 'SHARD', 'SHARE')));
+  expect(plan.shards[0].replaced).toEqual(['the setting maxmemory-policy']);
 });

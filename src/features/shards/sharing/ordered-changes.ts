@@ -2,6 +2,7 @@
 import type { SettingPairs } from '../../../group/group.js';
 import type { AclOutcome, ChangeRoute } from '../../../server/acl/acl-changes.js';
 import type { Server } from '../../../server/server.js';
+import { lruSetting, policySetting } from '../../../statemachine/api/admission.js';
 import {
   hasChange,
   isSameEpoch,
@@ -25,6 +26,17 @@ interface ChangeParts extends ExchangeParts, Pick<Server, 'sharedSettings'> {
 type Order = Questions['order'];
 
 const stampOf = ({ epoch, founder, version }: Stamp): Stamp => ({ epoch, founder, version });
+
+/**
+ * Returns the pairs that other shards must get. With a policy they always get the setting for LRU:
+ * a shard drops it when its level rises, and one of an older release does not name it.
+ */
+export function changesToOrder(present: SettingPairs, pairs: SettingPairs): SettingPairs {
+  const changes = new Map(changesBetween(present, pairs));
+  const wanted = new Map(pairs);
+  if (wanted.has(policySetting)) changes.set(lruSetting, wanted.get(lruSetting) ?? '');
+  return [...changes];
+}
 
 export class OrderedChanges implements ChangeRoute {
   constructor(private readonly parts: ChangeParts) {}
@@ -63,7 +75,7 @@ export class OrderedChanges implements ChangeRoute {
     let isOutdated = false;
     try {
       const stamp = await store.write((own) => {
-        const changes = changesBetween(store.pairsOf(pairs.map(([name]) => name)), pairs);
+        const changes = changesToOrder(store.pairsOf(pairs.map(([name]) => name)), pairs);
         const names = changes.map(([name]) => name);
         const next = ordered(own, basis, names);
         isOutdated = next === null;
