@@ -1,5 +1,5 @@
 /**
- * Implements `npm run release`, which writes the package, the Helm chart and their checksums into
+ * Implements `npm run release`, which writes the packages, the Helm chart and their checksums into
  * release/. The Dockerfile passes --package-only.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -76,6 +76,8 @@ try {
   mkdirSync(out);
   if (!values['package-only']) packChart(dir);
   packProgram(dir);
+  // Packing the program has compiled the client.
+  if (!values['package-only']) run(root, process.execPath, 'cmd/pack-client.mjs', out);
   writeChecksums();
 } catch (error) {
   console.error(`No release was built: ${error.message}`);

@@ -43,11 +43,11 @@ it('the image gets a program that runs, with the locked version of each dependen
   expect(await box.run(`${program} cluster status`)).toContain('leader');
 });
 
-it('one command writes the package, the chart and their checksums', async () => {
+it('one command writes the packages, the chart and their checksums', async () => {
   await build('npm run release');
   const archive = `tgcache-${version}.tgz`;
   expect(await box.run('cd source/release; sha256sum --check SHA256SUMS')).toBe(
-    `chart-${archive}: OK\n${archive}: OK`,
+    `chart-${archive}: OK\n${archive}: OK\ntgcache-client-${version}.tgz: OK`,
   );
   const render = (from: string) =>
     box.run(`helm template tgcache ${from} --set existingSecret=own,monitoring.enabled=true`);
