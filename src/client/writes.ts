@@ -5,7 +5,7 @@ import { isRefused, isTooNew } from './connect/outcome.js';
 import type { Reply } from './driver/driver.js';
 import { type Duration, milliseconds, millisecondsLeft } from './duration.js';
 import type { Keyspace } from './keyspace.js';
-import { guardKeys, loadKey, sourceKeys, tagKey } from './library-keys.js';
+import { guardKeys, isLibraryKey, loadKey, sourceKeys, tagKey } from './library-keys.js';
 import { checkName } from './names.js';
 import { refuseUnknown } from './option-checks.js';
 import { hashTagFor } from './shards/hash-slots.js';
@@ -49,6 +49,8 @@ export interface Expiry {
 }
 
 export class Writes<T> {
+  /** Says which values `clear` may delete. Stores for Keyv share their prefix with each other. */
+  mayClear: (key: string) => boolean = () => true;
   readonly order: WriteOrder;
 
   constructor(
@@ -204,12 +206,13 @@ export class Writes<T> {
     deleted: (keys: readonly string[]) => void,
   ): Promise<void> {
     const { keyspace } = this;
+    const isOwn = (key: string) => isLibraryKey(key) || this.mayClear(key);
     for (const pattern of patterns) {
       let cursor = '0';
       do {
         const reply = await keyspace.read(['SCAN', cursor, 'MATCH', pattern, 'COUNT', scanCount]);
         const [next, found] = reply as readonly [Reply, readonly Buffer[]];
-        const keys = found.filter((key) => !key.includes(sourceKeys));
+        const keys = found.filter((key) => !key.includes(sourceKeys) && isOwn(keyspace.keyOf(key)));
         cursor = String(next);
         if (keys.length > 0) await keyspace.delete(keys);
         deleted(keys.map((key) => keyspace.keyOf(key)));

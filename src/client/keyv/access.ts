@@ -35,8 +35,11 @@ export class PlainAccess implements Access {
 
   async set(key: string, text: string, ttlMs: number | null): Promise<void> {
     const written = this.cache.set(key, text, ttlMs === null ? {} : { ttl: ttlMs });
-    if (!this.missed.delete(key)) return written;
-    // It is sent in an outage too, because it may be a write. Its caller gets an error in time.
+    await (this.missed.delete(key) ? this.awaitUnlessDown(written) : written);
+  }
+
+  /** A fill may be a write, so it is sent in an outage too. But its caller does not wait. */
+  async awaitUnlessDown(written: Promise<unknown>): Promise<void> {
     written.catch(() => {});
     await this.unlessDown(() => written, 'UNCERTAIN');
   }
@@ -56,7 +59,7 @@ export class PlainAccess implements Access {
   }
 
   /** Settles as `call` does, or fails with the code as soon as an outage is known. */
-  async unlessDown<Result>(
+  private async unlessDown<Result>(
     call: () => Promise<Result>,
     code: 'UNREACHABLE' | 'UNCERTAIN',
   ): Promise<Result> {

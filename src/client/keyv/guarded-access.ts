@@ -64,7 +64,9 @@ export class GuardedAccess implements Access {
       misses.fill = Promise.allSettled([fill]);
       if (await fill) return;
     } else await misses.fill;
-    if (!(await this.deleteOther(key, text))) misses.wasRefused = true;
+    // So late a `set` is probably a write, which must also stop the loads of other processes.
+    if (misses.ageMs >= ticketMsMax) await this.delete(key);
+    else if (!(await this.deleteOther(key, text))) misses.wasRefused = true;
   }
 
   close(): void {
@@ -92,9 +94,9 @@ export class GuardedAccess implements Access {
     text: string,
     ttlMs: number | null,
   ): Promise<boolean> {
-    const { store, encode } = this.plain.inner;
+    const { store, writes } = this.plain.inner;
     try {
-      const bytes = encode(text);
+      const bytes = writes.encode(text);
       return (await ticket.fill({ value: store.decode(key, bytes), bytes, ttlMs })) === 'stored';
     } finally {
       void lookup.close();
@@ -105,25 +107,28 @@ export class GuardedAccess implements Access {
    * A refused `set` may be a write, so no other value may stay. Returns true if the key has this
    * value. Deleting that, or an absent key, would let processes undo each other's fills forever.
    */
-  private deleteOther(key: string, text: string): Promise<boolean> {
-    const { cache, inner } = this.plain;
-    return this.plain.unlessDown(async () => {
-      const { value } = await inner.store.read(key, inner.settings.loads);
-      if (value === undefined) return false;
-      if (standsFor(value, text)) return true;
-      await cache.delete(key);
-      return false;
-    }, 'UNCERTAIN');
+  private async deleteOther(key: string, text: string): Promise<boolean> {
+    const { store, settings } = this.plain.inner;
+    // Without an answer the key may have any value. The deletion then reports the outage.
+    const found = await store.reachability.ask(() => store.read(key, settings.loads));
+    if (found !== null && found.value === undefined) return false;
+    if (hasValue(found?.value) && standsFor(found.value, text)) return true;
+    await this.delete(key);
+    return false;
+  }
+
+  private delete(key: string): Promise<void> {
+    return this.plain.awaitUnlessDown(this.plain.cache.delete(key));
   }
 
   private missesOf(key: string): Misses {
-    const known = this.misses.get(key);
-    if (known !== undefined) return known;
+    const misses = this.misses.get(key) ?? new Misses();
+    // The map is in the order of the last misses, so that a busy key causes no overflow.
+    this.misses.delete(key);
     for (const old of surplusOf(this.misses, openMax.keys)) {
       if (!this.misses.get(old)!.areOld) this.overflowUntilMs = performance.now() + missMsMax;
       this.forget(old);
     }
-    const misses = new Misses();
     this.misses.set(key, misses);
     return misses;
   }

@@ -1,10 +1,6 @@
 /**
  * A storage adapter for Keyv 5 and 6 on a near cache. It only has the shape that Keyv expects, and
  * imports nothing of it. Keyv 6 passes on its namespace only to a store with all these methods.
- *
- * A key in the cluster is the prefix, the percent-encoded namespace, a slash, and the key that Keyv
- * passes. Keyv's own `namespace:` is not enough for `clear`: it can be switched off, and the keys
- * of the namespace `a:b` begin like those of `a`.
  */
 
 import { EventEmitter } from 'node:events';
@@ -12,12 +8,13 @@ import { type Codec, codecs } from '../codecs.js';
 import type { RedisClient } from '../driver/driver-of.js';
 import { milliseconds } from '../duration.js';
 import { notifySafely } from '../listeners.js';
-import { type NearCache, type NearCacheStats, nearCache } from '../near/near-cache.js';
+import { NearCache, type NearCacheStats, nearCache } from '../near/near-cache.js';
 import type { NearCacheOptions } from '../near/options.js';
 import { checkBoolean, refuseUnknown } from '../option-checks.js';
 import { type Access, PlainAccess } from './access.js';
 import { isExpired } from './envelope.js';
 import { GuardedAccess } from './guarded-access.js';
+import { namesForKeyv5, namesForKeyv6 } from './key-names.js';
 
 const nearOptions = [
   'maxEntries',
@@ -51,14 +48,21 @@ export interface KeyvStoreOptions
   readonly guardFills?: boolean;
 }
 
+type SetMany = <Result = boolean[]>(
+  entries: readonly { key: string; value: string; ttl?: number | string }[],
+) => Promise<Result>;
+
 /** The store of one Keyv. Create it with `keyvStore()`. */
 export class KeyvStore extends EventEmitter {
   /** Keyv requires this member of each store. It has no effect. */
   readonly opts: Record<string, unknown> = {};
+  /** Stores several keys. Only Keyv 6 gets it, because Keyv 5.3 would pass other key names. */
+  setMany?: SetMany;
   private readonly cache: NearCache<string>;
   /** Null until Keyv has set the namespace. */
   private name: string | null = null;
-  private keyStart = '/';
+  private namesFor = namesForKeyv5;
+  private names = namesForKeyv5('');
   private isUsed = false;
   /** The number of listeners for errors when the namespace was set. Each Keyv adds one before. */
   private listenersAtNaming = 0;
@@ -77,11 +81,21 @@ export class KeyvStore extends EventEmitter {
     if (prefix === '') {
       throw new TypeError('keyvStore(): prefix must not be empty, or clear() deletes other keys');
     }
-    this.newCache = () => nearCache(client, { ...others, prefix, codec });
+    this.newCache = () => {
+      const cache = nearCache(client, { ...others, prefix, codec });
+      NearCache.internalsOf(cache).writes.mayClear = (name) => this.names.owns(name);
+      return cache;
+    };
     this.cache = this.newCache();
     this.plain = new PlainAccess(this.cache);
     this.access = guardFills ? new GuardedAccess(this.plain) : this.plain;
     this.cache.on('error', (error) => this.reportError(error));
+  }
+
+  /** Keyv 6 reads this before it uses a store, and Keyv 5 does not. So it tells them apart. */
+  get capabilities(): undefined {
+    if (this.name === null && !this.isUsed) this.adaptToKeyv6();
+    return undefined;
   }
 
   /**
@@ -101,7 +115,7 @@ export class KeyvStore extends EventEmitter {
           `new Keyv({ store: keyvStore(client), namespace: '${name}' })`,
       );
     }
-    this.keyStart = `${encodeURIComponent(name)}/`;
+    this.names = this.namesFor(name);
     this.name = name;
     this.listenersAtNaming = this.listenerCount('error');
   }
@@ -153,14 +167,6 @@ export class KeyvStore extends EventEmitter {
     await this.access.set(this.keyOf(key), value, ttlMs);
   }
 
-  /** Does the same for several keys. Keyv returns the result, which is `true` for each. */
-  async setMany<Result = boolean[]>(
-    entries: readonly { key: string; value: string; ttl?: number | string }[],
-  ): Promise<Result> {
-    await Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
-    return entries.map(() => true) as Result;
-  }
-
   /** Deletes a key, and returns true if it existed. */
   delete(key: string): Promise<boolean> {
     return this.deleteMany([key]);
@@ -189,9 +195,18 @@ export class KeyvStore extends EventEmitter {
     return this.cache.close();
   }
 
+  private adaptToKeyv6(): void {
+    this.namesFor = namesForKeyv6;
+    this.names = namesForKeyv6('');
+    this.setMany = async <Result>(entries: Parameters<SetMany>[0]) => {
+      await Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
+      return entries.map(() => true) as Result;
+    };
+  }
+
   private keyOf(key: string): string {
     this.isUsed = true;
-    return this.keyStart + key;
+    return this.names.nameOf(key);
   }
 
   /** A framework may disconnect its stores before its last requests have ended. */

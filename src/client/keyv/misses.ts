@@ -22,8 +22,13 @@ export class Misses {
   private silent: { count: number; readonly untilMs: number } | null = null;
   private draining: Promise<void> | null = null;
 
+  /** The time in ms since the last miss. */
+  get ageMs(): number {
+    return performance.now() - this.missedAtMs;
+  }
+
   get areOld(): boolean {
-    return performance.now() - this.missedAtMs >= missMsMax;
+    return this.ageMs >= missMsMax;
   }
 
   add(): void {

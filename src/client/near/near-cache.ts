@@ -108,7 +108,7 @@ export interface CacheInternals<T> {
   readonly store: NearStore<T>;
   readonly settings: CacheSettings<T>;
   readonly counts: { hits: number; misses: number };
-  readonly encode: (value: T) => Buffer;
+  readonly writes: Pick<Writes<T>, 'encode' | 'mayClear'>;
   readonly staleWhileDisconnected: (key: string) => Entry | null;
 }
 
@@ -432,10 +432,9 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
 
   /** The package exports only the type of this class, so applications cannot call this. */
   static internalsOf<T>(cache: NearCache<T>): CacheInternals<T> {
-    const { store, settings, counts } = cache;
+    const { store, settings, counts, writes } = cache;
     const staleWhileDisconnected = (key: string) => cache.staleWhileDisconnected(key);
-    const encode = (value: T) => cache.writes.encode(value);
-    return { store, settings, counts, encode, staleWhileDisconnected };
+    return { store, settings, counts, writes, staleWhileDisconnected };
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -68,6 +68,26 @@ it('a slow load is stored until its ticket expires', async () => {
   expect([await stored('a'), await stored('b')]).toEqual(['row', undefined]);
 });
 
+it('a write with an expired ticket stops the load of another process', async () => {
+  const { one, other, stored } = await twoInstances();
+  await one.get('k');
+  await pass(61_000);
+  await other.wrap('k', () => one.set('k', 'new').then(() => 'old'));
+  expect(await stored()).toBeUndefined();
+});
+
+it('a key that always misses does not stop the fills of others', async () => {
+  const before = { ...openMax };
+  onTestFinished(() => void Object.assign(openMax, before));
+  openMax.keys = 10;
+  const { one, stored } = await twoInstances();
+  await one.mget([...'0123456789']);
+  await pass(10_000);
+  await one.get('0');
+  await one.wrap('k', () => 'row');
+  expect(await stored()).toBe('row');
+});
+
 it.each(['{"value":1,"expires":5}', '{}'])('the load after %s is guarded', async (text) => {
   const { node, one, other, stored } = await twoInstances();
   await node.command('SET', 'keyv:keyv/keyv:k', text);

@@ -3,6 +3,7 @@ import { createCache } from 'cache-manager';
 import { Keyv, type KeyvOptions } from 'keyv';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { codecs, type KeyvStoreOptions, keyvStore } from '../../../src/client/index.js';
+import { pendingMax } from '../../../src/client/near/pending-invalidations.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { now, pass, startNode, until } from '../../harness/scenario/index.js';
 import { connectTo } from '../application.js';
@@ -94,6 +95,7 @@ it('takes a new namespace until its first use', async () => {
   const node = await startNode();
   const keyv = await keyvAt(node);
   keyv.namespace = 'users';
+  expect(keyv.store.setMany).toBeUndefined();
   expect(await keyv.setMany([{ key: 'k', value: 1 }])).toEqual([true]);
   expect(await keyv.has(['k', 'other'])).toEqual([true, false]);
   expect(await node.command('KEYS', '*')).toEqual(['keyv:users/users:k']);
@@ -133,4 +135,31 @@ it.each([false, true])('in an outage only writes wait, with guardFills %s', asyn
   await pass(3000);
   await node.start();
   expect(await write).toBe(true);
+});
+
+it('a guarded write after a failed read leaves no old value after the outage', async () => {
+  const node = await startNode();
+  const keyv = await keyvAt(node, {}, { guardFills: true, retryInvalidations: true });
+  await keyv.set('k', 'old');
+  node.crash();
+  await pass(2000);
+  expect([await keyv.get('k'), await keyv.set('k', 'new')]).toEqual([undefined, false]);
+  await pass(15_000);
+  await node.start();
+  await until(() => keyv.store.stats.connected && keyv.store.stats.pendingInvalidations === 0);
+  expect(await node.command('GET', 'keyv:keyv/keyv:k')).toBeNull();
+});
+
+it('too many failed deletions clear no other namespace', async () => {
+  const before = { ...pendingMax };
+  onTestFinished(() => void Object.assign(pendingMax, before));
+  Object.assign(pendingMax, { keys: 1 });
+  const node = await startNode();
+  const keyv = await keyvAt(node, {}, { retryInvalidations: true });
+  await node.command('MSET', 'keyv:keyv/keyv:k', 'v', 'keyv:sessions/k', 'v');
+  node.crash();
+  expect(await keyv.delete(['a', 'b'])).toBe(false);
+  await node.start();
+  await until(() => keyv.store.stats.pendingInvalidations === 0);
+  expect(await node.command('KEYS', '*')).toEqual(['keyv:sessions/k']);
 });

@@ -1,7 +1,7 @@
 /** The store under Keyv 6. It is installed here, because cache-manager needs 5 in the project. */
 import { createRequire } from 'node:module';
 import { keyvApiTests, keyvNamespaceTest, keyvValueTests } from '@keyv/test-suite';
-import { Keyv as Keyv5 } from 'keyv';
+import type { Keyv as Keyv5 } from 'keyv';
 import { startLocal } from 'tgcache/testing';
 import * as vitest from 'vitest';
 import { connect, type KeyvStore, keyvStore } from '../../../src/client/index.js';
@@ -39,24 +39,28 @@ for (const suite of [keyvApiTests, keyvValueTests, keyvNamespaceTest]) {
 
 it('clears only its namespace', async () => {
   await cluster.flush();
-  const all = [{}, { namespace: 'a' }, { namespace: 'a::b' }].map(
+  const keys = ['k', ':k', 'a::k', 'b::k'];
+  const all = [{}, ...['a', 'a:', 'a::b'].map((namespace) => ({ namespace }))].map(
     (options) => new Keyv(newStore(), options),
   );
-  for (const keyv of all) await keyv.set('k', 1);
-  for (const [at, keyv] of all.entries()) {
+  for (const keyv of all) {
+    for (const each of all) await each.setMany(keys.map((key) => ({ key, value: 1 })));
     await keyv.clear();
-    expect([await keyv.has('k'), await client.dbSize()]).toEqual([false, 2 - at]);
+    expect(await keyv.hasMany(keys)).not.toContain(true);
+    expect(await client.dbSize()).toBe((all.length - 1) * keys.length);
   }
 });
 
-it('shares keys with a Keyv 5 without its prefix, and guards fills', async () => {
-  const old = new Keyv5(newStore(), { namespace: 'n', useKeyPrefix: false });
-  const keyv = new Keyv(newStore(true), { namespace: 'n' });
+it.each([
+  [{}, 'keyv:/'],
+  [{ namespace: 'n:1' }, 'keyv:/n:1::'],
+])('names its keys as release 0.9.0 does, and guards fills: %o', async (options, start) => {
+  const keyv = new Keyv(newStore(true), options);
   await keyv.get(['a', 'b']);
-  await old.delete('a');
+  await client.del(`${start}a`);
   await keyv.setMany(['a', 'b'].map((key) => ({ key, value: 1, ttl: 600_000 })));
-  expect(await old.get(['a', 'b'])).toEqual([undefined, 1]);
-  expect(await client.ttl('keyv:n/b')).toBeLessThanOrEqual(600);
+  expect(await keyv.get(['a', 'b'])).toEqual([undefined, 1]);
+  expect(await client.ttl(`${start}b`)).toBeCloseTo(600, -2);
 });
 
 it('fails only calls in an outage, if Keyv has no listener for errors', async () => {
