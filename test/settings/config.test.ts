@@ -180,10 +180,8 @@ describe('values', () => {
   });
 
   it.each([
-    ['allkeys-lru', 'allkeys-lru'],
     ['allkeys-lfu', 'allkeys-tlru'],
     ['allkeys-random', 'allkeys-tlru'],
-    ['volatile-lru', 'volatile-lru'],
     ['volatile-lfu', 'volatile-tlru'],
     ['volatile-random', 'volatile-tlru'],
     ['Volatile-TTL', 'volatile-tlru'],

@@ -37,7 +37,16 @@ describe('a user without rights', () => {
   });
 
   // TGCACHE ONCE needs the right to the command that it contains. SHARD-LOGIN is a login.
-  const free = ['auth', 'hello', 'quit', 'reset', 'tgcache|once', 'tgcache|shard-login'];
+  // IDENTITY belongs to the handshake of the library, also for users that are older than it.
+  const free = [
+    'auth',
+    'hello',
+    'quit',
+    'reset',
+    'tgcache|identity',
+    'tgcache|once',
+    'tgcache|shard-login',
+  ];
 
   function everyCommand(): { name: string; command: Command }[] {
     return existing()

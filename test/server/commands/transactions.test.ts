@@ -112,9 +112,10 @@ describe('MULTI', () => {
 
   it('without commands of the keyspace needs no leader', async () => {
     await usePair('n2');
+    const id = await client.call('CLIENT', 'ID');
     await expectReplies(
       ['MULTI', 'PING', 'CLIENT ID', 'EXEC', 'MULTI', 'EXEC'],
-      ['+OK', '+QUEUED', '+QUEUED', '*2\r\n+PONG\r\n:1', '+OK', '*0'],
+      ['+OK', '+QUEUED', '+QUEUED', `*2\r\n+PONG\r\n:${id}`, '+OK', '*0'],
     );
     expect(writes()).toBe(0);
   });
