@@ -1,6 +1,8 @@
 /** Calls of `connect`, `replica` and `locks` end as promised, whatever listeners and nodes do. */
+
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { locks, replica } from '../../src/client/index.js';
+import { newestLevel } from '../../src/levels.js';
 import { catchAll } from '../harness/caching/check.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import { pass, startCluster, startNode } from '../harness/scenario/index.js';
@@ -51,7 +53,7 @@ it.each(['+@all', '+@read +@write'])(
 it('a lock does not end the way back from an upgrade, and is protected after it', async () => {
   const node = (await startCluster({ nodes: 1, level: 9 })).leader;
   await node.stop();
-  node.sim.level = 10;
+  node.sim.level = newestLevel();
   await node.start();
   const lock = await locks(await connectTo(node), { ttl: 3000 }).acquire('job');
   await pass(1100);

@@ -1,6 +1,8 @@
 /** Eviction at whole nodes: misses at followers, and the LRU policies in upgrades and shards. */
+
 import { expect, it } from 'vitest';
 import { changesToOrder } from '../../src/features/shards/sharing/ordered-changes.js';
+import { newestLevel } from '../../src/levels.js';
 import { type Cluster, pass, type ScenarioNode, startCluster } from '../harness/scenario/index.js';
 import { moveSlots, rangeOfKey, startShards } from '../harness/scenario/shards.js';
 
@@ -75,7 +77,7 @@ it('below level 11 the names mean TLRU, and an upgrade changes no policy', async
   const node = cluster.leader;
   await expectPolicy(node, 'allkeys-tlru');
   await node.stop();
-  node.sim.level = 11;
+  node.sim.level = newestLevel();
   await node.start();
   await cluster.ready();
   expect(await setPolicy(node, 'volatile-lru')).toBe('OK');
@@ -106,7 +108,7 @@ it('CONFIG SET gives LRU to a sharing shard that has reached level 11 last', asy
   for (const shard of shards) {
     const node = shard.leader;
     await node.stop();
-    node.sim.level = 11;
+    node.sim.level = newestLevel();
     await node.start();
     await shard.ready();
     await node.command('TGCACHE', 'RAISE-LEVEL');

@@ -1,10 +1,12 @@
 /**
  * Single stories of `getOrLoad`. seeds.test.ts checks the same rules with drawn calls and options.
  */
+
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { agreedLimits } from '../../../src/agreed-limits.js';
 import { CommandSender } from '../../../src/client/command-sender.js';
 import { codecs, type NearCache, nearCache } from '../../../src/client/index.js';
+import { newestLevel } from '../../../src/levels.js';
 import { firstInQuick, itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { now, pass, startCluster, startNode } from '../../harness/scenario/index.js';
@@ -151,7 +153,7 @@ it.each(['-tgcache|fence', '-tgcache|unchanged', '-@scripting -touch'])(
 it('does not end the way back from an upgrade, and uses guarded fills after it', async () => {
   const node = (await startCluster({ nodes: 1, level: 9 })).leader;
   await node.stop();
-  node.sim.level = 10;
+  node.sim.level = newestLevel();
   await node.start();
   const cache = await cacheAt(node);
   await cache.clear();
@@ -212,7 +214,7 @@ describe('clear(start) with shards', () => {
     for (const shard of shards) {
       const node = shard.leader;
       await node.stop();
-      node.sim.level = 10;
+      node.sim.level = newestLevel();
       await node.start();
       await shard.ready();
     }

@@ -133,7 +133,7 @@ itLong('needs only the keys of its prefix, and names a missing permission', asyn
 });
 
 describe('a second cache for the same rows', () => {
-  itLong('is refused by name, and takes over when the first has ended', async () => {
+  it('is refused by name, and takes over when the first has ended', async () => {
     const node = await startNode();
     const fleet = new Fleet(node);
     const first = await fleet.add();
