@@ -36,7 +36,7 @@ import { type PolicyName, policyNumbers } from './keyspace/state/policy-numbers.
 import { machineLimits } from './limits.js';
 import { fullMemory, mayGrow } from './machine/growth.js';
 import { specByOpcode } from './machine/logged-commands.js';
-import { LocalReadContext, LogApplyContext } from './machine/machine-context.js';
+import { LocalReadContext, LogApplyContext, type MissListener } from './machine/machine-context.js';
 import { NamedKeys } from './machine/named-keys.js';
 import { type PartSource, Parts, PartsRestorer } from './machine/parts.js';
 import { Preparation } from './machine/preparation.js';
@@ -173,8 +173,8 @@ export class StateMachine {
     this.localContext.onTouch = run;
   }
 
-  /** Called with the hash of each key that a local read missed, while misses matter. */
-  set onMiss(run: ((hash: number) => void) | null) {
+  /** Called with each key that a local read missed. */
+  set onMiss(run: MissListener | null) {
     this.localContext.onMiss = run;
   }
 

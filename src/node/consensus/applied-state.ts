@@ -26,7 +26,7 @@ export class AppliedState {
   receivedBytes: number | null = null;
   /** Called with the slot of each key that a read on this node used. */
   onTouch: ((slot: number) => void) | null = null;
-  onMiss: ((hash: number) => void) | null = null;
+  onMiss: StateMachine['onMiss'] = null;
   /** Called with the size of keys that have become garbage. */
   onKeysReleased: ((bytes: number) => void) | null = null;
   /** The callbacks of whenApplied(), in the order of the calls. */

@@ -5,6 +5,7 @@
  */
 import { decodeTouchesMessage, encodeTouchesMessage } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
+import type { Args } from '../../resp/args.js';
 import {
   decodeTouches,
   encodeTouchEntry,
@@ -45,6 +46,31 @@ export class TouchWindow {
   }
 }
 
+const missChecksPerTick = 128;
+const missChecksPerEviction = 2;
+const savedMissChecksMax = 8192;
+
+/**
+ * Limits how many misses are looked up among the evicted keys, so that a flood of them is only
+ * sampled. The limit grows with the evictions, because no more keys than these can be lost.
+ */
+export class MissChecks {
+  private left = savedMissChecksMax;
+  private evictedBefore = 0;
+
+  tick(evicted: number): void {
+    const earned = missChecksPerEviction * Math.max(0, evicted - this.evictedBefore);
+    this.left = Math.min(savedMissChecksMax, this.left + missChecksPerTick + earned);
+    this.evictedBefore = evicted;
+  }
+
+  take(): boolean {
+    if (this.left === 0) return false;
+    this.left--;
+    return true;
+  }
+}
+
 export interface TouchesOptions {
   readonly state: Pick<AppliedState, 'machine'>;
   readonly consensus: Pick<Consensus, 'isLeader'> & {
@@ -57,6 +83,7 @@ export interface TouchesOptions {
 export class Touches {
   private readonly collector = new TouchCollector();
   private readonly misses = new MissCollector();
+  private readonly missChecks = new MissChecks();
   private readonly window = new TouchWindow();
 
   constructor(private readonly options: TouchesOptions) {}
@@ -66,14 +93,17 @@ export class Touches {
     this.collector.note(this.options.state.machine.keyspace, slot);
   };
 
-  /** Records that a read of this node missed the key with this hash. */
-  readonly noteMiss = (hash: number): void => {
-    this.misses.note(this.options.state.machine.keyspace, hash);
+  /** Records that a read of this node missed the key in argument `index`. */
+  readonly noteMiss = (args: Args, index: number, database: number): void => {
+    if (!this.missChecks.take()) return;
+    const { keyspace } = this.options.state.machine;
+    this.misses.note(keyspace, keyspace.hashOf(args, index, database));
   };
 
   tick(): void {
     const { keyspace } = this.options.state.machine;
     if (keyspace.isReleased) return;
+    this.missChecks.tick(keyspace.evicted);
     if (this.window.tick(keyspace) || this.collector.isFull || this.misses.isFull) this.endWindow();
   }
 

@@ -16,6 +16,9 @@ import { CHARGE_OVERHEAD_BYTES } from '../keyspace/state/keyspace-state.js';
 import type { Scripts } from '../scripts/scripts.js';
 import type { ApplyContext, KnownParts, ReadContext } from '../specs/command-spec.js';
 
+/** Receives a key that a local read has missed, as an argument of that read. */
+export type MissListener = (args: Args, index: number, database: number) => void;
+
 /**
  * The context of a local read. It records the use of keys and changes nothing. One object serves
  * all reads.
@@ -26,7 +29,7 @@ export class LocalReadContext implements ReadContext {
   clockMs = 0;
   random: () => number = () => 0;
   onTouch: ((slot: number) => void) | null = null;
-  onMiss: ((hash: number) => void) | null = null;
+  onMiss: MissListener | null = null;
   /** False if the current read does not count as a use of its keys (CLIENT NO-TOUCH). */
   counts = true;
   /** Number of lookups that found a key; `misses` counts the others (INFO keyspace_hits). */
@@ -59,11 +62,8 @@ export class LocalReadContext implements ReadContext {
   }
 
   missed(args: Args, index: number): void {
-    const { keyspace } = this;
-    if (this.counts && keyspace.misses !== null) {
-      this.onMiss?.(keyspace.hashOf(args, index, this.database));
-    }
-    const { listener } = keyspace;
+    if (this.counts) this.onMiss?.(args, index, this.database);
+    const { listener } = this.keyspace;
     if (listener?.event === undefined) return;
     listener.event('m', 'keymiss', args.bytes, args.start(index), args.end(index), this.database);
   }

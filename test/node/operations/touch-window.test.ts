@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { TouchWindow } from '../../../src/node/operations/touches.js';
+import { MissChecks, TouchWindow } from '../../../src/node/operations/touches.js';
 
 /**
  * Returns the number of ticks until the window ends while `evictedPerTick` of 1000 keys are
@@ -30,4 +30,14 @@ describe('TouchWindow', () => {
     expect(ticksUntilOver(window, 0)).toBe(100);
     expect(ticksUntilOver(window, 50)).toBe(4);
   });
+});
+
+it('a flood of misses is sampled, but not a burst or the misses that evictions explain', () => {
+  const checks = new MissChecks();
+  const checked = (length: number) => Array.from({ length }).filter(() => checks.take()).length;
+  expect(checked(10_000)).toBe(8192);
+  checks.tick(0);
+  expect(checked(10_000)).toBe(128);
+  checks.tick(1000);
+  expect(checked(2000)).toBe(2000);
 });
