@@ -220,7 +220,9 @@ describe('clear(start) with shards', () => {
     }
     await ownerOf(shards, 'p:\0fills').leader.command('TGCACHE', 'RAISE-LEVEL');
     await (await cacheAt(shards[0].leader)).clear('k');
-    expect(new Set(shards.map(({ leader }) => leader.group.level))).toEqual(new Set([9, 10]));
+    expect(new Set(shards.map(({ leader }) => leader.group.level))).toEqual(
+      new Set([9, newestLevel()]),
+    );
   });
 });
 
