@@ -1,4 +1,6 @@
 /** The commands that a load sends, one after the other, over a fixed number of keys. */
+import { longReplies } from './long-replies.js';
+
 export interface Load {
   readonly name: string;
   /** One operation; may be several commands (SET, then WAIT). */
@@ -45,6 +47,11 @@ const member = (random: (below: number) => number) => `member:${random(collectio
 
 export function makeLoad(name: string, shape: LoadShape): Load {
   const { keys, valueBytes } = shape;
+  const long = longReplies[name]?.read(Array.from({ length: keys }, (_, at) => keyName(at)));
+  if (long !== undefined) {
+    const request = Buffer.concat(long.map(encodeWords));
+    return { name, make: () => request, replies: long.length, shape };
+  }
   const value = 'x'.repeat(valueBytes);
   const set: Make = (random) => encodeCommand('SET', keyName(random(keys), shape.prefix), value);
   const get: Make = (random) => encodeCommand('GET', keyName(random(keys), shape.prefix));

@@ -1,9 +1,10 @@
 /** Measures one row of the table: starts its deployments, and sends them its load in turns. */
 import { closedLoop } from '../load/closed-loop.js';
 import { etcdLoop, fillEtcd } from '../load/etcd-loop.js';
-import { fillKeys } from '../load/fill.js';
+import { fillKeys, inBatches } from '../load/fill.js';
 import { type LoadResult, medianResult } from '../load/load-result.js';
-import { makeLoad } from '../load/loads.js';
+import { encodeWords, keyName, makeLoad } from '../load/loads.js';
+import { longReplies } from '../load/long-replies.js';
 import { openLoop } from '../load/open-loop.js';
 import { infoField } from '../peers/cluster.js';
 import { ask, type Peer } from '../peers/process.js';
@@ -47,8 +48,8 @@ const warmUpMs = 200;
 /** The loads that write what others read. */
 const writerOf: Readonly<Record<string, string>> = { HGET: 'HSET', ZRANGE: 'ZADD' };
 
-const shapeOf = ({ valueBytes }: Row) => ({
-  keys: Math.min(keysMax, Math.floor(valuesBytesMax / valueBytes)),
+const shapeOf = ({ valueBytes, count }: Row) => ({
+  keys: count ?? Math.min(keysMax, Math.floor(valuesBytesMax / valueBytes)),
   valueBytes,
 });
 const newKeysOf = ({ valueBytes }: Row) => ({ keys: 1e9, valueBytes, prefix: 'new:' });
@@ -110,6 +111,11 @@ async function fill(target: Target, row: Row): Promise<void> {
   const { deployment, writable } = target;
   if (deployment.protocol === 'bare') return;
   await (deployment.protocol === 'etcd' ? fillEtcd : fillKeys)(writable, shapeOf(row));
+  const write = longReplies[row.load]?.write;
+  if (write !== undefined) {
+    const value = 'x'.repeat(row.valueBytes);
+    await inBatches(writable, shapeOf(row).keys, (at) => encodeWords(write(keyName(at), value)));
+  }
   const load = writerOf[row.load];
   if (load !== undefined) await turn({ ...target, peer: writable }, { ...row, load }, compileMs);
   if (!row.isFull) return;

@@ -1,4 +1,5 @@
 /** All measurements of rates. A row is a load, and the deployments that get it in turns. */
+import { longReplies } from '../load/long-replies.js';
 import type { DeploymentId } from './deployments.js';
 
 export interface Row {
@@ -9,6 +10,8 @@ export interface Row {
   /** The first one is compared with each of the others. */
   readonly at: readonly DeploymentId[];
   readonly valueBytes: number;
+  /** The number of keys or members in a long reply. */
+  readonly count?: number;
   /** A fixed number of commands per second, or below 1 a share of the highest rate. */
   readonly pace?: number;
   /** The servers are at `maxmemory`, and SETs write new keys. */
@@ -30,6 +33,7 @@ function row(
 const writes = ['tgcache', 'redisSynced'] as const;
 const reads = ['tgcache', 'redisInMemory'] as const;
 const replicated = [...writes, 'redisWait', 'etcd'] as const;
+const small = ['small', 'redisInMemory'] as const;
 const leased = ['leased', 'redisInMemory'] as const;
 const allRedis = [...writes, 'redisInMemory'] as const;
 
@@ -115,6 +119,20 @@ export const selections: Readonly<Record<string, Selection>> = {
     about: 'values of 10 bytes to 1 MB',
     rows: ofSizes(10, 1000, 10_000, 100_000, 300_000, 1_000_000),
   },
+  replies: {
+    about: 'long replies of each type, from one node of 512 MiB, whose limits are low',
+    rows: [
+      row('GET', 1, 100, small),
+      row('MGET', 1, 1, small, { count: 500, valueBytes: 1024 }),
+      // Most builds of Redis lack JSON.
+      ...Object.keys(longReplies).map((load) =>
+        row(load, 1, 1, load.startsWith('JSON') ? ['small'] : small, {
+          count: 5000,
+          valueBytes: 1024,
+        }),
+      ),
+    ],
+  },
   cost: {
     about: 'the CPU time of single SETs, also at low rates',
     rows: [
@@ -156,9 +174,10 @@ export const selections: Readonly<Record<string, Selection>> = {
 };
 
 export function titleOf({ load, connections, pipeline, valueBytes, ...more }: Row): string {
-  const { pace, isFull, otherSets } = more;
+  const { count, pace, isFull, otherSets } = more;
   return [
     `${load}, ${connections} x ${pipeline}, ${valueBytes} B`,
+    count && `${count} values`,
     pace && (pace < 1 ? `at ${100 * pace} %` : `${pace}/s`),
     isFull && 'full',
     otherSets && `beside ${otherSets} SETs/s`,
