@@ -244,6 +244,16 @@ export const agreedLimits = {
   touchSlotsMax: 32_768,
   /** Maximum number of missed keys in one batch of touches. */
   touchMissesMax: 8192,
+  /**
+   * While the keys are replaced once, the share of probation is adjusted this often, and loses this
+   * many millionths.
+   */
+  probationPeriods: 16,
+  probationShrinking: 10_000,
+  /** Number of keys by which probation grows for each key that was lost. */
+  probationKeysPerLoss: 16,
+  /** One load in this many may fail without counting as a loss. */
+  probationLoadsPerFailure: 32,
   /** Maximum number of moves of slots that a shard remembers. The oldest ended ones go first. */
   shardMovesMax: 64,
   /** Epochs that a repair skips for steps that no log remembers. 64-bit tokens hold 32,768. */

@@ -120,7 +120,15 @@ const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
     streamedValueBytesMin: 16 * KiB,
     borrowingBytesMax: 1024 * MiB,
   },
-  11: { savedEvictionStepsMax: 16_384, otherQueueSteps: 16, touchMissesMax: 8192 },
+  11: {
+    savedEvictionStepsMax: 16_384,
+    otherQueueSteps: 16,
+    touchMissesMax: 8192,
+    probationPeriods: 16,
+    probationShrinking: 10_000,
+    probationKeysPerLoss: 16,
+    probationLoadsPerFailure: 32,
+  },
 };
 const actual = { ...agreedLimits, FAR_DUE_MAX_MS };
 

@@ -95,8 +95,8 @@ export class Touches {
 
   /** Records that a read of this node missed the key in argument `index`. */
   readonly noteMiss = (args: Args, index: number, database: number): void => {
-    if (!this.missChecks.take()) return;
     const { keyspace } = this.options.state.machine;
+    if (keyspace.misses === null || !this.missChecks.take()) return;
     this.misses.note(keyspace, keyspace.hashOf(args, index, database));
   };
 

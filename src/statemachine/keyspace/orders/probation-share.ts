@@ -3,20 +3,15 @@
  * grows when reads miss evicted keys that no client stores again, such as sessions and results,
  * and shrinks slowly otherwise. It uses integers only.
  */
+import { agreedLimits } from '../../../agreed-limits.js';
 import { type Header, Int, Num } from '../memory/header.js';
 
 /** Shares are counted in millionths of the evictable capacity. */
 export const WHOLE = 1_000_000;
 export const SHARE_MIN = 100_000;
 const GROWTH_MAX = 600_000;
-/** The share is adjusted this often while the keys are replaced once. */
-const PERIODS = 16;
-/** The share loses one percentage point while the keys are replaced once. */
-const SHRINKING = WHOLE / 100 / PERIODS;
-/** Number of keys by which probation grows for each key that was lost. */
-const KEYS_PER_LOSS = 16;
-/** One load in this many may fail without counting as a loss. */
-const LOADS_PER_FAILURE = 32;
+const { probationPeriods, probationKeysPerLoss, probationLoadsPerFailure } = agreedLimits;
+const SHRINKING = agreedLimits.probationShrinking / probationPeriods;
 /** Number of further misses that are ignored, as a fingerprint can match by chance. */
 const CHANCE_MISSES_MAX = 2;
 
@@ -48,19 +43,20 @@ export class ProbationShare {
   countInsert(): void {
     const { nums, ints } = this;
     const keys = ints[Int.probationCount]! + ints[Int.mainCount]!;
-    if (++nums[Num.periodInserts]! * PERIODS >= keys) this.endPeriod(Math.max(1, keys));
+    if (++nums[Num.periodInserts]! * probationPeriods >= keys) this.endPeriod(Math.max(1, keys));
   }
 
   private endPeriod(keys: number): void {
     const { nums } = this;
     const balance = nums[Num.periodMisses]! - nums[Num.periodLateReturns]!;
-    const ignored = CHANCE_MISSES_MAX + Math.floor(nums[Num.periodReturns]! / LOADS_PER_FAILURE);
+    const ignored =
+      CHANCE_MISSES_MAX + Math.floor(nums[Num.periodReturns]! / probationLoadsPerFailure);
     // Slow loads make the balance negative in a later period, which undoes the growth.
     const lost = Math.sign(balance) * Math.max(0, Math.abs(balance) - ignored);
     const before = nums[Num.probationGrowth]!;
     // Growth beyond the maximum is remembered for a while, so that they undo no more than theirs.
-    const fading = Math.floor(Math.max(0, before - GROWTH_MAX) / PERIODS);
-    const change = Math.trunc((lost * KEYS_PER_LOSS * WHOLE) / keys) - SHRINKING - fading;
+    const fading = Math.floor(Math.max(0, before - GROWTH_MAX) / probationPeriods);
+    const change = Math.trunc((lost * probationKeysPerLoss * WHOLE) / keys) - SHRINKING - fading;
     nums[Num.probationGrowth] = Math.max(0, before + change);
     nums.fill(0, Num.periodInserts, Num.periodLateReturns + 1);
   }
