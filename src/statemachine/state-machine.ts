@@ -76,6 +76,8 @@ export class StateMachine {
   appliedIndex: number;
   readonly scripts: Scripts;
   private readonly settings: SharedSettingsMap;
+  /** Each command asks for this, and a lookup in the settings would cost 3 % of a GET. */
+  private hasPolicy = false;
   private readonly parts: Parts;
   readonly sessions: Sessions;
   readonly handedOut: HandedOut;
@@ -183,7 +185,7 @@ export class StateMachine {
    * earlier.
    */
   get settingsInitialised(): boolean {
-    return this.settings.has(policySetting);
+    return this.hasPolicy;
   }
 
   /** The level of the cluster (levels.ts). */
@@ -448,7 +450,8 @@ export class StateMachine {
   }
 
   private useSettings(): void {
-    if (!this.settingsInitialised) return;
+    this.hasPolicy = this.settings.has(policySetting);
+    if (!this.hasPolicy) return;
     const number = (name: string) => Number(this.settings.get(name) ?? 0);
     const policy = policyInForce(this, this.level) as PolicyName;
     if (policyNumbers[policy] === undefined) {

@@ -4,14 +4,12 @@
  * include. TGCACHE UNCHANGED renews such a position for a guarded fill.
  */
 
-import { agreedLimits } from '../../agreed-limits.js';
 import type { Group, SessionReadSpec } from '../../group/group.js';
 import { Level } from '../../levels.js';
 import {
   checkPosition,
-  giveStrings,
   isUnchangedSince,
-  replyLimited,
+  replyStrings,
 } from '../../statemachine/api/typed-reads.js';
 import { positionText } from './change.js';
 import { ShardLabel } from './shard-label.js';
@@ -41,11 +39,9 @@ export function getCommand({ group }: PositionParts): SessionReadSpec {
       // The position is the end of this entry. The next entry may be partially applied, so its
       // changes must still be sent.
       const position = positionText({ index: group.appliedIndex, place: Number.POSITIVE_INFINITY });
-      const bytesMax = args.count * agreedLimits.streamedValueBytesMin;
-      replyLimited(context.keyspace, bytesMax, reply, (sink) => {
+      replyStrings(context, args, 2, reply, (sink) => {
         sink.array(args.count - 1);
         sink.text(position + label.suffixFor(args, 2));
-        giveStrings(context, args, 2, sink);
       });
       origin.tracker?.read(this, args);
     },

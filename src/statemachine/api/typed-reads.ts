@@ -19,6 +19,5 @@ export {
 } from '../commands/streams/read-options.js';
 export { replyNews, startOfRead } from '../commands/streams/stream-reads.js';
 export { checkPosition, isUnchangedSince } from '../commands/strings/guarded-fills.js';
-export { giveStrings } from '../commands/strings/strings.js';
+export { replyStrings } from '../commands/strings/strings.js';
 export { HashItems } from '../keyspace/trees/hash-items.js';
-export { replyLimited } from '../specs/reply-limit.js';

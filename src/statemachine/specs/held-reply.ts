@@ -13,7 +13,7 @@ import { copyBytes } from '../bytes/byte-ranges.js';
 import { textOfBytes } from '../bytes/latin1.js';
 
 /** What an element counts in addition to its bytes, and a part with objects of its own. */
-const elementBytes = 16;
+export const elementBytes = 16;
 const objectBytes = 200;
 const firstSegmentBytes = 64;
 const segmentBytes = 64 * 1024;

@@ -1,11 +1,13 @@
 /** Commands that read and change strings: GET, MGET, APPEND, GETRANGE, SETRANGE, GETDEL, GETEX. */
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
+import { elementBytes } from '../../specs/held-reply.js';
 import { invalidateAbsent, removeKey } from '../../specs/key-access.js';
-import { limitedRead } from '../../specs/reply-limit.js';
+import { replyLimited } from '../../specs/reply-limit.js';
 import {
   allKeys,
   noCheck,
@@ -36,21 +38,47 @@ function get(context: ReadContext, args: Args, reply: ReplySink): void {
 }
 
 function mget(context: ReadContext, args: Args, reply: ReplySink): void {
-  reply.array(args.count - 1);
-  giveStrings(context, args, 1, reply);
+  replyStrings(context, args, 1, reply, (sink) => sink.array(args.count - 1));
 }
 
-/** Replies with the value of each key from argument `first` on, or nil if it is not a string. */
-export function giveStrings(
+/**
+ * Replies with the value of each key from argument `first` on, or nil if it is not a string.
+ * `begin` writes what comes before the values.
+ */
+export function replyStrings(
   context: ReadContext,
   args: Args,
   first: number,
   reply: ReplySink,
+  begin: (reply: ReplySink) => void,
 ): void {
-  for (let index = first; index < args.count; index++) {
-    const slot = context.find(args, index);
-    replyString(context.keyspace, isString(context, slot) ? slot : ABSENT, reply);
+  const { keyspace } = context;
+  if (!keyspace.budget.isCommandAlone) {
+    // A limit may end a script at any value, and the later keys must then not count as used.
+    begin(reply);
+    for (let at = first; at < args.count; at++) {
+      replyString(keyspace, stringSlot(context, args, at), reply);
+    }
+    return;
   }
+  // The lengths of the values show that most replies fit, and so need not be held back.
+  const slots = new Array<number>(args.count - first);
+  let bytes = first * agreedLimits.streamedValueBytesMin;
+  for (let at = 0; at < slots.length; at++) {
+    const slot = stringSlot(context, args, first + at);
+    slots[at] = slot;
+    const length = slot === ABSENT ? 0 : keyspace.valueLength(slot);
+    bytes += Math.min(elementBytes + length, agreedLimits.streamedValueBytesMin);
+  }
+  replyLimited(keyspace, bytes, reply, (sink) => {
+    begin(sink);
+    for (let at = 0; at < slots.length; at++) replyString(keyspace, slots[at]!, sink);
+  });
+}
+
+function stringSlot(context: ReadContext, args: Args, index: number): number {
+  const slot = context.find(args, index);
+  return isString(context, slot) ? slot : ABSENT;
 }
 
 function strlen(context: ReadContext, args: Args, reply: ReplySink): void {
@@ -164,7 +192,7 @@ export const stringCommands: readonly KeyspaceSpec[] = [
       summary: 'Returns several values.',
       syntax: 'key [key ...]',
     },
-    limitedRead('streamedValueBytesMin', mget),
+    mget,
   ),
   readSpec(
     12,

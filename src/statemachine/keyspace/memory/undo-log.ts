@@ -9,9 +9,15 @@
  */
 import type { Header } from './header.js';
 
-/** Number of words before the copy of a unit: its region and number, and its page. */
+/**
+ * Consecutive units are copied together, as a run. The words before it have its region and first
+ * unit, and its page and number of units. A run ends where a word of marks ends.
+ */
 const HEAD_WORDS = 2;
 const KIND_BITS = 4;
+const COUNT_BITS = 6;
+/** A loop copies up to this many words faster than a view of them can be made. */
+const LOOP_WORDS = 48;
 const FIRST_WORDS = 16 * 1024;
 const PIECE_WORDS = 256 * 1024;
 /** Longer marks belong to large values, which they must not outlast. */
@@ -119,18 +125,18 @@ class Savepoint {
     this.clear();
   }
 
-  /** Copies a unit, whose words begin at `start` of the source. */
-  add(name: number, page: number, source: Int32Array, start: number, unitWords: number): void {
-    if (this.used + HEAD_WORDS + unitWords > this.piece.length) this.nextPiece();
+  /** Copies a run of `length` words, which begin at `start` of the source. */
+  add(name: number, place: number, source: Int32Array, start: number, length: number): void {
+    if (this.used + HEAD_WORDS + length > this.piece.length) this.nextPiece();
     const { piece } = this;
     let to = this.used;
     piece[to++] = name;
-    piece[to++] = page;
-    let from = start;
+    piece[to++] = place;
     // The last unit of a long value may be shorter.
-    const end = Math.min(from + unitWords, source.length);
-    while (from < end) piece[to++] = source[from++]!;
-    this.used += HEAD_WORDS + unitWords;
+    const end = Math.min(start + length, source.length);
+    if (length > LOOP_WORDS) piece.set(source.subarray(start, end), to);
+    else for (let from = start; from < end; from++) piece[to++] = source[from]!;
+    this.used += HEAD_WORDS + length;
   }
 
   private nextPiece(): void {
@@ -149,10 +155,13 @@ class Savepoint {
     for (let at = 0; at < end; ) {
       const name = words[at]!;
       const undo = this.regions[(name & ((1 << KIND_BITS) - 1)) - 1]!;
-      if (restores) undo.restore(words[at + 1]!, name >>> KIND_BITS, words, at + HEAD_WORDS);
-      else undo.outer?.save(words[at + 1]!, name >>> KIND_BITS, words, at + HEAD_WORDS);
-      undo.forget(words[at + 1]!, name >>> KIND_BITS);
-      at += HEAD_WORDS + undo.unitWords;
+      const unit = name >>> KIND_BITS;
+      const page = words[at + 1]! >>> COUNT_BITS;
+      const count = words[at + 1]! & ((1 << COUNT_BITS) - 1);
+      if (restores) undo.restore(page, unit, count, words, at + HEAD_WORDS);
+      else undo.outer?.save(page, unit, count, words, at + HEAD_WORDS);
+      undo.forget(page, unit);
+      at += HEAD_WORDS + count * undo.unitWords;
     }
   }
 
@@ -189,14 +198,15 @@ export class RegionUndo {
 
   /** Call before a unit changes. */
   save(page: number, unit: number): void {
-    this.saved?.save(page, unit, this.region.words[page]!, unit * this.unitWords);
+    this.saved?.save(page, unit, 1, this.region.words[page]!, unit * this.unitWords);
   }
 
   /** Call before the bytes from `start` to `end` change. */
   saveRange(page: number, start: number, end: number): void {
     if (this.saved === null) return;
-    const last = Math.floor((end - 1) / this.unitBytes);
-    for (let unit = Math.floor(start / this.unitBytes); unit <= last; unit++) this.save(page, unit);
+    const first = Math.floor(start / this.unitBytes);
+    const count = Math.floor((end - 1) / this.unitBytes) - first + 1;
+    this.saved.save(page, first, count, this.region.words[page]!, first * this.unitWords);
   }
 
   /**
@@ -233,17 +243,24 @@ class SavedRegion {
     this.keptBytes = 0;
   }
 
-  /** Copies a unit from `start` of the source, unless it is new or has been copied. */
-  save(page: number, unit: number, source: Int32Array, start: number): void {
+  /** Copies `count` units from `start` of the source, unless they are new or have been copied. */
+  save(page: number, first: number, count: number, source: Int32Array, start: number): void {
     let marks = this.marks[page];
     if (marks === NEW || page >= this.pageCount) return;
-    const word = unit >>> 5;
-    if (marks === undefined || word >= marks.length) marks = this.widen(page, word);
-    const bit = 1 << (unit & 31);
-    if ((marks[word]! & bit) !== 0) return;
-    marks[word]! |= bit;
-    this.savepoint.add((unit << KIND_BITS) | this.region.kind, page, source, start, this.unitWords);
-    this.keptBytes += 4 * this.unitWords;
+    const end = first + count;
+    const lastWord = (end - 1) >>> 5;
+    if (marks === undefined || lastWord >= marks.length) marks = this.widen(page, lastWord);
+    const { unitWords } = this;
+    for (let unit = first; unit < end; ) {
+      const run = markRun(marks, unit, end);
+      if (run > 0) {
+        const name = (unit << KIND_BITS) | this.region.kind;
+        const from = start + (unit - first) * unitWords;
+        this.savepoint.add(name, (page << COUNT_BITS) | run, source, from, run * unitWords);
+        this.keptBytes += 4 * run * unitWords;
+      }
+      unit += Math.max(run, 1);
+    }
   }
 
   /** Gives the marks of a page this word. They grow on demand, as pages change their lengths. */
@@ -278,10 +295,10 @@ class SavedRegion {
     this.forgetPages();
   }
 
-  restore(page: number, unit: number, words: Int32Array, at: number): void {
+  restore(page: number, unit: number, count: number, words: Int32Array, at: number): void {
     const target = this.region.words[page]!;
     const start = unit * this.unitWords;
-    const length = Math.min(this.unitWords, target.length - start);
+    const length = Math.min(count * this.unitWords, target.length - start);
     for (let word = 0; word < length; word++) target[start + word] = words[at + word]!;
   }
 
@@ -300,4 +317,15 @@ class SavedRegion {
     if (this.marks.length > this.pageCount) this.marks.length = this.pageCount;
     this.kept = null;
   }
+}
+
+/** Marks the units from `first` on, up to `end`, a marked one or the next word. Counts them. */
+function markRun(marks: Int32Array, first: number, end: number): number {
+  const word = first >>> 5;
+  const limit = Math.min(end, (word + 1) << 5);
+  let bits = marks[word]!;
+  let unit = first;
+  for (; unit < limit && (bits & (1 << (unit & 31))) === 0; unit++) bits |= 1 << (unit & 31);
+  marks[word] = bits;
+  return unit - first;
 }
