@@ -22,22 +22,27 @@ type Reject = (reason: unknown) => void;
  */
 export class Stop {
   aborted = false;
-  reason: unknown;
   /** These functions are called with the reason when the work is stopped. */
   readonly waiters = new Set<Reject>();
   private controller: AbortController | null = null;
+  private givenReason: unknown;
 
   get signal(): AbortSignal {
     this.controller ??= new AbortController();
+    if (this.aborted && !this.controller.signal.aborted) this.controller.abort(this.givenReason);
     return this.controller.signal;
+  }
+
+  /** The default reason is an error with a stack, so it is made only when it is needed. */
+  get reason(): unknown {
+    return this.aborted ? this.signal.reason : undefined;
   }
 
   stop(reason: unknown): void {
     if (this.aborted) return;
     this.aborted = true;
-    this.controller ??= new AbortController();
-    this.controller.abort(reason);
-    this.reason = this.controller.signal.reason;
+    this.givenReason = reason;
+    this.controller?.abort(reason);
     for (const reject of this.waiters) reject(this.reason);
   }
 
