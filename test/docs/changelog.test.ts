@@ -20,3 +20,9 @@ it('has the date of each release', () => {
   for (const date of dates) expect(date).toMatch(/^\(\d{4}-\d\d-\d\d\)$/);
   expect(dates).toEqual([...dates].sort().reverse());
 });
+
+it('begins each release after the first with what users must do', () => {
+  for (const entry of changelog.split(/^## /m).slice(1, -1)) {
+    expect(/^\*\*(.+)\*\*$/m.exec(entry)?.[1]).toBe('What you must do');
+  }
+});
