@@ -1,10 +1,11 @@
 /**
- * The tiers of tests, by folder; test/README.md says what belongs where. The scripts of
+ * The projects of tests, by folder; test/README.md says what belongs where. The scripts of
  * package.json choose a tier with `TESTS`, and `npx vitest run FILE` runs a file of any tier.
  */
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { compiledModules } from './test/harness/compiled-modules.ts';
-import { listTestFiles, tierOf } from './test/harness/tiers/tiers.ts';
+import { leftOutReporter } from './test/harness/tiers/left-out.ts';
+import { readTests, tags, tiersOf } from './test/harness/tiers/tiers.ts';
 
 type Project = TestProjectInlineConfiguration;
 type Options = NonNullable<Project['test']>;
@@ -82,7 +83,18 @@ const shared = {
 
 /** Tiers share projects, so the command of one tier leaves out the files of the others. */
 const isOneTier = form === 'quick' || form === 'slow' || form === 'system';
-const leftOut = isOneTier ? listTestFiles(root).filter((file) => tierOf(file) !== form) : [];
+const sources = readTests(root);
+const leftOut = [...sources.keys()].filter(
+  (file) => isOneTier && !tiersOf(file, sources.get(file)!).includes(form),
+);
+
+/**
+ * The buffers of simulated nodes would have V8 mark the whole heap several times a second, which
+ * takes a third of the time. Only the V8 of Node.js 24 has the flag against that.
+ */
+const rareCollections = process.versions.node.startsWith('24.')
+  ? ['--external-memory-accounted-in-global-limit', '--initial-old-space-size=1000']
+  : [];
 
 /** Returns the options of a project of the quick and slow tiers. */
 const quick = (name: string, include: string[], exclude: string[] = []): Options => ({
@@ -96,6 +108,7 @@ const quick = (name: string, include: string[], exclude: string[] = []): Options
     '--heap-growing-percent=400',
     '--min-semi-space-size=16',
     '--single-threaded-gc',
+    ...rareCollections,
   ],
 });
 
@@ -126,12 +139,16 @@ const longTimeoutMs = 900_000;
 const alone = { ...oneAtATime(2), testTimeout: longTimeoutMs / 2 };
 /** The long forms put more load on their nodes, and so run one at a time. */
 const inPairs = { ...alone, maxWorkers: usesBuild ? 2 : 1, sequence: { groupOrder: 1 } };
+const inVirtualTime = { ...inPairs, execArgv: rareCollections };
 
 const elsewhere = [...mocking, ...apart, ...core, ...simulations, ...system, ...soak];
 
 export default defineConfig({
   test: {
     exclude: leftOut,
+    tags,
+    ...(isOneTier && { tagsFilter: [form === 'quick' ? '!slow' : form, '!release'] }),
+    reporters: ['default', leftOutReporter(root, sources)],
     // These limits only end what hangs, so they leave room for a machine that is very busy.
     testTimeout: form === 'full' ? longTimeoutMs : 180_000,
     hookTimeout: 180_000,
@@ -152,8 +169,8 @@ export default defineConfig({
       fromBuild({ ...quick('quick-simulations', simulations), ...shared }),
       fromBuild(quick('quick-apart', apart)),
       fromSource(quick('quick-mocking', mocking)),
-      fromBuild({ name: 'system-computing', include: computing, ...inPairs }),
-      fromBuild({ name: 'system-simulations', include: systemSimulations, ...inPairs }),
+      fromBuild({ name: 'system-computing', include: computing, ...inVirtualTime }),
+      fromBuild({ name: 'system-simulations', include: systemSimulations, ...inVirtualTime }),
       // Their harnesses find programs and pages beside their source.
       fromSource({ name: 'system-patient', include: patient, ...inPairs }),
       fromSource({ name: 'system', include: system, exclude: paired, ...alone }),

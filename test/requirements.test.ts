@@ -20,10 +20,7 @@ function titlesOf(file: string): string[] {
   if (!text.includes('requirement')) return [];
   const titles: string[] = [];
   const walk = (node: ts.Node): void => {
-    if (
-      ts.isCallExpression(node) &&
-      /^(it|itLong|test|describe)$/.test(innermost(node.expression))
-    ) {
+    if (ts.isCallExpression(node) && /^(it|test|describe)$/.test(innermost(node.expression))) {
       const [title] = node.arguments;
       if (title !== undefined && ts.isStringLiteralLike(title)) titles.push(title.text);
       if (title !== undefined && ts.isTemplateExpression(title)) titles.push(title.head.text);

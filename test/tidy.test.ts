@@ -537,17 +537,32 @@ describe('imports', () => {
     expect(files.flatMap((file) => complaints(file, find))).toEqual([]);
   });
 
-  it('each file of src is used by the program, a bench, a test or users of the package', () => {
+  it('each file of src is used by the program or by users of the package', () => {
     const { text: exported } = readText('package.json');
     const imported = new Set([
-      ...sources.flatMap((file) => importsOf(file).map((i) => i.target)),
+      ...inFolder('src', 'cmd', 'web').flatMap((file) => importsOf(file).map((i) => i.target)),
       ...[...exported.matchAll(/"\.\/dist\/(src\/.*)\.js"/g)].map(([, file]) => file),
+      // The commands load these when they need them.
+      'src/assembly/restore-from',
+      'src/assembly/start-node',
       // Processes of their own.
       'src/testing/keeper',
       'src/net/io/io-process',
     ]);
     const unused = inFolder('src').filter(({ name }) => !imported.has(name.replace(/\.ts$/, '')));
     expect(unused.map(({ name }) => name).filter((name) => !name.endsWith('.d.ts'))).toEqual([]);
+  });
+
+  it('src exports no function, class or constant that only tests use', () => {
+    const counts = new Map<string, number>();
+    for (const { text } of sources.filter(({ name }) => !name.startsWith('test/'))) {
+      for (const word of text.match(/\w+/g) ?? []) counts.set(word, (counts.get(word) ?? 0) + 1);
+    }
+    const declared = /(?<=^export (?:async )?(?:function\*?|class|const) )\w+/gm;
+    const names = inFolder('src')
+      .filter(({ name }) => !name.startsWith('src/testing/'))
+      .flatMap(({ text }) => text.match(declared) ?? []);
+    expect(names.filter((name) => counts.get(name) === 1)).toEqual([]);
   });
 });
 

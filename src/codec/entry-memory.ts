@@ -30,11 +30,6 @@ export function keepBytes({ buffer }: Uint8Array): void {
   if (page !== undefined) page.isKept = true;
 }
 
-/** Returns true if these bytes are in a page of an EntryMemory. */
-export function isEntryMemory({ buffer }: Uint8Array): boolean {
-  return pages.has(buffer);
-}
-
 export class EntryMemory implements MessageMemory {
   private open: Page | null = null;
   /** The oldest page comes first. */

@@ -49,15 +49,6 @@ export function asTextReply(reply: Reply): TextReply {
   return Buffer.isBuffer(reply) ? reply.toString() : reply.map(asTextReply);
 }
 
-/** Returns a function that parses RESP2 and reports each reply as soon as it is complete. */
-export function readTexts(onReply: (reply: TextReply) => void): (bytes: Buffer) => void {
-  const parser = new RedisParser({
-    returnReply: (reply) => onReply(reply as TextReply),
-    returnError: onReply,
-  });
-  return (bytes) => parser.execute(bytes);
-}
-
 /**
  * Returns whether the bytes were no valid reply. Nobody knows then which command the next reply
  * belongs to, so the connection must be closed.

@@ -4,7 +4,6 @@ import { Cluster as ClusterClient, Redis } from 'ioredis';
 import { createClient, createClientPool, createCluster, createSentinel } from 'redis';
 import { beforeAll, expect, it } from 'vitest';
 import { connect, nearCache, type RedisClient, replica } from '../../src/client/index.js';
-import { firstInQuick } from '../harness/quick.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import { type Cluster, startCluster, waitFor } from '../harness/scenario/index.js';
 
@@ -66,7 +65,7 @@ const kinds: Record<string, (port: number) => Promise<Connected>> = {
   },
 };
 
-it.each(firstInQuick(4, Object.entries(kinds)))('works with %s', async (name, connected) => {
+it.each(Object.entries(kinds))('works with %s', { tags: 'slow' }, async (name, connected) => {
   const [follower] = cluster.followers;
   const { client, end } = await connected(follower!.port);
   const prefix = `${name}:`;

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Calls of `connect`, `replica` and `locks` end as promised, whatever listeners and nodes do. */
 
 import { beforeEach, expect, it, onTestFinished } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Writes that were done and whose answer was lost, when the next try is refused or cannot be made:
  * nobody hears "not done" then, and nothing is done twice.

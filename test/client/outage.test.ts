@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What an application sees of an outage, over each kind of client: time limits, errors, events. */
 
 import { Redis } from 'ioredis';

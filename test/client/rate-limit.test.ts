@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Limits on a whole cluster: exact over all processes and nodes, also through a failover. */
 
 import { connect, rateLimit } from 'tgcache';

@@ -1,13 +1,13 @@
+// @module-tag slow
 /** Nothing that a node refuses while it is loading stays refused afterwards. */
 import { WatchError } from 'redis';
 import { connect, locks, nearCache, replica } from 'tgcache';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
-import { itLong, quickOr } from '../harness/quick.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import { pass, type ScenarioNode, startNode } from '../harness/scenario/index.js';
 import { startShards } from '../harness/scenario/shards.js';
 
-const loadMs = quickOr(8000, 120_000);
+const loadMs = 120_000;
 
 beforeEach(hostApplications);
 
@@ -74,7 +74,9 @@ it('transactions work as soon as the user gets the permission', async () => {
   expect(await client.multi().incr('n').exec()).toEqual([1]);
 });
 
-itLong('locks, caches and replicas that begin during a slow start work after it', async () => {
+it('locks, caches and replicas that begin during a slow start work after it', {
+  tags: 'slow',
+}, async () => {
   const node = await startNode();
   await restartSlowly(node);
   const client = await clientOf(node.url);
@@ -87,7 +89,9 @@ itLong('locks, caches and replicas that begin during a slow start work after it'
   await Promise.all([jobs, cache, copy].map((each) => each.close()));
 });
 
-itLong('a client that begins while its shard is loading finds the other shards', async () => {
+it('a client that begins while its shard is loading finds the other shards', {
+  tags: 'slow',
+}, async () => {
   const [a, b] = await startShards(2, { nodes: 1, isSpread: true });
   const writer = await clientOf(b.leader.url);
   for (const key of 'abcdef') await writer.set(key, 'v');

@@ -1,7 +1,8 @@
+// @module-tag slow
 /** Users on every node: replicated, and enforced wherever a client comes, also in elections. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { howMany } from '../harness/full.js';
-import { itLong, quickOr } from '../harness/quick.js';
+import { quickOr } from '../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -78,7 +79,9 @@ describe('users', () => {
     expect([...new Set(answers)]).toEqual(['OK', 'v']);
   });
 
-  itLong('and settings can be changed at any node while the leader changes', async () => {
+  it('and settings can be changed at any node while the leader changes', {
+    tags: 'release',
+  }, async () => {
     const change = async (node: ScenarioNode, key: number) => {
       const client = await node.connect();
       const answers = [
@@ -124,8 +127,9 @@ describe('users', () => {
     for (const node of cluster.nodes) await logIn(node, 'bob');
   });
 
-  itLong.each(['redirect', 'forward'])(
+  it.each(['redirect', 'forward'])(
     'without rights can do nothing on any node, nor in transactions: %s',
+    { tags: 'release' },
     async (mode) => {
       for (const node of cluster.nodes) {
         await node.command('CONFIG', 'SET', 'follower-writes', mode);

@@ -1,7 +1,6 @@
 /** With each capacity made tiny, a full cluster refuses writes or evicts, and goes on working. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Level } from '../../src/levels.js';
-import { itLong } from '../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -113,8 +112,9 @@ const cases: readonly Case[] = [
   },
 ];
 
-itLong.each(cases)(
+it.each(cases)(
   'without $name, a cluster refuses writes, serves reads and deletes, and restarts',
+  { tags: 'release' },
   async ({ tiny, write, cause, set }) => {
     await start(tiny, set);
     expect(await fill(write)).toContain(refusal + cause);
@@ -134,21 +134,27 @@ describe('with a policy that evicts, and maxmemory above the capacity', () => {
   const set = { maxmemory: '1gb' };
   const keyspace = () => cluster.leader.machine.keyspace;
 
-  itLong.each([
+  it.each([
     { name: 'blocks', tiny: { ...fewPages, blockBytesMax: 4 * MiB }, write: setValue },
     { name: 'keys', tiny: { keysMax: 21, reservedKeys: 3 }, write: setShort },
-  ])('keys are evicted for $name, but not those that are read', async ({ tiny, write }) => {
-    await start(tiny, set);
-    for (let nth = 0; nth < 60; nth += 3) {
-      expect(errorsIn(await client.pipeline(numbered(3, nth).map(write)))).toEqual([]);
-      expect(await client.call('STRLEN', 'k0')).toBeGreaterThan(0);
-      await pass(1000);
-    }
-    expect([keyspace().size, keyspace().evicted]).toEqual([21, 39]);
-    await restartAll();
-  });
+  ])(
+    'keys are evicted for $name, but not those that are read',
+    { tags: 'release' },
+    async ({ tiny, write }) => {
+      await start(tiny, set);
+      for (let nth = 0; nth < 60; nth += 3) {
+        expect(errorsIn(await client.pipeline(numbered(3, nth).map(write)))).toEqual([]);
+        expect(await client.call('STRLEN', 'k0')).toBeGreaterThan(0);
+        await pass(1000);
+      }
+      expect([keyspace().size, keyspace().evicted]).toEqual([21, 39]);
+      await restartAll();
+    },
+  );
 
-  itLong('a value that is freed later does not cause the eviction of all other keys', async () => {
+  it('a value that is freed later does not cause the eviction of all other keys', {
+    tags: 'release',
+  }, async () => {
     await start({ blockBytesMax: 2 * MiB, bytesFreedPerEntry: 1 }, set);
     const elements = numbered(5000).map(() => 'e'.repeat(200));
     await client.call('RPUSH', 'oldest', ...elements);
@@ -187,7 +193,9 @@ it('an element that a lost client did not get returns also if no reserve is left
   expect(await client.call('LLEN', 'jobs')).toBe(1);
 });
 
-itLong('the leader refuses writes before it logs them while a member is older', async () => {
+it('the leader refuses writes before it logs them while a member is older', {
+  tags: 'release',
+}, async () => {
   onTestFinished(useLimits(fewPages));
   cluster = await startMixed(Level.nodeCapacities - 1);
   client = await cluster.leader.connect();

@@ -1,6 +1,5 @@
 /** What a node says when it cannot learn whether its state is current. */
 import { beforeEach, expect, it, vi } from 'vitest';
-import { itLong } from '../harness/quick.js';
 import { type Cluster, pass, type ScenarioNode, startCluster } from '../harness/scenario/index.js';
 
 let cluster: Cluster;
@@ -33,16 +32,15 @@ it('a follower does not ignore a sync token that it cannot check', async () => {
   expect([status, String(body)]).toEqual([503, expect.stringContaining('upstash-sync-token')]);
 });
 
-itLong(
-  'a follower does not call a position of the feed too old that it has not reached',
-  async () => {
-    const node = await lagging();
-    await cluster.leader.command('SET', 'key', 'value');
-    const after = cluster.leader.group.appliedIndex;
-    const { status, body } = await node.http('GET', `/v1/changes?after=${after}`);
-    expect([status, String(body)]).toEqual([503, expect.stringContaining('no leader confirmed')]);
-  },
-);
+it('a follower does not call a position of the feed too old that it has not reached', {
+  tags: 'release',
+}, async () => {
+  const node = await lagging();
+  await cluster.leader.command('SET', 'key', 'value');
+  const after = cluster.leader.group.appliedIndex;
+  const { status, body } = await node.http('GET', `/v1/changes?after=${after}`);
+  expect([status, String(body)]).toEqual([503, expect.stringContaining('no leader confirmed')]);
+});
 
 it('a leader that hands over is not sure before its successor has answered', async () => {
   const { leader, followers } = cluster;

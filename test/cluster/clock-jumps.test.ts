@@ -1,12 +1,14 @@
 /** Wall clocks that jump while nodes run. */
 import { expect, it } from 'vitest';
-import { firstInQuick, itLong } from '../harness/quick.js';
+import { firstInQuick } from '../harness/quick.js';
 import { now, pass, startCluster } from '../harness/scenario/index.js';
 import { Writers } from './writers.js';
 
 const hourMs = 3_600_000;
 
-itLong('absolute deadlines follow the wall clock, relative TTLs keep their length', async () => {
+it('absolute deadlines follow the wall clock, relative TTLs keep their length', {
+  tags: 'release',
+}, async () => {
   const cluster = await startCluster();
   const { leader, nodes } = cluster;
   const startMs = now();

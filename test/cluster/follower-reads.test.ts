@@ -2,7 +2,6 @@
 
 import { Cluster as ClusterClient } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { itLong } from '../harness/quick.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -65,7 +64,7 @@ async function oldReads(
 }
 
 describe('reads at followers', () => {
-  itLong('are never stale, also during a failover', async () => {
+  it('are never stale, also during a failover', { tags: 'release' }, async () => {
     cluster = await startCluster();
     hostApplications();
     const [reader, writer] = [connect({ scaleReads: 'all' }), connect()];
@@ -80,7 +79,9 @@ describe('reads at followers', () => {
     expect(await oldReads(writer, reader, 40)).toEqual([]);
   });
 
-  itLong('wait for the next leader and do not fail during a failover', async () => {
+  it('wait for the next leader and do not fail during a failover', {
+    tags: 'release',
+  }, async () => {
     cluster = await startCluster();
     const [follower] = cluster.followers as [ScenarioNode];
     const leader = cluster.leader;
@@ -98,7 +99,9 @@ describe('reads at followers', () => {
     expect(cluster.leader).not.toBe(leader);
   });
 
-  itLong('replica-reads local: READONLY reads without a leader, for max-staleness-ms', async () => {
+  it('replica-reads local: READONLY reads without a leader, for max-staleness-ms', {
+    tags: 'release',
+  }, async () => {
     const set = { 'replica-reads': 'local', 'max-staleness-ms': '6000' };
     cluster = await startCluster({ set });
     const [alone] = cluster.followers as [ScenarioNode];

@@ -7,7 +7,7 @@ import { createCluster } from 'redis';
 import { describe, expect, it } from 'vitest';
 import { CountingClients, ioredis, nodeRedis } from '../harness/clients/counting-clients.js';
 import { howMany } from '../harness/full.js';
-import { describeLong, firstInQuick, itLong } from '../harness/quick.js';
+import { firstInQuick } from '../harness/quick.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -63,7 +63,9 @@ async function haveMoved(node: ScenarioNode) {
 }
 
 describe('with maintenance notifications', () => {
-  itLong('all nodes restarted in turn: no command fails, the counters are exact', async () => {
+  it('all nodes restarted in turn: no command fails, the counters are exact', {
+    tags: 'release',
+  }, async () => {
     await start();
     const clients = await CountingClients.start(addressesOf(cluster.nodes), ...stock);
     await restartAll(clients);
@@ -73,7 +75,9 @@ describe('with maintenance notifications', () => {
     expect(clients.total).toBe(clients.commands);
   });
 
-  itLong('a leader that stops while clients are on their way to it: no command fails', async () => {
+  it('a leader that stops while clients are on their way to it: no command fails', {
+    tags: 'release',
+  }, async () => {
     await start();
     for (let round = 0; round < 5; round++) {
       const leader = cluster.leader;
@@ -111,7 +115,9 @@ describe('with maintenance notifications', () => {
 });
 
 describe('clients of followers', () => {
-  itLong('follower-writes forward: restarts fail no command, wherever the client is', async () => {
+  it('follower-writes forward: restarts fail no command, wherever the client is', {
+    tags: 'release',
+  }, async () => {
     await start({ 'follower-writes': 'forward' });
     const clients = await CountingClients.start(
       addressesOf([...cluster.nodes, ...cluster.nodes]),
@@ -166,8 +172,10 @@ describe('clients of followers', () => {
   );
 });
 
-describeLong('without maintenance notifications', () => {
-  itLong('all nodes restarted in turn: only errors that clients retry, nothing lost', async () => {
+describe('without maintenance notifications', { tags: 'release' }, () => {
+  it('all nodes restarted in turn: only errors that clients retry, nothing lost', {
+    tags: 'release',
+  }, async () => {
     await start();
     const clients = await CountingClients.start(addressesOf(cluster.nodes), disabled);
     await restartAll(clients);

@@ -1,7 +1,8 @@
+// @module-tag slow
 /** With `read-consistency lease-all`, every node answers reads from its own memory. */
 import { describe, expect, it } from 'vitest';
 import { agreedLimits } from '../../src/agreed-limits.js';
-import { firstInQuick, itLong } from '../harness/quick.js';
+import { firstInQuick } from '../harness/quick.js';
 import { now, pass, startCluster } from '../harness/scenario/index.js';
 import type { TestNode } from '../harness/scenario/test-node.js';
 
@@ -124,7 +125,7 @@ it('a read under a lease follows the earlier commands of its connection', async 
   }
 });
 
-itLong('a key that has lost its default TTL has none at a holder', async () => {
+it('a key that has lost its default TTL has none at a holder', { tags: 'release' }, async () => {
   const { leader, follower } = await distant();
   await leader.command('CONFIG', 'SET', 'default-ttl', 1000);
   const keys = Array.from({ length: 2 * agreedLimits.sweepPerEntryMax }, (_, nth) => `job:${nth}`);

@@ -2,7 +2,6 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 import { call } from '../cmd/call.js';
-import { itLong } from '../harness/quick.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -53,40 +52,41 @@ function voters(...ids: string[]): Promise<true> {
 }
 
 describe('members', () => {
-  itLong(
-    'requirements 52, 54: grows to 5 nodes and back under load, and loses no write',
-    async () => {
-      const writers = new Writers(cluster, 8, 20);
-      await writers.more(100);
-      await cluster.place().start();
-      await voters('n1', 'n2', 'n3', 'n4');
-      await cluster.place().start();
-      await voters('n1', 'n2', 'n3', 'n4', 'n5');
-      await writers.more(100);
-      // The leader is among those that go.
-      const [leader, other, ...staying] = cluster.nodes as [
-        ScenarioNode,
-        ScenarioNode,
-        ...ScenarioNode[],
-      ];
-      expect(cluster.leader).toBe(leader);
-      for (const node of [leader, other]) {
-        await done(staying, 'remove', node.id);
-        expect(await writers.gap()).toBeLessThan(500);
-        await removed(node);
-      }
-      await writers.more(100);
-      await writers.stop();
-      await voters('n3', 'n4', 'n5');
-      expect(await writers.missing()).toEqual([]);
-      await cluster.equalDigest();
-      const slots = JSON.stringify(await staying[0]!.command('CLUSTER', 'SLOTS'));
-      for (const node of staying) expect(slots).toContain(String(node.port));
-      expect(slots.split('"127.0.0.1"')).toHaveLength(4);
-    },
-  );
+  it('requirements 52, 54: grows to 5 nodes and back under load, and loses no write', {
+    tags: 'release',
+  }, async () => {
+    const writers = new Writers(cluster, 8, 20);
+    await writers.more(100);
+    await cluster.place().start();
+    await voters('n1', 'n2', 'n3', 'n4');
+    await cluster.place().start();
+    await voters('n1', 'n2', 'n3', 'n4', 'n5');
+    await writers.more(100);
+    // The leader is among those that go.
+    const [leader, other, ...staying] = cluster.nodes as [
+      ScenarioNode,
+      ScenarioNode,
+      ...ScenarioNode[],
+    ];
+    expect(cluster.leader).toBe(leader);
+    for (const node of [leader, other]) {
+      await done(staying, 'remove', node.id);
+      expect(await writers.gap()).toBeLessThan(500);
+      await removed(node);
+    }
+    await writers.more(100);
+    await writers.stop();
+    await voters('n3', 'n4', 'n5');
+    expect(await writers.missing()).toEqual([]);
+    await cluster.equalDigest();
+    const slots = JSON.stringify(await staying[0]!.command('CLUSTER', 'SLOTS'));
+    for (const node of staying) expect(slots).toContain(String(node.port));
+    expect(slots.split('"127.0.0.1"')).toHaveLength(4);
+  });
 
-  itLong('requirement 54: a removed node stays out until it is wiped or added again', async () => {
+  it('requirement 54: a removed node stays out until it is wiped or added again', {
+    tags: 'release',
+  }, async () => {
     await cluster.leader.command('SET', 'k', 'v');
     const [out] = cluster.followers as [ScenarioNode];
     const others = cluster.nodes.filter((node) => node !== out);
@@ -114,7 +114,9 @@ describe('members', () => {
     await cluster.equalDigest();
   });
 
-  itLong('a node may be added before it starts, and stays a learner when asked', async () => {
+  it('a node may be added before it starts, and stays a learner when asked', {
+    tags: 'release',
+  }, async () => {
     const three = [...cluster.nodes];
     const n4 = cluster.place({});
     expect(await done(three, 'add', given(n4), '--learner')).toContain('n4 is a learner');
@@ -132,7 +134,9 @@ describe('members', () => {
     await voters('n1', 'n2', 'n3', 'n4');
   });
 
-  itLong('requirement 55: joins in any order of steps; repeated calls change nothing', async () => {
+  it('requirement 55: joins in any order of steps; repeated calls change nothing', {
+    tags: 'release',
+  }, async () => {
     const three = [...cluster.nodes];
     const n4 = cluster.place();
     await n4.start();

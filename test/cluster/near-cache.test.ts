@@ -6,9 +6,10 @@
 
 import type { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type TextReply as Reply, readTexts } from '../../src/resp/reply.js';
+import type { TextReply as Reply } from '../../src/resp/reply.js';
 import { howMany } from '../harness/full.js';
-import { firstInQuick, itLong } from '../harness/quick.js';
+import { firstInQuick } from '../harness/quick.js';
+import { readTexts } from '../harness/read-texts.js';
 import {
   type Cluster,
   encode,
@@ -195,7 +196,9 @@ async function round(seed: number, deafAt: number | null): Promise<string[]> {
 }
 
 describe('a near cache', () => {
-  itLong('contains no value after its invalidation arrived, at leader and followers', async () => {
+  it('contains no value after its invalidation arrived, at leader and followers', {
+    tags: 'release',
+  }, async () => {
     cluster = await startCluster();
     for (const seed of [1, 2]) expect(await round(seed, null)).toEqual([]);
     await Promise.all(
@@ -204,7 +207,7 @@ describe('a near cache', () => {
     expect(await round(3, null)).toEqual([]);
   });
 
-  itLong('the same test detects a client that ignores invalidations', async () => {
+  it('the same test detects a client that ignores invalidations', { tags: 'release' }, async () => {
     cluster = await startCluster();
     expect((await round(4, 1)).length).toBeGreaterThan(0);
   });

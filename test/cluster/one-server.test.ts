@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Programs that take the cluster for one server: `cluster-enabled no`, and keyspace events. */
 import { describe, expect, it } from 'vitest';
 import { KnownNodes } from '../../src/client/driver/known-nodes.js';

@@ -1,6 +1,7 @@
+// @module-tag slow
 /** TTLs after a restart of all nodes. test/harness/sim/outages.ts draws the order of events. */
 import { expect, it } from 'vitest';
-import { firstInQuick, itLong } from '../harness/quick.js';
+import { firstInQuick } from '../harness/quick.js';
 import { now, pass, startCluster, until } from '../harness/scenario/index.js';
 import type { TestNode } from '../harness/scenario/test-node.js';
 
@@ -87,7 +88,9 @@ it.each(
   expect(logs).toContain('it is not known how long the cluster was down');
 });
 
-itLong('a correction of the wall clock in the last entry is not taken for an outage', async () => {
+it('a correction of the wall clock in the last entry is not taken for an outage', {
+  tags: 'release',
+}, async () => {
   const cluster = await startCluster({ set });
   const { nodes, leader } = cluster;
   const lateMsAt = await writeKey(leader);
@@ -143,7 +146,9 @@ it.each(firstInQuick(1, [hourMs, -hourMs]))(
   },
 );
 
-itLong('nodes learn the time over links that always take more than half a timeout', async () => {
+it('nodes learn the time over links that always take more than half a timeout', {
+  tags: 'release',
+}, async () => {
   const cluster = await startCluster({ set });
   const lateMsAt = await writeKey(cluster.leader);
   [cluster.links.delayMinMs, cluster.links.delayMaxMs] = [280, 281];

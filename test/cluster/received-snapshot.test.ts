@@ -1,8 +1,9 @@
+// @module-tag slow
 /** A follower that gets a snapshot: what it holds, and what it answers meanwhile. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { parseInfo } from '../../src/admin/client/info.js';
 import { TgError } from '../../src/errors.js';
-import { firstInQuick, itLong } from '../harness/quick.js';
+import { firstInQuick } from '../harness/quick.js';
 import { pass, startCluster, until } from '../harness/scenario/index.js';
 import { useLimits } from '../harness/sim/profile.js';
 import { SimSnapshotStore } from '../harness/sim/sim-disk.js';
@@ -75,7 +76,7 @@ it('releases the old keys before it loads the new ones, and clients wait for tho
   await cluster.equalDigest();
 });
 
-itLong('shows how much of the snapshot it has loaded', async () => {
+it('shows how much of the snapshot it has loaded', { tags: 'release' }, async () => {
   const { cluster, follower, disks, beginLoad } = await start();
   const field = async (name: string) =>
     parseInfo(String(await follower.command('INFO', 'replication'))).get(name);
@@ -89,7 +90,9 @@ itLong('shows how much of the snapshot it has loaded', async () => {
   expect(await field('master_sync_loaded_bytes')).toBeUndefined();
 });
 
-itLong('serves operators during a long load, and lets waits time out', async () => {
+it('serves operators during a long load, and lets waits time out', {
+  tags: 'release',
+}, async () => {
   const { cluster, follower, disks, beginLoad } = await start({
     maxmemory: '10mb',
     'slowlog-log-slower-than': '0',
@@ -120,7 +123,7 @@ itLong('serves operators during a long load, and lets waits time out', async () 
   await cluster.equalDigest();
 });
 
-itLong('finishes a reply and a view that began on the old state', async () => {
+it('finishes a reply and a view that began on the old state', { tags: 'release' }, async () => {
   const { cluster, leader, follower, disks, beginLoad } = await start();
   await leader.command('SET', 'long', long);
   const client = await follower.connect();
@@ -139,7 +142,9 @@ itLong('finishes a reply and a view that began on the old state', async () => {
   await cluster.equalDigest();
 });
 
-itLong('keeps the old keys for local reads until the new ones are loaded', async () => {
+it('keeps the old keys for local reads until the new ones are loaded', {
+  tags: 'release',
+}, async () => {
   const { cluster, follower, disks, beginLoad } = await start({
     'read-consistency': 'local',
     'max-staleness-ms': '60000',
@@ -171,7 +176,9 @@ it.each<[string, (chunks: Uint8Array[]) => Uint8Array[]]>(
   await cluster.equalDigest();
 });
 
-itLong('stops without a reply if its disk does not return the snapshot', async () => {
+it('stops without a reply if its disk does not return the snapshot', {
+  tags: 'release',
+}, async () => {
   const { follower, disks, beginLoad } = await start();
   await beginLoad();
   const refused = expect(follower.command('GET', 'key')).rejects.toThrow();

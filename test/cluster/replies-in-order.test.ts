@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Prng } from '../../src/statemachine/bytes/prng.js';
 import { howMany } from '../harness/full.js';
-import { itLong, quickOr } from '../harness/quick.js';
+import { quickOr } from '../harness/quick.js';
 import { type Cluster, pass, type ScenarioNode, startCluster } from '../harness/scenario/index.js';
 import { scenario } from '../harness/scenario/scenario.js';
 
@@ -263,7 +263,7 @@ it('replies are correct and in order, however slowly clients read', async () => 
 
 // test/soak/cluster/long-arguments.test.ts checks that the leader is not busy with it for long.
 describe('a long argument', () => {
-  itLong('MONITOR shows it completely', async () => {
+  it('MONITOR shows it completely', { tags: 'release' }, async () => {
     const leader = cluster.leader;
     const [monitor, writer] = [leader.dial(), leader.dial()];
     monitor.write(encoded(['MONITOR']));

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Empty nodes form a cluster from a backup, whatever happens to them meanwhile. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Level } from '../../src/levels.js';

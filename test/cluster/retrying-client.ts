@@ -3,8 +3,9 @@
  * answered: after every break, at whatever node there is.
  */
 
-import { type TextReply as Answer, readTexts } from '../../src/resp/reply.js';
+import type { TextReply as Answer } from '../../src/resp/reply.js';
 import { encodeCommands } from '../../src/resp/words.js';
+import { readTexts } from '../harness/read-texts.js';
 import { dial, pass } from '../harness/scenario/index.js';
 
 /** Nothing is known yet of what became of it. */

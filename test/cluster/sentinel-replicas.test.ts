@@ -2,7 +2,6 @@
 import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';
 import { beforeEach, expect, it } from 'vitest';
-import { itLong } from '../harness/quick.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import { type Client, type Cluster, pass, startCluster } from '../harness/scenario/index.js';
 
@@ -38,7 +37,7 @@ it('ioredis reads at a follower, and at the other one when that dies', async () 
   }
 });
 
-itLong('node-redis reads at a follower', async () => {
+it('node-redis reads at a follower', { tags: 'release' }, async () => {
   const options = { name: 'tgcache', sentinelRootNodes: sentinels(), replicaPoolSize: 1 };
   const client = await createSentinel(options).connect();
   try {
@@ -50,26 +49,25 @@ itLong('node-redis reads at a follower', async () => {
   }
 });
 
-itLong(
-  'a follower stays a master for older and later connections, and other libraries',
-  async () => {
-    const node = cluster.node('n2');
-    const roleOf = async (client: Client) => ((await client.call('ROLE')) as string[])[0];
-    const older = await node.connect();
-    await pass(6000);
-    await cluster.leader.command('SENTINEL', 'REPLICAS', 'tgcache');
-    const [reader, other] = [await node.connect(), await node.connect()];
-    await other.call('CLIENT', 'SETINFO', 'LIB-NAME', 'SE.Redis');
-    expect(await Promise.all([reader, older, other].map(roleOf))).toEqual([
-      'slave',
-      'master',
-      'master',
-    ]);
-    expect(String(await reader.call('HELLO', 2))).toContain('role,replica');
-    await pass(6000);
-    expect(await roleOf(await node.connect())).toBe('master');
-  },
-);
+it('a follower stays a master for older and later connections, and other libraries', {
+  tags: 'release',
+}, async () => {
+  const node = cluster.node('n2');
+  const roleOf = async (client: Client) => ((await client.call('ROLE')) as string[])[0];
+  const older = await node.connect();
+  await pass(6000);
+  await cluster.leader.command('SENTINEL', 'REPLICAS', 'tgcache');
+  const [reader, other] = [await node.connect(), await node.connect()];
+  await other.call('CLIENT', 'SETINFO', 'LIB-NAME', 'SE.Redis');
+  expect(await Promise.all([reader, older, other].map(roleOf))).toEqual([
+    'slave',
+    'master',
+    'master',
+  ]);
+  expect(String(await reader.call('HELLO', 2))).toContain('role,replica');
+  await pass(6000);
+  expect(await roleOf(await node.connect())).toBe('master');
+});
 
 it('a follower that hangs is not listed, and none in a transaction', async () => {
   cluster.node('n2').pause();

@@ -1,7 +1,7 @@
 /** Pages of entries are used again, but never while one of their entries has an owner. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { EntryMemory, isEntryMemory, keepBytes } from '../../src/codec/entry-memory.js';
+import { EntryMemory, keepBytes } from '../../src/codec/entry-memory.js';
 import { codecLimits } from '../../src/codec/limits.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
 
@@ -52,7 +52,7 @@ it('moves entries that are no commands out of their page', () => {
   memory.release(1);
   expect(memory.take(100)!.buffer).toBe(record.buffer);
   expect(entry.record).toEqual(new Uint8Array(100).fill(7));
-  expect(isEntryMemory(entry.data)).toBe(false);
+  expect(entry.data.buffer).not.toBe(record.buffer);
 });
 
 it('keeps entries together, however many other messages come between them', () => {

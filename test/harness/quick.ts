@@ -1,5 +1,12 @@
 /** What `npm test` and `npm run test:slow` do less of. All other runs leave nothing out. */
-import { describe, it, type TestOptions } from 'vitest';
+import { TestRunner } from 'vitest';
+
+declare module 'vitest' {
+  interface TaskMeta {
+    /** The number of cases that firstInQuick() has left out of a file. */
+    omittedCases?: number;
+  }
+}
 
 const isQuick = process.env.TESTS === 'quick' || process.env.TESTS === 'slow';
 
@@ -10,23 +17,8 @@ export function quickOr(few: number, usual: number): number {
 
 /** Returns the first `count` cases of a table in `npm test`, and all of them elsewhere. */
 export function firstInQuick<Case>(count: number, cases: readonly Case[]): Case[] {
-  return cases.slice(0, quickOr(count, cases.length));
+  const kept = cases.slice(0, quickOr(count, cases.length));
+  const { meta } = (TestRunner.getCurrentTest() ?? TestRunner.getCurrentSuite()).file;
+  meta.omittedCases = (meta.omittedCases ?? 0) + cases.length - kept.length;
+  return kept;
 }
-
-interface It extends Pick<typeof it, 'each'> {
-  (title: string, run: () => unknown, timeoutMs?: number): void;
-  (title: string, options: TestOptions, run: () => unknown): void;
-}
-
-const leftOut = Object.assign(() => {}, { each: () => () => {} });
-
-/**
- * Defines a test that `npm test` leaves out, because it shows nothing unless it has much data, many
- * steps or real time. No other test may depend on it.
- */
-export const itLong: It = isQuick ? leftOut : it;
-
-/** Defines a group in which all tests are long. A group without any test would fail. */
-export const describeLong: (title: string, define: () => void) => void = isQuick
-  ? leftOut
-  : describe;

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What the recorder takes a reply for (requirement 68). */
 import { once } from 'node:events';
 import net from 'node:net';

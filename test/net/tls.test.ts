@@ -14,7 +14,6 @@ import { connectWithTls } from '../../src/net/tls/client-tls.js';
 import { Credentials } from '../../src/net/tls/credentials.js';
 import { RefusalLog } from '../../src/net/tls/refusal-log.js';
 import { type ClientCertificates, ServerTls } from '../../src/net/tls/server-tls.js';
-import { itLong } from '../harness/quick.js';
 import {
   makeAuthority,
   type TestAuthority,
@@ -200,7 +199,7 @@ describe('clients', () => {
     expect(await say(ada)).toBe('echo hello');
   });
 
-  itLong('begin few handshakes per event loop iteration', async () => {
+  it('begin few handshakes per event loop iteration', { tags: 'release' }, async () => {
     // The handshakes are counted in this process.
     await listener.closeNow();
     await listen(null);

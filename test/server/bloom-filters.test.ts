@@ -2,7 +2,6 @@
 import { createClient, type RedisClientType } from 'redis';
 import { connect } from 'tgcache';
 import { expect, it, onTestFinished } from 'vitest';
-import { itLong } from '../harness/quick.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import { startCluster, startNode } from '../harness/scenario/index.js';
 
@@ -20,7 +19,7 @@ it.each([2, 3] as const)('node-redis uses them with RESP%i', async (RESP) => {
   expect(await client.moduleList()).toContainEqual(expect.objectContaining({ name: 'bf' }));
 });
 
-itLong('`connect` adds each item once, although the leader dies', async () => {
+it('`connect` adds each item once, although the leader dies', { tags: 'release' }, async () => {
   const cluster = await startCluster();
   hostApplications();
   const client = (await connect({ servers: cluster.urls })) as unknown as RedisClientType;

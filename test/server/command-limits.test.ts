@@ -1,6 +1,6 @@
 /** What clients see of the limits of one command: their whole reply, or an error and no effect. */
-import { describe, expect, it } from 'vitest';
-import { itLong } from '../harness/quick.js';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { HeldReply } from '../../src/statemachine/specs/held-reply.js';
 import { pass, startCluster, startNode } from '../harness/scenario/index.js';
 import { eventually } from '../harness/scenario/situations.js';
 
@@ -75,7 +75,19 @@ describe('a transaction that is undone', () => {
 });
 
 describe('a large reply', () => {
-  itLong('is streamed, or refused before any effect', async () => {
+  it('of MGET is held back only if its values exceed the limit', async () => {
+    const client = await (await startNode(small)).connect();
+    const value = 'v'.repeat(1000);
+    await client.call('SET', 'k', value);
+    const held = vi.spyOn(HeldReply.prototype, 'sendTo');
+    onTestFinished(() => held.mockRestore());
+    expect(await client.call('MGET', ...repeated(2000, 'k'))).toEqual(repeated(2000, value));
+    expect(held).not.toHaveBeenCalled();
+    expect(await client.call('MGET', ...repeated(2100, 'k'))).toEqual(repeated(2100, value));
+    expect(held).toHaveBeenCalledOnce();
+  });
+
+  it('is streamed, or refused before any effect', { tags: 'release' }, async () => {
     const node = await startNode(small);
     const client = await node.connect();
     const [short, long] = ['s'.repeat(500), 'l'.repeat(5000)];
@@ -98,7 +110,7 @@ describe('a large reply', () => {
     expect(closes(node.log)).toEqual([]);
   });
 
-  itLong('to a link meets no limit', async () => {
+  it('to a link meets no limit', { tags: 'release' }, async () => {
     const [home, copy] = [await startNode(small), await startNode()];
     const link = (...words: string[]) => copy.command('TGCACHE', 'LINK', ...words);
     await home.command('HSET', 'k:files', 'first', 'v'.repeat(100_000));

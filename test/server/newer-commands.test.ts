@@ -1,37 +1,35 @@
 /** The newest commands in a cluster: clients that wait, older members, and lacking types. */
 import { describe, expect, it } from 'vitest';
-import { itLong } from '../harness/quick.js';
 import { now, pass, startCluster, startNode } from '../harness/scenario/index.js';
 import { startMixed } from '../harness/scenario/situations.js';
 
 const words = (line: string) => line.split(' ');
 
-itLong(
-  'a consumer that waits with CLAIM gets entries that are released or become idle',
-  async () => {
-    const cluster = await startCluster();
-    const run = (line: string) => cluster.leader.command(...words(line));
-    await run('XGROUP CREATE jobs g 0 MKSTREAM');
-    for (const id of ['1-0', '2-0']) await run(`XADD jobs ${id} f v`);
-    await run('XREADGROUP GROUP g al STREAMS jobs >');
-    const deliveredMs = now();
-    const worker = await cluster.node('n2').connect();
-    const next = async () => {
-      const reply = await worker.call(
-        ...words('XREADGROUP GROUP g bo BLOCK 0 CLAIM 5000 STREAMS jobs >'),
-      );
-      return JSON.stringify(reply).match(/\d-0/g);
-    };
-    const released = next();
-    await pass(1000);
-    await run('XNACK jobs g FAIL IDS 1 2-0');
-    expect(await released).toEqual(['2-0']);
-    expect(now() - deliveredMs).toBeLessThan(1300);
-    expect(await next()).toEqual(['1-0']);
-    expect(now() - deliveredMs).toBeGreaterThan(4900);
-    expect(now() - deliveredMs).toBeLessThan(5300);
-  },
-);
+it('a consumer that waits with CLAIM gets entries that are released or become idle', {
+  tags: 'release',
+}, async () => {
+  const cluster = await startCluster();
+  const run = (line: string) => cluster.leader.command(...words(line));
+  await run('XGROUP CREATE jobs g 0 MKSTREAM');
+  for (const id of ['1-0', '2-0']) await run(`XADD jobs ${id} f v`);
+  await run('XREADGROUP GROUP g al STREAMS jobs >');
+  const deliveredMs = now();
+  const worker = await cluster.node('n2').connect();
+  const next = async () => {
+    const reply = await worker.call(
+      ...words('XREADGROUP GROUP g bo BLOCK 0 CLAIM 5000 STREAMS jobs >'),
+    );
+    return JSON.stringify(reply).match(/\d-0/g);
+  };
+  const released = next();
+  await pass(1000);
+  await run('XNACK jobs g FAIL IDS 1 2-0');
+  expect(await released).toEqual(['2-0']);
+  expect(now() - deliveredMs).toBeLessThan(1300);
+  expect(await next()).toEqual(['1-0']);
+  expect(now() - deliveredMs).toBeGreaterThan(4900);
+  expect(now() - deliveredMs).toBeLessThan(5300);
+});
 
 it('what a member of 0.4.0 does not know is refused with its name', async () => {
   const cluster = await startMixed(5);
@@ -49,7 +47,9 @@ it('what a member of 0.4.0 does not know is refused with its name', async () => 
   }
 });
 
-itLong('a link brings producers and released entries of a long stream', async () => {
+it('a link brings producers and released entries of a long stream', {
+  tags: 'release',
+}, async () => {
   const [home, copy] = [await startNode(), await startNode()];
   const run = (line: string) => home.command(...words(line));
   await copy.command(...words(`TGCACHE LINK ADD home 127.0.0.1:${home.port} AS copy PREFIX k:`));

@@ -1,8 +1,8 @@
+// @module-tag slow
 /** What programs for Redis 8 expect of tracking, events, scripts, errors and statistics. */
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
 import { serverLimits } from '../../src/server/limits.js';
-import { itLong } from '../harness/quick.js';
 import {
   type Client,
   encode,
@@ -80,7 +80,7 @@ describe('tracking', () => {
     ]);
   });
 
-  itLong('takes 30,000 prefixes, and finds those that overlap', async () => {
+  it('takes 30,000 prefixes, and finds those that overlap', { tags: 'release' }, async () => {
     const many = Array.from({ length: 30_000 }, (_, n) => `PREFIX t:${n}:`).join(' ');
     const track = 'CLIENT TRACKING ON BCAST';
     const reader = await open(track, `${track} PREFIX old:`);
@@ -153,7 +153,7 @@ describe('keyspace events', () => {
     ]);
   });
 
-  itLong('name each expired field of a large hash once', async () => {
+  it('name each expired field of a large hash once', { tags: 'release' }, async () => {
     const fields = Array.from({ length: 1000 }, (_, n) => `f${n}`);
     const events = await eventsOf('hI', `HSETEX h PX 50 FIELDS 1000 ${fields.join(' v ')} v`);
     const expired = events.flatMap((event) => /\n(\w+) hexpired/.exec(event)?.[1] ?? []);

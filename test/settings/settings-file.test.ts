@@ -8,7 +8,6 @@ import { TgError } from '../../src/errors.js';
 import { Settings } from '../../src/settings/settings.js';
 import { readConfigFile, rewriteConfigFile } from '../../src/settings/settings-file.js';
 import { howMany } from '../harness/full.js';
-import { itLong } from '../harness/quick.js';
 
 const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-settings-'));
 afterAll(() => rmSync(dir, { recursive: true }));
@@ -88,7 +87,9 @@ describe('a password', () => {
     expect(around('"abc')).toBe('2: the value of requirepass lacks its closing quote');
   });
 
-  itLong('any text is read as it stands there, or refused without telling it', () => {
+  it('any text is read as it stands there, or refused without telling it', {
+    tags: 'release',
+  }, () => {
     const letters = fc.constantFrom(...'ab1 #:&!*?|>%@`"\'{}[],-~=\\\t.é\u00a0');
     const texts = fc.string({ unit: letters, minLength: 1, maxLength: 8 });
     const run = (given: string) => {
@@ -256,7 +257,7 @@ describe('CONFIG REWRITE', () => {
     expect(readFileSync(file)).toEqual(bytes);
   });
 
-  itLong('any password comes back at the next start', () => {
+  it('any password comes back at the next start', { tags: 'release' }, () => {
     const passwords = fc.string({ unit: 'binary', maxLength: 200 });
     const run = (password: string) => {
       rewritten('timeout: 5\nrequirepass: old # mine\n'.replace('old', '"old"'), {

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Logs that no correct node writes, made by hand: a start refuses each of them (requirement 6). */
 import { mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';

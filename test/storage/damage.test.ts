@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * A whole data directory, damaged in every way a disk can: what starts holds the same state to the
  * last entry, everything else is refused. Never less data, never a wrong value (requirement 5).
@@ -29,7 +30,7 @@ import { blockBytes } from '../../src/storage/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
 import { append, configuration, metaAt } from '../harness/conformance/log-store.js';
 import { howMany } from '../harness/full.js';
-import { firstInQuick, itLong, quickOr } from '../harness/quick.js';
+import { firstInQuick, quickOr } from '../harness/quick.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { copyStill } from './copy-still.js';
 import { layouts } from './layouts.js';
@@ -194,22 +195,21 @@ describe.each(firstInQuick(1, layouts))('a damaged data directory with storage %
     timeoutMs,
   );
 
-  itLong(
-    'requirement 5: each file cut or deleted',
-    async () => {
-      for (const name of files) {
-        const bytes = readFileSync(path.join(dir, name));
-        for (const length of places(bytes.length)) {
-          const cut = bytes.subarray(0, length);
-          expect([intact, ...refusals], `${name} cut to ${length}`).toContain(
-            await outcomeWith(name, cut),
-          );
-        }
-        expect([intact, ...refusals], `${name} deleted`).toContain(await outcomeWith(name, null));
+  it('requirement 5: each file cut or deleted', {
+    tags: 'release',
+    timeout: timeoutMs,
+  }, async () => {
+    for (const name of files) {
+      const bytes = readFileSync(path.join(dir, name));
+      for (const length of places(bytes.length)) {
+        const cut = bytes.subarray(0, length);
+        expect([intact, ...refusals], `${name} cut to ${length}`).toContain(
+          await outcomeWith(name, cut),
+        );
       }
-    },
-    timeoutMs,
-  );
+      expect([intact, ...refusals], `${name} deleted`).toContain(await outcomeWith(name, null));
+    }
+  });
 
   it('requirement 42: a crash at each step of a snapshot and its compaction', async () => {
     rmSync(copy, { recursive: true, force: true });

@@ -12,7 +12,6 @@ import { LevelDb } from '../../src/storage/leveldb-database.js';
 import { chunkKey } from '../../src/storage/leveldb-keys.js';
 import { LevelDbLogStore } from '../../src/storage/leveldb-log-store.js';
 import { append, appendOnly, entryAt, metaAt } from '../harness/conformance/log-store.js';
-import { describeLong, itLong } from '../harness/quick.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { layouts } from './layouts.js';
 
@@ -59,7 +58,7 @@ async function take(
 }
 
 describe('snapshots', () => {
-  itLong('take the space of two at most, however many came before', async () => {
+  it('take the space of two at most, however many came before', { tags: 'release' }, async () => {
     const directory = await open();
     const store = await directory.snapshotStore(1);
     for (let index = 1; index <= 20; index++) {
@@ -99,7 +98,9 @@ describe('snapshots', () => {
     await directory.close();
   });
 
-  itLong('of a build that left their space behind: a start gives it back', async () => {
+  it('of a build that left their space behind: a start gives it back', {
+    tags: 'release',
+  }, async () => {
     const directory = await open();
     await take(await directory.snapshotStore(1), 1, 4);
     await directory.close();
@@ -208,7 +209,7 @@ describe('a change of the layout without space', () => {
   });
 });
 
-describeLong('the log', () => {
+describe('the log', { tags: 'release' }, () => {
   /** All of it goes through LevelDB: 90 MB, two entries of which are still needed. */
   async function compacted(): Promise<[DataDirectory, LogStore]> {
     setLimits({ journalBytes: blockBytes, journalBytesMax: blockBytes });
@@ -225,14 +226,14 @@ describeLong('the log', () => {
     return [directory, log];
   }
 
-  itLong('gives back what was removed although nothing more comes', async () => {
+  it('gives back what was removed although nothing more comes', { tags: 'release' }, async () => {
     const [directory, log] = await compacted();
     expect(megabytesIn('log')).toBeLessThan(10);
     expect((await log.read(179, 1e9)).map(({ index }) => index)).toEqual([179, 180]);
     await directory.close();
   });
 
-  itLong('gives back at a start what a kill left of a removal', async () => {
+  it('gives back at a start what a kill left of a removal', { tags: 'release' }, async () => {
     const remove = vi.spyOn(LevelDbLogStore.prototype, 'remove').mockResolvedValue();
     const [directory] = await compacted();
     await directory.close();

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** With `storage leveldb` the journal is a buffer: when and how its entries reach LevelDB. */
 import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';

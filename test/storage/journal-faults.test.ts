@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What a failed write, a torn one and a damaged ring leave behind the journal. */
 import {
   appendFileSync,

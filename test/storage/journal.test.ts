@@ -12,7 +12,6 @@ import {
 } from '../../src/storage/journal-record.js';
 import { storageLimits } from '../../src/storage/limits.js';
 import { entryAt, range } from '../harness/conformance/log-store.js';
-import { itLong } from '../harness/quick.js';
 import { generator } from '../raft/support.js';
 import { journalEntriesAfter } from './journal-entries.js';
 
@@ -52,7 +51,7 @@ describe('records of the journal', () => {
     expect(await indexes([Buffer.alloc(100), whole[1]!])).toEqual([]);
   });
 
-  itLong('hold as many entries as fit', async () => {
+  it('hold as many entries as fit', { tags: 'release' }, async () => {
     const entries = range(1, 150_000, 1, 0);
     expect((await journalEntriesAfter(record(entries), salt, 0)).length).toBe(entries.length);
   });
@@ -145,7 +144,9 @@ describe('a journal file', () => {
     journal.close();
   });
 
-  itLong('is found again whatever the size of its records, part by part', async () => {
+  it('is found again whatever the size of its records, part by part', {
+    tags: 'release',
+  }, async () => {
     const file = newFile();
     const capacity = 64 * 2 ** 20;
     const options = { file, capacity, capacityMax: capacity, fsync: false };

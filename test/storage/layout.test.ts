@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Which layout a data directory has, and changes of it that are killed at every step. */
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The outline of the log: what LevelDB lost is noticed; what an older build wrote is no damage. */
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
@@ -10,7 +11,6 @@ import { type BatchOperation, LevelDb } from '../../src/storage/leveldb-database
 import { journalKey } from '../../src/storage/leveldb-keys.js';
 import { storageLimits } from '../../src/storage/limits.js';
 import { append, appendOnly, metaAt, range } from '../harness/conformance/log-store.js';
-import { itLong } from '../harness/quick.js';
 import { memoryDir } from './memory-dir.js';
 import { afterAllVerbs } from './unchanged.js';
 
@@ -93,7 +93,9 @@ describe('the outline of the log', () => {
     });
   });
 
-  itLong('is rebuilt after an older version ran, and then works again', async () => {
+  it('is rebuilt after an older version ran, and then works again', {
+    tags: 'release',
+  }, async () => {
     const dir = newDir();
     await start(dir, async (store) => store.write(append(range(1, 4, 1))));
     await olderBuild(dir, 'saltsalt', 5);

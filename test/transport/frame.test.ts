@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TgError } from '../../src/errors.js';
 import { cutFrames, FrameReader, frameHeaderBytes, frameType } from '../../src/transport/frame.js';
-import { firstInQuick, itLong } from '../harness/quick.js';
+import { firstInQuick } from '../harness/quick.js';
 import { generator } from './peer-fixtures.js';
 
 type Frame = readonly [type: number, payload: Buffer];
@@ -169,19 +169,16 @@ describe('frames', () => {
   });
 
   // If each chunk cost a copy of those before it, a minute would not be enough.
-  itLong(
-    'cost linear time and memory near the bytes received, in small chunks',
-    {
-      timeout: 60_000,
-    },
-    () => {
-      const payload = Buffer.alloc(8 << 20, 3);
-      const random = generator(5);
-      const { reader, frames } = reading();
-      pushCut(reader, bytesOf(frameType.messages, payload, 1 << 19), () => 1 + random(64));
-      expect(frames[0]![1].equals(payload)).toBe(true);
-    },
-  );
+  it('cost linear time and memory near the bytes received, in small chunks', {
+    tags: 'release',
+    timeout: 60_000,
+  }, () => {
+    const payload = Buffer.alloc(8 << 20, 3);
+    const random = generator(5);
+    const { reader, frames } = reading();
+    pushCut(reader, bytesOf(frameType.messages, payload, 1 << 19), () => 1 + random(64));
+    expect(frames[0]![1].equals(payload)).toBe(true);
+  });
 });
 
 function generatorBytes(bytes: number): Buffer {

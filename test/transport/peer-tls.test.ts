@@ -1,3 +1,4 @@
+// @module-tag slow
 /** TLS between nodes: who is accepted, what the log says, and the change from plain text to TLS. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
@@ -8,7 +9,6 @@ import {
   credentialFiles,
   updateCertificates,
 } from '../../src/admin/certificates/certificate-files.js';
-import { itLong } from '../harness/quick.js';
 import { append, entryOf, heartbeat, until } from './peer-fixtures.js';
 import { secure } from './secure.js';
 import { type TcpNode, TcpWorld } from './tcp-world.js';
@@ -91,7 +91,7 @@ const hasLogged = (nodeId: string, text: string) => () =>
   reasons.get(nodeId)!.some((reason) => reason.includes(text));
 
 describe('two nodes with TLS', () => {
-  itLong('exchange messages and large entries', async () => {
+  it('exchange messages and large entries', { tags: 'release' }, async () => {
     const [a, b] = [await start('a'), await start('b')];
     introduce(a, b);
     await until('both are up', areUp(a, b));

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   encodeChunkPlace,

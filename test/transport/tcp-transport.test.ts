@@ -4,7 +4,6 @@ import { TgError } from '../../src/errors.js';
 import * as directWrites from '../../src/net/write-now.js';
 import { frameType } from '../../src/transport/frame.js';
 import { PeerState } from '../../src/transport/peer-state.js';
-import { itLong } from '../harness/quick.js';
 import { append, entryOf, heartbeat, until } from './peer-fixtures.js';
 import { type RawPeer, TcpWorld } from './tcp-world.js';
 
@@ -42,7 +41,9 @@ describe('TcpTransport', () => {
     await until('and came back', () => b.handler.isUp('a'));
   });
 
-  itLong('carries an entry of 20 MB and one of 150 MB beside small ones', async () => {
+  it('carries an entry of 20 MB and one of 150 MB beside small ones', {
+    tags: 'release',
+  }, async () => {
     const [a, b] = await world.pair();
     const sizes = [20 * MiB, 10, 150 * MiB];
     const entries = sizes.map((size, i) => entryOf(i + 1, Buffer.alloc(size, i + 1)));
@@ -54,7 +55,7 @@ describe('TcpTransport', () => {
     expect(a.handler.events).toEqual(['up b']);
   });
 
-  itLong('requirement 9: lets all but entries overtake a large one', async () => {
+  it('requirement 9: lets all but entries overtake a large one', { tags: 'release' }, async () => {
     const [a, b] = await world.pair();
     a.transport.send('b', [append('a', 'b', [entryOf(1, Buffer.alloc(100 * MiB))])]);
     await new Promise((resolve) => setImmediate(resolve));
@@ -202,7 +203,9 @@ describe('TcpTransport', () => {
     expect(b.handler.events).toEqual(['up a']);
   });
 
-  itLong('keeps a peer whose answers are held up behind a large value', async () => {
+  it('keeps a peer whose answers are held up behind a large value', {
+    tags: 'release',
+  }, async () => {
     const silenceMs = 200;
     const node = await world.start('a', { silenceMs });
     const peers: RawPeer[] = [];
@@ -242,7 +245,9 @@ describe('TcpTransport', () => {
     await until('there', () => moved.handler.messages.length === 1);
   });
 
-  itLong('keeps the connection when it learns where else the peer may be', async () => {
+  it('keeps the connection when it learns where else the peer may be', {
+    tags: 'release',
+  }, async () => {
     const [a, b] = await world.pair();
     const elsewhere = await world.listen(() => {});
     const [peerAddress, otherAddresses] = [elsewhere, [b.address]];

@@ -10,7 +10,6 @@ import { patternOf, patternOfFolder } from '../../web/pages/keys/pattern.js';
 import { bytesOfHex, dump, hexOf } from '../../web/pages/keys/shown-bytes.js';
 import { bytesOf, editedAs, typedTextOf } from '../../web/pages/keys/typed-text.js';
 import { differences, nameParts } from '../../web/parts/name-parts.js';
-import { itLong } from '../harness/quick.js';
 
 describe('a key', () => {
   it('is shown whole, unless its name is so long that a browser would need seconds', () => {
@@ -147,7 +146,7 @@ describe('MessagePack', () => {
 
   const textOf = (value: unknown) => textOfMsgpack(new Uint8Array(pack(value)))!;
 
-  itLong('is written with the same values, in all sizes', async () => {
+  it('is written with the same values, in all sizes', { tags: 'release' }, async () => {
     const samples: readonly unknown[] = [
       [0, 127, 128, 255, 65_535, 65_536, 2 ** 32, 2n ** 64n - 1n, 2n ** 60n],
       [-1, -32, -33, -128, -129, -32_769, -(2n ** 40n), -(2n ** 63n)],

@@ -12,7 +12,6 @@ import {
 import { isIssuedBy, isPair } from '../../../src/certificates/authority.js';
 import { alternativeNamesIn, isNameOfNode } from '../../../src/net/tls/peer-names.js';
 import { call } from '../../cmd/call.js';
-import { itLong } from '../../harness/quick.js';
 
 let dir: string;
 beforeEach(() => {
@@ -62,7 +61,9 @@ describe('certificates', () => {
     expect(certificate('client').subjectAltName).toBeUndefined();
   });
 
-  itLong('stay as they are until a third of their time is left, or the hosts change', async () => {
+  it('stay as they are until a third of their time is left, or the hosts change', {
+    tags: 'release',
+  }, async () => {
     const subjects = [node('n1', 'LOCALHOST', 'a.example'), node('n2', '2001:db8:0::1')];
     await update({ subjects });
     const kept = { ca: null, client: null, n1: null, n2: null };
@@ -108,7 +109,9 @@ describe('certificates', () => {
     expect(isIssuedBy(read('n1.crt'), read('ca.crt'))).toBe(true);
   });
 
-  itLong('are issued by the old CA if the creation of another one was interrupted', async () => {
+  it('are issued by the old CA if the creation of another one was interrupted', {
+    tags: 'release',
+  }, async () => {
     await update({ subjects: [node('n1', 'a')] });
     const [old, key] = [read('ca.crt'), read('ca.key')];
     await update({ authority: 'new' });

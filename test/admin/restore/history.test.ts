@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What a node keeps of its past, and what `log list` and `backup extract` make of it. */
 
 import fc from 'fast-check';

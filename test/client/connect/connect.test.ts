@@ -1,10 +1,10 @@
+// @module-tag slow
 /** `connect` over a whole cluster: each command is done once, whatever happens to the nodes. */
 
 import { RESP_TYPES, type RedisClientType, TimeoutError, WatchError } from 'redis';
 import { connect, TgcacheError, UncertainError } from 'tgcache';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { howMany } from '../../harness/full.js';
-import { itLong, quickOr } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -15,7 +15,7 @@ import {
   waitFor,
 } from '../../harness/scenario/index.js';
 
-const rounds = howMany(quickOr(1, 3), 30);
+const rounds = howMany(3, 30);
 const inFlight = 200;
 
 let cluster: Cluster;
@@ -87,7 +87,9 @@ describe('each INCR is counted once, in its order,', () => {
     }
   });
 
-  itLong('when the node of the client is killed, and the client returns to it', async () => {
+  it('when the node of the client is killed, and the client returns to it', {
+    tags: 'slow',
+  }, async () => {
     const [near] = cluster.followers;
     const client = await clientOf(near!);
     await expectOnce(client, await countThrough(client, () => near!.crash()));
@@ -102,12 +104,12 @@ describe('each INCR is counted once, in its order,', () => {
     await expectOnce(client, await countThrough(client, () => near!.pause()));
   });
 
-  itLong('when leadership is transferred', async () => {
+  it('when leadership is transferred', async () => {
     const client = await newClient();
     await expectOnce(client, await countThrough(client, () => cluster.changeLeader()));
   });
 
-  itLong('when all nodes are killed and restarted', async () => {
+  it('when all nodes are killed and restarted', async () => {
     const client = await newClient({ commandOptions: { timeout: 60_000 } });
     const counts = await countThrough(client, async () => {
       for (const node of cluster.nodes) node.crash();
@@ -146,7 +148,7 @@ describe('a client of connect()', () => {
     expect(await (await newClient({ database: 3 })).get('k')).toBe('in 3');
   });
 
-  itLong('runs a transaction only if its watched keys did not change', async () => {
+  it('runs a transaction only if its watched keys did not change', async () => {
     const client = await newClient();
     const other = await newClient();
     await client.set('k', '1');
@@ -161,7 +163,9 @@ describe('a client of connect()', () => {
     expect(await client.multi().set('k', '3').exec()).toEqual(['OK']);
   });
 
-  itLong('adds the right sum with WATCH and EXEC while a leader is killed', async () => {
+  it('adds the right sum with WATCH and EXEC while a leader is killed', {
+    tags: 'slow',
+  }, async () => {
     const clients = await Promise.all(cluster.urls.map((preferred) => newClient({ preferred })));
     let [added, ends] = [0, false];
     await clients[0]!.set('w', '0');

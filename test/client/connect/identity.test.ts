@@ -1,8 +1,8 @@
+// @module-tag slow
 /** What the library does when an address leads to another cluster, or the log goes back. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connect, locks, nearCache, type RedisClient, replica } from '../../../src/client/index.js';
 import { ChangeFeed } from '../../../src/features/changes/change-feed.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -57,7 +57,7 @@ async function applicationOn(client: RedisClient) {
   return { cache, lock, expectAfresh };
 }
 
-describe.each(firstInQuick(1, clientKinds))('with %s, all starts afresh', (kind) => {
+describe.each(clientKinds)('with %s, all starts afresh', (kind) => {
   it.each([
     ['another id and a shorter log', false, 0],
     ['another id and a longer log', false, 80],

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What `connect` does with each answer, and when there is none: on nodes that are made up. */
 import { describe, expect, it } from 'vitest';
 import { ClusterMap } from '../../../src/client/connect/cluster-map.js';

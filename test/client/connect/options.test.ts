@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The options of node-redis keep their meaning or warn, and a client can start without nodes. */
 import { createClient, createClientPool, createCluster } from 'redis';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -9,7 +10,6 @@ import {
   rateLimit,
   replica,
 } from '../../../src/client/index.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import {
   now,
@@ -129,33 +129,30 @@ describe('keyPrefix', () => {
     createCluster: (url: string) => createCluster({ rootNodes: [{ url }], keyPrefix }).connect(),
   });
 
-  it.each(firstInQuick(2, clients))(
-    'of %s begins each key with useClientPrefix',
-    async (_, create) => {
-      const node = await started();
-      const client = (await create(node.url))!;
-      onTestFinished(() => client.destroy());
-      const options = { useClientPrefix: true };
-      await using cache = nearCache(client, options);
-      await using copy = replica(client, options);
-      await using manager = locks(client, options);
-      await using limit = rateLimit(client, { ...options, limit: 1, window: '1m' });
-      const store = keyvStore(client, options);
-      await Promise.all([
-        cache.getOrLoad('a', () => 1),
-        copy.set('b', 2),
-        manager.acquire('c'),
-        limit.request('d'),
-        store.set('e', ''),
-      ]);
-      await store.disconnect();
-      expect(await client.exists(['a', 'b', 'lock:c', 'rate:d', 'keyv:/e'])).toBe(5);
+  it.each(clients)('of %s begins each key with useClientPrefix', async (_, create) => {
+    const node = await started();
+    const client = (await create(node.url))!;
+    onTestFinished(() => client.destroy());
+    const options = { useClientPrefix: true };
+    await using cache = nearCache(client, options);
+    await using copy = replica(client, options);
+    await using manager = locks(client, options);
+    await using limit = rateLimit(client, { ...options, limit: 1, window: '1m' });
+    const store = keyvStore(client, options);
+    await Promise.all([
+      cache.getOrLoad('a', () => 1),
+      copy.set('b', 2),
+      manager.acquire('c'),
+      limit.request('d'),
+      store.set('e', ''),
+    ]);
+    await store.disconnect();
+    expect(await client.exists(['a', 'b', 'lock:c', 'rate:d', 'keyv:/e'])).toBe(5);
 
-      await node.command('SET', 'blog:session', 1);
-      await cache.clear();
-      expect(await node.command('KEYS', '*')).toEqual(['blog:session']);
-    },
-  );
+    await node.command('SET', 'blog:session', 1);
+    await cache.clear();
+    expect(await node.command('KEYS', '*')).toEqual(['blog:session']);
+  });
 
   it('renames no keys without the option, warns, and protects other keys', async () => {
     const [node, warnings] = [await started(), takeWarnings()];

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Connections without answers: forgotten ones, slow commands, and commands that block. */
 import { expect, it } from 'vitest';
 import { BlockTime } from '../../../src/client/connect/block-time.js';

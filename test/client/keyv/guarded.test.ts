@@ -1,3 +1,4 @@
+// @module-tag slow
 /** `guardFills`: no deleted value comes back, and keys are cached all the same. */
 import { type Cache, createCache } from 'cache-manager';
 import { Keyv } from 'keyv';
@@ -5,7 +6,6 @@ import { expect, it, onTestFinished } from 'vitest';
 import { keyvStore } from '../../../src/client/index.js';
 import { openMax } from '../../../src/client/keyv/guarded-access.js';
 import { Level } from '../../../src/levels.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, startCluster, until } from '../../harness/scenario/index.js';
 import { stream } from '../../harness/sim/profile.js';
@@ -121,27 +121,24 @@ it.each(['tickets', 'keys'] as const)('too many %s let no old row in', async (bo
   expect(await stored()).toBe('row');
 });
 
-it.each(firstInQuick(1, [1, 2, 3, 4, 5]))(
-  'a busy key is never stale, and soon cached: seed %i',
-  async (seed) => {
-    const { one, other, stored } = await twoInstances();
-    const below = stream(seed, 1);
-    const requests: Promise<void>[] = [];
-    let version = 0;
-    const load = async () => {
-      const row = version;
-      await pass(20 + below(200));
-      return row;
-    };
-    for (let step = 1; step <= 500; step++) {
-      requests.push(intercept(below(2) === 0 ? one : other, load));
-      await pass(10);
-      if (step % 100 === 0) expect(await stored()).toBe(version);
-      else expect([undefined, version]).toContain(await stored());
-      if (step % 100 >= 30 || below(8) > 0) continue;
-      version++;
-      await (below(2) === 0 ? one : other).del('k');
-    }
-    await Promise.all(requests);
-  },
-);
+it.each([1, 2, 3, 4, 5])('a busy key is never stale, and soon cached: seed %i', async (seed) => {
+  const { one, other, stored } = await twoInstances();
+  const below = stream(seed, 1);
+  const requests: Promise<void>[] = [];
+  let version = 0;
+  const load = async () => {
+    const row = version;
+    await pass(20 + below(200));
+    return row;
+  };
+  for (let step = 1; step <= 500; step++) {
+    requests.push(intercept(below(2) === 0 ? one : other, load));
+    await pass(10);
+    if (step % 100 === 0) expect(await stored()).toBe(version);
+    else expect([undefined, version]).toContain(await stored());
+    if (step % 100 >= 30 || below(8) > 0) continue;
+    version++;
+    await (below(2) === 0 ? one : other).del('k');
+  }
+  await Promise.all(requests);
+});

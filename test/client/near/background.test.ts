@@ -2,7 +2,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import { codecs, type NearCache, nearCache } from '../../../src/client/index.js';
 import { fillQueueLimits } from '../../../src/client/near/fills/fill-queue.js';
-import { itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { now, pass, startNode } from '../../harness/scenario/index.js';
 import { cacheAt, clientKinds, clientOf } from '../application.js';
@@ -111,10 +110,10 @@ it('answers callers and reports the error while the cluster refuses fills for me
   expect(await node.command('GET', 'p:k')).toBe('"stored"');
 });
 
-itLong.each([
+it.each([
   [fillQueueLimits.fillsMax, 1],
   [4, fillQueueLimits.bytesMax / 4 - 2],
-])('makes callers wait after %i fills of %i bytes', async (count, bytes) => {
+])('makes callers wait after %i fills of %i bytes', { tags: 'slow' }, async (count, bytes) => {
   const { node, cache } = await start();
   let answers = 0;
   const loaded = pass(50).then(() => node.pause());

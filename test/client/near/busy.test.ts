@@ -2,7 +2,6 @@
 
 import { connect, type NearCache, nearCache } from 'tgcache';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, type ScenarioNode, startNode, waitFor } from '../../harness/scenario/index.js';
 import { scenario } from '../../harness/scenario/scenario.js';
@@ -37,7 +36,7 @@ it('stores what was loaded while the process read no answers', async () => {
   expect(events).toEqual([]);
 });
 
-itLong('stores what thousands of callers load at once', async () => {
+it('stores what thousands of callers load at once', { tags: 'slow' }, async () => {
   const keys = Array.from({ length: 2000 }, (_, at) => `many:${at}`);
   await Promise.all(keys.map((key, at) => cache.getOrLoad(key, () => at)));
   expect(await client.exists(keys.map((key) => `hot:${key}`))).toBe(keys.length);

@@ -1,6 +1,5 @@
 /** `caughtUp()` of a near cache: a process reads what another one has just written. */
 import { beforeEach, expect, it } from 'vitest';
-import { firstInQuick } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { now, pass, startNode } from '../../harness/scenario/index.js';
 import { startShards } from '../../harness/scenario/shards.js';
@@ -8,8 +7,9 @@ import { cacheAt, outcomeOf } from '../application.js';
 
 beforeEach(hostApplications);
 
-it.each(firstInQuick(1, [1, 2]))(
+it.each([1, 2])(
   'shows each write, and keeps other hits; shards: %i',
+  { tags: 'slow' },
   async (count) => {
     const node =
       count === 1

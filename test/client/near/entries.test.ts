@@ -3,7 +3,6 @@ import { expect, it } from 'vitest';
 import { Entries } from '../../../src/client/near/entries.js';
 import { Entry } from '../../../src/client/near/entry.js';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
-import { itLong } from '../../harness/quick.js';
 
 const place = { index: 1, nth: 1 };
 const entryOf = (key: string, charge = 100) =>
@@ -50,7 +49,7 @@ function* loop(keys: number, rounds: number): Generator<string> {
   for (let at = 0; at < keys * rounds; at++) yield `loop:${at % keys}`;
 }
 
-itLong('keeps useful entries while many others are read once', () => {
+it('keeps useful entries while many others are read once', { tags: 'slow' }, () => {
   expect(hitsOf(500, mixed(100_000))).toBeGreaterThan(hitsOfOldestOut(500, mixed(100_000)) * 1.05);
 });
 
@@ -59,7 +58,7 @@ it('keeps a part of a loop that is larger than its limit', () => {
   expect(hitsOf(1000, loop(1500, 30))).toBeGreaterThan(1500 * 30 * 0.2);
 });
 
-itLong('stays within both limits', () => {
+it('stays within both limits', { tags: 'slow' }, () => {
   const random = new Prng();
   random.seed(2);
   const left: string[] = [];

@@ -1,8 +1,8 @@
+// @module-tag slow
 /** Ten times the work takes at most 15 times the commands and steps, and few log entries. */
 import { beforeEach, expect, it } from 'vitest';
 import { CommandSender } from '../../../src/client/command-sender.js';
 import type { NearCache } from '../../../src/client/index.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, startNode } from '../../harness/scenario/index.js';
 import { cacheAt } from '../application.js';
@@ -84,7 +84,7 @@ const works: Record<string, Work> = {
   },
 };
 
-it.each(firstInQuick(2, Object.keys(works)))('%s', async (name) => {
+it.each(Object.keys(works))('%s', async (name) => {
   const node = await startNode();
   const position = async () => Number(((await node.command('TGCACHE', 'GET', 'k')) as string[])[0]);
   const run = async (count: number) => {

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Single stories of `getOrLoad`. seeds.test.ts checks the same rules with drawn calls and options.
  */
@@ -7,7 +8,6 @@ import { agreedLimits } from '../../../src/agreed-limits.js';
 import { CommandSender } from '../../../src/client/command-sender.js';
 import { codecs, type NearCache, nearCache } from '../../../src/client/index.js';
 import { newestLevel } from '../../../src/levels.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { now, pass, startCluster, startNode } from '../../harness/scenario/index.js';
 import { ownerOf, startShards } from '../../harness/scenario/shards.js';
@@ -38,7 +38,7 @@ it('a fill is not kept if its own entry of the log deletes the key again', async
   await cache.close();
 });
 
-describe.each(firstInQuick(1, [{}, { singleFlight: 'cluster' }, { leases: true }] as const))(
+describe.each([{}, { singleFlight: 'cluster' }, { leases: true }] as const)(
   'with %j',
   (options) => {
     type Way = (
@@ -191,25 +191,22 @@ it.each(['UNCHANGED', 'FENCE'])(
 );
 
 describe('clear(start) with shards', () => {
-  it.each(firstInQuick(1, clientKinds))(
-    'stops the loads in each of three, with %s',
-    async (kind) => {
-      const shards = await startShards(3, { nodes: 1, isSpread: true });
-      const reader = await cacheAt(shards[0].leader);
-      const writer = nearCache(await clientOf(kind, shards[1].leader), { prefix: 'p:' });
-      onTestFinished(() => writer.close());
-      const keys = Array.from({ length: 12 }, (_, nth) => `k${nth}`);
-      expect(new Set(keys.map((key) => ownerOf(shards, `p:${key}`))).size).toBe(3);
-      const all = [...keys, 'other'];
-      const loads = Promise.all(all.map((key) => reader.getOrLoad(key, slowly(700, 'old'))));
-      await pass(200);
-      await writer.clear('k');
-      await loads;
-      expect([...(await writer.getMany(all)).keys()]).toEqual(['other']);
-    },
-  );
+  it.each(clientKinds)('stops the loads in each of three, with %s', async (kind) => {
+    const shards = await startShards(3, { nodes: 1, isSpread: true });
+    const reader = await cacheAt(shards[0].leader);
+    const writer = nearCache(await clientOf(kind, shards[1].leader), { prefix: 'p:' });
+    onTestFinished(() => writer.close());
+    const keys = Array.from({ length: 12 }, (_, nth) => `k${nth}`);
+    expect(new Set(keys.map((key) => ownerOf(shards, `p:${key}`))).size).toBe(3);
+    const all = [...keys, 'other'];
+    const loads = Promise.all(all.map((key) => reader.getOrLoad(key, slowly(700, 'old'))));
+    await pass(200);
+    await writer.clear('k');
+    await loads;
+    expect([...(await writer.getMany(all)).keys()]).toEqual(['other']);
+  });
 
-  itLong('does not raise the level of one that is behind', async () => {
+  it('does not raise the level of one that is behind', async () => {
     const shards = await startShards(2, { nodes: 1, isSpread: true, level: 9 });
     for (const shard of shards) {
       const node = shard.leader;
@@ -226,7 +223,7 @@ describe('clear(start) with shards', () => {
   });
 });
 
-itLong('a load may outlast the history of the cluster and the first TTL of its tags', async () => {
+it('a load may outlast the history of the cluster and the first TTL of its tags', async () => {
   const node = await startNode();
   const cache = await cacheAt(node, { ttl: 5000, tags: ['t'] });
   const others = Array.from({ length: agreedLimits.historyRemovalsMax / 4 }, (_, nth) => nth);
@@ -240,7 +237,7 @@ itLong('a load may outlast the history of the cluster and the first TTL of its t
   expect(await node.command('DBSIZE')).toBe(0);
 });
 
-itLong('near hits keep a key in the cluster', async () => {
+it('near hits keep a key in the cluster', async () => {
   const node = await startNode({ maxkeys: '500' });
   const cache = await cacheAt(node);
   for (let round = 0; round < 300; round++) {

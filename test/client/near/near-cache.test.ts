@@ -8,7 +8,6 @@ import {
   nearCache,
   replica,
 } from '../../../src/client/index.js';
-import { itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import {
   pass,
@@ -299,7 +298,9 @@ describe('has and clear', () => {
     expect([await one.has('a'), await one.has('b')]).toEqual([true, false]);
   });
 
-  itLong('clear() deletes what begins with the prefix, and nothing else', async () => {
+  it('clear() deletes what begins with the prefix, and nothing else', {
+    tags: 'slow',
+  }, async () => {
     const [one, other] = pair<number>({ prefix: `${phase}[*]\\:` });
     const neighbour = nearCache<number>(clients[0]!, { prefix: `${phase}xx:` });
     caches.push(neighbour as NearCache<unknown>);

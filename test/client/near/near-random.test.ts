@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Near caches in random trouble. Whatever one gives was true within the time that it promises, and
  * is no older than its own writes. A seed that fails is told and can be run again.
@@ -6,7 +7,6 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { type Fault, plant } from '../../../jepsen-lite/applications/faults.js';
 import { NearCache } from '../../../src/client/near/near-cache.js';
 import { howMany } from '../../harness/full.js';
-import { quickOr } from '../../harness/quick.js';
 import { RandomTrouble } from '../random-trouble.js';
 import { takeTheClock } from '../scripted-cluster.js';
 
@@ -93,7 +93,7 @@ class Run {
 }
 
 it('return no value older than promised, with any faults', async () => {
-  for (let seed = 1; seed <= howMany(quickOr(5, 15), 3000); seed++) {
+  for (let seed = 1; seed <= howMany(15, 3000); seed++) {
     expect(await new Run(seed).findings(), `seed ${seed}`).toEqual([]);
   }
 });

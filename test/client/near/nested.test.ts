@@ -1,7 +1,6 @@
 /** Loaders that ask caches for further keys. */
 import { beforeEach, expect, it } from 'vitest';
 import type { NearCache } from '../../../src/client/index.js';
-import { itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, startNode } from '../../harness/scenario/index.js';
 import { cacheAt, outcomeOf } from '../application.js';
@@ -48,7 +47,7 @@ it('batches share the load of a common parent', async () => {
   expect(cache.stats.loads).toBe(3);
 });
 
-itLong('a row that depends on itself causes a bounded number of loads', async () => {
+it('a row that depends on itself causes a bounded number of loads', { tags: 'slow' }, async () => {
   const cache = await cacheAt(await startNode(), { hardTimeout: 5000 });
   expect(await outcomeOf(rowsWith({ a: 'a' }, () => cache)('ab'))).toBe('LOAD_TIMEOUT');
   expect(cache.stats.loads).toBe(100);

@@ -2,7 +2,6 @@
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { type NearCache, nearCache } from '../../../src/client/index.js';
 import { pendingMax } from '../../../src/client/near/pending-invalidations.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, startNode, until } from '../../harness/scenario/index.js';
 import { connectTo, outcomeOf } from '../application.js';
@@ -46,7 +45,7 @@ it.each(Object.keys(ways))('after a failed %s the old value does not come back',
   expect(await cache.get('k')).toBe('new');
 });
 
-it.each(firstInQuick(1, [1, 0]))('clears its prefix only beyond the bound: +%i', async (more) => {
+it.each([1, 0])('clears its prefix only beyond the bound: +%i', { tags: 'slow' }, async (more) => {
   const { node, cache } = await inOutage();
   const keys = Array.from({ length: pendingMax.keys + more - 1 }, (_, nth) => `${nth}`);
   await outcomeOf(cache.delete('k', ...keys));

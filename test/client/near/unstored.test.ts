@@ -2,7 +2,6 @@
 import { deserialize, serialize } from 'node:v8';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { codecs, type NearCacheOptions } from '../../../src/client/index.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, startNode } from '../../harness/scenario/index.js';
 import { cacheAt, outcomeOf } from '../application.js';
@@ -75,29 +74,33 @@ it('a value whose parts refer to each other is counted once, and stays in memory
   expect(cache.stats.bytes).toBeLessThan(100_000);
 });
 
-describe.each(firstInQuick(1, ['tlru-due', 'allkeys-tlru', 'volatile-tlru']))('at %s', (policy) => {
-  const ways: Record<string, NearCacheOptions<unknown>> = {
-    'a computed TTL': { ttl: () => '1h' },
-    'one load in the cluster': { singleFlight: 'cluster' },
-    leases: { leases: true },
-    ...(policy !== 'volatile-tlru' && { 'no TTL': { ttl: undefined as never } }),
-  };
-
-  it.each(Object.keys(ways))('a full cluster stores tagged loads with %s', async (way) => {
-    const node = await startNode({ 'maxmemory-policy': policy, maxkeys: '400' });
-    const cache = await cacheAt(node, ways[way]);
-    const old = way === 'no TTL' ? {} : { ttl: '50m' };
-    await Promise.all(Array.from({ length: 410 }, (_, nth) => cache.set(`old${nth}`, 1, old)));
-    await cache.getOrLoad('first', () => pass(50).then(() => 1));
-    const load = async (ms: number) => {
-      for (const key of [`a${ms}`, `b${ms}`, `c${ms}`]) {
-        await cache.getOrLoad(key, () => pass(ms).then(() => 1), { tags: [key] });
-        expect(await node.command('EXISTS', `p:${key}`, `p:\0tag:${key}`)).toBe(2);
-      }
+describe.each(['tlru-due', 'allkeys-tlru', 'volatile-tlru'])(
+  'at %s',
+  { tags: 'slow' },
+  (policy) => {
+    const ways: Record<string, NearCacheOptions<unknown>> = {
+      'a computed TTL': { ttl: () => '1h' },
+      'one load in the cluster': { singleFlight: 'cluster' },
+      leases: { leases: true },
+      ...(policy !== 'volatile-tlru' && { 'no TTL': { ttl: undefined as never } }),
     };
-    await Promise.all([5, 7, 11, 13].map(load));
-  });
-});
+
+    it.each(Object.keys(ways))('a full cluster stores tagged loads with %s', async (way) => {
+      const node = await startNode({ 'maxmemory-policy': policy, maxkeys: '400' });
+      const cache = await cacheAt(node, ways[way]);
+      const old = way === 'no TTL' ? {} : { ttl: '50m' };
+      await Promise.all(Array.from({ length: 410 }, (_, nth) => cache.set(`old${nth}`, 1, old)));
+      await cache.getOrLoad('first', () => pass(50).then(() => 1));
+      const load = async (ms: number) => {
+        for (const key of [`a${ms}`, `b${ms}`, `c${ms}`]) {
+          await cache.getOrLoad(key, () => pass(ms).then(() => 1), { tags: [key] });
+          expect(await node.command('EXISTS', `p:${key}`, `p:\0tag:${key}`)).toBe(2);
+        }
+      };
+      await Promise.all([5, 7, 11, 13].map(load));
+    });
+  },
+);
 
 it('leases leave most of a full cluster to other writes', async () => {
   const node = await startNode({ 'maxmemory-policy': 'tlru-due', maxkeys: '40' });

@@ -1,8 +1,8 @@
+// @module-tag slow
 /** Near caches, locks, rate limits and replicas with shards. */
 import { Redis } from 'ioredis';
 import { connect, locks, nearCache, rateLimit, replica } from 'tgcache';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { firstInQuick } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { type Cluster, now, pass, startCluster, until } from '../../harness/scenario/index.js';
 import {
@@ -22,7 +22,7 @@ function closing<Tool extends { close(): Promise<void> }>(tool: Tool): Tool {
 
 const names = ['a', 'b', 'c{', 'd}', '{}e', '{f}g'];
 
-describe.each(firstInQuick(1, ['connect', 'ioredis']))('with a client of %s', (kind) => {
+describe.each(['connect', 'ioredis'])('with a client of %s', (kind) => {
   async function clientAt({ leader }: Cluster) {
     const client =
       kind === 'connect'

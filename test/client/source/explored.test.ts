@@ -2,7 +2,6 @@
 import { expect, it } from 'vitest';
 import { explore } from '../../harness/explore.js';
 import { howMany } from '../../harness/full.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { type Budget, rules, rulesModel } from './rules-model.js';
 
 const calm: Budget = {
@@ -27,17 +26,17 @@ const cases: readonly (readonly [relays: number, Partial<Budget>])[] = [
   [2, { clusterRestores: 1, passes: 3 }],
 ];
 
-it.each(firstInQuick(1, cases.slice(0, howMany(5, cases.length))))(
+it.each(cases.slice(0, howMany(5, cases.length)))(
   'no proof covers a stale value, with %i relays and %j',
+  { tags: 'slow', timeout: 900_000 },
   (relays, budget) => {
     const { fault, states } = explore(rulesModel(relays, { ...calm, ...budget }));
     expect(fault).toBeNull();
     expect(states).toBeGreaterThan(500);
   },
-  900_000,
 );
 
-it.each(firstInQuick(1, rules))('this rule is needed: %s', (rule) => {
+it.each(rules)('this rule is needed: %s', { tags: 'slow' }, (rule) => {
   const isOfDatabase = rule === 'the identity of the database must match';
   const budget = { ...calm, polls: 1, [isOfDatabase ? 'failovers' : 'clusterRestores']: 1 };
   expect(explore(rulesModel(1, budget, rule)).fault).toMatch(/^a proof covers a stale value/);

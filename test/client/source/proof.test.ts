@@ -1,7 +1,6 @@
 /** What a near cache with a source returns, with a proof and without one. */
 import { expect, it, onTestFinished } from 'vitest';
 import { nearCache } from '../../../src/client/index.js';
-import { itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { now, pass, startNode, until } from '../../harness/scenario/index.js';
 import { clientKinds, clientOf, connectTo, outcomeOf } from '../application.js';
@@ -116,7 +115,7 @@ it('caughtUp waits for a pass that began after the call', async () => {
   expect(await waiting).toBe('CLOSED');
 });
 
-itLong('a process keeps its proof if the relay has a longer maxLag', async () => {
+it('a process keeps its proof if the relay has a longer maxLag', { tags: 'slow' }, async () => {
   const { fleet } = await start();
   await fleet.add({ maxLag: '1h' });
   const strict = await fleet.add({ maxLag: '1s', maxStaleness: '2s' });

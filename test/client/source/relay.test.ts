@@ -1,7 +1,7 @@
+// @module-tag slow
 /** The relay in virtual time: who runs it, what it costs, and clusters that go back in time. */
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { connect, type NearCache, nearCache } from '../../../src/client/index.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, startCluster, startNode, until, waitFor } from '../../harness/scenario/index.js';
 import { addShard, moveSlots, restart, startShards } from '../../harness/scenario/shards.js';
@@ -49,7 +49,7 @@ it('reports an error that does not end the proof, once', async () => {
   expect([errors, fleet.outbox.claims]).toEqual([['disk full'], 1]);
 });
 
-itLong('keeps its lease during a clear that takes longer', async () => {
+it('keeps its lease during a clear that takes longer', async () => {
   const fleet = new Fleet(await startNode());
   const [relay, other] = [await fleet.add(), await fleet.add()];
   fleet.outbox.stored = null;
@@ -67,7 +67,7 @@ it('clears the values that are older than the outbox', async () => {
   expect(await node.command('GET', 'other')).toBe('7');
 });
 
-itLong('40 idle processes send at most 20 queries a second, also in an outage', async () => {
+it('40 idle processes send at most 20 queries a second, also in an outage', async () => {
   const node = await startNode();
   const fleet = new Fleet(node);
   const caches = await Promise.all(Array.from({ length: 40 }, () => fleet.add()));
@@ -83,7 +83,7 @@ itLong('40 idle processes send at most 20 queries a second, also in an outage', 
   expect(fleet.outbox.queries).toBeLessThanOrEqual(100);
 });
 
-it.each(firstInQuick(1, ['loses the cluster', 'is closed', 'loses the database']))(
+it.each(['loses the cluster', 'is closed', 'loses the database'])(
   'another process takes over without a lapse or a clear if the relay %s',
   async (fate) => {
     const node = await startNode();
@@ -109,7 +109,7 @@ it.each(firstInQuick(1, ['loses the cluster', 'is closed', 'loses the database']
   },
 );
 
-it.each(firstInQuick(1, ['allkeys-tlru', 'volatile-tlru', 'noeviction']))(
+it.each(['allkeys-tlru', 'volatile-tlru', 'noeviction'])(
   'keeps its proof in a full cache with %s',
   async (policy) => {
     const node = await startNode({ maxkeys: '20', 'maxmemory-policy': policy });
@@ -122,7 +122,7 @@ it.each(firstInQuick(1, ['allkeys-tlru', 'volatile-tlru', 'noeviction']))(
   },
 );
 
-itLong('needs only the keys of its prefix, and names a missing permission', async () => {
+it('needs only the keys of its prefix, and names a missing permission', async () => {
   const node = await startNode();
   await node.command('ACL', 'SETUSER', 'app', 'on', '>secret', '~p:*', '+@all', '-@admin');
   const fleet = new Fleet({ url: node.url.replace('//', '//app:secret@') });
@@ -148,7 +148,7 @@ describe('a second cache for the same rows', () => {
     await proven(second);
   });
 
-  itLong('gets an error and no proof in a linked copy', async () => {
+  it('gets an error and no proof in a linked copy', async () => {
     const home = await startNode();
     const { leader: copy } = await startCluster({ nodes: 1, seed: 2 });
     await copy.command(
@@ -181,7 +181,7 @@ describe('going back in time', () => {
     ['before poll', 'before settle'],
   ] as const;
 
-  it.each(firstInQuick(2, moments))('a backup from %s is restored %s', async (first, second) => {
+  it.each(moments)('a backup from %s is restored %s', async (first, second) => {
     const cluster = await startCluster({ nodes: 1 });
     const fleet = new Fleet(cluster.leader);
     const cache = await fleet.add({ maxLag: '1m' });
@@ -212,7 +212,7 @@ describe('going back in time', () => {
     expect(await fleet.read(cache, 'k')).toBe(0);
   });
 
-  itLong('one of two shards is restored', async () => {
+  it('one of two shards is restored', async () => {
     const [a, b] = await startShards(2, { nodes: 1, isSpread: true });
     const fleet = new Fleet(a.leader);
     const cache = await fleet.add({ maxLag: '1m' });
@@ -233,7 +233,7 @@ describe('going back in time', () => {
   });
 });
 
-it.each(firstInQuick(1, ['p:', '{b}:']))('moves and new shards do not clear %s', async (prefix) => {
+it.each(['p:', '{b}:'])('moves and new shards do not clear %s', async (prefix) => {
   const [a, b] = await startShards(2, { nodes: 1, isSpread: true });
   const fleet = new Fleet(a.leader);
   await fleet.add({ prefix });

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The seeded check of caches with a source. */
 import { expect, it } from 'vitest';
 import { seeds } from '../../harness/caching/seeds.js';

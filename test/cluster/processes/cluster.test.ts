@@ -5,7 +5,6 @@ import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { missing, Writers } from '../../harness/processes/writers.js';
-import { itLong } from '../../harness/quick.js';
 
 let cluster: TestCluster;
 let leader: string;
@@ -143,7 +142,7 @@ describe('no acknowledged write is lost', () => {
       cluster.restart(leader);
     }));
 
-  itLong('after SIGTERM, with which the leader exits with 0', () =>
+  it('after SIGTERM, with which the leader exits with 0', { tags: 'release' }, () =>
     writeThrough(async () => {
       expect(await cluster.terminate(leader)).toBe(0);
       expect(await cluster.leader()).not.toBe(leader);
@@ -151,7 +150,9 @@ describe('no acknowledged write is lost', () => {
     }),
   );
 
-  itLong('after kill -9 of all nodes, which start again from their disks', async () => {
+  it('after kill -9 of all nodes, which start again from their disks', {
+    tags: 'release',
+  }, async () => {
     const long = 'x'.repeat(100_000);
     await writeThrough(async () => {
       await cluster.command(leader, 'SET', 'long', long);

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Nodes that are busy with one log entry for seconds: the leader keeps its leadership, whichever
  * node finishes first.

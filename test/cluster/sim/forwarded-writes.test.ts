@@ -1,6 +1,6 @@
+// @module-tag slow
 /** Operations at a follower wait for what the nodes have to learn, instead of TRYAGAIN. */
 import { describe, expect, it } from 'vitest';
-import { itLong } from '../../harness/quick.js';
 import { quietCluster } from '../../harness/sim/quiet-cluster.js';
 import { ErrorReply } from '../../harness/sim/resp.js';
 import type { SimNode } from '../../harness/sim/sim-node.js';
@@ -29,7 +29,9 @@ describe.each(writes)('%s at a follower', (_, words) => {
     expect(await operator.replies()).toEqual(Array(count / 4).fill('OK'));
   });
 
-  itLong('is executed if the follower lags and does not know the users', async () => {
+  it('is executed if the follower lags and does not know the users', {
+    tags: 'release',
+  }, async () => {
     const { leader, followers, scheduler, client } = await quietCluster();
     const [follower] = followers as [SimNode];
     const [operator, writer] = [client(leader), client(follower)];

@@ -1,14 +1,13 @@
 /** Runs the first seeds. test/system/cluster/sim/seeds.test.ts runs others. */
-import { expect } from 'vitest';
+import { expect, it } from 'vitest';
 import { howMany } from '../../harness/full.js';
-import { itLong } from '../../harness/quick.js';
 import { workloadNames } from '../../harness/sim/profile.js';
 import { testSeeds } from '../../harness/sim/test-seeds.js';
 import { simulateTrouble } from '../../harness/sim/troubles.js';
 
 testSeeds(1, howMany(1, 500));
 
-itLong('each workload gets something to check', async () => {
+it('each workload gets something to check', { tags: 'release' }, async () => {
   const report = await simulateTrouble(1, {
     kinds: ['isolate', 'crash-leader'],
     faults: 2,

@@ -6,7 +6,6 @@ import { newestLevel } from '../../../src/levels.js';
 import { TransactionBuilder } from '../../../src/statemachine/commands/transaction.js';
 import { typeNamed } from '../../../src/statemachine/commands/value-types.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
-import { describeLong, itLong } from '../../harness/quick.js';
 import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 import { LogMaker } from '../../statemachine/log-maker.js';
@@ -69,12 +68,14 @@ function contentsOf(keyspace: Keyspace): string[] {
   return rows.sort();
 }
 
-describeLong('the stream of changes', () => {
+describe('the stream of changes', { tags: 'release' }, () => {
   const maker = new LogMaker(newestLevel(), 7, 1000);
   maker.make();
   const log = maker.machine.entries;
 
-  itLong('is sufficient to copy the keyspace, including expiration and eviction', async () => {
+  it('is sufficient to copy the keyspace, including expiration and eviction', {
+    tags: 'release',
+  }, async () => {
     const world = new FeedWorld();
     const follower = await world.follow();
     const copy = new Copy();
@@ -94,7 +95,9 @@ describeLong('the stream of changes', () => {
     );
   });
 
-  itLong('is the same at two nodes, and continues at the other without gaps', async () => {
+  it('is the same at two nodes, and continues at the other without gaps', {
+    tags: 'release',
+  }, async () => {
     const [one, other] = [new FeedWorld(), new FeedWorld()];
     const [whole, first] = [await one.follow(), await other.follow()];
     const half = Math.floor(log.length / 2);
@@ -197,7 +200,7 @@ describe('a reader', () => {
     expect(told(second.changes)).toEqual(['set job:2', ...whole]);
   });
 
-  itLong('that does not read is ended with a reason', async () => {
+  it('that does not read is ended with a reason', { tags: 'release' }, async () => {
     const world = new FeedWorld();
     const slow = await world.follow();
     slow.isFull = true;

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import type { Reply } from '../../../src/client/driver/driver.js';
 import { parseFeedEntries, unpack } from '../../../src/client/feed-entries.js';
 import { changeLimits } from '../../../src/features/changes/limits.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { pass, type ScenarioNode, startCluster, startNode } from '../../harness/scenario/index.js';
 import { stream } from '../../harness/sim/profile.js';
 
@@ -108,7 +108,7 @@ it('nothing waits under a prefix that is too long for the index', async () => {
   expect(changes).toHaveLength(1);
 });
 
-itLong('the delayed changes of all readers have a bounded size', async () => {
+it('the delayed changes of all readers have a bounded size', { tags: 'release' }, async () => {
   const node = await startNode();
   const readers = await Promise.all(
     Array.from({ length: 64 }, () => readerAt(node, ['DELAYFILLS', 'PACKED'])),

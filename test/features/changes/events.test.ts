@@ -2,7 +2,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import { changeLimits } from '../../../src/features/changes/limits.js';
 import type { ChangesPart } from '../../../src/features/changes/shapes/changes.js';
-import { itLong } from '../../harness/quick.js';
 import { type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 import { type EventSource, listen } from '../http/events.js';
 
@@ -79,7 +78,9 @@ it('a user receives changes of keys that TYPE may read, until the permission end
   expect((await follow('', { authorization: basic })).status).toBe(403);
 });
 
-itLong('a client that stops reading is disconnected after an event with the reason', async () => {
+it('a client that stops reading is disconnected after an event with the reason', {
+  tags: 'release',
+}, async () => {
   const slow = await follow();
   await until(() => slow.events.length === 1);
   slow.pause();

@@ -12,7 +12,6 @@ import { typeOfValue } from '../../../src/statemachine/commands/value-types.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { isTree } from '../../../src/statemachine/keyspace/trees/collection.js';
 import { howMany } from '../../harness/full.js';
-import { itLong } from '../../harness/quick.js';
 import { LogMaker } from '../../statemachine/log-maker.js';
 import { Draw } from '../../statemachine/write-samples.js';
 import { type Entry, entriesIn, isGrowing } from './feed-entry.js';
@@ -207,7 +206,9 @@ function addMoves({ machine }: LogMaker): void {
   }
 }
 
-itLong('a reader always has a state of the log, and the newest one at each mark', async () => {
+it('a reader always has a state of the log, and the newest one at each mark', {
+  tags: 'release',
+}, async () => {
   const maker = new LogMaker(newestLevel(), 20, 10_000);
   maker.make();
   addMoves(maker);

@@ -4,7 +4,6 @@ import type { Redis } from 'ioredis';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { changeLimits } from '../../../src/features/changes/limits.js';
 import * as features from '../../../src/features/features.js';
-import { itLong } from '../../harness/quick.js';
 import { type ScenarioNode, startCluster, startNode, until } from '../../harness/scenario/index.js';
 import { blockedAt, cutOff } from '../../harness/scenario/situations.js';
 import { type Entry, entriesIn, isGrowing } from './feed-entry.js';
@@ -133,7 +132,7 @@ describe('XREAD of tgcache:changes:PREFIX', () => {
     other.disconnect();
   });
 
-  itLong('returns its position if it finds nothing', async () => {
+  it('returns its position if it finds nothing', { tags: 'release' }, async () => {
     const from = await now();
     for (let done = 0; done <= changeLimits.feedChecksMax; done += 10_000) {
       const words = Array.from({ length: 10_000 }, (_, at) => [`other${done + at}`, 'x']);

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** A second cluster runs the commands that `export serve` would send, and gets the same keys. */
 import { expect, it } from 'vitest';
 import { readBatch, SentStates } from '../../../src/move/export/edit-batch.js';
@@ -8,7 +9,7 @@ import { CommandGenerator } from '../../harness/conformance/command-generator.js
 import type { Command } from '../../harness/conformance/resp-pipe.js';
 import { expectSameKeys } from '../../harness/conformance/same-keys.js';
 import { howMany } from '../../harness/full.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { startCluster, startNode } from '../../harness/scenario/index.js';
 import type { TestNode } from '../../harness/scenario/test-node.js';
 import { ask, logIn } from '../../harness/scenario/users.js';
@@ -76,8 +77,9 @@ async function expectSame(node: TestNode, copy: TestNode): Promise<void> {
 
 const seedsFrom = (first: number) => [first, first + 1].slice(0, howMany(1, 2));
 
-itLong.each(seedsFrom(1))(
+it.each(seedsFrom(1))(
   'sends no large value again for small changes (seed %i)',
+  { tags: 'release' },
   async (seed) => {
     const cluster = await startCluster();
     const copy = await startNode();
@@ -99,8 +101,9 @@ itLong.each(seedsFrom(1))(
   },
 );
 
-itLong.each(seedsFrom(3))(
+it.each(seedsFrom(3))(
   'runs each edit once while it lags behind other writes (seed %i)',
+  { tags: 'release' },
   async (seed) => {
     const [node, copy] = [await startNode(), await startNode()];
     const follower = new Follower(copy);
@@ -258,7 +261,9 @@ it('names the database of a key that a server lacks', async () => {
   expect(follower.commands.verdict.report()[0]).toMatch(/'k' needs the module .* \(database 2\)$/);
 });
 
-itLong('knows which keys a server lacks, until it can read them again', async () => {
+it('knows which keys a server lacks, until it can read them again', {
+  tags: 'release',
+}, async () => {
   const [node, copy] = [await startNode(), await startNode()];
   const follower = new Follower(copy, 'redis7.0');
   await follower.step(node);

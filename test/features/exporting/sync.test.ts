@@ -4,7 +4,6 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { type RdbKey, RdbReader } from '../../../src/move/rdb/rdb-reader.js';
 import { dumpOf } from '../../../src/statemachine/payloads/dump-format.js';
 import { expectSameKeys } from '../../harness/conformance/same-keys.js';
-import { itLong } from '../../harness/quick.js';
 import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { largeValues } from '../../move/large-values.js';
 import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
@@ -45,39 +44,40 @@ async function sync(...before: string[]) {
   return { header: file.toString('latin1', 0, 9), keys, libraries };
 }
 
-itLong(
-  'has all types, databases, expiries and functions, for the oldest Redis that can',
-  async () => {
-    const pipe = await node.pipe();
-    await pipe.ask([...largeValues(5000), ['FUNCTION', 'LOAD', 'REPLACE', library]]);
-    await pipe.ask([
-      ['SELECT', '3'],
-      ['SET', '', '', 'EX', '9999'],
-      ['HSET', 'h', 'f', 'v'],
-    ]);
-    expect(await sync()).toMatchObject({ header: 'REDIS0010', libraries: [library] });
-    await pipe.ask([['HEXPIRE', 'h', '9999', 'FIELDS', '1', 'f']]);
-    const { header, keys } = await sync('REPLCONF capa eof', 'REPLCONF rdb-only 1');
-    expect(header).toBe('REDIS0012');
-    const other = await startRealNode();
-    try {
-      const restored = await other.pipe();
-      for (const { database, key, dueMs, payload } of keys) {
-        const restore = ['RESTORE', key, String(dueMs), payload, 'ABSTTL'];
-        await restored.ask([['SELECT', String(database)], restore]);
-      }
-      await expectSameKeys(pipe, restored);
-    } finally {
-      await other.stop();
+it('has all types, databases, expiries and functions, for the oldest Redis that can', {
+  tags: 'release',
+}, async () => {
+  const pipe = await node.pipe();
+  await pipe.ask([...largeValues(5000), ['FUNCTION', 'LOAD', 'REPLACE', library]]);
+  await pipe.ask([
+    ['SELECT', '3'],
+    ['SET', '', '', 'EX', '9999'],
+    ['HSET', 'h', 'f', 'v'],
+  ]);
+  expect(await sync()).toMatchObject({ header: 'REDIS0010', libraries: [library] });
+  await pipe.ask([['HEXPIRE', 'h', '9999', 'FIELDS', '1', 'f']]);
+  const { header, keys } = await sync('REPLCONF capa eof', 'REPLCONF rdb-only 1');
+  expect(header).toBe('REDIS0012');
+  const other = await startRealNode();
+  try {
+    const restored = await other.pipe();
+    for (const { database, key, dueMs, payload } of keys) {
+      const restore = ['RESTORE', key, String(dueMs), payload, 'ABSTTL'];
+      await restored.ask([['SELECT', String(database)], restore]);
     }
-    expect(await sync('REPLCONF rdb-filter-only functions')).toMatchObject({
-      keys: [],
-      libraries: [library],
-    });
-  },
-);
+    await expectSameKeys(pipe, restored);
+  } finally {
+    await other.stop();
+  }
+  expect(await sync('REPLCONF rdb-filter-only functions')).toMatchObject({
+    keys: [],
+    libraries: [library],
+  });
+});
 
-itLong('shows one moment while keys are renamed, and databases are swapped', async () => {
+it('shows one moment while keys are renamed, and databases are swapped', {
+  tags: 'release',
+}, async () => {
   const count = 20_000;
   const pipe = await node.pipe();
   await pipe.ask([['EVAL', `for n = 0, ${count - 1} do redis.call('SET', 'a' .. n, n) end`, '0']]);
@@ -119,7 +119,7 @@ it('refuses replicas, users that may not read all keys, and HTTP', async () => {
   expect((await node.http('POST', '/', { body: '["SYNC"]' })).status).toBe(400);
 });
 
-itLong('serves the next client after one that left', async () => {
+it('serves the next client after one that left', { tags: 'release' }, async () => {
   await (await node.pipe()).ask([['SETRANGE', 'long', '30000000', 'x']]);
   const socket = connect(node.port, '127.0.0.1');
   socket.write('SYNC\r\n');

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Sends requests to every route, and compares each answer with the OpenAPI document. */
 
 import { beforeAll, describe, expect, it } from 'vitest';

@@ -2,7 +2,6 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import { transportLimits } from '../../../src/transport/limits.js';
-import { itLong } from '../../harness/quick.js';
 import { now, pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 import { responseTo } from './requests.js';
 
@@ -13,7 +12,7 @@ beforeEach(async () => {
   node = await startNode({ 'snapshot-threshold-bytes': '1gb' });
 });
 
-itLong('a value of 100 MB is not copied while it waits to be read', async () => {
+it('a value of 100 MB is not copied while it waits to be read', { tags: 'release' }, async () => {
   const body = Buffer.alloc(100 * MiB, 'x');
   expect((await node.http('PUT', '/v1/keys/long', { body })).status).toBe(204);
   const before = process.memoryUsage().arrayBuffers;
@@ -28,7 +27,9 @@ itLong('a value of 100 MB is not copied while it waits to be read', async () => 
   expect(length).toBe(body.length);
 });
 
-itLong('an answer that is too long for JSON disconnects the client, not the node', async () => {
+it('an answer that is too long for JSON disconnects the client, not the node', {
+  tags: 'release',
+}, async () => {
   await node.http('PUT', '/v1/keys/long', { body: Buffer.alloc(8 * MiB, 'x') });
   const before = process.memoryUsage().arrayBuffers;
   let most = 0;
@@ -82,7 +83,7 @@ it('a node that stops answers open requests, and does not wait for idle clients'
   idle.destroy();
 });
 
-itLong('reading a long value may take longer than the idle timeout', async () => {
+it('reading a long value may take longer than the idle timeout', { tags: 'release' }, async () => {
   const slow = await startNode({ timeout: '2' });
   const body = Buffer.alloc(20 * MiB, 'x');
   expect((await slow.http('PUT', '/v1/keys/long', { body })).status).toBe(204);

@@ -1,8 +1,8 @@
+// @module-tag slow
 /** Several requests of one connection, and connections that end or go wrong in the middle. */
 
 import { beforeEach, describe, expect, it } from 'vitest';
 import { httpLimits } from '../../../src/features/http/limits.js';
-import { itLong } from '../../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -45,7 +45,7 @@ describe('requests of one connection', () => {
     await client.until(() => client.received.endsWith('\r\n\r\n2'));
   });
 
-  itLong('are refused if too many wait, and all are answered', async () => {
+  it('are refused if too many wait, and all are answered', { tags: 'release' }, async () => {
     const count = httpLimits.httpPipelinedMax + 300;
     const release = holdAnswers(cluster);
     client.send(request('GET /get/k').repeat(count));
@@ -90,7 +90,9 @@ describe('a client that disconnects during a request', () => {
   });
 });
 
-itLong('a client that disconnects while it reads a long value keeps no memory', async () => {
+it('a client that disconnects while it reads a long value keeps no memory', {
+  tags: 'release',
+}, async () => {
   client.send(request('PUT /v1/keys/long', 'x'.repeat(1_000_000)));
   await answers(1);
   for (let times = 0; times < 5; times++)

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Each way to end a user's access against each way in, at every node: what was begun before, and
  * who logs in again as soon as the change is answered. One follower is paused meanwhile.

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** An exception in work that only reads ends that work alone, and the node logs it. */
 
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';

@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import type { Jobs } from '../../../src/features/inspection/shapes/jobs.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import {
   type Cluster,
   type ScenarioNode,
@@ -100,9 +100,13 @@ const ways = [
   ['swap', swap],
 ] as const;
 
-itLong.each(ways)('each answer to %s is true after a kill', async (key, adding) => {
-  await expectTrueAnswers(key, adding, killLeader);
-});
+it.each(ways)(
+  'each answer to %s is true after a kill',
+  { tags: 'release' },
+  async (key, adding) => {
+    await expectTrueAnswers(key, adding, killLeader);
+  },
+);
 
 it.each(firstInQuick(1, ways))(
   'each answer to %s is true and certain while the leader is transferred',
@@ -111,7 +115,9 @@ it.each(firstInQuick(1, ways))(
   },
 );
 
-itLong('a job deletes only the counted keys while the leader is killed', async () => {
+it('a job deletes only the counted keys while the leader is killed', {
+  tags: 'release',
+}, async () => {
   const setMany = (from: number, to: number) => {
     const pairs = Array.from({ length: to - from }, (_, at) => [`job:${from + at}`, 'v']);
     return runAll(cluster.leader, ['MSET', ...pairs.flat()]);
@@ -139,7 +145,9 @@ itLong('a job deletes only the counted keys while the leader is killed', async (
   expect(JSON.parse(left.body.toString()).keys).toBe(200);
 });
 
-itLong('a client with a sync token reads its own writes at each node', async () => {
+it('a client with a sync token reads its own writes at each node', {
+  tags: 'release',
+}, async () => {
   const { nodes } = cluster;
   for (let turn = 0; turn < 100; turn++) {
     const [writer, reader] = [nodes[turn % 3]!, nodes[(turn + 1) % 3]!];

@@ -1,8 +1,8 @@
+// @module-tag slow
 /** Files are imported as people and spreadsheets save them, and each refused line has a reason. */
 
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../../src/limits.js';
-import { itLong } from '../../harness/quick.js';
 import type { ScenarioNode } from '../../harness/scenario/index.js';
 import { waysToNode } from './through-shard.js';
 
@@ -278,14 +278,18 @@ describe.each(waysToNode)('$way', ({ start }) => {
     ]);
   });
 
-  itLong('imports an array on one line that is longer than a record may be', async () => {
+  it('imports an array on one line that is longer than a record may be', {
+    tags: 'release',
+  }, async () => {
     const value = 'x'.repeat(20_000);
     const keys = Math.ceil(limits.httpJsonBytesMax / value.length);
     const array = Array.from({ length: keys }, (_, at) => ({ key: `k${at}`, value }));
     expect(await importFile(JSON.stringify(array))).toMatchObject({ set: keys, refused: 0 });
   });
 
-  itLong('imports an exported value that is longer than any other line may be', async () => {
+  it('imports an exported value that is longer than any other line may be', {
+    tags: 'release',
+  }, async () => {
     const value = Buffer.alloc(limits.httpJsonBytesMax + 1, 'long \xff', 'latin1');
     await node.http('PUT', '/v1/keys/long', { body: value });
     const exported = (await node.http('GET', '/v1/export')).body;

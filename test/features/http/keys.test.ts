@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { Caller } from '../../../src/features/http/caller.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { pass, type ScenarioNode, startCluster } from '../../harness/scenario/index.js';
 import { holdAnswers, untilPending } from './requests.js';
 import { waysToNode } from './through-shard.js';
@@ -39,7 +39,7 @@ describe.each(waysToNode)('$way', ({ start, isDirect }) => {
       expect([same.status, same.body.length]).toEqual([304, 0]);
     });
 
-    itLong('may be empty, or long', async () => {
+    it('may be empty, or long', { tags: 'release' }, async () => {
       for (const length of [0, 1, 300_000, 20_000_000]) {
         const body = Buffer.alloc(length, 'abcdefg');
         expect((await node.http('PUT', '/v1/keys/long', { body })).status).toBe(204);

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Who may look at the nodes and change the members, and how a change gets to the leader. */
 import { beforeEach, expect, it, vi } from 'vitest';
 import type { MemberOutcome } from '../../../src/group/membership.js';

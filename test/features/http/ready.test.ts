@@ -1,6 +1,5 @@
 /** What health checks and metrics say of a node that restarts or joins. */
 import { expect, it } from 'vitest';
-import { itLong } from '../../harness/quick.js';
 import { pass, startCluster, waitFor } from '../../harness/scenario/index.js';
 
 it('counters never fall below what they were before a restart', async () => {
@@ -26,7 +25,7 @@ it('counters never fall below what they were before a restart', async () => {
   expect([...seen]).toEqual([null, 5]);
 });
 
-itLong('a node that joins returns 503 until it has caught up', async () => {
+it('a node that joins returns 503 until it has caught up', { tags: 'release' }, async () => {
   const cluster = await startCluster();
   const keys = 5000;
   const value = 'x'.repeat(500);

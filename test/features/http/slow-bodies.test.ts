@@ -1,7 +1,7 @@
 /** Bodies that arrive slowly, or not at all. */
 import { beforeEach, expect, it } from 'vitest';
 import { httpLimits } from '../../../src/features/http/limits.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import {
   type Client,
   now,
@@ -21,7 +21,7 @@ const head = (line: string, length: number) =>
   `${line} HTTP/1.1\r\nhost: localhost\r\nauthorization: Bearer any\r\n` +
   `content-length: ${length}\r\n\r\n`;
 
-itLong('a body is accepted if each part arrives just in time', async () => {
+it('a body is accepted if each part arrives just in time', { tags: 'release' }, async () => {
   client.send(head('PUT /v1/keys/k', 2));
   for (const letter of 'ab') {
     await pass(httpLimits.httpIdleMsMax - 10);

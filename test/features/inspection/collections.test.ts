@@ -1,6 +1,5 @@
 /** Hashes, sets, sorted sets, lists and streams are exported as JSON, and imported as they were. */
 import { beforeAll, beforeEach, expect, it } from 'vitest';
-import { itLong } from '../../harness/quick.js';
 import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 
 let node: ScenarioNode;
@@ -85,7 +84,7 @@ it('as readable JSON, with their TTLs', async () => {
   expect((await run('TTL', 'tags')).result).toBeGreaterThan(90);
 });
 
-itLong('in base64 if they are long or no text', async () => {
+it('in base64 if they are long or no text', { tags: 'release' }, async () => {
   const long = Array.from({ length: 5000 }, (_, at) => [`field ${at}`, `${at} `.repeat(20)]).flat();
   await run('HSET', 'long', ...long);
   await run('RPUSH', 'long list', ...long);

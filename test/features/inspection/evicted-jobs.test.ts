@@ -1,7 +1,6 @@
 /** A cluster whose clients use queues says when it evicts keys that may be jobs. */
 import { expect, it } from 'vitest';
 import type { Eviction } from '../../../src/features/inspection/shapes/eviction.js';
-import { itLong } from '../../harness/quick.js';
 import { pass, type ScenarioNode, startCluster, startNode } from '../../harness/scenario/index.js';
 
 const warningsOf = (node: ScenarioNode) =>
@@ -37,7 +36,9 @@ it('warns once at the leader, and all nodes show it, from the first wait on', as
   expect(await job).toEqual(['jobs', 'a']);
 });
 
-itLong('reports the keys since the last warning ten minutes after it', async () => {
+it('reports the keys since the last warning ten minutes after it', {
+  tags: 'release',
+}, async () => {
   const node = await startNode({ maxkeys: '1' });
   await node.command('BLPOP', 'jobs', '0.01');
   await write(node, 2);
@@ -46,7 +47,9 @@ itLong('reports the keys since the last warning ten minutes after it', async () 
   expect(warningsOf(node)).toEqual([{ keys: 1 }, { keys: 3 }]);
 });
 
-itLong('keeps a backlog and does not warn with the policy that the manual advises', async () => {
+it('keeps a backlog and does not warn with the policy that the manual advises', {
+  tags: 'release',
+}, async () => {
   const node = await startNode({ maxkeys: '3', 'maxmemory-policy': 'volatile-tlru' });
   await node.command('BLPOP', 'jobs', '0.01');
   await node.command('RPUSH', 'backlog', 'a');

@@ -1,7 +1,7 @@
+// @module-tag slow
 /** The metrics of the last hour, of one node and of all. */
 import { beforeEach, expect, it, vi } from 'vitest';
 import type * as shapes from '../../../src/features/inspection/shapes/metric-history.js';
-import { itLong } from '../../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -44,28 +44,27 @@ async function logIn(at: ScenarioNode): Promise<Client> {
 const about = (rate: number) => expect.closeTo(rate, 1);
 const repeated = (times: number, ...words: string[]) => new Array<string[]>(times).fill(words);
 
-itLong(
-  'has the same allocated memory as INFO and the metrics, which follows long values',
-  async () => {
-    const client = await logIn(node);
-    const allocated = async () => {
-      await pass(2 * rowMs);
-      const info = String(await client.call('INFO', 'memory'));
-      const bytes = Number(/^used_memory_allocated:(\d+)/m.exec(info)![1]);
-      const metrics = await node.http('GET', '/metrics', { headers: admin });
-      expect(String(metrics.body)).toContain(`\ntgcache_memory_allocated_bytes ${bytes}\n`);
-      expect(last((await figures('minutes=5')).columns.memoryAllocatedBytes)).toEqual([bytes]);
-      return bytes;
-    };
-    await client.call('SET', 'short', 'v');
-    const before = await allocated();
-    await client.call('SETRANGE', 'long', 4_000_000, 'v');
-    const full = await allocated();
-    expect(full - before).toBeGreaterThan(4_000_000);
-    await client.call('DEL', 'long');
-    expect(full - (await allocated())).toBeGreaterThan(4_000_000);
-  },
-);
+it('has the same allocated memory as INFO and the metrics, which follows long values', {
+  tags: 'release',
+}, async () => {
+  const client = await logIn(node);
+  const allocated = async () => {
+    await pass(2 * rowMs);
+    const info = String(await client.call('INFO', 'memory'));
+    const bytes = Number(/^used_memory_allocated:(\d+)/m.exec(info)![1]);
+    const metrics = await node.http('GET', '/metrics', { headers: admin });
+    expect(String(metrics.body)).toContain(`\ntgcache_memory_allocated_bytes ${bytes}\n`);
+    expect(last((await figures('minutes=5')).columns.memoryAllocatedBytes)).toEqual([bytes]);
+    return bytes;
+  };
+  await client.call('SET', 'short', 'v');
+  const before = await allocated();
+  await client.call('SETRANGE', 'long', 4_000_000, 'v');
+  const full = await allocated();
+  expect(full - before).toBeGreaterThan(4_000_000);
+  await client.call('DEL', 'long');
+  expect(full - (await allocated())).toBeGreaterThan(4_000_000);
+});
 
 it('returns the rates per second for every five seconds', async () => {
   const client = await logIn(node);
@@ -94,7 +93,7 @@ it('returns the rates per second for every five seconds', async () => {
   for (const column of Object.values(columns)) expect(column.length).toBe(60);
 });
 
-itLong('has a gap while the node was paused, and covers one hour', async () => {
+it('has a gap while the node was paused, and covers one hour', { tags: 'release' }, async () => {
   cluster.end();
   node = await startNode({ requirepass: 'secret' });
   await pass(2 * rowMs - (node.wallMs % rowMs) + 1500);
@@ -115,7 +114,9 @@ itLong('has a gap while the node was paused, and covers one hour', async () => {
   expect(hour.columns.reads).toEqual(new Array(720).fill(0));
 });
 
-itLong('adds the reads of all nodes, and names those that do not answer', async () => {
+it('adds the reads of all nodes, and names those that do not answer', {
+  tags: 'release',
+}, async () => {
   const clients = await Promise.all(cluster.nodes.map(logIn));
   await pass(rowMs);
   for (const [at, client] of clients.entries())
@@ -136,7 +137,7 @@ itLong('adds the reads of all nodes, and names those that do not answer', async 
   ]);
 });
 
-itLong('adds the rates of all nodes, and uses the longest time', async () => {
+it('adds the rates of all nodes, and uses the longest time', { tags: 'release' }, async () => {
   await cluster.changeLeader();
   await pass(4 * rowMs);
   const newest = rowEndMs() / rowMs;

@@ -4,7 +4,6 @@ import {
   type RecordedEvent,
 } from '../../../src/features/inspection/key-history/history-ring.js';
 import { inspectionLimits } from '../../../src/features/inspection/limits.js';
-import { itLong } from '../../harness/quick.js';
 
 const change = (hash: number, index: number, timeMs: number): RecordedEvent => ({
   hash,
@@ -52,7 +51,7 @@ describe('the ring of changes', () => {
     expect(ring.find(1, -7, 15, 10)).toEqual([]);
   });
 
-  itLong('keeps the entries of its changes if there are far fewer of them', () => {
+  it('keeps the entries of its changes if there are far fewer of them', { tags: 'release' }, () => {
     const ring = new HistoryRing(8192);
     const changeAt = (at: number) => change(at, at >> 3, (at >> 3) * 1000);
     for (let at = 0; at < 70_000; at++) {

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What is done to many keys at once: the count before it, the job, and what it leaves alone. */
 
 import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';

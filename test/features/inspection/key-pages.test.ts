@@ -7,7 +7,6 @@ import type { Folders, OrderedKeyPage } from '../../../src/features/http/shapes/
 import { inspectionLimits } from '../../../src/features/inspection/limits.js';
 import { ByteRange } from '../../../src/statemachine/bytes/byte-ranges.js';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
-import { itLong } from '../../harness/quick.js';
 import { type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 import { useLimits } from '../../harness/sim/profile.js';
 import { epochMs } from '../../harness/sim/sim-clock.js';
@@ -135,7 +134,7 @@ describe('folders', () => {
     expect(slashes).toMatchObject({ folders: [{ name: 'a%2F', keys: 1 }], ownKeys: 5 });
   });
 
-  itLong('may be more than can be counted at a time', async () => {
+  it('may be more than can be counted at a time', { tags: 'release' }, async () => {
     const many = 2 * inspectionLimits.foldersCountedMax;
     for (let at = 0; at < many; at++) {
       put(`f${at}:x`, 1, 0, 5);

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** /v1/cluster/leaders: one story at all nodes, whatever ended a leader, and after restarts. */
 
 import { beforeEach, expect, it } from 'vitest';

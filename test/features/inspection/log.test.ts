@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The log as each of three nodes shows it, while nodes pause, end and come. */
 import { beforeAll, expect, it } from 'vitest';
 import type { LogEntry, LogPage } from '../../../src/features/inspection/shapes/log.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Applications that hold keys near them. */
 import { createClient } from 'redis';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';

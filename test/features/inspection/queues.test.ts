@@ -1,10 +1,10 @@
+// @module-tag slow
 /** What /v1/queues, the metrics and the list of clients report about queues. */
 
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import type { ClientPage } from '../../../src/features/inspection/shapes/clients.js';
 import type { QueuePage } from '../../../src/features/inspection/shapes/queues.js';
-import { itLong } from '../../harness/quick.js';
 import { pass, type ScenarioNode, startCluster, startNode } from '../../harness/scenario/index.js';
 import { useLimits } from '../../harness/sim/profile.js';
 
@@ -61,7 +61,7 @@ const left = (key: string, jobs: number) => [
 ];
 
 describe('lists and sorted sets', () => {
-  itLong('are stuck at every node while no worker takes their jobs', async () => {
+  it('are stuck at every node while no worker takes their jobs', { tags: 'release' }, async () => {
     const cluster = await startCluster({ set });
     const [n1, n2, n3] = ['n1', 'n2', 'n3'].map((id) => cluster.node(id));
     await run(n1!, 'RPUSH plain a', 'SET text a');
@@ -97,7 +97,9 @@ describe('lists and sorted sets', () => {
     expect(await states(n3!)).toEqual({ mail: 'stuck', timed: 'stuck', idle: 'ok' });
   });
 
-  itLong('grow while workers are too slow, but not after a burst, and are forgotten', async () => {
+  it('grow while workers are too slow, but not after a burst, and are forgotten', {
+    tags: 'release',
+  }, async () => {
     const node = await startNode();
     await run(node, ...left('slow', 20), ...left('burst', 1));
     await pass(foundMs);
@@ -154,7 +156,9 @@ describe('consumer groups', () => {
   const create = (...names: string[]) => names.map((name) => `XGROUP CREATE s ${name} $ MKSTREAM`);
   const read = (name: string, more = '') => `XREADGROUP GROUP ${name} ann ${more}STREAMS s >`;
 
-  itLong('are stuck without a worker that waits or polls at any node', async () => {
+  it('are stuck without a worker that waits or polls at any node', {
+    tags: 'release',
+  }, async () => {
     const cluster = await startCluster({ set });
     const [n1, n2, n3] = ['n1', 'n2', 'n3'].map((id) => cluster.node(id));
     await run(n1!, ...create('never', 'dead', 'waits', 'polls', 'done'), 'XADD s * a 1');

@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 
 let eu: ScenarioNode;
@@ -42,7 +42,9 @@ async function move(at = eu, ...words: string[]): Promise<void> {
   await until(() => us.machine.homes.here.length === 1);
 }
 
-itLong('the new home has the keys of the old one, whichever of them has evicted some', async () => {
+it('the new home has the keys of the old one, whichever of them has evicted some', {
+  tags: 'release',
+}, async () => {
   await eu.command('SET', 'k:evicted', 'v');
   await copied();
   await evictAll(eu);
@@ -59,14 +61,18 @@ itLong('the new home has the keys of the old one, whichever of them has evicted 
   expect(await keysOf(eu)).toEqual(['k:job']);
 });
 
-itLong('copies nothing again if only keys outside of the links were evicted', async () => {
+it('copies nothing again if only keys outside of the links were evicted', {
+  tags: 'release',
+}, async () => {
   for (const node of [eu, us]) await evictAll(node);
   await eu.command('SET', 'k:1', 'v');
   await move();
   expect(statusAt(us).copies).toBe(1);
 });
 
-itLong('continues a copy that outlasts the command, with the evictions meanwhile', async () => {
+it('continues a copy that outlasts the command, with the evictions meanwhile', {
+  tags: 'release',
+}, async () => {
   await eu.command('SET', 'k:evicted', 'v');
   await evictAll(eu);
   for (let nth = 0; nth < 8; nth++) await eu.command('SET', `k:${nth}`, 'v'.repeat(1000));
@@ -109,7 +115,9 @@ it('the new home keeps queues, also empty and renamed ones, and the prefixes', a
   expect(await us.command('CONFIG', 'GET', 'keep-prefixes')).toContain('mine: k:bull:');
 });
 
-itLong('a copy keeps a queue, so that it is there if the home is lost', async () => {
+it('a copy keeps a queue, so that it is there if the home is lost', {
+  tags: 'release',
+}, async () => {
   await eu.command('BLPOP', 'k:jobs', '0.01');
   await eu.command('RPUSH', 'k:jobs', 'a');
   await copied();

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The rules of homes hold in every order of commands and messages, and each of them is needed. */
 import { describe, expect, it } from 'vitest';
 import * as lines from '../../../src/features/links/lines.js';

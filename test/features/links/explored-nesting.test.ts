@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Overlapping prefixes keep one home in every order of commands, or a link reports the fault. */
 import { expect, it } from 'vitest';
 import { howMany } from '../../harness/full.js';

@@ -1,8 +1,9 @@
+// @module-tag slow
 /** The cluster `us` removes all its links, and then hears of the homes from lagging clusters. */
 
 import { beforeEach, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 
 const names = ['eu', 'us', 'ap', 'sa'] as const;
@@ -51,7 +52,7 @@ beforeEach(async () => {
   await link('eu', 'PAUSE', 'us');
 });
 
-itLong('it is the home again if the first reader says so', async () => {
+it('it is the home again if the first reader says so', { tags: 'release' }, async () => {
   await link('us', 'REMOVE', 'eu');
   await resume('eu', 'us', 'follows');
   await run('us', 'SET', 'k:2', 'new');
@@ -68,7 +69,9 @@ it('it stays the home if the first reader names an earlier one', async () => {
     expect(await run(name, 'GET', 'k:1')).toBe('kept');
 });
 
-itLong('it does not replace the keys of a cluster that was forced meanwhile', async () => {
+it('it does not replace the keys of a cluster that was forced meanwhile', {
+  tags: 'release',
+}, async () => {
   await link('us', 'REMOVE', 'eu');
   await link('ap', 'HOME', 'k:', 'ap', 'FORCE');
   await run('ap', 'SET', 'k:1', 'newest');
@@ -78,7 +81,7 @@ itLong('it does not replace the keys of a cluster that was forced meanwhile', as
   expect(await run('ap', 'APPEND', 'k:1', '!')).toBe('newest!'.length);
 });
 
-itLong('it takes no older keys of its line, even with REPLACE', async () => {
+it('it takes no older keys of its line, even with REPLACE', { tags: 'release' }, async () => {
   await link('us', 'REMOVE', 'eu');
   await add('us', 'ap', 'idle');
   await link('us', 'REMOVE', 'ap');
@@ -94,7 +97,9 @@ async function leaveAfterNextMove(): Promise<void> {
   await link('us', 'REMOVE', 'sa');
 }
 
-itLong('it sends no keys after it has moved the home on, and its own need REPLACE', async () => {
+it('it sends no keys after it has moved the home on, and its own need REPLACE', {
+  tags: 'release',
+}, async () => {
   await leaveAfterNextMove();
   await run('us', 'SET', 'k:1', 'own');
   await link('eu', 'RESUME', 'us');
@@ -108,7 +113,9 @@ itLong('it sends no keys after it has moved the home on, and its own need REPLAC
   expect(await run('sa', 'SET', 'k:2', 'v')).toBe('OK');
 });
 
-itLong('it does not become a second home by a move that it has passed on', async () => {
+it('it does not become a second home by a move that it has passed on', {
+  tags: 'release',
+}, async () => {
   await link('ap', 'RESUME', 'eu');
   await until(() => clusters.ap.machine.homes.elsewhere[0]!.via.join() === 'us,eu');
   await leaveAfterNextMove();

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** A home moves away and back at once, while clients write in both clusters. */
 
 import { expect, it } from 'vitest';

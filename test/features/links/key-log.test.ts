@@ -4,7 +4,6 @@ import { endOf, KeyLog, type KeyLogCursor } from '../../../src/features/links/ke
 import { RecordKind } from '../../../src/features/links/key-record.js';
 import { linkLimits } from '../../../src/features/links/limits.js';
 import type { ChangeFiles } from '../../../src/storage/change-files.js';
-import { itLong } from '../../harness/quick.js';
 
 class Files implements ChangeFiles {
   readonly all = new Map<number, Buffer>();
@@ -77,7 +76,7 @@ it('returns the changes after a position, and counts equal ones in a row once', 
   expect(log.after(endOf(8))).toBeNull();
 });
 
-itLong('reads old changes from files, and deletes the oldest ones', async () => {
+it('reads old changes from files, and deletes the oldest ones', { tags: 'release' }, async () => {
   const log = newLog();
   const long = 'x'.repeat(linkLimits.linkSegmentBytes / 2);
   const count = 2 * linkLimits.linkSegmentsInMemory + 10;

@@ -1,10 +1,11 @@
+// @module-tag slow
 /** Pending links, and clusters of different lineages: what they refuse, and what they say. */
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { LinkChanges } from '../../../src/features/links/link-changes.js';
 import { linkMetrics } from '../../../src/features/links/link-metrics.js';
 import { call } from '../../cmd/call.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 
@@ -31,7 +32,9 @@ beforeEach(async () => {
 });
 
 describe('a pending link', () => {
-  itLong('accepts no write and serves no reader until it has reached its source', async () => {
+  it('accepts no write and serves no reader until it has reached its source', {
+    tags: 'release',
+  }, async () => {
     nodes.eu.crash();
     const out = await typed('us', 'add', `eu=${addressOf('eu')}`, '--as', 'us', '--prefix', 'k:');
     expect(out).toMatch(/no contact yet.*'k:' is pending/s);
@@ -97,7 +100,9 @@ async function pointUsAtAp(): Promise<void> {
 }
 
 describe('a link from another lineage', () => {
-  itLong('copies nothing and says why, until it is added with REPLACE', async () => {
+  it('copies nothing and says why, until it is added with REPLACE', {
+    tags: 'release',
+  }, async () => {
     await pointUsAtAp();
     await says('eu', 'us', /different lineages/);
     expect(await typed('eu', 'list')).toMatch(/us +waits.*different lineages.* with --replace/s);
@@ -111,7 +116,7 @@ describe('a link from another lineage', () => {
     expect(await run('eu', 'GET', 'k:1')).toBe('ap');
   });
 
-  itLong('does not confirm writes that it has not copied', async () => {
+  it('does not confirm writes that it has not copied', { tags: 'release' }, async () => {
     await pointUsAtAp();
     await says('eu', 'us', /different lineages/);
     expect(await run('us', 'TGCACHE', 'LINK-WAIT', 'eu', '1000')).toBe(0);
@@ -187,7 +192,9 @@ describe('a part of a linked prefix', () => {
     expect(await run('eu', 'SET', 'k:a:1', 'v')).toBe('OK');
   });
 
-  itLong('says so and copies nothing if it has closed a ring unawares', async () => {
+  it('says so and copies nothing if it has closed a ring unawares', {
+    tags: 'release',
+  }, async () => {
     await chain();
     nodes.ap.crash();
     await addPart('eu', 'ap');
@@ -200,7 +207,7 @@ describe('a part of a linked prefix', () => {
     expect(await run('ap', 'GET', 'k:a:1')).toBe('v');
   });
 
-  itLong('says so if it was forced while the whole prefix moved', async () => {
+  it('says so if it was forced while the whole prefix moved', { tags: 'release' }, async () => {
     await add('us', 'eu');
     await add('eu', 'us');
     await addPart('ap', 'eu');

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What a link does with the answers of the other cluster, also with wrong ones. */
 
 import type { Redis } from 'ioredis';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Random changes of all types in one cluster arrive in another, whatever happens to the connection,
  * and although keys are evicted there.
@@ -8,7 +9,7 @@ import { beforeAll, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { howMany } from '../../harness/full.js';
-import { firstInQuick, itLong, quickOr } from '../../harness/quick.js';
+import { firstInQuick, quickOr } from '../../harness/quick.js';
 import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 import { eventually } from '../../harness/scenario/situations.js';
 import { containerText, documentWrites } from '../../statemachine/commands/json/json-samples.js';
@@ -191,7 +192,7 @@ it('bring only the changed values of a document', async () => {
   await there.del('k:shop');
 });
 
-itLong('bring only the changed bytes of a Bloom filter', async () => {
+it('bring only the changed bytes of a Bloom filter', { tags: 'release' }, async () => {
   await there.call('BF.INSERT', 'k:seen', 'CAPACITY', 1_000_000, 'ITEMS', 'first');
   await eventually(() => here.call('BF.CARD', 'k:seen'), 1);
   const sentBytes = async () => Number(/total_net_output_bytes:(\d+)/.exec(await there.info())![1]);

@@ -1,8 +1,8 @@
+// @module-tag slow
 /** A cluster begins to get its copies from one that is behind, instead of from the home `eu`. */
 
 import { expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import { itLong } from '../../harness/quick.js';
 import {
   pass,
   type ScenarioNode,
@@ -57,7 +57,9 @@ it('no key goes back if the link is paused until the third cluster has everythin
   expect(await ap.command('GET', 'k:1')).toBe('new');
 });
 
-itLong('no key goes back in a cluster that hears of a move before the new home', async () => {
+it('no key goes back in a cluster that hears of a move before the new home', {
+  tags: 'release',
+}, async () => {
   const [eu, us, ap] = [await startNode(), await startNode(), await startNode()];
   await link(us, 'us', eu, 'eu');
   await link(ap, 'ap', eu, 'eu');
@@ -79,24 +81,23 @@ itLong('no key goes back in a cluster that hears of a move before the new home',
   expect(await us.command('GET', 'k:1')).toBe(String(written));
 });
 
-itLong(
-  'the third cluster follows the new home, which is forced as the old one is lost',
-  async () => {
-    const [eu, us, ap] = [await startNode(), await startNode(), await startNode()];
-    await link(us, 'us', eu, 'eu');
-    await link(ap, 'ap', eu, 'eu');
-    await link(us, 'us', ap, 'ap');
-    await link(eu, 'eu', ap, 'ap');
-    scenario().setDistance(eu.region, ap.region, 400);
-    const moved = eu.command('TGCACHE', 'LINK', 'HOME', 'k:', 'ap').catch(String);
-    await until(() => us.machine.homes.elsewhere[0]!.home === 'ap');
-    await ap.command('TGCACHE', 'LINK', 'PAUSE', 'eu');
-    await moved;
-    eu.crash();
-    await expect(ap.command('SET', 'k:1', 'v')).rejects.toThrow('NOTHOME');
-    await ap.command('TGCACHE', 'LINK', 'HOME', 'k:', 'ap', 'FORCE');
-    await ap.command('SET', 'k:1', 'v');
-    expect(await ap.command('TGCACHE', 'LINK-WAIT', 'us', 0)).toBe(1);
-    expect(await us.command('GET', 'k:1')).toBe('v');
-  },
-);
+it('the third cluster follows the new home, which is forced as the old one is lost', {
+  tags: 'release',
+}, async () => {
+  const [eu, us, ap] = [await startNode(), await startNode(), await startNode()];
+  await link(us, 'us', eu, 'eu');
+  await link(ap, 'ap', eu, 'eu');
+  await link(us, 'us', ap, 'ap');
+  await link(eu, 'eu', ap, 'ap');
+  scenario().setDistance(eu.region, ap.region, 400);
+  const moved = eu.command('TGCACHE', 'LINK', 'HOME', 'k:', 'ap').catch(String);
+  await until(() => us.machine.homes.elsewhere[0]!.home === 'ap');
+  await ap.command('TGCACHE', 'LINK', 'PAUSE', 'eu');
+  await moved;
+  eu.crash();
+  await expect(ap.command('SET', 'k:1', 'v')).rejects.toThrow('NOTHOME');
+  await ap.command('TGCACHE', 'LINK', 'HOME', 'k:', 'ap', 'FORCE');
+  await ap.command('SET', 'k:1', 'v');
+  expect(await ap.command('TGCACHE', 'LINK-WAIT', 'us', 0)).toBe(1);
+  expect(await us.command('GET', 'k:1')).toBe('v');
+});

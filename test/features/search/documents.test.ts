@@ -1,3 +1,4 @@
+// @module-tag slow
 /** A huge document is copied in short steps. */
 import { expect, it, vi } from 'vitest';
 import { openKey } from '../../../src/features/search/documents.js';

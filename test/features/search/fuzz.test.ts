@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Damaged commands get a reply or an error. An exception in the node would fail the scenario. */
 import { expect, it } from 'vitest';
 import { howMany } from '../../harness/full.js';

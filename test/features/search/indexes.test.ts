@@ -1,7 +1,8 @@
+// @module-tag slow
 /** Indexes in a cluster: levels, waiting, expiry and memory. */
 import { expect, it, vi } from 'vitest';
 import { search } from '../../../src/features/search/feature.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import {
   pass,
   type ScenarioNode,
@@ -195,7 +196,7 @@ it.each([
   expect(node.machine.keyspace.size).toBeGreaterThan(0);
 });
 
-itLong('a long text takes many turns, and a longer one is a failure', async () => {
+it('a long text takes many turns, and a longer one is a failure', { tags: 'release' }, async () => {
   const node = await startNode();
   useLimits({ searchStepsPerMs: 0.1 });
   slowDown(node);
@@ -210,7 +211,9 @@ itLong('a long text takes many turns, and a longer one is a failure', async () =
   expect(index.failures).toBe(1);
 });
 
-itLong('keys and indexes share maxmemory at each node, and deletes free both', async () => {
+it('keys and indexes share maxmemory at each node, and deletes free both', {
+  tags: 'release',
+}, async () => {
   const limit = 4 * 2 ** 20;
   const cluster = await startCluster({ set: { maxmemory: String(limit) } });
   const { leader } = cluster;

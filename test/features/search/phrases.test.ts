@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Phrases in long texts, compared with a plain reading. */
 import { expect, it, vi } from 'vitest';
 import { search } from '../../../src/features/search/feature.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Each reply equals a plain reading of all keys at the moment at which the search has ended. */
 import { expect, it, vi } from 'vitest';
 import { search } from '../../../src/features/search/feature.js';

@@ -2,7 +2,6 @@
 import { expect, it, vi } from 'vitest';
 import { search } from '../../../src/features/search/feature.js';
 import { PrefixTree } from '../../../src/features/search/index/prefix-tree.js';
-import { itLong } from '../../harness/quick.js';
 import { pass, startNode } from '../../harness/scenario/index.js';
 import { Dice, slowDown, times, useLimits } from './searches.js';
 
@@ -61,34 +60,32 @@ it('a search does not wait until other indexes are built', async () => {
   expect(indexes.sum(({ rows }) => rows.count) - before).toBeLessThan(30);
 });
 
-itLong(
-  '4,096 indexes are small, and a write or search uses only its own',
-  async () => {
-    const node = await startNode();
-    const client = await node.connect();
-    const create = (n: number) =>
-      `FT.CREATE ${n} PREFIX 1 k${n}: SCHEMA t TEXT n NUMERIC`.split(' ');
-    await client.pipeline(times(4096, create));
-    await expect(client.call(...create(4096))).rejects.toThrow('more than 4096 indexes');
-    await client.pipeline(times(8192, (n) => ['HSET', `k${n % 4096}:${n}`, 't', 'word', 'n', n]));
-    await pass(1000);
-    const { indexes } = node.use(search);
-    expect(indexes.bytes / 4096).toBeLessThan(24 * 1024);
-    const other = indexes.find('71')!;
-    const spies = (['index', 'queue'] as const).map((part) => {
-      const value = other[part];
-      return vi.spyOn(other, part, 'get').mockReturnValue(value);
-    });
-    await client.call('HSET', 'k7:new', 't', 'word');
-    expect(await client.call('FT.SEARCH', 7, 'word', 'LIMIT', 0, 0)).toEqual([3]);
-    await pass(1000);
-    for (const spy of spies) expect(spy).not.toHaveBeenCalled();
-    await client.call('FLUSHALL');
-    expect(await client.call('FT._LIST')).toEqual([]);
-    expect(indexes.bytes).toBe(0);
-  },
-  60_000,
-);
+it('4,096 indexes are small, and a write or search uses only its own', {
+  tags: 'release',
+  timeout: 60_000,
+}, async () => {
+  const node = await startNode();
+  const client = await node.connect();
+  const create = (n: number) => `FT.CREATE ${n} PREFIX 1 k${n}: SCHEMA t TEXT n NUMERIC`.split(' ');
+  await client.pipeline(times(4096, create));
+  await expect(client.call(...create(4096))).rejects.toThrow('more than 4096 indexes');
+  await client.pipeline(times(8192, (n) => ['HSET', `k${n % 4096}:${n}`, 't', 'word', 'n', n]));
+  await pass(1000);
+  const { indexes } = node.use(search);
+  expect(indexes.bytes / 4096).toBeLessThan(24 * 1024);
+  const other = indexes.find('71')!;
+  const spies = (['index', 'queue'] as const).map((part) => {
+    const value = other[part];
+    return vi.spyOn(other, part, 'get').mockReturnValue(value);
+  });
+  await client.call('HSET', 'k7:new', 't', 'word');
+  expect(await client.call('FT.SEARCH', 7, 'word', 'LIMIT', 0, 0)).toEqual([3]);
+  await pass(1000);
+  for (const spy of spies) expect(spy).not.toHaveBeenCalled();
+  await client.call('FLUSHALL');
+  expect(await client.call('FT._LIST')).toEqual([]);
+  expect(indexes.bytes).toBe(0);
+});
 
 it('the tree of prefixes finds what a comparison with each one finds', () => {
   const { below, pick } = new Dice(4);

@@ -5,7 +5,6 @@ import { shards } from '../../../src/features/shards/feature.js';
 import { limits } from '../../../src/limits.js';
 import { readShardsRdb } from '../../../src/move/export/shards-rdb.js';
 import { RdbReader } from '../../../src/move/rdb/rdb-reader.js';
-import { itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { type Cluster, now, pass, startCluster, until } from '../../harness/scenario/index.js';
 import type { ScenarioNode } from '../../harness/scenario/scenario-node.js';
@@ -55,16 +54,17 @@ it('a hold delays writes at all nodes but no reads, and ends by itself', async (
   expect(await writeMs(a.leader)).toBeLessThan(50);
 });
 
-itLong(
-  'a hold is shorter than the patience of followers with a short election timeout',
-  async () => {
-    const [a] = await startShards(1, { set: { 'election-timeout-ms': 250 } });
-    await stepsAt(a.leader, 'PAUSE', 'HOLD');
-    expect(await writeMs(a.followers[0]!)).toBeGreaterThan(400);
-  },
-);
+it('a hold is shorter than the patience of followers with a short election timeout', {
+  tags: 'release',
+}, async () => {
+  const [a] = await startShards(1, { set: { 'election-timeout-ms': 250 } });
+  await stepsAt(a.leader, 'PAUSE', 'HOLD');
+  expect(await writeMs(a.followers[0]!)).toBeGreaterThan(400);
+});
 
-itLong('transactions, scripts and blocking commands wait too, and none fails', async () => {
+it('transactions, scripts and blocking commands wait too, and none fails', {
+  tags: 'release',
+}, async () => {
   const [a] = await startShards(1);
   await a.leader.command('RPUSH', 'jobs', 1, 2, 3);
   await stepsAt(a.leader, 'PAUSE', 'HOLD');
@@ -88,7 +88,7 @@ itLong('transactions, scripts and blocking commands wait too, and none fails', a
   ]);
 });
 
-itLong('a leader that was replaced does not confirm its hold', async () => {
+it('a leader that was replaced does not confirm its hold', { tags: 'release' }, async () => {
   const [a] = await startShards(1);
   const step = await stepsAt(a.leader, 'PAUSE', 'HOLD');
   a.isolate(a.leader);
@@ -99,7 +99,7 @@ itLong('a leader that was replaced does not confirm its hold', async () => {
   await expect(next('RELEASE')).rejects.toThrow('the leader has changed');
 });
 
-itLong('a pause keeps slots at their source, and ends by itself', async () => {
+it('a pause keeps slots at their source, and ends by itself', { tags: 'release' }, async () => {
   const [a, b] = await startShards(2, { nodes: 1 });
   await stepsAt(a.leader, 'PAUSE');
   await beginMove(a, b, [0, 8191]);
@@ -110,8 +110,9 @@ itLong('a pause keeps slots at their source, and ends by itself', async () => {
   expect(await b.leader.command('GET', 'b')).toBe('1');
 });
 
-itLong.each(['its client is silent', 'its log is too long'])(
+it.each(['its client is silent', 'its log is too long'])(
   'a prepared node takes no snapshot until %s',
+  { tags: 'release' },
   async (end) => {
     const set = { 'snapshot-threshold-bytes': '1mb' };
     const [{ leader }] = await startShards(1, { nodes: 1, set });
@@ -134,7 +135,9 @@ itLong.each(['its client is silent', 'its log is too long'])(
   },
 );
 
-itLong('a backup waits for a slow snapshot without holding writes, and is recorded', async () => {
+it('a backup waits for a slow snapshot without holding writes, and is recorded', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, spread);
   await b.leader.command('SET', 'a', 1);
   await b.leader.command('BGSAVE');
@@ -150,7 +153,9 @@ itLong('a backup waits for a slow snapshot without holding writes, and is record
   expect((await keysIn(await desk.restore({ hasNewKey: true }))).sort()).toEqual(['a', 'b']);
 });
 
-itLong('a shard keeps its backup while another one is written for a long time', async () => {
+it('a shard keeps its backup while another one is written for a long time', {
+  tags: 'release',
+}, async () => {
   const { backupSilenceMsMax } = limits;
   onTestFinished(() => setLimits({ backupSilenceMsMax }));
   setLimits({ backupSilenceMsMax: 35_000 });
@@ -166,7 +171,9 @@ itLong('a shard keeps its backup while another one is written for a long time', 
   expect(desk.said.filter((line) => /again|could not/.test(line))).toEqual([]);
 });
 
-itLong('a failure or Ctrl-C leaves no file, and a lost node causes another attempt', async () => {
+it('a failure or Ctrl-C leaves no file, and a lost node causes another attempt', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, { isSpread: true });
   const desk = new Desk();
   desk.onPiece = async (file) => {
@@ -191,7 +198,7 @@ itLong('a failure or Ctrl-C leaves no file, and a lost node causes another attem
   expect(await writeMs(a.leader)).toBeLessThan(50);
 });
 
-itLong('it needs shards, permissions, and nodes that all know it', async () => {
+it('it needs shards, permissions, and nodes that all know it', { tags: 'release' }, async () => {
   const backUp = (cluster: Cluster, user?: string) =>
     new Desk().backUp(nodesOf(cluster, { password: user ?? '', ...(user && { user }) }));
   await expect(backUp(await startCluster({ nodes: 1 }))).rejects.toThrow(
@@ -213,40 +220,35 @@ itLong('it needs shards, permissions, and nodes that all know it', async () => {
   await expect(stepsAt(upgraded, 'SHARDS')).rejects.toThrow('n1 runs an older version, n2 runs');
 });
 
-itLong(
-  'an export has each key of all shards once, also while keys are in two of them',
-  async () => {
-    const [a, b] = await startShards(2, { nodes: 1 });
-    const names = Array.from({ length: 50 }, (_, nth) => `k${nth}`);
-    for (const name of names) await a.leader.command('SET', name, name);
-    await moveSlots(a, b, [12_000, 16_383]);
-    const library = (name: string, result: number) =>
-      `#!lua name=${name}\nredis.register_function('${name}', function() return ${result} end)`;
-    for (const code of [library('f', 1), library('g', 1)])
-      await a.leader.command('FUNCTION', 'LOAD', code);
-    for (const code of [library('f', 1), library('g', 2), library('h', 1)])
-      await b.leader.command('FUNCTION', 'LOAD', code);
-    // The copy arrives, but its hand-over never begins.
-    Object.defineProperty(a.leader.use(shards).mover, 'isPaused', { get: () => true, set() {} });
-    await beginMove(a, b, [0, 4000]);
-    await until(
-      () => a.leader.machine.keyspace.size + b.leader.machine.keyspace.size > names.length,
-    );
-    const desk = new Desk();
-    const order = { nodes: nodesOf(b), operator: desk, target: 'redis7.0' } as const;
-    const { keys, verdict } = await readShardsRdb(order, desk.output('all.rdb'));
-    const reader = new RdbReader();
-    const found: string[] = [];
-    for (const part of [reader.read(desk.files.get('all.rdb')!), null]) {
-      for (const record of part ?? reader.finish())
-        found.push(Buffer.from(record.type === 'key' ? record.key : record.content).toString());
-    }
-    expect(found.sort()).toEqual(
-      [library('f', 1), library('g', 1), library('h', 1), ...names].sort(),
-    );
-    expect([keys, verdict.count('functions')]).toEqual([names.length, 1]);
-    expect(desk.said).toEqual([
-      "the library 'g' of the shard b is left out: the file has that of a",
-    ]);
-  },
-);
+it('an export has each key of all shards once, also while keys are in two of them', {
+  tags: 'release',
+}, async () => {
+  const [a, b] = await startShards(2, { nodes: 1 });
+  const names = Array.from({ length: 50 }, (_, nth) => `k${nth}`);
+  for (const name of names) await a.leader.command('SET', name, name);
+  await moveSlots(a, b, [12_000, 16_383]);
+  const library = (name: string, result: number) =>
+    `#!lua name=${name}\nredis.register_function('${name}', function() return ${result} end)`;
+  for (const code of [library('f', 1), library('g', 1)])
+    await a.leader.command('FUNCTION', 'LOAD', code);
+  for (const code of [library('f', 1), library('g', 2), library('h', 1)])
+    await b.leader.command('FUNCTION', 'LOAD', code);
+  // The copy arrives, but its hand-over never begins.
+  Object.defineProperty(a.leader.use(shards).mover, 'isPaused', { get: () => true, set() {} });
+  await beginMove(a, b, [0, 4000]);
+  await until(() => a.leader.machine.keyspace.size + b.leader.machine.keyspace.size > names.length);
+  const desk = new Desk();
+  const order = { nodes: nodesOf(b), operator: desk, target: 'redis7.0' } as const;
+  const { keys, verdict } = await readShardsRdb(order, desk.output('all.rdb'));
+  const reader = new RdbReader();
+  const found: string[] = [];
+  for (const part of [reader.read(desk.files.get('all.rdb')!), null]) {
+    for (const record of part ?? reader.finish())
+      found.push(Buffer.from(record.type === 'key' ? record.key : record.content).toString());
+  }
+  expect(found.sort()).toEqual(
+    [library('f', 1), library('g', 1), library('h', 1), ...names].sort(),
+  );
+  expect([keys, verdict.count('functions')]).toEqual([names.length, 1]);
+  expect(desk.said).toEqual(["the library 'g' of the shard b is left out: the file has that of a"]);
+});

@@ -1,7 +1,6 @@
 /** A shard that catches up ends the logins that it would have ended or refused, and no others. */
 
 import { expect, it, onTestFinished } from 'vitest';
-import { itLong } from '../../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -44,7 +43,7 @@ it('a new password ends no connection in healthy shards', async () => {
   expect(await works(client)).toBe(true);
 });
 
-itLong('a repair ends the logins with a revoked password', async () => {
+it('a repair ends the logins with a revoked password', { tags: 'release' }, async () => {
   const [a, b] = await start();
   const backup = backupOf(b.leader.sim);
   await send(a, rotate);
@@ -54,7 +53,9 @@ itLong('a repair ends the logins with a revoked password', async () => {
   expect([await works(revoked), await works(valid)]).toEqual([false, true]);
 });
 
-itLong('a connection from before a join needs the password of the shards', async () => {
+it('a connection from before a join needs the password of the shards', {
+  tags: 'release',
+}, async () => {
   const [a] = await startShards(1, { nodes: 1, isShared: true });
   const b = await startCluster({ nodes: 1 });
   await send(b, create);
@@ -64,7 +65,9 @@ itLong('a connection from before a join needs the password of the shards', async
   expect(await works(client)).toBe(false);
 });
 
-itLong('users that two shards both had keep their connections when sharing begins', async () => {
+it('users that two shards both had keep their connections when sharing begins', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, { nodes: 1, isSpread: true });
   await send(b, create);
   const client = await logIn(b);
@@ -87,7 +90,7 @@ for (const [lines, expected] of [
     [false, false],
   ],
 ] as const) {
-  itLong(`logins from before and after a missed ${lines.join(', ')}`, async () => {
+  it(`logins from before and after a missed ${lines.join(', ')}`, { tags: 'release' }, async () => {
     const [a, b] = await start();
     const earlier = await logIn(b);
     await pass(100);
@@ -105,7 +108,9 @@ for (const [lines, expected] of [
 }
 
 for (const isAway of [false, true]) {
-  itLong(`a logout ends its work in a shard that ${isAway ? 'was away' : 'answers'}`, async () => {
+  it(`a logout ends its work in a shard that ${isAway ? 'was away' : 'answers'}`, {
+    tags: 'release',
+  }, async () => {
     const [{ leader: front }, { leader: owner }] = await start();
     const wait = async () => {
       const login = await front.http('POST', '/v1/login', {
@@ -137,7 +142,9 @@ for (const isAway of [false, true]) {
   });
 }
 
-itLong('a follower that skips the deletion of a user with a snapshot ends its logins', async () => {
+it('a follower that skips the deletion of a user with a snapshot ends its logins', {
+  tags: 'release',
+}, async () => {
   onTestFinished(useLimits({ logTailBytes: 0, logWindowBytesMax: 100_000 }));
   const cluster = await startCluster({ set: { 'snapshot-threshold-bytes': '64kb' } });
   await send(cluster, create);

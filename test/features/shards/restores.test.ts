@@ -1,7 +1,7 @@
+// @module-tag slow
 /** A cluster that cannot know what it owns serves no slot and hands out no map. */
 import { expect, it } from 'vitest';
 import { rules } from '../../../src/statemachine/api/shards.js';
-import { itLong } from '../../harness/quick.js';
 import { type Cluster, pass, startCluster, until } from '../../harness/scenario/index.js';
 import {
   addShard,
@@ -114,7 +114,9 @@ async function grown() {
   return { a, b, ordinary, alone };
 }
 
-itLong('a backup from before shards keeps only the keys of its slots', async () => {
+it('a backup from before shards keeps only the keys of its slots', {
+  tags: 'release',
+}, async () => {
   const { a, b, ordinary } = await grown();
   const { id } = stateOf(a);
   await restart(a, ordinary, { 'shard-name': 'a' });
@@ -128,7 +130,9 @@ itLong('a backup from before shards keeps only the keys of its slots', async () 
   expect(await a.leader.command('KEYS', '*')).toEqual(['b']);
 });
 
-itLong('a repair waits for the call of a shard that was added after the backup', async () => {
+it('a repair waits for the call of a shard that was added after the backup', {
+  tags: 'release',
+}, async () => {
   const { a, alone } = await grown();
   a.leader.crash();
   await pass(20_000);
@@ -157,7 +161,7 @@ it('an outdated owner stops serving when it hears of the newer one', async () =>
   expect((await statusAt(unseen)).contestedSlots).toEqual([]);
 });
 
-itLong('restored keys stay if their newer owner has lost them', async () => {
+it('restored keys stay if their newer owner has lost them', { tags: 'release' }, async () => {
   const [a, b, c] = await startShards(3, spread);
   await a.leader.command('SET', 'b', 'kept');
   const backups = [backUp(a), backUp(b)] as const;
@@ -171,7 +175,9 @@ itLong('restored keys stay if their newer owner has lost them', async () => {
   expect(await a.leader.command('GET', 'b')).toBe('kept');
 });
 
-itLong('tokens grow after 256 forgotten steps, and above a token that is given', async () => {
+it('tokens grow after 256 forgotten steps, and above a token that is given', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, one);
   const backups = [backUp(a), backUp(b)] as const;
   const restoreBoth = async (...words: string[]) => {
@@ -187,7 +193,9 @@ itLong('tokens grow after 256 forgotten steps, and above a token that is given',
   expect(await restoreBoth('EPOCH', String(last))).toBe(last + 1);
 });
 
-itLong('a refused repair of a copy writes nothing, and the copy works by itself', async () => {
+it('a refused repair of a copy writes nothing, and the copy works by itself', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, spread);
   await a.leader.command('SET', 'b', 'live');
   const copy = await startCluster({ ...one, seed: 3 });
@@ -206,7 +214,9 @@ itLong('a refused repair of a copy writes nothing, and the copy works by itself'
   expect(await a.leader.command('GET', 'b')).toBe('live');
 });
 
-itLong('a copy does not replace a cluster that is loading, or has no leader', async () => {
+it('a copy does not replace a cluster that is loading, or has no leader', {
+  tags: 'release',
+}, async () => {
   const [a] = await startShards(1);
   const copy = await startCluster({ ...one, seed: 3 });
   await restart(copy, backUp(a));
@@ -222,7 +232,7 @@ itLong('a copy does not replace a cluster that is loading, or has no leader', as
   expect((await repair(copy)).waitsFor).toBeNull();
 });
 
-itLong('a shard that is only loading is not given up', async () => {
+it('a shard that is only loading is not given up', { tags: 'release' }, async () => {
   const [a, b] = await startShards(2, spread);
   const node = b.leader;
   const giveUp = () => a.leader.command('TGCACHE', 'SHARD', 'REPAIR', 'LOST', 'b');
@@ -234,7 +244,9 @@ itLong('a shard that is only loading is not given up', async () => {
   expect(await giveUp()).toContain('"waitsFor":null');
 });
 
-itLong('a restore at the address of one node does not hide that the others run', async () => {
+it('a restore at the address of one node does not hide that the others run', {
+  tags: 'release',
+}, async () => {
   const [a] = await startShards(1);
   const node = a.leader;
   await restoreOn(node.sim, backUp(a), node.peerAddress);
@@ -246,7 +258,9 @@ itLong('a restore at the address of one node does not hide that the others run',
   expect(await repairNode()).toContain('"waitsFor":null');
 });
 
-itLong('copies of all shards with another secret never name or change those in use', async () => {
+it('copies of all shards with another secret never name or change those in use', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, spread);
   const set = { 'cluster-secret': 'the secret of the test copies' };
   const [x, y] = [await startCluster({ ...one, set }), await startCluster({ ...one, set })];
@@ -259,7 +273,7 @@ itLong('copies of all shards with another secret never name or change those in u
   expect([a, b].map(stateOf)).toEqual(before);
 });
 
-itLong('all nodes show a dead shard as failed until it is back', async () => {
+it('all nodes show a dead shard as failed until it is back', { tags: 'release' }, async () => {
   const [a, b] = await startShards(2, { isSpread: true });
   const expectShown = async (slots: number, nodes: number) => {
     for (const node of a.nodes) {

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Shards reach each other at every step of a change of the cluster secret. */
 import { expect, it } from 'vitest';
 import { pass } from '../../harness/scenario/index.js';

@@ -1,6 +1,5 @@
 /** Shards share their users, tokens and settings, and OK means that a change holds in all. */
 import { expect, it } from 'vitest';
-import { itLong } from '../../harness/quick.js';
 import { type Cluster, pass, startCluster, until } from '../../harness/scenario/index.js';
 import {
   addShard,
@@ -61,7 +60,9 @@ it('a user, a token and a setting hold in all shards when the reply comes', asyn
   });
 });
 
-itLong('a tool can send one change to all nodes at once, and no other change is lost', async () => {
+it('a tool can send one change to all nodes at once, and no other change is lost', {
+  tags: 'release',
+}, async () => {
   const clusters = (await startShards(2, { isShared: true })).slice(0, 2);
   const nodes = clusters.flatMap((cluster) => cluster.nodes);
   const atAll = (words: (nth: number) => string[]) =>
@@ -77,38 +78,36 @@ itLong('a tool can send one change to all nodes at once, and no other change is 
   expect(nodes[0]!.machine.clusterSettings('last-rules:')).toEqual([]);
 });
 
-itLong(
-  'a shard that is down is named, also when the command is repeated, and follows',
-  async () => {
-    const [a] = await startShards(1, shared);
-    const many = Array.from({ length: 33 }, (_, nth) => `u${nth}`);
-    for (const name of many) await setUser(a, name, '(+get)');
-    const [b, c] = [
-      await startCluster({ ...one, seed: 2 }),
-      await startCluster({ ...one, seed: 3 }),
-    ];
-    await addShard(a, b, 'b');
-    await addShard(a, c, 'c');
-    await agreed([a, b, c]);
-    await password(a, 'first');
-    c.leader.crash();
-    for (let repeats = 0; repeats < 2; repeats++) {
-      await expect(b.leader.command('ACL', 'DELUSER', 'app')).rejects.toThrow(
-        /^UNCERTAIN the change is stored, but not confirmed by the shard c; it will follow/,
-      );
-    }
-    expect(await accept([a, b], 'first')).toEqual([false, false]);
-    // This is more than the last changes remember, so the shard needs the whole state.
-    await expect(a.leader.command('ACL', 'DELUSER', ...many)).rejects.toThrow('it will follow');
-    await b.leader.command('CONFIG', 'SET', 'maxkeys', 100);
-    await startAgain(c);
-    await until(() => c.leader.machine.clusterSetting('user:app') === null);
-    expect(await c.leader.command('ACL', 'USERS')).toEqual(['default']);
-    expect(await b.leader.command('ACL', 'DELUSER', 'app')).toBe(0);
-  },
-);
+it('a shard that is down is named, also when the command is repeated, and follows', {
+  tags: 'release',
+}, async () => {
+  const [a] = await startShards(1, shared);
+  const many = Array.from({ length: 33 }, (_, nth) => `u${nth}`);
+  for (const name of many) await setUser(a, name, '(+get)');
+  const [b, c] = [await startCluster({ ...one, seed: 2 }), await startCluster({ ...one, seed: 3 })];
+  await addShard(a, b, 'b');
+  await addShard(a, c, 'c');
+  await agreed([a, b, c]);
+  await password(a, 'first');
+  c.leader.crash();
+  for (let repeats = 0; repeats < 2; repeats++) {
+    await expect(b.leader.command('ACL', 'DELUSER', 'app')).rejects.toThrow(
+      /^UNCERTAIN the change is stored, but not confirmed by the shard c; it will follow/,
+    );
+  }
+  expect(await accept([a, b], 'first')).toEqual([false, false]);
+  // This is more than the last changes remember, so the shard needs the whole state.
+  await expect(a.leader.command('ACL', 'DELUSER', ...many)).rejects.toThrow('it will follow');
+  await b.leader.command('CONFIG', 'SET', 'maxkeys', 100);
+  await startAgain(c);
+  await until(() => c.leader.machine.clusterSetting('user:app') === null);
+  expect(await c.leader.command('ACL', 'USERS')).toEqual(['default']);
+  expect(await b.leader.command('ACL', 'DELUSER', 'app')).toBe(0);
+});
 
-itLong('without the ordering shard a user can be blocked, until that is lifted', async () => {
+it('without the ordering shard a user can be blocked, until that is lifted', {
+  tags: 'release',
+}, async () => {
   const [a, b, c] = await startShards(3, shared);
   await password(a, 'first');
   const token = String(await a.leader.command('TGCACHE', 'TOKEN', 'CREATE', 'app'));
@@ -135,7 +134,9 @@ itLong('without the ordering shard a user can be blocked, until that is lifted',
   expect(await accept([a, b, c], 'second')).toEqual([true, true, true]);
 });
 
-itLong('another shard takes the ordering role with the newest state that answers', async () => {
+it('another shard takes the ordering role with the newest state that answers', {
+  tags: 'release',
+}, async () => {
   const [a, b, c] = await startShards(3, shared);
   await password(a, 'first');
   c.leader.crash();
@@ -153,7 +154,7 @@ itLong('another shard takes the ordering role with the newest state that answers
   expect(await ordererAt(a)).toBe('c');
 });
 
-itLong('the role is passed on when its shard leaves or is lost', async () => {
+it('the role is passed on when its shard leaves or is lost', { tags: 'release' }, async () => {
   const [a, b, c] = await startShards(3, shared);
   await shard(c, 'APPOINT');
   await shard(c, 'LEAVE');
@@ -175,7 +176,9 @@ itLong('the role is passed on when its shard leaves or is lost', async () => {
   expect(await statusAt(b.leader)).toMatchObject({ sharesUsers: false, orderingShard: null });
 });
 
-itLong('a restored shard serves with the newest users, also if it has ordered them', async () => {
+it('a restored shard serves with the newest users, also if it has ordered them', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, shared);
   await password(a, 'first');
   await setUser(a, 'other', 'on', 'nopass');
@@ -194,7 +197,9 @@ itLong('a restored shard serves with the newest users, also if it has ordered th
   expect(await ordererAt(b)).toBe('a');
 });
 
-itLong('if all shards are restored, the newest backup counts, and the plan says so', async () => {
+it('if all shards are restored, the newest backup counts, and the plan says so', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, one);
   const older = backupOf(a.leader.sim);
   await shard(a, 'SHARE');
@@ -210,7 +215,9 @@ itLong('if all shards are restored, the newest backup counts, and the plan says 
   await password(b, 'third');
 });
 
-itLong('an emptied shard and a new one get the tokens and blocks too', async () => {
+it('an emptied shard and a new one get the tokens and blocks too', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, shared);
   await password(a, 'first');
   await a.leader.command('TGCACHE', 'TOKEN', 'CREATE', 'app');
@@ -231,32 +238,31 @@ itLong('an emptied shard and a new one get the tokens and blocks too', async () 
   }
 });
 
-itLong(
-  'shards that differ are shown what sharing changes, and stay as they are until then',
-  async () => {
-    const [a, b] = await startShards(2, one);
-    await password(a, 'first');
-    await setUser(a, 'reader');
-    await password(b, 'other');
-    await setUser(b, 'stranger');
-    await b.leader.command('CONFIG', 'SET', 'notify-keyspace-events', 'Ex');
-    await expect(shard(a, 'BLOCK', 'app')).rejects.toThrow('shard share');
-    const changes = {
-      name: 'b',
-      added: ['the user reader'],
-      removed: ['the user stranger'],
-      replaced: ['the setting notify-keyspace-events', 'the user app'],
-    };
-    expect(await json(a, 'SHARE', 'DRYRUN')).toEqual({ wasShared: false, shards: [changes] });
-    await pass(3000);
-    expect(await accept([a, b], 'other')).toEqual([false, true]);
-    await shard(a, 'SHARE');
-    expect(await accept([a, b], 'first')).toEqual([true, true]);
-    expect(await b.leader.command('ACL', 'USERS')).toEqual(['app', 'default', 'reader']);
-    expect(await b.leader.command('CONFIG', 'GET', 'notify-keyspace-events')).toContain('');
-    expect(await json(b, 'SHARE')).toEqual({ wasShared: true, shards: [] });
-  },
-);
+it('shards that differ are shown what sharing changes, and stay as they are until then', {
+  tags: 'release',
+}, async () => {
+  const [a, b] = await startShards(2, one);
+  await password(a, 'first');
+  await setUser(a, 'reader');
+  await password(b, 'other');
+  await setUser(b, 'stranger');
+  await b.leader.command('CONFIG', 'SET', 'notify-keyspace-events', 'Ex');
+  await expect(shard(a, 'BLOCK', 'app')).rejects.toThrow('shard share');
+  const changes = {
+    name: 'b',
+    added: ['the user reader'],
+    removed: ['the user stranger'],
+    replaced: ['the setting notify-keyspace-events', 'the user app'],
+  };
+  expect(await json(a, 'SHARE', 'DRYRUN')).toEqual({ wasShared: false, shards: [changes] });
+  await pass(3000);
+  expect(await accept([a, b], 'other')).toEqual([false, true]);
+  await shard(a, 'SHARE');
+  expect(await accept([a, b], 'first')).toEqual([true, true]);
+  expect(await b.leader.command('ACL', 'USERS')).toEqual(['app', 'default', 'reader']);
+  expect(await b.leader.command('CONFIG', 'GET', 'notify-keyspace-events')).toContain('');
+  expect(await json(b, 'SHARE')).toEqual({ wasShared: true, shards: [] });
+});
 
 it('a transaction cannot change a shared setting at one node only', async () => {
   const [a] = await startShards(2, shared);
@@ -267,7 +273,9 @@ it('a transaction cannot change a shared setting at one node only', async () => 
   expect(await client.call('CONFIG', 'GET', 'notify-keyspace-events')).toContain('');
 });
 
-itLong('requirepass must be equal, and CONFIG SET then changes it in all shards', async () => {
+it('requirepass must be equal, and CONFIG SET then changes it in all shards', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, one);
   const client = await b.leader.connect();
   await client.call('CONFIG', 'SET', 'requirepass', 'own');
@@ -280,7 +288,9 @@ itLong('requirepass must be equal, and CONFIG SET then changes it in all shards'
   expect(await accept([a, b], 'first', 'default')).toEqual([false, false]);
 });
 
-itLong('a requirepass that is refused never counts, also if it is sent twice', async () => {
+it('a requirepass that is refused never counts, also if it is sent twice', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, shared);
   const clients = [await b.leader.connect(), await b.leader.connect()];
   a.leader.crash();
@@ -291,7 +301,7 @@ itLong('a requirepass that is refused never counts, also if it is sent twice', a
   expect(b.leader.server.acl.defaultIsOpen).toBe(true);
 });
 
-itLong('a new shard keeps no token of a user that it loses', async () => {
+it('a new shard keeps no token of a user that it loses', { tags: 'release' }, async () => {
   const [a] = await startShards(1, one);
   await password(a, 'first');
   const b = await startCluster({ ...one, seed: 2 });
@@ -306,7 +316,7 @@ itLong('a new shard keeps no token of a user that it loses', async () => {
   expect(users).toEqual(['app', 'default', undefined]);
 });
 
-itLong('an older node is named before anything is changed', async () => {
+it('an older node is named before anything is changed', { tags: 'release' }, async () => {
   const [a] = await startShards(1, shared);
   const mixed = await startMixed(7);
   const older = 'shared users need level 8, but n3 runs an older version';

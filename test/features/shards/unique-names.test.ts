@@ -2,11 +2,12 @@
 import { expect, it } from 'vitest';
 import { shards } from '../../../src/features/shards/feature.js';
 import { ownShard } from '../../../src/statemachine/api/shards.js';
-import { itLong } from '../../harness/quick.js';
 import { pass, startCluster } from '../../harness/scenario/index.js';
 import { addShard, agreed, startShards, stateOf } from '../../harness/scenario/shards.js';
 
-itLong('of two clusters that join at once with one name, one is refused', async () => {
+it('of two clusters that join at once with one name, one is refused', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, { nodes: 1 });
   const c = await startCluster({ nodes: 1, seed: 3 });
   const d = await startCluster({ nodes: 1, seed: 4 });

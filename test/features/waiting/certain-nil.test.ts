@@ -1,10 +1,11 @@
+// @module-tag slow
 /** Nil means that a waiting command has taken nothing, and that there was nothing to take. */
 
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { agreedLimits } from '../../../src/agreed-limits.js';
 import * as features from '../../../src/features/features.js';
 import { waitingLimits } from '../../../src/features/waiting/limits.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import {
   type Cluster,
   type Given,
@@ -46,7 +47,9 @@ async function addJobs(): Promise<void> {
 describe('in a cluster', () => {
   beforeEach(() => start());
 
-  itLong('workers with short time-outs get no nil while there is a backlog', async () => {
+  it('workers with short time-outs get no nil while there is a backlog', {
+    tags: 'release',
+  }, async () => {
     for (let nth = 0; nth < 30; nth++) {
       await Promise.all([
         leader.command('RPUSH', 'k', nth),
@@ -62,7 +65,9 @@ describe('in a cluster', () => {
     expect(await Promise.all(replies)).not.toContain(null);
   });
 
-  itLong('a worker gets no nil while too many jobs are on their way to others', async () => {
+  it('a worker gets no nil while too many jobs are on their way to others', {
+    tags: 'release',
+  }, async () => {
     await addJobs();
     const { handedOutMax } = agreedLimits;
     setLimits({ handedOutMax: 0 });
@@ -86,14 +91,16 @@ describe('in a cluster', () => {
       expect(await hang(3000)).toEqual(['job', entry]);
     });
 
-    itLong('workers hear in the end that the outcome is unknown', async () => {
+    it('workers hear in the end that the outcome is unknown', { tags: 'release' }, async () => {
       const replies = await hang(waitingLimits.endedWaitMsMax + 1000);
       expect(replies).toEqual([error('^UNCERTAIN '), error('^UNCERTAIN ')]);
     });
   });
 
   describe('at a node that is cut off', () => {
-    itLong('a command that no leader has seen is refused, and takes nothing later', async () => {
+    it('a command that no leader has seen is refused, and takes nothing later', {
+      tags: 'release',
+    }, async () => {
       await addJobs();
       await cutOff(cluster, follower);
       expect(await run(follower, move(0.1))).toEqual(error('^TRYAGAIN no leader'));
@@ -179,7 +186,9 @@ describe('in a cluster', () => {
   });
 });
 
-itLong('a client hears UNCERTAIN if a snapshot hides whether it has moved a job', async () => {
+it('a client hears UNCERTAIN if a snapshot hides whether it has moved a job', {
+  tags: 'release',
+}, async () => {
   onTestFinished(useLimits({ logTailBytes: 0, logWindowBytesMax: 100_000 }));
   await start({ 'snapshot-threshold-bytes': '64kb' });
   const replies = [run(follower, move(0)), run(follower, 'BLPOP other 0')];

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** A wait that has ended, for example by CLIENT KILL, takes nothing that is added afterwards. */
 
 import { beforeEach, describe, expect, it, vi } from 'vitest';

@@ -2,7 +2,6 @@
 
 import { connect } from 'tgcache';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -110,7 +109,9 @@ async function produceOnce(node: ScenarioNode, isOver: () => boolean): Promise<s
   return jobs;
 }
 
-itLong('every acknowledged job reaches a worker although the leader is killed', async () => {
+it('every acknowledged job reaches a worker although the leader is killed', {
+  tags: 'release',
+}, async () => {
   const leader = cluster.leader;
   hostApplications();
   const jobs = new Set<string>();

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** XREADGROUP with BLOCK: each new entry goes to one of the consumers that wait. */
 import type { Redis } from 'ioredis';
 import { beforeAll, beforeEach, expect, it, vi } from 'vitest';

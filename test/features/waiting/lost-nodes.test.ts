@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Clients that wait for elements at a follower, which is lost, cut off or started again. */
 
 import { beforeEach, describe, expect, it, vi } from 'vitest';
@@ -9,7 +10,7 @@ import {
   noAttempt,
 } from '../../../src/statemachine/parts/handed-out/hand-out-commands.js';
 import { howMany } from '../../harness/full.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -210,7 +211,7 @@ describe('the clients of a lost node', () => {
     expect(await worker.take(9)).toBe('$3\r\njob\r\n');
   });
 
-  itLong('get nothing after it has started again', async () => {
+  it('get nothing after it has started again', { tags: 'release' }, async () => {
     await workers(follower, move, 3);
     follower.crash();
     await follower.start();

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** A command with several keys takes from the first one that has elements. */
 import { describe, expect, it } from 'vitest';
 import { type Cluster, pass, startCluster } from '../../harness/scenario/index.js';

@@ -11,7 +11,6 @@ import {
   handOutSpec,
   settleSpec,
 } from '../../../src/statemachine/parts/handed-out/hand-out-commands.js';
-import { itLong } from '../../harness/quick.js';
 import {
   type Client,
   encode,
@@ -161,7 +160,7 @@ describe('a client that waits', () => {
     await nothingIsOpen();
   });
 
-  itLong('is not idle when it gets its element after a long time', async () => {
+  it('is not idle when it gets its element after a long time', { tags: 'release' }, async () => {
     await ask('CONFIG', 'SET', 'timeout', '60');
     await block('BLPOP', 'k', '0');
     const client = blocked()[0]!;

@@ -3,8 +3,9 @@
  * gone, and never sends a command twice by itself.
  */
 import net from 'node:net';
-import { readTexts, type TextReply } from '../../../src/resp/reply.js';
+import type { TextReply } from '../../../src/resp/reply.js';
 import { encodeCommand } from '../../../src/resp/words.js';
+import { readTexts } from '../read-texts.js';
 
 export type Answer = TextReply;
 

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The scenarios themselves: they repeat exactly, need nothing real, and explain a failure. */
 import { connect } from 'tgcache';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';

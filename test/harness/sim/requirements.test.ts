@@ -1,13 +1,14 @@
+// @module-tag slow
 /** The requirements for the simulator itself. test/system/cluster/sim has the others. */
 import { describe, expect, it } from 'vitest';
-import { firstInQuick, itLong } from '../quick.js';
+import { firstInQuick } from '../quick.js';
 import { bugs } from './planted/bugs.js';
 import { type Profile, profileOf, workloadNames } from './profile.js';
 import { simulate } from './simulation.js';
 import { judge } from './verdict.js';
 
 describe('the simulator', () => {
-  itLong('requirement 62: the same seed has the same trace', async () => {
+  it('requirement 62: the same seed has the same trace', { tags: 'release' }, async () => {
     const change = (profile: Profile) => ({
       ...profile,
       workloads: workloadNames,

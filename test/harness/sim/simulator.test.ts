@@ -3,7 +3,6 @@
  */
 import { afterEach, describe, expect, it } from 'vitest';
 import { ElectionTimer } from '../../../src/raft/election-timer.js';
-import { describeLong, itLong } from '../quick.js';
 import { forbidRealTime } from './guard.js';
 import { bugs } from './planted/bugs.js';
 import { replace } from './planted/plant.js';
@@ -12,8 +11,10 @@ import { shrink } from './shrink.js';
 import { simulate } from './simulation.js';
 import { judge } from './verdict.js';
 
-describeLong('a run', () => {
-  itLong('has another trace without one of its faults, and the same profile', async () => {
+describe('a run', { tags: 'release' }, () => {
+  it('has another trace without one of its faults, and the same profile', {
+    tags: 'release',
+  }, async () => {
     const { faults } = profileOf(3);
     const { number, atMs } = faults[0]!;
     const change = (profile: Profile) => ({ ...profile, workloads: [], faultsMs: atMs + 1 });
@@ -81,7 +82,7 @@ describe('a failure', () => {
     }
   });
 
-  itLong('is found if no leader is ever elected (liveness)', async () => {
+  it('is found if no leader is ever elected (liveness)', { tags: 'release' }, async () => {
     const remove = replace(ElectionTimer, 'expired', () => () => false)();
     try {
       await expect(simulate(1)).rejects.toThrow('liveness');

@@ -4,10 +4,12 @@ import { createHash } from 'node:crypto';
 import path from 'node:path';
 import { program } from 'commander';
 import { type Reporter, startVitest } from 'vitest/node';
+import { leftOutReporter } from './left-out.js';
 import { Results } from './results.js';
-import { listTestFiles, selectFiles, tierOf } from './tiers.js';
+import { readTests, selectFiles, tiersOf } from './tiers.js';
 
 const installs = '.ci/install.mjs';
+const sources = readTests('.');
 const results = new Results('node_modules/.cache/tgcache/test-results.json');
 const git = (...words: string[]) => execFileSync('git', words, { maxBuffer: 1 << 28 });
 const code = createHash('sha1')
@@ -36,7 +38,7 @@ async function runTests(files: readonly string[]): Promise<void> {
   };
   let isCancelled = false;
   process.env.TESTS = 'release';
-  const reporters = ['default', recorder];
+  const reporters = ['default', recorder, leftOutReporter('.', sources)];
   await startVitest('test', [...files], { run: true, maxWorkers: 2, reporters });
 }
 
@@ -51,13 +53,13 @@ function printDurations(files: readonly string[]): void {
   const rows = Object.entries(results.byFile).filter(([file]) => files.includes(file));
   if (rows.length === 0) program.error('No durations are recorded yet: run these tests first');
   for (const [file, { seconds }] of rows.sort(([, a], [, b]) => b.seconds - a.seconds)) {
-    const tier = file === installs ? 'release' : tierOf(file);
+    const tier = file === installs ? 'release' : tiersOf(file, sources.get(file)!)[0]!;
     console.log(`${seconds.toFixed(1).padStart(7)} s  ${tier.padEnd(7)}  ${file}`);
   }
 }
 
 async function run(places: string[], options: { resume?: true; durations?: true }): Promise<void> {
-  const files = selectFiles([...listTestFiles('.'), installs], places);
+  const files = selectFiles([...sources.keys(), installs], places);
   if (options.durations) return printDurations(files);
   if (!options.resume) results.reset(files);
   if (results.unpassed(files).includes(installs)) runInstalls();

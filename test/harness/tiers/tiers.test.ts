@@ -1,14 +1,18 @@
+// @module-tag slow
+
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
+import { leftOutReporter } from './left-out.js';
 import { Results } from './results.js';
-import { gateFiles, listTestFiles, selectFiles, slowFiles, tierOf } from './tiers.js';
+import { readTests, selectFiles, type Tier, tiersOf } from './tiers.js';
 
 const root = path.resolve(import.meta.dirname, '../../..');
-const files = listTestFiles(root);
+const sources = readTests(root);
+const files = [...sources.keys()];
 
 /** Returns the files that vitest would run. One that two projects include appears twice. */
 async function listRun(form: string, project: string): Promise<string[]> {
@@ -19,12 +23,37 @@ async function listRun(form: string, project: string): Promise<string[]> {
 }
 
 it('each test file belongs to a tier, whose command runs it once', async () => {
-  const inTier = (tier: string) => files.filter((file) => tierOf(file) === tier);
-  expect(inTier('system')).toEqual([...gateFiles].sort());
+  const inTier = (tier: Tier) =>
+    files.filter((file) => tiersOf(file, sources.get(file)!).includes(tier));
   expect(await listRun('quick', 'quick*')).toEqual(inTier('quick'));
-  expect(await listRun('slow', 'quick*')).toEqual([...slowFiles].sort());
+  expect(await listRun('slow', 'quick*')).toEqual(inTier('slow'));
   expect(await listRun('system', 'system*')).toEqual(inTier('system'));
   expect(await listRun('release', '*')).toEqual(files);
+});
+
+it('the gate runs each test of the client library, with all its cases', () => {
+  const shortened = [...sources]
+    .filter(([file]) => file.startsWith('test/client/'))
+    .filter(
+      ([file, text]) => tiersOf(file, text).includes('release') || text.includes('/quick.js'),
+    );
+  expect(shortened.map(([file]) => file)).toEqual([]);
+});
+
+it('a run says what it has left out', () => {
+  const some = new Map([
+    ['a', 'it(1)'],
+    ['b', 'it(1)\n  it.each(2)\nwait(3)'],
+  ]);
+  const children = { allTests: () => [1, 2, 3] };
+  const ran = { moduleId: '/a', children, meta: () => ({ omittedCases: 4 }) };
+  const lines: string[] = [];
+  void leftOutReporter('/', some, (line) => lines.push(line)).onTestRunEnd!(
+    [ran as never],
+    [],
+    'passed',
+  );
+  expect(lines.join()).toMatch(/3 tests and 4 cases .* 1 other files with at least 2 tests/);
 });
 
 it('a folder selects its tests in all tiers', () => {

@@ -1,113 +1,36 @@
-/** Says which command runs a test file first. test/README.md says when to run which. */
-import { readdirSync } from 'node:fs';
+/**
+ * Says which command runs a test first. A test or its file has the name of that tier as a tag.
+ * Without one it is in `quick`, or in `release` if it is in `system/` or `soak/`.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
-/**
- * The system tests of the gate, by the boundary at which they use real programs. The gate may take
- * 25 minutes on two slow cores, so look up the duration of a file before you add it.
- */
-const gate = {
-  simulator: ['cluster/sim/seeds'],
-  versionsOfNode: ['statemachine/determinism'],
-  lastRelease: ['rolling', 'same-state', 'public-names'].map((name) => `cluster/upgrade/${name}`),
-  disk: ['cmd/disk-troubles'],
-  tls: ['cluster/clients/tls'],
-  proxy: ['examples/haproxy'],
-  stockClients: ['cluster/clients/collections'],
-  postgresql: ['client/postgres/sql', 'client/postgres/agreement', 'examples/postgresql'],
-  browser: ['web/keys'],
-  redis: ['server/differential', 'statemachine/redis-differential'],
-  jepsenLite: ['jepsen-lite/round'],
-};
+export type Tier = 'quick' | 'slow' | 'system' | 'release';
 
-export const gateFiles = Object.values(gate)
-  .flat()
-  .map((name) => `test/system/${name}.test.ts`);
+export const tags = [
+  { name: 'slow', description: 'Runs in `test:slow`, a part of the gate, and not in `npm test`.' },
+  { name: 'system', description: 'A file of `system/` that runs in `test:system`, in the gate.' },
+  { name: 'release', description: 'Runs only in `test:release`.' },
+];
 
 /**
- * The files, by folder, that `npm test` leaves to the gate, because each takes about two seconds or
- * more even in its short form. The basic tests of each area stay in `npm test`.
+ * Returns the tier of a file, followed by those of its single tests. This reads its source, because
+ * vitest would load each file to find that none of its tests is selected.
  */
-const slow = {
-  'admin/restore': ['history'],
-  client: ['endings', 'lost-answers', 'outage', 'rate-limit'],
-  'client/connect': ['identity', 'line', 'options', 'silence'],
-  'client/keyv': ['guarded'],
-  'client/near': ['linear', 'loads'],
-  'client/shards': ['tools'],
-  'client/source': ['relay', 'seeds'],
-  cluster: ['acl', 'leases', 'one-server', 'outages', 'received-snapshot', 'restore-from'],
-  'cluster/sim': ['busy-apply', 'forwarded-writes'],
-  'features/exporting': ['edits'],
-  'features/http': [
-    'answers',
-    'connections',
-    'ended-access',
-    'exceptions',
-    'key-import',
-    'members',
-  ],
-  'features/inspection': ['figures', 'jobs', 'leaders', 'log', 'near-caches', 'queues'],
-  'features/links': [
-    'explored-homes',
-    'explored-nesting',
-    'forgotten-home',
-    'home-returns',
-    'lines',
-    'link-client',
-    'random-changes',
-    'third-cluster',
-  ],
-  'features/search': ['documents', 'fuzz', 'indexes', 'phrases', 'properties'],
-  'features/shards': ['restores', 'second-secret'],
-  'features/shards/forwarding': ['guarantees'],
-  'features/shards/moves': ['moves', 'slot-copy'],
-  'features/waiting': ['certain-nil', 'ended-waits', 'group-waits', 'lost-nodes', 'order-of-keys'],
-  'harness/scenario': ['scenario'],
-  'harness/sim': ['requirements'],
-  'harness/tiers': ['tiers'],
-  'jepsen-lite': ['client'],
-  'move/live-import': ['large-values'],
-  'node/memory': ['cluster-memory'],
-  'node/shared-settings': ['held-level'],
-  'node/snapshots': ['spooled-view'],
-  'node/verify': ['repair'],
-  server: ['redis-8'],
-  'server/acl': ['late-checks', 'provisional', 'users-in-cluster'],
-  'server/clients': ['maintenance'],
-  'server/clients/memory': ['budget'],
-  'server/commands': ['client-control', 'introspection'],
-  'server/diagnosis': ['findings'],
-  'server/resp': ['long-replies'],
-  'statemachine/commands/exec': ['limits'],
-  'statemachine/commands/hashes': ['field-expiry-model'],
-  'statemachine/keyspace/compaction': ['bounds'],
-  'statemachine/keyspace/eviction': ['own-keys', 'preview', 'written-first'],
-  'statemachine/keyspace/state': ['streamed-reads'],
-  'statemachine/lua': ['hostile'],
-  'statemachine/scripts': ['budget', 'ended-scripts'],
-  'statemachine/specs': ['capacities', 'found-keys'],
-  storage: ['broken-log', 'damage', 'journal-buffer', 'journal-faults', 'layout', 'log-outline'],
-  transport: ['peer-tls', 'snapshot-stream'],
-};
-
-export const slowFiles = Object.entries(slow).flatMap(([folder, names]) =>
-  names.map((name) => `test/${folder}/${name}.test.ts`),
-);
-
-/** `npm test` runs the quick tier, and `npm run test:TIER` each of the others. */
-export function tierOf(file: string): 'quick' | 'slow' | 'system' | 'release' {
-  if (slowFiles.includes(file)) return 'slow';
-  if (gateFiles.includes(file)) return 'system';
-  return /^test\/(system|soak)\//.test(file) ? 'release' : 'quick';
+export function tiersOf(file: string, source: string): Tier[] {
+  const byFolder = /^test\/(system|soak)\//.test(file) ? 'release' : 'quick';
+  const ofFile = /^\/\/ @module-tag (\w+)$/m.exec(source)?.[1] ?? byFolder;
+  const ofTests = [...source.matchAll(/\btags: \[?'(slow|system|release)'/g)].map(([, tag]) => tag);
+  return [...new Set([ofFile, ...ofTests])] as Tier[];
 }
 
-/** Returns the paths of all test files from `root`, which is the folder of the repository. */
-export function listTestFiles(root: string): string[] {
-  return readdirSync(path.join(root, 'test'), { recursive: true, encoding: 'utf8' })
+/** Returns the source of each test file by its path from `root`, the folder of the repository. */
+export function readTests(root: string): Map<string, string> {
+  const files = readdirSync(path.join(root, 'test'), { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.(test|spec)\.\w+$/.test(name))
     .map((name) => `test/${name}`)
     .sort();
+  return new Map(files.map((file) => [file, readFileSync(path.join(root, file), 'utf8')]));
 }
 
 /**

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The changes of a large value are repeated in a cluster only where the result is certain. */
 import { expect, it } from 'vitest';
 import { LargeValues } from '../../../src/move/live-import/large-values.js';

@@ -7,7 +7,6 @@ import {
 } from '../../../src/group/leadership-history.js';
 import { stuckError } from '../../../src/group/refusals.js';
 import { DiskWatch } from '../../../src/node/health/disk-watch.js';
-import { itLong } from '../../harness/quick.js';
 import {
   now,
   pass,
@@ -50,7 +49,9 @@ describe('a leader', () => {
   });
 
   for (const ailment of ['slow-disk', 'pauses'] as const) {
-    itLong(`with ${ailment} hands over without an error, and its zone waits for it`, async () => {
+    it(`with ${ailment} hands over without an error, and its zone waits for it`, {
+      tags: 'release',
+    }, async () => {
       const { cluster, n1, n2 } = await three({ 'leader-zone': 'a' });
       await n1.stop();
       n1.given = { ...n1.given, zone: 'a' };
@@ -68,7 +69,9 @@ describe('a leader', () => {
       expect(cluster.leader.id).toBe('n1');
     });
 
-    itLong(`stays if all nodes have ${ailment}, and if only one follower is healthy`, async () => {
+    it(`stays if all nodes have ${ailment}, and if only one follower is healthy`, {
+      tags: 'release',
+    }, async () => {
       const { cluster, n1 } = await three();
       const term = termOf(n1);
       const heals = cluster.nodes.map((node) => sicken(node, ailment));
@@ -79,7 +82,7 @@ describe('a leader', () => {
     });
   }
 
-  itLong('stays through one long write if all disks are slow', async () => {
+  it('stays through one long write if all disks are slow', { tags: 'release' }, async () => {
     const { cluster, n1 } = await three();
     for (const node of cluster.nodes) sicken(node, 'slow-disk');
     await writeFor(n1, 10_000);
@@ -88,16 +91,15 @@ describe('a leader', () => {
     expect(n1.group.isLeader).toBe(true);
   });
 
-  itLong(
-    'stays if the others lack processor time too, although their pauses are shorter',
-    async () => {
-      const { cluster, n1 } = await three();
-      for (const { sim } of cluster.nodes)
-        keepPausing(sim, scenario().scheduler, sim === n1.sim ? 250 : 90, 300);
-      await writeFor(n1, 30_000);
-      expect(n1.group.isLeader).toBe(true);
-    },
-  );
+  it('stays if the others lack processor time too, although their pauses are shorter', {
+    tags: 'release',
+  }, async () => {
+    const { cluster, n1 } = await three();
+    for (const { sim } of cluster.nodes)
+      keepPausing(sim, scenario().scheduler, sim === n1.sim ? 250 : 90, 300);
+    await writeFor(n1, 30_000);
+    expect(n1.group.isLeader).toBe(true);
+  });
 
   it('whose disk hangs hands over in time although it is busy', async () => {
     const { n1 } = await three();
@@ -107,7 +109,7 @@ describe('a leader', () => {
     expect(n1.group.isLeader).toBe(false);
   });
 
-  itLong('stays if its own work makes it slow', async () => {
+  it('stays if its own work makes it slow', { tags: 'release' }, async () => {
     const { n1, n2 } = await three();
     for (let round = 0; round < 40; round++) {
       n1.sim.works(600);
@@ -116,7 +118,9 @@ describe('a leader', () => {
     expect(n1.group.isLeader).toBe(true);
   });
 
-  itLong('changes less and less often if each node is slow in that role', async () => {
+  it('changes less and less often if each node is slow in that role', {
+    tags: 'release',
+  }, async () => {
     const { cluster, n1 } = await three();
     const terms: number[] = [];
     for (let second = 0; second <= 600; second++) {
@@ -141,7 +145,7 @@ describe('a follower with a slow disk', () => {
     expect(n3.group.isLeader).toBe(true);
   });
 
-  itLong('is elected if no other node can be', async () => {
+  it('is elected if no other node can be', { tags: 'release' }, async () => {
     const { cluster, n1, n2, n3 } = await three();
     sicken(n2, 'slow-disk');
     await writeFor(n1, 12_000);

@@ -1,9 +1,9 @@
+// @module-tag slow
 /** The smallest voter decides how much data a cluster takes. */
 import { describe, expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
 import { MiB } from '../../../src/limits.js';
 import { autoMaxmemory } from '../../../src/node/memory/plan.js';
-import { itLong } from '../../harness/quick.js';
 import {
   type Cluster,
   encode,
@@ -41,7 +41,7 @@ async function restart(cluster: Cluster, change: (node: ScenarioNode) => void = 
 }
 
 describe('without maxmemory', () => {
-  itLong('refuses writes at the smallest voter, and loses no key', async () => {
+  it('refuses writes at the smallest voter, and loses no key', { tags: 'release' }, async () => {
     const cluster = await startCluster({ set: (id) => (id === 'n3' ? small : {}) });
     await expect(fill(cluster.node('n2'), 30)).rejects.toThrow(full);
     const used = await info(cluster.leader, 'memory_capacity_used');
@@ -99,13 +99,17 @@ describe('without maxmemory', () => {
     expect(http.received).toMatch(/^HTTP.1.1 507/);
   });
 
-  itLong('keeps the connection of a value that is somewhat too large', async () => {
+  it('keeps the connection of a value that is somewhat too large', {
+    tags: 'release',
+  }, async () => {
     const client = await (await startNode(small)).connect();
     await expect(client.call('SET', 'a', 'v'.repeat(20 * MiB))).rejects.toThrow(tooLarge);
     expect(await client.call('DBSIZE')).toBe(0);
   });
 
-  itLong('repeats the answer to a write that has left no space for itself', async () => {
+  it('repeats the answer to a write that has left no space for itself', {
+    tags: 'release',
+  }, async () => {
     const node = await startNode(small);
     const once = ['TGCACHE', 'ONCE', String(await node.command('TGCACHE', 'SESSION'))];
     const value = 'v'.repeat(Number(await info(node, 'memory_value_max')) - 1000);
@@ -114,7 +118,9 @@ describe('without maxmemory', () => {
     await expect(node.command(...once, 2, 'RPUSH', 'a', value)).rejects.toThrow(tooLarge);
   });
 
-  itLong('undoes a command that builds too large a value from others', async () => {
+  it('undoes a command that builds too large a value from others', {
+    tags: 'release',
+  }, async () => {
     // That limit would refuse the command before it has built the value.
     const node = await startNode({ ...small, 'command-memory-limit': '0' });
     for (let from = 0; from < 100_000; from += 5000) {
@@ -126,7 +132,9 @@ describe('without maxmemory', () => {
   });
 });
 
-itLong('refuses a higher maxmemory that would evict keys, until the limit is higher', async () => {
+it('refuses a higher maxmemory that would evict keys, until the limit is higher', {
+  tags: 'release',
+}, async () => {
   const node = await startNode({ ...small, maxmemory: '28mb' });
   await fill(node, 26);
   const raise = () => node.command('CONFIG', 'SET', 'maxmemory', '29mb');

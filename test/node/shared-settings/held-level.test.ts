@@ -1,8 +1,8 @@
+// @module-tag slow
 /** With `auto-raise-level no`, only the operator ends an upgrade. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
 import { Consensus } from '../../../src/node/consensus/consensus.js';
-import { itLong } from '../../harness/quick.js';
 import {
   type Given,
   pass,
@@ -66,7 +66,9 @@ it('a restart does not log a rise again', async () => {
   expect([leader.group.level, rises(leader)]).toEqual([newestLevel(), before]);
 });
 
-itLong('an hour does not raise the level until the setting allows it', async () => {
+it('an hour does not raise the level until the setting allows it', {
+  tags: 'release',
+}, async () => {
   const { leader } = await upgraded(1, 8, held);
   await pass(3_700_000);
   expect(leader.group.level).toBe(8);

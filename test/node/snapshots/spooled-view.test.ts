@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Snapshots that are slower than the writes of clients. */
 
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';

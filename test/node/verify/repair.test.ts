@@ -1,3 +1,4 @@
+// @module-tag slow
 /** One byte of a value changes in the memory of a node. */
 
 import { expect, it, onTestFinished } from 'vitest';
@@ -7,7 +8,6 @@ import { nullSink } from '../../../src/resp/reply-sink.js';
 import { specByName } from '../../../src/statemachine/api/commands.js';
 import { BatchWriter } from '../../../src/statemachine/api/entries.js';
 import { historyOf } from '../../admin/restore/history-of.js';
-import { itLong } from '../../harness/quick.js';
 import { pass, startCluster, startNode, until } from '../../harness/scenario/index.js';
 import { useLimits } from '../../harness/sim/profile.js';
 import { argsOf } from '../../statemachine/words.js';
@@ -202,7 +202,7 @@ it('a node whose disk fills says that its copy is deleted, and the dispute stays
   expect(await findingsAt(n1)).toContain('the data of n3 was replaced');
 });
 
-itLong('a node that was down during the dispute keeps a copy too', async () => {
+it('a node that was down during the dispute keeps a copy too', { tags: 'release' }, async () => {
   onTestFinished(useLimits({ logWindowBytesMax: 1 }));
   const { n1, n3 } = await start();
   n3.crash();
@@ -212,7 +212,7 @@ itLong('a node that was down during the dispute keeps a copy too', async () => {
   expect(await findingsAt(n3)).toContain('keeps a copy');
 });
 
-itLong('a dispute stays if the node loses its disk', async () => {
+it('a dispute stays if the node loses its disk', { tags: 'release' }, async () => {
   const { cluster, n1, n3 } = await startDispute();
   n3.wipe();
   await n3.start();
@@ -222,7 +222,9 @@ itLong('a dispute stays if the node loses its disk', async () => {
   expect(await findingsAt(n1)).toContain('the data of n3 was replaced');
 });
 
-itLong('a dispute ends by itself if the nodes become equal without a transfer', async () => {
+it('a dispute ends by itself if the nodes become equal without a transfer', {
+  tags: 'release',
+}, async () => {
   onTestFinished(useLimits({ logWindowBytesMax: 1 }));
   const { n1, n2, n3 } = await start();
   for (const [at, node] of [n1, n2, n3].entries()) damage(node, String(at + 2));
@@ -248,7 +250,9 @@ it('nothing is replaced if all differ', async () => {
   expect(await n1.command('INFO', 'findings')).toContain('disputed-data');
 });
 
-itLong('a node that differs after three repairs stays out, and says why', async () => {
+it('a node that differs after three repairs stays out, and says why', {
+  tags: 'release',
+}, async () => {
   const { n1, n2 } = await start();
   for (let repairs = 0; repairs <= 3; repairs++) {
     await untilBack(n2);
@@ -292,7 +296,7 @@ it('exceptions at all nodes undo their scripts, and cause one check a minute', a
   expect(logged).toHaveLength(2);
 });
 
-itLong('that check is repeated if a node was down', async () => {
+it('that check is repeated if a node was down', { tags: 'release' }, async () => {
   const { n1, n2, n3 } = await start();
   n3.crash();
   plantFault(n2, new TypeError('a bug'));

@@ -1,6 +1,7 @@
+// @module-tag slow
 /** Commands that arrive before their node knows the newest users. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { pass, startCluster, startNode } from '../../harness/scenario/index.js';
 import { useLimits } from '../../harness/sim/profile.js';
 
@@ -60,7 +61,7 @@ describe('a transaction that begins while its node loads', () => {
     return { node, client };
   }
 
-  itLong('is not executed in part when the rest arrives later', async () => {
+  it('is not executed in part when the rest arrives later', { tags: 'release' }, async () => {
     const { node, client } = await begun();
     await pass(5000);
     const replies = await client.pipeline([['SET', 'second', 'v'], ['EXEC']]);

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What a login may do that its node cannot confirm, for all commands and all routes. */
 import { expect, it, vi } from 'vitest';
 import { unconfirmedLogin } from '../../../src/group/refusals.js';
@@ -6,7 +7,6 @@ import { provisionalRefusal } from '../../../src/server/acl/provisional.js';
 import type { AnySpec } from '../../../src/server/command-table.js';
 import { fullName } from '../../../src/statemachine/api/specs.js';
 import { routes } from '../../features/http/all-routes.js';
-import { itLong } from '../../harness/quick.js';
 import { pass, startCluster, until } from '../../harness/scenario/index.js';
 import type { ScenarioNode } from '../../harness/scenario/scenario-node.js';
 import { sicken } from '../../node/health/sicken.js';
@@ -101,7 +101,7 @@ it('allows only the listed commands, and more while there is no leader', async (
   `);
 });
 
-itLong('refuses all other commands at a stuck node', async () => {
+it('refuses all other commands at a stuck node', { tags: 'release' }, async () => {
   const { n1, n2 } = await start();
   await revokeBeside(n2, n1);
   const others = commandsOf(n2).filter((spec) => spec.kind !== 'local' || isRefused(n2, spec));
@@ -215,7 +215,9 @@ it('lets an operator remove the hung member that stalls a leader', async () => {
   expect(await write).toBe('OK');
 });
 
-itLong('answers no read that has waited until the node learned of the revocation', async () => {
+it('answers no read that has waited until the node learned of the revocation', {
+  tags: 'release',
+}, async () => {
   const { cluster, n1, n2 } = await start();
   await n1.command('FT.CREATE', 'all', 'SCHEMA', 'name', 'TAG');
   await n2.command('HSET', 'secret-hash', 'name', 'value');

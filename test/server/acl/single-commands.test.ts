@@ -1,7 +1,6 @@
 /** The right to one command suffices to run it, in whatever way the node executes it. */
 import { beforeAll, expect, it } from 'vitest';
 import type { RespPipe } from '../../harness/conformance/resp-pipe.js';
-import { itLong } from '../../harness/quick.js';
 import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 import { ask, logIn } from '../../harness/scenario/users.js';
 
@@ -36,7 +35,7 @@ it.each([
   expect(await ask(user, command)).toEqual([answer]);
 });
 
-itLong('no command is refused to a user who was given only that one', async () => {
+it('no command is refused to a user who was given only that one', { tags: 'release' }, async () => {
   const infos = (await admin.ask([['COMMAND']]))[0]!.elements!;
   const commands = infos.flatMap(({ elements }) => [
     elements!,

@@ -1,8 +1,8 @@
+// @module-tag slow
 /** Users at a node that does not lead: while they change elsewhere, after a start, or cut off. */
 
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { RespPipe } from '../../harness/conformance/resp-pipe.js';
-import { itLong } from '../../harness/quick.js';
 import {
   type Cluster,
   pass,
@@ -178,7 +178,7 @@ describe('a node that has not read its log yet', () => {
     expect(await Promise.all(answers)).toEqual([['+OK', expect.stringMatching(/^1?$/)], ['+OK']]);
   });
 
-  itLong('lets subscribers wait, however long that takes', async () => {
+  it('lets subscribers wait, however long that takes', { tags: 'release' }, async () => {
     await restartLoading(node);
     const subscribed = ask(await open(), 'SUBSCRIBE news');
     // Other commands are refused after a while.

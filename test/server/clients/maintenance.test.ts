@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * CLIENT MAINT_NOTIFICATIONS: which clients are told to move and when, and how they are served
  * meanwhile.

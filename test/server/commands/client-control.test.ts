@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Commands with which a client affects others or its connection: KILL, PAUSE, REPLY, UNBLOCK,
  * MONITOR and NO-TOUCH.
@@ -5,7 +6,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { serverLimits } from '../../../src/server/limits.js';
 import { replicasWith } from '../../../src/server/stored-writes.js';
-import { itLong } from '../../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -274,7 +274,7 @@ describe('MONITOR', () => {
     ]);
   });
 
-  itLong('shows only the beginning of a command with megabytes', async () => {
+  it('shows only the beginning of a command with megabytes', { tags: 'release' }, async () => {
     await ask(one, 'MONITOR');
     await ask(two, 'SET', 'a', '\u0001'.repeat(serverLimits.monitoredBytesMax), 'EX', '60');
     await one.until(() => one.received.endsWith('arguments)"\r\n'));

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The information that a node returns about itself and its commands. */
 
 import type { Redis } from 'ioredis';

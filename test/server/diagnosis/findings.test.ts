@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The console, INFO, the metrics and the log show the same findings, and only present ones. */
 import { readFileSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';

@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 import { serverLimits } from '../../../src/server/limits.js';
 import { TrackingTable } from '../../../src/server/pushes/tracking-table.js';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
-import { itLong } from '../../harness/quick.js';
 
 describe('the table of client tracking', () => {
   it('gives the holders of a key once', () => {
@@ -54,7 +53,7 @@ describe('the table of client tracking', () => {
     expect([table.size, table.items, table.bytes]).toEqual([0, 0, 0]);
   });
 
-  itLong('keeps nothing of keys that came and went below the bound', () => {
+  it('keeps nothing of keys that came and went below the bound', { tags: 'release' }, () => {
     setFlagsFromString('--expose-gc');
     const collect = runInNewContext('gc') as () => void;
     const heapBytes = () => {

@@ -1,9 +1,10 @@
+// @module-tag slow
+
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { serverLimits } from '../../../src/server/limits.js';
 import { slotOf } from '../../../src/statemachine/api/shards.js';
 import { machineLimits } from '../../../src/statemachine/limits.js';
 import { howMany } from '../../harness/full.js';
-import { itLong } from '../../harness/quick.js';
 import {
   type Client,
   encode,
@@ -15,6 +16,7 @@ import {
 } from '../../harness/scenario/index.js';
 import { clientsOf, eventually, pendingAt } from '../../harness/scenario/situations.js';
 import { setLimits } from '../../harness/set-limits.js';
+import { hasStreamedReads } from '../../harness/streamed-reads.js';
 
 let node: ScenarioNode;
 
@@ -54,7 +56,7 @@ const seen = ({ socket }: Client) =>
   clientsOf(node).find(({ address }) => address.endsWith(`:${socket.localPort}`))!;
 
 /** Returns whether a reply still reads from the keyspace. */
-const isReadLater = () => node.machine.keyspace.isReadLater;
+const isReadLater = () => hasStreamedReads(node.machine.keyspace);
 
 async function fill(keys: number, valueBytes: number): Promise<void> {
   const client = await node.connect();
@@ -84,7 +86,7 @@ describe.each(modes)('a client that writes all before it reads, %s', (_, consist
     client.close();
   });
 
-  itLong('may send more than fits into what the network holds', async () => {
+  it('may send more than fits into what the network holds', { tags: 'release' }, async () => {
     await fill(1, 400);
     const client = await silentClient();
     const commands = howMany(60_000, 200_000);
@@ -225,7 +227,7 @@ describe('a long reply', () => {
     client.close();
   });
 
-  itLong('ends with its client', async () => {
+  it('ends with its client', { tags: 'release' }, async () => {
     await fill(20_000, 10);
     await fill(1, valueBytes);
     const client = await silentClient();
@@ -253,7 +255,7 @@ describe('a long reply', () => {
 describe('KEYS', () => {
   const found = (reply: string) => reply.split('\r\n').filter((line) => line.startsWith('key:'));
 
-  itLong('is answered in its place, and what follows behind it', async () => {
+  it('is answered in its place, and what follows behind it', { tags: 'release' }, async () => {
     await fill(30_000, 1);
     const client = await node.connect();
     client.send(encode('SET', 'key:a', '1') + encode('KEYS', '*') + encode('SET', 'key:b', '1'));

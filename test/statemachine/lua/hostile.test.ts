@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Hostile scripts must end at the same position on every node, and must not access anything else.
  */

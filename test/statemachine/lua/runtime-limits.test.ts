@@ -1,6 +1,5 @@
 /** The limits of V8 differ between nodes, so a script must reach one of ours first. */
 import { expect, it } from 'vitest';
-import { itLong } from '../../harness/quick.js';
 import { limitedMachine } from '../scripts/limited-machine.js';
 
 const node = limitedMachine(0);
@@ -20,7 +19,7 @@ it.each(['function() end', 'next', 'setmetatable({}, {__call = function() end})'
   },
 );
 
-itLong('a list has at most a million values', () => {
+it('a list has at most a million values', { tags: 'release' }, () => {
   expect(evaluate(`${many(50_000)}return #{many(1e6)}`)).toBe(':1000000\r\n');
   expect(evaluate(`${many(50_000)}return #{1, many(1e6)}`)).toMatch(overflow);
 });
@@ -64,7 +63,7 @@ it('coroutines that resume each other count their arguments', () => {
   expect(evaluate(source)).toMatch(overflow);
 });
 
-itLong('long sources need no stack', () => {
+it('long sources need no stack', { tags: 'release' }, () => {
   const ones = '1,'.repeat(200_000);
   expect(evaluate(`return #{${ones}}`)).toBe(':200000\r\n');
   expect(evaluate(`return type(${ones}1)`)).toMatch(overflow);
@@ -100,7 +99,9 @@ it('loadstring accepts less nesting when the script has used much of the stack',
   expect(evaluate(source)).toMatch(/^\*2\r\n:[1-9].*too many syntax levels/s);
 });
 
-itLong('the deepest source that is accepted can be called at the end of the stack', () => {
+it('the deepest source that is accepted can be called at the end of the stack', {
+  tags: 'release',
+}, () => {
   const nestings = [
     (depth: number) => `${'type('.repeat(depth)}1${')'.repeat(depth)}`,
     (depth: number) => `${'{1,type('.repeat(depth)}1${')}'.repeat(depth)}`,

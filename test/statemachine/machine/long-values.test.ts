@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { BatchWriter } from '../../../src/statemachine/entries/batch-format.js';
-import { describeLong, itLong } from '../../harness/quick.js';
 import { CommandMachine } from '../command-machine.js';
 import { argsOf, specOf } from '../words.js';
 
@@ -39,8 +38,10 @@ function change(machine: CommandMachine, random: (bound: number) => number): voi
   machine.run(...writes[random(writes.length)]!);
 }
 
-describeLong('long values', () => {
-  itLong('are the same with and without preparation, also in views and streamed replies', () => {
+describe('long values', { tags: 'release' }, () => {
+  it('are the same with and without preparation, also in views and streamed replies', {
+    tags: 'release',
+  }, () => {
     const prng = new Prng();
     prng.seed(4);
     const random = (bound: number) => prng.next() % bound;
@@ -72,7 +73,9 @@ describeLong('long values', () => {
     }
   });
 
-  itLong('are prefaulted in as many iterations as they need, short ones in none', () => {
+  it('are prefaulted in as many iterations as they need, short ones in none', {
+    tags: 'release',
+  }, () => {
     const plain = new CommandMachine();
     const other = new CommandMachine();
     const turnsOf = (...words: string[]) => {

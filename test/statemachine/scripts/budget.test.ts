@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The limits of work and memory of one command, which every node counts alike. */
 import { describe, expect, it } from 'vitest';
 import { nullSink } from '../../../src/resp/reply-sink.js';
@@ -5,7 +6,6 @@ import { commandOfAll } from '../../../src/resp/words.js';
 import { TransactionBuilder } from '../../../src/statemachine/commands/transaction.js';
 import { encodeSettings } from '../../../src/statemachine/entries/batch-format.js';
 import { allocations, keeping, prelude, times, visits } from '../../harness/costly/cases.js';
-import { itLong } from '../../harness/quick.js';
 import { CommandMachine, restored } from '../command-machine.js';
 import { argsOf, specOf } from '../words.js';
 
@@ -161,7 +161,7 @@ describe('the commands of a transaction share the work', () => {
     expect(node.exec(repeated(['GET', 'ran'], 200))).not.toContain('-ERR');
   });
 
-  itLong('equally at the node that replies and at the others', () => {
+  it('equally at the node that replies and at the others', { tags: 'release' }, () => {
     const replying = limit(filled(), 20_000, 0);
     const other = restored(replying);
     for (const text of [...visits, 'SUNION big:set big:wide', 'KEYS *a*a*b']) {
@@ -293,7 +293,7 @@ it('below level 9 the settings limit nothing', () => {
   expect(limit(empty(8), 1, 1).run('EVAL', keeping("redis.call('ping')", 9), '0')).toBe(':9\r\n');
 });
 
-itLong('very many keys, operations or scripts do not overflow the stack', () => {
+it('very many keys, operations or scripts do not overflow the stack', { tags: 'release' }, () => {
   const old = empty(8);
   expect(old.runArgs(specOf('sinter').opcode, commandOfAll(times(200_000, String)))).toBe('*0\r\n');
   const fields = commandOfAll(`BITFIELD k${' SET u8 0 1'.repeat(200_000)}`.split(' '));

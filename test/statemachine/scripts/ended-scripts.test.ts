@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Scripts that reach one of their limits must leave nothing behind. */
 import { afterEach, describe, expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
@@ -5,7 +6,7 @@ import { TransactionBuilder } from '../../../src/statemachine/commands/transacti
 import { encodeLevel, encodeSettings } from '../../../src/statemachine/entries/batch-format.js';
 import { StateMachineRestorer } from '../../../src/statemachine/state-machine.js';
 import { howMany } from '../../harness/full.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { CommandMachine } from '../command-machine.js';
 import { argsOf, specOf } from '../words.js';
@@ -143,13 +144,13 @@ describe('a script that is ended', () => {
     expect(valuesIn(machine)).toBe(kept);
   });
 
-  itLong('keeps its changes below level 5', () => {
+  it('keeps its changes below level 5', { tags: 'release' }, () => {
     const machine = new CommandMachine([['level', '4']]);
     expect(machine.run('EVAL', endless, '0')).toMatch(/too many steps script:/);
     expect(machine.run('GET', 'k')).toBe('$4\r\nlost\r\n');
   });
 
-  itLong('is none that scans many keys', () => {
+  it('is none that scans many keys', { tags: 'release' }, () => {
     const machine = started(Object.entries(none));
     const fill = "for i = 1, 100000 do redis.call('SET', ARGV[1] .. i, '') end";
     for (const prefix of ['a', 'b', 'c'])

@@ -12,7 +12,7 @@ import {
   programOf,
   times,
 } from '../../harness/costly/cases.js';
-import { itLong, quickOr } from '../../harness/quick.js';
+import { quickOr } from '../../harness/quick.js';
 import { type CommandMachine, restored } from '../command-machine.js';
 import { limitedMachine } from './limited-machine.js';
 
@@ -131,7 +131,7 @@ describe('a function', () => {
   });
 });
 
-itLong('what does not count is garbage for V8 too', () => {
+it('what does not count is garbage for V8 too', { tags: 'release' }, () => {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
   const at = limitedMachine(4_000_000);

@@ -2,7 +2,6 @@
 import { expect, it } from 'vitest';
 import { sha1Hex } from '../../../src/statemachine/bytes/sha1.js';
 import { times } from '../../harness/costly/cases.js';
-import { itLong } from '../../harness/quick.js';
 import { type CommandMachine, restored } from '../command-machine.js';
 import { argsOf } from '../words.js';
 import { limitedMachine } from './limited-machine.js';
@@ -48,7 +47,9 @@ it('an undone transaction leaves the scripts in their order', () => {
   expect(store.stored).toEqual(before);
 });
 
-itLong('4,000 scripts stay compiled on a node of 2 GiB, and not on one of 512 MiB', () => {
+it('4,000 scripts stay compiled on a node of 2 GiB, and not on one of 512 MiB', {
+  tags: 'release',
+}, () => {
   const line = "if v == 'a state' then redis.call('SET', KEYS[1], ARGV[1]) return 1 + 1 end\n";
   const staysCompiled = (commandMiB: number) => {
     const { scripts } = limitedMachine(0).machine;

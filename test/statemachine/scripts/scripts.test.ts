@@ -1,7 +1,6 @@
 /** Scripts as part of the state: their environment, their effects, and what a snapshot contains. */
 import { describe, expect, it } from 'vitest';
 import { encodeLevel } from '../../../src/statemachine/entries/batch-format.js';
-import { itLong } from '../../harness/quick.js';
 import { CommandMachine, restored } from '../command-machine.js';
 
 const level = [['level', '3']] as const;
@@ -23,7 +22,7 @@ describe('scripts in the state', () => {
     expect(machine.run('EVALSHA', sha, '0')).toMatch(/^-NOSCRIPT /);
   });
 
-  itLong('share one limit, and the oldest ones are removed first', () => {
+  it('share one limit, and the oldest ones are removed first', { tags: 'release' }, () => {
     const machine = new CommandMachine(level);
     const load = (name: string) =>
       machine.runSub('script|load', `return 1 -- ${name.repeat(6_000_000)}`).split('\r\n')[1]!;
@@ -38,7 +37,7 @@ describe('scripts in the state', () => {
     expect(machine.run('GET', 'k')).toBe('$1\r\n1\r\n');
   });
 
-  itLong('are stopped at the same step on all nodes if they take too long', () => {
+  it('are stopped at the same step on all nodes if they take too long', { tags: 'release' }, () => {
     const machine = new CommandMachine(level);
     const script = "while true do redis.call('INCR', KEYS[1]) end";
     expect(machine.run('EVAL', script, '1', 'n')).toMatch(/too many steps/);
@@ -48,7 +47,7 @@ describe('scripts in the state', () => {
     expect(machine.run('GET', 'n')).toMatch(/^\$\d\r\n\d{5}/);
   });
 
-  itLong('are stopped early if they pass long values to commands', () => {
+  it('are stopped early if they pass long values to commands', { tags: 'release' }, () => {
     const machine = new CommandMachine([['level', '4']]);
     const script = `local value = string.rep('x', 1000000)
       while true do redis.call('INCR', KEYS[1]) redis.call('SET', KEYS[2], value) end`;

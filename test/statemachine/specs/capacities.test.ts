@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Writes at the capacities of the state. test/cluster/capacities.test.ts has whole clusters. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { agreedLimits } from '../../../src/agreed-limits.js';
@@ -19,8 +20,8 @@ import type { KeyspaceState } from '../../../src/statemachine/keyspace/state/key
 import { StreamItems } from '../../../src/statemachine/keyspace/trees/stream-items.js';
 import { dumpedLength, dumpOf } from '../../../src/statemachine/payloads/dump-format.js';
 import { howMany } from '../../harness/full.js';
-import { describeLong, itLong } from '../../harness/quick.js';
 import { useLimits } from '../../harness/sim/profile.js';
+import { hasStreamedReads } from '../../harness/streamed-reads.js';
 import { CommandMachine, restored } from '../command-machine.js';
 import { LogMaker } from '../log-maker.js';
 import { digestOf } from '../replay.js';
@@ -62,7 +63,7 @@ describe('a write that needs more pages than are left', () => {
 
   const script = "redis.call('DEL', 'list') pcall(redis.pcall, 'SUNIONSTORE', 'to', 'a', 'a', 'b')";
 
-  itLong('is refused and changes nothing, whatever made it allocate', () => {
+  it('is refused and changes nothing, whatever made it allocate', { tags: 'release' }, () => {
     const machine = filled();
     const payload = bulkIn(machine.run('DUMP', 'list'));
     machine.runSub('script|load', script);
@@ -109,7 +110,9 @@ describe('a write that needs more pages than are left', () => {
     expect(machine.run('LPOP', 'list', '5000')).toBe(`*5000\r\n${popped.join('')}`);
   });
 
-  itLong('waits if it is the expiry of fields in shared nodes, and other keys expire', () => {
+  it('waits if it is the expiry of fields in shared nodes, and other keys expire', {
+    tags: 'release',
+  }, () => {
     const machine = new CommandMachine(newest);
     const fields = members(3000);
     const expiring = fields.filter((_, at) => at % 4 === 0);
@@ -138,7 +141,7 @@ describe('a write that needs more pages than are left', () => {
   });
 });
 
-describeLong('a log with every write command', () => {
+describe('a log with every write command', { tags: 'release' }, () => {
   const maker = new LogMaker(newestLevel(), undefined, Number.POSITIVE_INFINITY);
   let replies: readonly string[] | null = null;
 
@@ -158,7 +161,9 @@ describeLong('a log with every write command', () => {
     return replies;
   }
 
-  itLong('gives the same replies and the same state if each write runs on trial', () => {
+  it('gives the same replies and the same state if each write runs on trial', {
+    tags: 'release',
+  }, () => {
     const usual = usualReplies();
     use({ slabPagesMax: 100, reservedPages: 0, removalPages: 0 });
     const [found, machine] = replay(new CommandMachine());
@@ -166,7 +171,9 @@ describeLong('a log with every write command', () => {
     expect(digestOf(machine)).toBe(digestOf(maker.machine));
   });
 
-  itLong('is refused in part with few pages, equally on a node that was restored', () => {
+  it('is refused in part with few pages, equally on a node that was restored', {
+    tags: 'release',
+  }, () => {
     usualReplies();
     use({ slabPagesMax: 24, reservedPages: 4, removalPages: 4 });
     const [found, machine] = replay(new CommandMachine(), false);
@@ -176,8 +183,9 @@ describeLong('a log with every write command', () => {
     expect(digestOf(other)).toBe(digestOf(machine));
   });
 
-  itLong.each([2 ** 14 - 10, 2 ** 15 - 100].slice(0, howMany(1, 2)))(
+  it.each([2 ** 14 - 10, 2 ** 15 - 100].slice(0, howMany(1, 2)))(
     'gives the same replies from page %i on, where addresses are negative',
+    { tags: 'release' },
     (firstPage) => {
       const usual = usualReplies();
       use({ reservedPages: 0, removalPages: 0 });
@@ -200,7 +208,9 @@ function skipPages({ machine }: CommandMachine, count: number): void {
   header.ints[Int.slabPages] = count;
 }
 
-itLong('trees above 16 GiB are shared, streamed, restored and freed like others', () => {
+it('trees above 16 GiB are shared, streamed, restored and freed like others', {
+  tags: 'release',
+}, () => {
   const outcomes = [0, 2 ** 15 - 100].map((firstPage) => {
     let machine = new CommandMachine(newest);
     skipPages(machine, firstPage);
@@ -246,7 +256,7 @@ it('a reply that would have to follow too many blocks fails alone', () => {
   for (const finish of replies) expect(finish).toThrow('too large to be read while values change');
 });
 
-itLong('a streamed intersection keeps the long keys of inner nodes', () => {
+it('a streamed intersection keeps the long keys of inner nodes', { tags: 'release' }, () => {
   const machine = new CommandMachine(newest);
   const all = Array.from({ length: 6000 }, (_, at) => String(at).padStart(300, 'm'));
   const few = all.filter((_, at) => at % 20 === 0);
@@ -317,7 +327,10 @@ it('a result that is too large to be collected is refused', () => {
   expect(machine.run('ZUNIONSTORE', 'to', '1', 'places')).toBe(tooLarge);
   expect(machine.run('GEOSEARCH', ...search)).toBe(tooMany);
   expect(machine.run('GEOSEARCHSTORE', 'to', ...search)).toBe(tooMany);
-  expect([machine.run('DBSIZE'), machine.machine.keyspace.isReadLater]).toEqual([':1\r\n', false]);
+  expect([machine.run('DBSIZE'), hasStreamedReads(machine.machine.keyspace)]).toEqual([
+    ':1\r\n',
+    false,
+  ]);
 });
 
 it('RESTORE refuses a group with more pending entries than it can collect', () => {

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Rights, homes, tracking and waiting trust the search for keys. Each command whose keys are found
  * by a word or a count runs here with its own keywords as names and values, and the keys that were

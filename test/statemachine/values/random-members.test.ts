@@ -5,7 +5,7 @@ import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
 import { HeldTree } from '../../../src/statemachine/keyspace/trees/held-tree.js';
 import { Nodes } from '../../../src/statemachine/keyspace/trees/nodes.js';
 import type { ReadSpec } from '../../../src/statemachine/specs/command-spec.js';
-import { firstInQuick, itLong } from '../../harness/quick.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { CommandMachine } from '../command-machine.js';
 import { drain, stringsOf } from '../long-replies.js';
 import { argsOf, specOf } from '../words.js';
@@ -49,7 +49,7 @@ it.each(firstInQuick(1, [1001, 1250, 1251, 10_000, 19_999]))(
   },
 );
 
-itLong('fields are found while half of them wait for their removal', () => {
+it('fields are found while half of them wait for their removal', { tags: 'release' }, () => {
   const machine = new CommandMachine(newest);
   const fields = Array.from({ length: count }, (_, at) => `field:${at}`);
   // All at once would fill the stack.

@@ -1,14 +1,15 @@
 /** The store under Keyv 6. It is installed here, because cache-manager needs 5 in the project. */
 import { createRequire } from 'node:module';
-import { keyvApiTests, keyvNamespaceTest, keyvValueTests } from '@keyv/test-suite';
 import type { Keyv as Keyv5 } from 'keyv';
 import { startLocal } from 'tgcache/testing';
 import * as vitest from 'vitest';
 import { connect, type KeyvStore, keyvStore } from '../../../src/client/index.js';
 import { waitFor } from '../../harness/processes/clusters.js';
 import { ClientProject } from './client-project.js';
+import { loadKeyvSuites } from './keyv-suite.js';
 
 const { afterAll, afterEach, expect, it } = vitest;
+const { keyvApiTests, keyvNamespaceTest, keyvValueTests } = await loadKeyvSuites();
 const project = new ClientProject();
 await project.install('keyv@6');
 const { Keyv } = createRequire(`${project.dir}/`)('keyv') as { Keyv: typeof Keyv5 };
@@ -34,7 +35,7 @@ const forKeyv6 = async () =>
   expect(await new Keyv(newStore()).deleteMany(['x', 'y'])).toEqual([false, false]);
 const adapted = (name: string, run: () => void) => it(name, name === changedCase ? forKeyv6 : run);
 for (const suite of [keyvApiTests, keyvValueTests, keyvNamespaceTest]) {
-  vitest.describe(suite.name, () => suite({ ...vitest, it: adapted as typeof it }, Keyv, newStore));
+  vitest.describe(suite.name, () => suite({ ...vitest, it: adapted }, Keyv, newStore));
 }
 
 it('clears only its namespace', async () => {

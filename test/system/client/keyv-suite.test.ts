@@ -1,12 +1,9 @@
-/**
- * Keyv's own tests of a store, against a real node. The suite depends on sqlite3 and never imports
- * it, so `overrides` in package.json puts a small package in its place, which needs no compiler.
- */
-import keyvTestSuite from '@keyv/test-suite';
+/** Keyv's own tests of a store, against a real node. */
 import { Keyv } from 'keyv';
 import { startLocal } from 'tgcache/testing';
 import * as vitest from 'vitest';
 import { connect, type KeyvStore, keyvStore } from '../../../src/client/index.js';
+import { loadKeyvSuites } from './keyv-suite.js';
 
 let client: Awaited<ReturnType<typeof connect>>;
 const stores: KeyvStore[] = [];
@@ -21,7 +18,8 @@ vitest.beforeAll(async () => {
 });
 vitest.afterEach(() => Promise.all(stores.splice(0).map((store) => store.disconnect())));
 
-keyvTestSuite(vitest, Keyv, () => {
+const { default: wholeSuite } = await loadKeyvSuites();
+wholeSuite(vitest, Keyv, () => {
   const store = keyvStore(client);
   stores.push(store);
   return store;

@@ -1,3 +1,4 @@
+// @module-tag system
 /**
  * What keeps a node from its data is told apart from damage: who deletes whole data after a full
  * disk or a wrong owner, on one machine after the other, has lost everything.

@@ -1,3 +1,4 @@
+// @module-tag system
 /**
  * The configuration for HAProxy in docs/operate/proxies.md, in front of servers that fail its
  * checks.

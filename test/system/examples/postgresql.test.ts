@@ -1,3 +1,4 @@
+// @module-tag system
 /** The shop on PostgreSQL and the code of its guide do what their pages say. */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';

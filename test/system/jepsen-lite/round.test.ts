@@ -1,3 +1,4 @@
+// @module-tag system
 /** Short rounds on real processes, with relays between them: they run on any machine. */
 
 import { expect, it } from 'vitest';

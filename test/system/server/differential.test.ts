@@ -1,3 +1,4 @@
+// @module-tag system
 /**
  * Sends the same introspection commands to redis-server and to a node, and compares the replies
  * byte by byte.

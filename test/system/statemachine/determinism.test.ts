@@ -1,3 +1,4 @@
+// @module-tag system
 /**
  * The same log must give the same state, whatever the time, environment and random numbers of the
  * process, and whatever the version of Node.js.

@@ -1,3 +1,4 @@
+// @module-tag system
 /**
  * The same seeded random commands to a redis-server and to a cluster of one tgcache node, over
  * RESP2 and RESP3. DIFFERENTIAL_COMMANDS and DIFFERENTIAL_SEED make it a soak.

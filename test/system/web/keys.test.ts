@@ -1,3 +1,4 @@
+// @module-tag system
 /** The page Keys, with real nodes: all actions that it offers. */
 
 import type { Browser, Page } from 'playwright-core';

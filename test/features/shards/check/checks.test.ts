@@ -2,7 +2,6 @@
 import { expect, it } from 'vitest';
 import { CheckTally } from '../../../../src/admin/shards/check-report.js';
 import { shardLimits } from '../../../../src/features/shards/limits.js';
-import { itLong } from '../../../harness/quick.js';
 import { pass, startCluster, startNode } from '../../../harness/scenario/index.js';
 import type { ScenarioNode } from '../../../harness/scenario/scenario-node.js';
 
@@ -79,35 +78,32 @@ it('lists what shards would refuse at any node, and nothing that they would run'
   expect(findings.map(({ example }) => example)).toContain('MGET a b');
 });
 
-itLong(
-  'reports settings, says when it has too many findings, and ends without its caller',
-  async () => {
-    const node = await startNode({ 'cluster-enabled': 'no' });
-    const check = await beginCheck(node);
-    const client = await node.connect();
-    const many = Array.from({ length: shardLimits.checkFindingsMax + 1 }, (_, nth) => [
-      client.call('CLIENT', 'SETINFO', 'LIB-NAME', nth),
-      client.call('DBSIZE'),
-    ]);
-    await Promise.all(many.flat());
-    const { findings, isCut } = await check.renew();
-    expect(isCut).toBe(true);
-    expect(findings.find(({ kind }) => kind === 'setting')!.example).toContain(
-      'cluster-enabled no',
-    );
-    await pass(shardLimits.checkLeaseMs + 1000);
-    expect(node.server.monitors.any).toBe(false);
+it('reports settings, says when it has too many findings, and ends without its caller', {
+  tags: 'release',
+}, async () => {
+  const node = await startNode({ 'cluster-enabled': 'no' });
+  const check = await beginCheck(node);
+  const client = await node.connect();
+  const many = Array.from({ length: shardLimits.checkFindingsMax + 1 }, (_, nth) => [
+    client.call('CLIENT', 'SETINFO', 'LIB-NAME', nth),
+    client.call('DBSIZE'),
+  ]);
+  await Promise.all(many.flat());
+  const { findings, isCut } = await check.renew();
+  expect(isCut).toBe(true);
+  expect(findings.find(({ kind }) => kind === 'setting')!.example).toContain('cluster-enabled no');
+  await pass(shardLimits.checkLeaseMs + 1000);
+  expect(node.server.monitors.any).toBe(false);
 
-    await client.call('CONFIG', 'SET', 'cluster-enabled', 'yes');
-    await client.call('TGCACHE', 'SHARD', 'ENABLE', 'a');
-    await expect(client.call('TGCACHE', 'SHARD-CHECK', 'two')).rejects.toThrow('a shard already');
-    await client.call('ACL', 'SETUSER', 'some', 'on', 'nopass', '~a*', '+@all');
-    await client.call('AUTH', 'some', 'any');
-    await expect(client.call('TGCACHE', 'SHARD-CHECK', 'two')).rejects.toThrow('NOPERM');
-  },
-);
+  await client.call('CONFIG', 'SET', 'cluster-enabled', 'yes');
+  await client.call('TGCACHE', 'SHARD', 'ENABLE', 'a');
+  await expect(client.call('TGCACHE', 'SHARD-CHECK', 'two')).rejects.toThrow('a shard already');
+  await client.call('ACL', 'SETUSER', 'some', 'on', 'nopass', '~a*', '+@all');
+  await client.call('AUTH', 'some', 'any');
+  await expect(client.call('TGCACHE', 'SHARD-CHECK', 'two')).rejects.toThrow('NOPERM');
+});
 
-itLong('reports linked keys in both clusters', async () => {
+it('reports linked keys in both clusters', { tags: 'release' }, async () => {
   const [home, copy] = [await startCluster({ nodes: 1 }), await startCluster({ nodes: 1 })];
   const words = ['eu', `127.0.0.1:${home.leader.port}`, 'AS', 'us', 'PREFIX', 'eu:'];
   await copy.leader.command('TGCACHE', 'LINK', 'ADD', ...words);

@@ -5,7 +5,6 @@ import { finished } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { shardLimits } from '../../../../src/features/shards/limits.js';
 import { limits } from '../../../../src/limits.js';
-import { itLong } from '../../../harness/quick.js';
 import type { Cluster } from '../../../harness/scenario/cluster.js';
 import type { Sent } from '../../../harness/scenario/http.js';
 import { pass, startCluster, until } from '../../../harness/scenario/index.js';
@@ -125,7 +124,7 @@ describe('with shared users', () => {
     expect(await pipeline(front, 'GET a', 'GET b', 'GET c')).toEqual(['0', '1', '2']);
   });
 
-  itLong('the owner checks the login and the permissions itself', async () => {
+  it('the owner checks the login and the permissions itself', { tags: 'release' }, async () => {
     const { a, b, c, front } = await startSharing();
     await a.leader.command('ACL', 'SETUSER', 'app', 'on', '>secret', '~a', '~b', '+@all');
     const status = async (key: string, sent: Sent) =>
@@ -159,34 +158,35 @@ describe('with shared users', () => {
     }
   });
 
-  itLong(
-    'large values and slow commands arrive, and a client that leaves takes nothing',
-    async () => {
-      const { c, front } = await startSharing();
-      const value = Buffer.alloc(3_000_000, 'é\r\n\u0000x');
-      await front.http('PUT', '/v1/keys/a', { body: value });
-      expect((await front.http('GET', '/v1/keys/a')).body.equals(value)).toBe(true);
-      const { json } = await post(front, '/', ['GET', 'a'], {
-        headers: { 'upstash-encoding': 'base64' },
-      });
-      expect(json.result === value.toString('base64')).toBe(true);
+  it('large values and slow commands arrive, and a client that leaves takes nothing', {
+    tags: 'release',
+  }, async () => {
+    const { c, front } = await startSharing();
+    const value = Buffer.alloc(3_000_000, 'é\r\n\u0000x');
+    await front.http('PUT', '/v1/keys/a', { body: value });
+    expect((await front.http('GET', '/v1/keys/a')).body.equals(value)).toBe(true);
+    const { json } = await post(front, '/', ['GET', 'a'], {
+      headers: { 'upstash-encoding': 'base64' },
+    });
+    expect(json.result === value.toString('base64')).toBe(true);
 
-      const popped = post(front, '/', ['BLPOP', '{a}jobs', 0]);
-      await pass(4 * shardLimits.shardWriteMs);
-      await c.leader.command('RPUSH', '{a}jobs', 'j1');
-      expect((await popped).json.result).toEqual(['{a}jobs', 'j1']);
-      const agent = front.newAgent();
-      const left = post(front, '/', ['BLPOP', '{a}jobs', 0], { agent }).catch(() => 'left');
-      await pass(500);
-      agent.destroy();
-      expect(await left).toBe('left');
-      await pass(500);
-      await c.leader.command('RPUSH', '{a}jobs', 'j2');
-      expect(await c.leader.command('LLEN', '{a}jobs')).toBe(1);
-    },
-  );
+    const popped = post(front, '/', ['BLPOP', '{a}jobs', 0]);
+    await pass(4 * shardLimits.shardWriteMs);
+    await c.leader.command('RPUSH', '{a}jobs', 'j1');
+    expect((await popped).json.result).toEqual(['{a}jobs', 'j1']);
+    const agent = front.newAgent();
+    const left = post(front, '/', ['BLPOP', '{a}jobs', 0], { agent }).catch(() => 'left');
+    await pass(500);
+    agent.destroy();
+    expect(await left).toBe('left');
+    await pass(500);
+    await c.leader.command('RPUSH', '{a}jobs', 'j2');
+    expect(await c.leader.command('LLEN', '{a}jobs')).toBe(1);
+  });
 
-  itLong('no write is lost or repeated while its slot moves back and forth', async () => {
+  it('no write is lost or repeated while its slot moves back and forth', {
+    tags: 'release',
+  }, async () => {
     const { a, b, c, front } = await startSharing(3);
     let [isMoving, rounds] = [true, 0];
     const writing = (async () => {
@@ -218,7 +218,9 @@ describe('with shared users', () => {
     expect(await b.leader.command('GET', 'a')).toBe(`${2 * rounds}`);
   });
 
-  itLong('a long value that is logged behind a hand-over reaches the owner whole', async () => {
+  it('a long value that is logged behind a hand-over reaches the owner whole', {
+    tags: 'release',
+  }, async () => {
     const { a, c, front } = await startSharing(3);
     const value = Buffer.alloc(limits.takenBytesMin, 'abcdefg');
     let isMoving = true;
@@ -240,7 +242,7 @@ describe('with shared users', () => {
     await Promise.all([...writers, move()]);
   });
 
-  itLong('a script runs once, whatever its error says', async () => {
+  it('a script runs once, whatever its error says', { tags: 'release' }, async () => {
     const { front } = await startSharing();
     const script = "redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1])";
     const cases = [
@@ -253,35 +255,36 @@ describe('with shared users', () => {
     }
   });
 
-  itLong(
-    'a write without an answer is uncertain, and one that was not sent is not done',
-    async () => {
-      const { c, front } = await startSharing(3);
-      await pipeline(front, 'SET a 1');
-      for (const node of c.nodes) node.pause();
-      expect(await pipeline(front, 'INCR a', 'GET a', 'INCR b')).toEqual([
-        expect.stringMatching(
-          /^UNCERTAIN the shard c has not answered .* may or may not take effect/,
-        ),
-        expect.stringMatching(/^CLUSTERDOWN the shard c .* nothing was done/),
-        1,
-      ]);
-      const refused = await front.http('PUT', '/v1/keys/a', { body: 'never' });
-      expect(refused.status).toBe(503);
-      expect(String(refused.body)).toMatch(/the shard c does not answer .* nothing was done/);
-      expect((await post(front, '/', ['FLUSHALL'])).json.error).toMatch(/^UNCERTAIN .* except c /);
-      for (const node of c.nodes) node.resume();
-      await c.ready();
-      expect((await pipeline(front, 'GET a'))[0]).toMatch(/^[12]$/);
+  it('a write without an answer is uncertain, and one that was not sent is not done', {
+    tags: 'release',
+  }, async () => {
+    const { c, front } = await startSharing(3);
+    await pipeline(front, 'SET a 1');
+    for (const node of c.nodes) node.pause();
+    expect(await pipeline(front, 'INCR a', 'GET a', 'INCR b')).toEqual([
+      expect.stringMatching(
+        /^UNCERTAIN the shard c has not answered .* may or may not take effect/,
+      ),
+      expect.stringMatching(/^CLUSTERDOWN the shard c .* nothing was done/),
+      1,
+    ]);
+    const refused = await front.http('PUT', '/v1/keys/a', { body: 'never' });
+    expect(refused.status).toBe(503);
+    expect(String(refused.body)).toMatch(/the shard c does not answer .* nothing was done/);
+    expect((await post(front, '/', ['FLUSHALL'])).json.error).toMatch(/^UNCERTAIN .* except c /);
+    for (const node of c.nodes) node.resume();
+    await c.ready();
+    expect((await pipeline(front, 'GET a'))[0]).toMatch(/^[12]$/);
 
-      const lost = c.leader;
-      lost.crash();
-      await until(() => c.nodes.some((node) => node.isRunning && node.group.isLeader));
-      expect(await pipeline(front, 'SET a 3', 'GET a')).toEqual(['OK', '3']);
-    },
-  );
+    const lost = c.leader;
+    lost.crash();
+    await until(() => c.nodes.some((node) => node.isRunning && node.group.isLeader));
+    expect(await pipeline(front, 'SET a 3', 'GET a')).toEqual(['OK', '3']);
+  });
 
-  itLong('no request fails while the nodes of the owner restart one by one', async () => {
+  it('no request fails while the nodes of the owner restart one by one', {
+    tags: 'release',
+  }, async () => {
     const { c, front } = await startSharing(3);
     let [isRestarting, count] = [true, 0];
     const writing = (async () => {
@@ -302,7 +305,9 @@ describe('with shared users', () => {
     expect(count).toBeGreaterThan(10);
   });
 
-  itLong('events and exports of a chosen shard are streamed, until the login ends', async () => {
+  it('events and exports of a chosen shard are streamed, until the login ends', {
+    tags: 'release',
+  }, async () => {
     const { a, front } = await startSharing();
     await a.leader.command('ACL', 'SETUSER', 'app', 'on', '>secret', '~*', '+@all');
     const { headers } = basic('app:secret');
@@ -326,7 +331,7 @@ describe('with shared users', () => {
   });
 });
 
-itLong('without shared users, a node answers for its own shard', async () => {
+it('without shared users, a node answers for its own shard', { tags: 'release' }, async () => {
   const [{ leader }] = await startShards(2, { nodes: 1, isSpread: true });
   expect((await leader.http('GET', '/v1/keys/a')).status).toBe(421);
   expect((await leader.http('GET', '/v1/keys?shard=b')).status).toBe(400);

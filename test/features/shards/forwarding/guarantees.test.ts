@@ -1,7 +1,8 @@
+// @module-tag slow
 /** A forwarded request has the guarantees of a direct one. Keys: b in a, c in b, and a in c. */
 import { expect, it } from 'vitest';
 import { shardLimits } from '../../../../src/features/shards/limits.js';
-import { firstInQuick, itLong } from '../../../harness/quick.js';
+import { firstInQuick } from '../../../harness/quick.js';
 import {
   type Given,
   now,
@@ -113,7 +114,9 @@ it.each(firstInQuick(1, [1500, 0, 700, 4500, 8000]))(
   },
 );
 
-itLong('a worker without a job does not hold up the stop of the node of its queue', async () => {
+it('a worker without a job does not hold up the stop of the node of its queue', {
+  tags: 'release',
+}, async () => {
   const { front, owner } = await start();
   await worker(front, '/');
   const beganMs = now();
@@ -121,7 +124,9 @@ itLong('a worker without a job does not hold up the stop of the node of its queu
   expect(now() - beganMs).toBeLessThan(1500);
 });
 
-itLong('a worker that CLIENT KILL has ended at its node takes no job', async () => {
+it('a worker that CLIENT KILL has ended at its node takes no job', {
+  tags: 'release',
+}, async () => {
   const { front, owner } = await start();
   const { answer } = await worker(front, '/');
   await front.command('CLIENT', 'KILL', 'USER', 'default');
@@ -131,7 +136,9 @@ itLong('a worker that CLIENT KILL has ended at its node takes no job', async () 
   expect(await owner.command('LLEN', 'a')).toBe(1);
 });
 
-itLong('uploads that nodes pass to each other do not wait for each other', async () => {
+it('uploads that nodes pass to each other do not wait for each other', {
+  tags: 'release',
+}, async () => {
   const { front, owner } = await start({ 'maxmemory-clients': '1mb' });
   const value = 'x'.repeat(200_000);
   const send = (node: ScenarioNode, method: string, path: string, body: string) =>
@@ -148,7 +155,7 @@ itLong('uploads that nodes pass to each other do not wait for each other', async
   expect(now() - beganMs).toBeLessThan(1000);
 });
 
-itLong('a long value is read at any node while its slot moves', async () => {
+it('a long value is read at any node while its slot moves', { tags: 'release' }, async () => {
   const { front, owner, a, c } = await start();
   await owner.command('SETRANGE', 'a', 299_999, 'x');
   let isMoving = true;
@@ -168,7 +175,7 @@ itLong('a long value is read at any node while its slot moves', async () => {
   await Promise.all([...[front, front, owner, owner].map(read), move()]);
 });
 
-itLong('a shard that hangs leaves the requests of the others alone', async () => {
+it('a shard that hangs leaves the requests of the others alone', { tags: 'release' }, async () => {
   const { front, owner } = await start();
   owner.pause();
   const agent = front.newAgent();
@@ -194,7 +201,9 @@ async function eventsUntil(node: ScenarioNode, word: string, headers = {}): Prom
 }
 
 for (const isShared of [true, false]) {
-  itLong(`positions of another shard are ${isShared ? 'followed' : 'refused'}`, async () => {
+  it(`positions of another shard are ${isShared ? 'followed' : 'refused'}`, {
+    tags: 'release',
+  }, async () => {
     const { front, owner } = await start({}, isShared);
     const refusal = 'belongs to the shard c';
     const [, id] = /id: (.*)/.exec(await eventsUntil(owner, '\n\n'))!;

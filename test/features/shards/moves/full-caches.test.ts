@@ -1,6 +1,6 @@
 /** Slots move into shards that are full. */
 import { expect, it } from 'vitest';
-import { firstInQuick, itLong } from '../../../harness/quick.js';
+import { firstInQuick } from '../../../harness/quick.js';
 import { type Cluster, pass, scenario, until } from '../../../harness/scenario/index.js';
 import {
   beginMove,
@@ -60,7 +60,7 @@ it.each([
   expect(await b.leader.command('OBJECT', 'FREQ', 'b')).toBe(uses);
 });
 
-itLong('an empty slot moves into a shard that is evicting', async () => {
+it('an empty slot moves into a shard that is evicting', { tags: 'release' }, async () => {
   const [a, b] = await pair();
   scenario().setDistance(a.leader.region, b.leader.region, 10);
   await beginMove(a, b, slot);
@@ -87,7 +87,9 @@ it.each(firstInQuick(1, ['volatile-tlru', 'allkeys-tlru', 'tlru-due']))(
   },
 );
 
-itLong('a key arrives that becomes protected after the target has evicted its copy', async () => {
+it('a key arrives that becomes protected after the target has evicted its copy', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await pair();
   await a.leader.command('RPUSH', '{b}queue', 'x'.repeat(10_000));
   await a.leader.command('RPUSH', '{b}first', 'job');
@@ -101,7 +103,9 @@ itLong('a key arrives that becomes protected after the target has evicted its co
   expect(await b.leader.command('LLEN', '{b}queue')).toBe(1);
 });
 
-itLong('protected keys that do not fit are refused, also if that shows only later', async () => {
+it('protected keys that do not fit are refused, also if that shows only later', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await pair();
   await fill(a, 'kept:{b}', 150);
   scenario().setDistance(a.leader.region, b.leader.region, 50);
@@ -115,7 +119,7 @@ itLong('protected keys that do not fit are refused, also if that shows only late
   expect(await a.leader.command('KEYS', 'kept:*')).toHaveLength(150);
 });
 
-itLong('the search index of a slot must fit too', async () => {
+it('the search index of a slot must fit too', { tags: 'release' }, async () => {
   const [a, b] = await startShards(2, { nodes: 1 });
   await a.leader.command('FT.CREATE', 'b', 'PREFIX', 1, '{b}', 'SCHEMA', 't', 'TEXT');
   await a.leader.command(
@@ -131,7 +135,7 @@ itLong('the search index of a slot must fit too', async () => {
   await moveSlots(a, b, slot);
 });
 
-itLong('a key that is larger than the target does not empty it', async () => {
+it('a key that is larger than the target does not empty it', { tags: 'release' }, async () => {
   const [a, b] = await pair();
   await a.leader.command('SETRANGE', 'b', 3_000_000, 'x');
   await expect(beginEvicting(a, b)).rejects.toThrow(/^OOM one key has 3000/);

@@ -1,7 +1,7 @@
 /** Slots move from a new shard to one that was upgraded, and still works at a lower level. */
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
-import { firstInQuick, itLong } from '../../../harness/quick.js';
+import { firstInQuick } from '../../../harness/quick.js';
 import { type Cluster, type Given, startCluster, until } from '../../../harness/scenario/index.js';
 import {
   addShard,
@@ -60,29 +60,33 @@ it.each(
   expect(old.leader.group.level).toBe(oldLevel);
 });
 
-itLong.each([
+it.each([
   { isDown: false, error: 'lower level: upgrade all its nodes' },
   { isDown: true, error: 'start or remove n3' },
-])('a move to two targets raises no level if one says $error', async ({ isDown, error }) => {
-  const olds = await startShards(2, { nodes: 3, level: oldLevel });
-  const [upgraded, behind] = olds;
-  if (isDown) await behind.node('n3').stop();
-  for (const shard of olds) {
-    for (const node of shard.nodes.slice(0, shard === behind ? 2 : 3)) {
-      await upgrade(node);
-      await until(() => shard.nodes.some((each) => each.isRunning && each.group.isLeader));
+])(
+  'a move to two targets raises no level if one says $error',
+  { tags: 'release' },
+  async ({ isDown, error }) => {
+    const olds = await startShards(2, { nodes: 3, level: oldLevel });
+    const [upgraded, behind] = olds;
+    if (isDown) await behind.node('n3').stop();
+    for (const shard of olds) {
+      for (const node of shard.nodes.slice(0, shard === behind ? 2 : 3)) {
+        await upgrade(node);
+        await until(() => shard.nodes.some((each) => each.isRunning && each.group.isLeader));
+      }
     }
-  }
-  await upgraded.ready();
-  const added = await startCluster({ nodes: 1, seed: 3 });
-  await addShard(upgraded, added, 'c');
-  await agreed([...olds, added]);
-  await moveSlots(upgraded, added, [0, 1]);
-  const words = [];
-  for (const [number, target] of olds.entries()) {
-    const id = String(await target.leader.command('CLUSTER', 'MYID'));
-    words.push('SLOTSRANGE', number, number, 'NODE', id);
-  }
-  await expect(added.leader.command('CLUSTER', 'MIGRATESLOTS', ...words)).rejects.toThrow(error);
-  expect(upgraded.leader.group.level).toBe(oldLevel);
-});
+    await upgraded.ready();
+    const added = await startCluster({ nodes: 1, seed: 3 });
+    await addShard(upgraded, added, 'c');
+    await agreed([...olds, added]);
+    await moveSlots(upgraded, added, [0, 1]);
+    const words = [];
+    for (const [number, target] of olds.entries()) {
+      const id = String(await target.leader.command('CLUSTER', 'MYID'));
+      words.push('SLOTSRANGE', number, number, 'NODE', id);
+    }
+    await expect(added.leader.command('CLUSTER', 'MIGRATESLOTS', ...words)).rejects.toThrow(error);
+    expect(upgraded.leader.group.level).toBe(oldLevel);
+  },
+);

@@ -1,6 +1,7 @@
+// @module-tag slow
 /** What clients and operators see while slots move, also when shards fail. */
 import { afterEach, expect, it } from 'vitest';
-import { firstInQuick, itLong } from '../../../harness/quick.js';
+import { firstInQuick } from '../../../harness/quick.js';
 import { type Cluster, pass, scenario, until } from '../../../harness/scenario/index.js';
 import {
   beginMove,
@@ -84,7 +85,9 @@ it('holds commands during the hand-over, and hides the keys that arrive', async 
   expect([await early, await late, await begun]).toEqual([2, movedTo(b), undefined]);
 });
 
-itLong('keeps a given slot closed while its target is silent, and says why', async () => {
+it('keeps a given slot closed while its target is silent, and says why', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await pair();
   await a.leader.command('SET', 'k', 1);
   await pauseHandOver(a, b);

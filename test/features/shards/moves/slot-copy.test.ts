@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Keys that are copied while they change arrive as they are, and go on behaving the same. */
 import { hash } from 'node:crypto';
 import { afterEach, expect, it } from 'vitest';

@@ -6,7 +6,6 @@ import {
   equalize,
 } from '../../../../src/admin/shards/equalize.js';
 import { missingLimit, shardStatus } from '../../../../src/admin/shards/shards.js';
-import { itLong } from '../../../harness/quick.js';
 import { hostApplications } from '../../../harness/scenario/applications.js';
 import { type Cluster, pass, startCluster } from '../../../harness/scenario/index.js';
 import { addShard, agreed, moveSlots, startShards } from '../../../harness/scenario/shards.js';
@@ -54,23 +53,24 @@ it('reports what differs, and gives all shards the functions and settings of one
   expect([await remarks(a), await differingShards(a)]).toEqual([[], 0]);
 });
 
-itLong(
-  'a shard without functions is a model too, and one that is down stops the command',
-  async () => {
-    const [a, b, c] = await startShards(3, one);
-    await load(b, 'f', '1');
-    c.leader.crash();
-    await expect(equalize(nodesOf(a), 'a', async () => true)).rejects.toThrow(
-      /shard c.*nothing was changed/,
-    );
-    await c.nodes[0]!.start();
-    await c.ready();
-    await equalize(nodesOf(a), 'a', async () => true);
-    expect(await b.leader.command('FUNCTION', 'LIST')).toEqual([]);
-  },
-);
+it('a shard without functions is a model too, and one that is down stops the command', {
+  tags: 'release',
+}, async () => {
+  const [a, b, c] = await startShards(3, one);
+  await load(b, 'f', '1');
+  c.leader.crash();
+  await expect(equalize(nodesOf(a), 'a', async () => true)).rejects.toThrow(
+    /shard c.*nothing was changed/,
+  );
+  await c.nodes[0]!.start();
+  await c.ready();
+  await equalize(nodesOf(a), 'a', async () => true);
+  expect(await b.leader.command('FUNCTION', 'LIST')).toEqual([]);
+});
 
-itLong('a setting that cannot change is named, and all else is made equal', async () => {
+it('a setting that cannot change is named, and all else is made equal', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, one);
   await b.leader.command('CONFIG', 'SET', 'max-ttl', 60);
   const { machine } = b.leader;
@@ -84,7 +84,9 @@ itLong('a setting that cannot change is named, and all else is made equal', asyn
   expect(await b.leader.command('CONFIG', 'GET', 'max-ttl')).toEqual(['max-ttl', '0']);
 });
 
-itLong('the order of keep-prefixes is no difference, also for a move', async () => {
+it('the order of keep-prefixes is no difference, also for a move', {
+  tags: 'release',
+}, async () => {
   const [a, b] = await startShards(2, one);
   await a.leader.command('CONFIG', 'SET', 'keep-prefixes', 'jobs: locks:');
   await b.leader.command('CONFIG', 'SET', 'keep-prefixes', 'locks: jobs:');
@@ -93,7 +95,9 @@ itLong('the order of keep-prefixes is no difference, also for a move', async () 
   await moveSlots(a, b, [0, 99]);
 });
 
-itLong('a new shard gets the loaded scripts, and a warning if it has no maxmemory', async () => {
+it('a new shard gets the loaded scripts, and a warning if it has no maxmemory', {
+  tags: 'release',
+}, async () => {
   const [a] = await startShards(1, { ...one, set: { maxmemory: '1gb' } });
   const client = await a.leader.connect();
   const numbers = Array.from({ length: 300 }, (_, nth) => nth);

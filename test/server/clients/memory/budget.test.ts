@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The budget of all clients, at the edges of what the manual promises. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { KiB, MiB } from '../../../../src/limits.js';

@@ -5,7 +5,7 @@ import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { encodeSettings } from '../../../../src/statemachine/entries/batch-format.js';
 import { dumpOf, footerBytes } from '../../../../src/statemachine/payloads/dump-format.js';
 import { howMany } from '../../../harness/full.js';
-import { firstInQuick, itLong, quickOr } from '../../../harness/quick.js';
+import { firstInQuick, quickOr } from '../../../harness/quick.js';
 import { currentLimits, setLimits } from '../../../harness/set-limits.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 import { drain } from '../../long-replies.js';
@@ -147,7 +147,7 @@ describe('a large filter', () => {
     expect(blocksWithout(machine, ['f'])).toBe(0);
   });
 
-  itLong('moves in snapshots, payloads and chunks', () => {
+  it('moves in snapshots, payloads and chunks', { tags: 'release' }, () => {
     const machine = restored(filled());
     const payload = dump(machine, 'f');
     machine.run('RESTORE', 'dumped', '0', payload);

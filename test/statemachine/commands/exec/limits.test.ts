@@ -1,3 +1,4 @@
+// @module-tag slow
 /** A transaction runs whole, or a limit stops it and nothing has changed. */
 import { describe, expect, it, vi } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
@@ -9,7 +10,7 @@ import { boundedCommands } from '../../../../src/statemachine/commands/exec/boun
 import { encodeSettings } from '../../../../src/statemachine/entries/batch-format.js';
 import { noHost } from '../../../../src/statemachine/scripts/host.js';
 import { howMany } from '../../../harness/full.js';
-import { itLong, quickOr } from '../../../harness/quick.js';
+import { quickOr } from '../../../harness/quick.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 import { specOf } from '../../words.js';
 import { Draw } from '../../write-samples.js';
@@ -275,7 +276,9 @@ it('a write whose reply is too large is refused and changes nothing', () => {
   expect(take(102_000)).toBe(`*100\r\n${`$1000\r\n${'v'.repeat(1000)}\r\n`.repeat(100)}`);
 });
 
-itLong('the cost of a merge grows with its input, also in the number of keys', () => {
+it('the cost of a merge grows with its input, also in the number of keys', {
+  tags: 'release',
+}, () => {
   const node = started();
   const run = (words: string[]) => node.runArgs(specOf(words[0]!).opcode, commandOfAll(words));
   const [tiny, large] = [times(18_000, (nth) => `tiny${nth}`), times(200, (nth) => `large${nth}`)];
@@ -291,4 +294,18 @@ itLong('the cost of a merge grows with its input, also in the number of keys', (
   limit(node, limitsOf(138_000, 0));
   expect(run(['SUNIONSTORE', 'all', ...large])).toMatch(/command-work-limit/);
   expect(node.run('SCARD', 'all')).toBe(':138000\r\n');
+});
+
+it('the examples of the manual fit a node of 512 MiB', { tags: 'release' }, () => {
+  const node = limit(started(), limitsOf(150_000_000, 55 * 2 ** 20));
+  // Longer values are streamed, and count less.
+  node.run('SET', 'k', 'v'.repeat(600));
+  const values = node.runArgs(
+    specOf('mget').opcode,
+    commandOfAll(['MGET', ...times(80_000, () => 'k')]),
+  );
+  expect(values.slice(0, 20)).toMatch(/^\*80000\r\n\$600/);
+  const writes = times(100_000, (nth) => ['SET', `k${nth}`, '1']);
+  const replies = node.exec(transactionOf([['EVAL', 'return 1', '0'], ...writes]));
+  expect(replies.slice(0, 20)).toMatch(/^\*100001\r\n/);
 });

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Random commands on hashes whose fields expire, compared with maps, while time passes and keys
  * share trees after COPY. In the end all memory must be free.

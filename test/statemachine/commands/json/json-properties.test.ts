@@ -5,7 +5,7 @@ import { parseJson } from '../../../../src/statemachine/commands/json/parse-json
 import { Regex } from '../../../../src/statemachine/commands/json/regex.js';
 import { Refusal, Work } from '../../../../src/statemachine/commands/json/work.js';
 import { howMany } from '../../../harness/full.js';
-import { itLong, quickOr } from '../../../harness/quick.js';
+import { quickOr } from '../../../harness/quick.js';
 import { restored } from '../../command-machine.js';
 import { drain } from '../../long-replies.js';
 import { blocksWithout } from '../../used-blocks.js';
@@ -70,41 +70,42 @@ function change(draw: Draw, root: Map<string, Model>): string[] {
   return kind === 6 ? ['SET', `${path}[${index}]`, textOf(value)] : ['ARRPOP', path, `${index}`];
 }
 
-itLong(
-  'a large document follows its model, also in copies, long replies and after a snapshot',
-  () => {
-    const draw = new Draw(1);
-    const machine = new JsonMachine();
-    const wide = () => Array.from({ length: 1500 }, () => modelOf(draw, draw.of([0, 0, 0, 3])));
-    const root = new Map<string, Model>([
-      ['array', wide()],
-      ['object', new Map(wide().map((value, at) => [`w${at}`, value]))],
-      ['mixed', modelOf(draw, 300)],
-    ]);
-    machine.run('JSON.SET', 'k', '$', textOf(root));
-    const [replica, replayed] = [restored(machine), machine.entries.length];
-    const changeOnce = () => {
-      const [name, ...words] = change(draw, root);
-      expect(isError(machine.ask(`JSON.${name}`, 'k', ...words))).toBe(false);
-    };
-    for (let round = 0; round < howMany(6, 200); round++) {
-      const before = textOf(root);
-      machine.run('COPY', 'k', 'copy', 'REPLACE');
-      const reply = new ReplyBuffer(() => {}, true);
-      machine.applyTo(reply, specOf('json.get').opcode, argsOf('json.get', 'k'));
-      expect(reply.hasLate).toBe(true);
-      for (let nth = 0; nth < 200; nth++) changeOnce();
-      expect(decoded(drain(reply, changeOnce)) === before).toBe(true);
-      expect(machine.ask('JSON.GET', 'copy') === before).toBe(true);
-      expect(machine.ask('JSON.GET', 'k') === textOf(root)).toBe(true);
-    }
-    for (const entry of machine.entries.slice(replayed)) replica.replay(entry);
-    expect(replica.state().equals(machine.state())).toBe(true);
-    expect(blocksWithout(machine, ['k', 'copy'])).toBe(0);
-  },
-);
+it('a large document follows its model, also in copies, long replies and after a snapshot', {
+  tags: 'release',
+}, () => {
+  const draw = new Draw(1);
+  const machine = new JsonMachine();
+  const wide = () => Array.from({ length: 1500 }, () => modelOf(draw, draw.of([0, 0, 0, 3])));
+  const root = new Map<string, Model>([
+    ['array', wide()],
+    ['object', new Map(wide().map((value, at) => [`w${at}`, value]))],
+    ['mixed', modelOf(draw, 300)],
+  ]);
+  machine.run('JSON.SET', 'k', '$', textOf(root));
+  const [replica, replayed] = [restored(machine), machine.entries.length];
+  const changeOnce = () => {
+    const [name, ...words] = change(draw, root);
+    expect(isError(machine.ask(`JSON.${name}`, 'k', ...words))).toBe(false);
+  };
+  for (let round = 0; round < howMany(6, 200); round++) {
+    const before = textOf(root);
+    machine.run('COPY', 'k', 'copy', 'REPLACE');
+    const reply = new ReplyBuffer(() => {}, true);
+    machine.applyTo(reply, specOf('json.get').opcode, argsOf('json.get', 'k'));
+    expect(reply.hasLate).toBe(true);
+    for (let nth = 0; nth < 200; nth++) changeOnce();
+    expect(decoded(drain(reply, changeOnce)) === before).toBe(true);
+    expect(machine.ask('JSON.GET', 'copy') === before).toBe(true);
+    expect(machine.ask('JSON.GET', 'k') === textOf(root)).toBe(true);
+  }
+  for (const entry of machine.entries.slice(replayed)) replica.replay(entry);
+  expect(replica.state().equals(machine.state())).toBe(true);
+  expect(blocksWithout(machine, ['k', 'copy'])).toBe(0);
+});
 
-itLong('arrays and objects that lose all entries one by one take no more than empty ones', () => {
+it('arrays and objects that lose all entries one by one take no more than empty ones', {
+  tags: 'release',
+}, () => {
   const machine = new JsonMachine();
   const names = Array.from({ length: 1500 }, (_, at) => `${'n'.repeat(90)}${at}`);
   const object = Object.fromEntries(names.map((name) => [name, 1]));
@@ -117,7 +118,9 @@ itLong('arrays and objects that lose all entries one by one take no more than em
   expect(machine.ask('JSON.DEBUG', 'MEMORY', 'k')).toBeLessThan(60);
 });
 
-itLong('replies do not depend on the history of a document, and a refusal changes nothing', () => {
+it('replies do not depend on the history of a document, and a refusal changes nothing', {
+  tags: 'release',
+}, () => {
   const draw = new Draw(2);
   const [machine, fresh] = [new JsonMachine(), new JsonMachine()];
   const keys = ['k0', 'k1'];
@@ -174,7 +177,7 @@ it('accepts the texts that JSON.parse() accepts, with the same values', () => {
   }
 });
 
-itLong('regular expressions match what those of JavaScript match', () => {
+it('regular expressions match what those of JavaScript match', { tags: 'release' }, () => {
   const draw = new Draw(4);
   const atoms = 'a b B ä . \\d \\D \\s [ab] [^a] [a-c1] \\x61 \\.'.split(' ');
   const pattern = (depth: number): string => {

@@ -4,7 +4,6 @@ import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { dumpOf, footerBytes } from '../../../../src/statemachine/payloads/dump-format.js';
 import { moduleDump, moduleField } from '../../../../src/statemachine/payloads/module-values.js';
 import { howMany } from '../../../harness/full.js';
-import { itLong } from '../../../harness/quick.js';
 import { currentLimits, type Limits, setLimits } from '../../../harness/set-limits.js';
 import { blocksWithout } from '../../used-blocks.js';
 import { argsOf, specOf } from '../../words.js';
@@ -130,7 +129,9 @@ describe('payloads', () => {
     expect(restore(3, '[1')).toBe('-ERR Bad data format');
   });
 
-  itLong('that are damaged are refused or give valid JSON, and leave no memory behind', () => {
+  it('that are damaged are refused or give valid JSON, and leave no memory behind', {
+    tags: 'release',
+  }, () => {
     const [machine, draw] = [new JsonMachine(), new Draw(5)];
     let refused = 0;
     for (let round = 0; round < howMany(1500, 300_000); round++) {
@@ -180,8 +181,9 @@ describe('limits', () => {
     expect(get('$[?(@ = 1)]')).toBe('-ERR the path is not valid at position 6: expected `)`');
   });
 
-  itLong(
+  it(
     'of steps end paths, regular expressions, changes and scripts, and nothing is changed',
+    { tags: 'release' },
     within({ jsonReadStepsMax: 50_000, jsonWriteStepsMax: 50_000, scriptCallStepsMax: 1e6 }, () => {
       const text = `{"a":${array(3000, (n) => ({ n }))},"s":["${'a'.repeat(20_000)}"]}`;
       const machine = holding(text);
@@ -257,8 +259,9 @@ describe('limits', () => {
     }),
   );
 
-  itLong(
+  it(
     'of a script end it before one reply has taken 14 GB',
+    { tags: 'release' },
     within({ scriptCallStepsMax: 1e6 }, () => {
       const long = 'x'.repeat(2_000_000);
       const machine = holding(`"${long}"`);
@@ -273,8 +276,9 @@ describe('limits', () => {
   );
 });
 
-itLong(
+it(
   'one field takes few steps in a large document',
+  { tags: 'release' },
   within({ jsonReadStepsMax: 0, jsonWriteStepsMax: 0 }, () => {
     // Only the steps for each argument remain.
     const named = Object.fromEntries(Array.from({ length: 50_000 }, (_, at) => [`m${at}`, [at]]));

@@ -8,7 +8,7 @@ import { newestLevel } from '../../../../src/levels.js';
 import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { largerThanMemory } from '../../../../src/statemachine/specs/apply-write.js';
 import type { ReadSpec } from '../../../../src/statemachine/specs/command-spec.js';
-import { describeLong, firstInQuick, itLong, quickOr } from '../../../harness/quick.js';
+import { firstInQuick, quickOr } from '../../../harness/quick.js';
 import { CommandMachine } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
 import { drain, stringsOf } from '../../long-replies.js';
@@ -115,8 +115,8 @@ it.each(firstInQuick(1, [40, 2000]))(
   },
 );
 
-describeLong('a long list', () => {
-  itLong('is sent as it was, whatever is written meanwhile', () => {
+describe('a long list', { tags: 'release' }, () => {
+  it('is sent as it was, whatever is written meanwhile', { tags: 'release' }, () => {
     const machine = new CommandMachine(newest);
     const elements = numbered(20_000, 'element'.repeat(5));
     machine.run('RPUSH', 'l', ...elements);
@@ -153,7 +153,7 @@ describeLong('a long list', () => {
     expect(machine.machine.keyspace.nodes.keeper).toBeNull();
   });
 
-  itLong('loses a range without work for each element', () => {
+  it('loses a range without work for each element', { tags: 'release' }, () => {
     const machine = new CommandMachine(newest);
     const { keyspace } = machine.machine;
     const elements = numbered(100_000);

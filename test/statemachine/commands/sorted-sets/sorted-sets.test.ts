@@ -8,7 +8,7 @@ import { newestLevel } from '../../../../src/levels.js';
 import { textOfDouble } from '../../../../src/resp/double-text.js';
 import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { largerThanMemory } from '../../../../src/statemachine/specs/apply-write.js';
-import { firstInQuick, itLong } from '../../../harness/quick.js';
+import { firstInQuick } from '../../../harness/quick.js';
 import { CommandMachine } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
 import { drain, stringsOf } from '../../long-replies.js';
@@ -136,14 +136,18 @@ class Model {
   }
 }
 
-itLong.each([60, 3000])('sorted sets are sorted maps, and leave no memory behind (%i)', (most) => {
-  const model = new Model(most, most);
-  for (let step = 1; step <= 6000; step++) {
-    model.step();
-    if (step % 500 === 0) model.check();
-  }
-  expect(blocksWithout(model.machine, model.sets.keys())).toBe(0);
-});
+it.each([60, 3000])(
+  'sorted sets are sorted maps, and leave no memory behind (%i)',
+  { tags: 'release' },
+  (most) => {
+    const model = new Model(most, most);
+    for (let step = 1; step <= 6000; step++) {
+      model.step();
+      if (step % 500 === 0) model.check();
+    }
+    expect(blocksWithout(model.machine, model.sets.keys())).toBe(0);
+  },
+);
 
 describe('a large sorted set', () => {
   const members = Array.from({ length: 20_000 }, (_, at) => `${'member'.repeat(5)}${at}`);
@@ -156,7 +160,7 @@ describe('a large sorted set', () => {
     return machine;
   };
 
-  itLong('is sent as it was, whatever is written meanwhile', () => {
+  it('is sent as it was, whatever is written meanwhile', { tags: 'release' }, () => {
     const machine = filled();
     const withScores = (from: number, to: number) =>
       members.slice(from, to).flatMap((member, at) => [member, String(from + at)]);

@@ -4,7 +4,7 @@ import { newestLevel } from '../../../../src/levels.js';
 import { dumpOfJson, jsonOfDump } from '../../../../src/move/json/collection-json.js';
 import { ItemTree } from '../../../../src/statemachine/keyspace/trees/item-tree.js';
 import { howMany } from '../../../harness/full.js';
-import { itLong, quickOr } from '../../../harness/quick.js';
+import { quickOr } from '../../../harness/quick.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
 
@@ -233,7 +233,9 @@ it('XPENDING reads no more pending entries than it must to find those that are i
   expect(idle(250, 'b')).toEqual([]);
 });
 
-itLong('XPENDING selects by range, time and consumer, among few entries and among many', () => {
+it('XPENDING selects by range, time and consumer, among few entries and among many', {
+  tags: 'release',
+}, () => {
   const machine = newMachine();
   const add = "for nth = 1, 6000 do redis.call('XADD', KEYS[1], nth, 'f', 'v') end";
   machine.run('EVAL', add, '1', 's');

@@ -5,7 +5,7 @@ import { agreedLimits } from '../../../../src/agreed-limits.js';
 import { fenceSpec } from '../../../../src/statemachine/parts/history/history-part.js';
 import { linkApplySpec } from '../../../../src/statemachine/parts/links/link-commands.js';
 import { neededLevel } from '../../../../src/statemachine/specs/command-spec.js';
-import { itLong, quickOr } from '../../../harness/quick.js';
+import { quickOr } from '../../../harness/quick.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 import { argsOf, specOf } from '../../words.js';
 
@@ -217,21 +217,27 @@ it('any options either need level 10 and are a syntax error below it, or work as
   expect(older.state().includes('removal-history')).toBe(false);
 });
 
-itLong.each([0, 1])('the history ends at its limits, here exceeded by %i', (more) => {
-  const [removing, idle, fencing] = [start(), start(), start()];
-  for (const count of [0, more])
-    removing.run('DEL', ...names(agreedLimits.historyRemovalsMax / 2 + count));
-  for (let index = 2; index <= agreedLimits.historyEntriesMax + more; index++)
-    idle.machine.skipEntry(index);
-  for (const name of names(agreedLimits.historyFencesMax + more)) run(fencing, `FENCE ${name}`);
-  for (const node of [removing, idle, fencing]) {
-    const copy = restored(node);
-    expect(copy.state().equals(node.state())).toBe(true);
-    expect([fill(node, '1'), fill(copy, '1')]).toEqual(more === 0 ? [ok, ok] : [nil, nil]);
-  }
-});
+it.each([0, 1])(
+  'the history ends at its limits, here exceeded by %i',
+  { tags: 'release' },
+  (more) => {
+    const [removing, idle, fencing] = [start(), start(), start()];
+    for (const count of [0, more])
+      removing.run('DEL', ...names(agreedLimits.historyRemovalsMax / 2 + count));
+    for (let index = 2; index <= agreedLimits.historyEntriesMax + more; index++)
+      idle.machine.skipEntry(index);
+    for (const name of names(agreedLimits.historyFencesMax + more)) run(fencing, `FENCE ${name}`);
+    for (const node of [removing, idle, fencing]) {
+      const copy = restored(node);
+      expect(copy.state().equals(node.state())).toBe(true);
+      expect([fill(node, '1'), fill(copy, '1')]).toEqual(more === 0 ? [ok, ok] : [nil, nil]);
+    }
+  },
+);
 
-itLong('no load of a second is refused beside 5,000 deletions and 5,000 evictions a second', () => {
+it('no load of a second is refused beside 5,000 deletions and 5,000 evictions a second', {
+  tags: 'release',
+}, () => {
   const node = start({ maxkeys: '100' });
   const positions: string[] = [];
   let refused = 0;

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Memory and snapshots follow the keys that are there, for every type and every way to shrink. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { agreedLimits } from '../../../../src/agreed-limits.js';
@@ -8,7 +9,7 @@ import { Steps } from '../../../../src/statemachine/keyspace/compaction/steps.js
 import type { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { Int, SIZE_CLASSES } from '../../../../src/statemachine/keyspace/memory/header.js';
 import { BLOCK_BYTES_MAX } from '../../../../src/statemachine/keyspace/memory/size-classes.js';
-import { describeLong, firstInQuick, itLong } from '../../../harness/quick.js';
+import { firstInQuick } from '../../../harness/quick.js';
 import { currentLimits, setLimits } from '../../../harness/set-limits.js';
 import { tinyPages } from '../../../harness/sim/tiny-pages.js';
 import { type CommandMachine, restored } from '../../command-machine.js';
@@ -98,7 +99,7 @@ describe('19 of 20 keys go', () => {
     expect(dumps(machine)).toEqual(before);
   });
 
-  itLong('they expire', () => {
+  it('they expire', { tags: 'release' }, () => {
     const machine = filled('hashes');
     for (const number of numbers(6000).filter(isDoomed)) machine.run('EXPIRE', `k${number}`, '1');
     machine.nowMs += 1000;
@@ -107,7 +108,7 @@ describe('19 of 20 keys go', () => {
     expect(machine.run('DBSIZE')).toBe(':300\r\n');
   });
 
-  itLong('maxmemory is lowered', () => {
+  it('maxmemory is lowered', { tags: 'release' }, () => {
     const machine = filled('strings');
     for (const number of numbers(300)) machine.run('GETEX', `k${20 * number}`, 'EX', '1000');
     machine.replay(encodeSettings(machine.nowMs, 0, [['maxmemory', String(2 * MiB)]]));
@@ -115,20 +116,19 @@ describe('19 of 20 keys go', () => {
     expect(machine.machine.keyspace.usedBytes).toBeLessThanOrEqual(2 * MiB);
   });
 
-  itLong(
-    'below level 6 nothing moves; a snapshot of that time shrinks when the level rises',
-    () => {
-      const old = filled('lists', Level.compaction - 1);
-      deleteMost(old);
-      expect(sizesOf(old).snapshot).toBeGreaterThan(20 * MiB);
-      const machine = restored(old);
-      for (const one of [old, machine]) {
-        one.replay(encodeLevel(one.nowMs, 0, Level.compaction));
-        expectBounds(one);
-      }
-      expect(machine.state().equals(old.state())).toBe(true);
-    },
-  );
+  it('below level 6 nothing moves; a snapshot of that time shrinks when the level rises', {
+    tags: 'release',
+  }, () => {
+    const old = filled('lists', Level.compaction - 1);
+    deleteMost(old);
+    expect(sizesOf(old).snapshot).toBeGreaterThan(20 * MiB);
+    const machine = restored(old);
+    for (const one of [old, machine]) {
+      one.replay(encodeLevel(one.nowMs, 0, Level.compaction));
+      expectBounds(one);
+    }
+    expect(machine.state().equals(old.state())).toBe(true);
+  });
 });
 
 describe('19 of 20 members of one large value go', () => {
@@ -162,7 +162,9 @@ describe('19 of 20 members of one large value go', () => {
   });
 });
 
-itLong('memory stays near maxmemory while values grow and some old keys stay in use', () => {
+it('memory stays near maxmemory while values grow and some old keys stay in use', {
+  tags: 'release',
+}, () => {
   const maxmemory = 8 * MiB;
   const machine = newMachine({ maxmemory: String(maxmemory), 'maxmemory-policy': 'volatile-tlru' });
   const { blocks } = stateOf(machine.machine.keyspace);
@@ -177,7 +179,7 @@ itLong('memory stays near maxmemory while values grow and some old keys stay in 
   expectBounds(machine);
 });
 
-describeLong('the tables of many short keys', () => {
+describe('the tables of many short keys', { tags: 'release' }, () => {
   const count = 80_000;
   function sparse(policy = 'allkeys-tlru'): CommandMachine {
     const machine = newMachine({ maxkeys: String(count), 'maxmemory-policy': policy });
@@ -198,7 +200,7 @@ describeLong('the tables of many short keys', () => {
     return found;
   }
 
-  itLong('shrink, and SCAN returns each key once meanwhile', () => {
+  it('shrink, and SCAN returns each key once meanwhile', { tags: 'release' }, () => {
     const machine = sparse();
     const { keyspace } = machine.machine;
     const found = scan(machine, () => pulse(machine));
@@ -210,23 +212,27 @@ describeLong('the tables of many short keys', () => {
     expect(found.filter((key) => machine.run('EXISTS', key) !== ':1\r\n')).toEqual([]);
   });
 
-  itLong.each([0, 2])('give their slots to new keys after %i entries, on all replicas', (count) => {
-    const machine = sparse();
-    for (let left = count; left > 0; left--) pulse(machine);
-    const [replica, applied] = [restored(machine), machine.entries.length];
-    const { keyspace } = machine.machine;
-    const [size, slots] = [keyspace.size, keyspace.slotLimit];
-    each(machine, ['MSET'], numbers(70_000), (number) => [`new${number}`, 'v']);
-    settle(machine);
-    audit(keyspace);
-    expect(keyspace.size).toBe(size + 70_000);
-    expect(keyspace.slotLimit).toBeLessThan(1.01 * slots);
-    for (const entry of machine.entries.slice(applied)) replica.replay(entry);
-    expect(replica.state().equals(machine.state())).toBe(true);
-  });
+  it.each([0, 2])(
+    'give their slots to new keys after %i entries, on all replicas',
+    { tags: 'release' },
+    (count) => {
+      const machine = sparse();
+      for (let left = count; left > 0; left--) pulse(machine);
+      const [replica, applied] = [restored(machine), machine.entries.length];
+      const { keyspace } = machine.machine;
+      const [size, slots] = [keyspace.size, keyspace.slotLimit];
+      each(machine, ['MSET'], numbers(70_000), (number) => [`new${number}`, 'v']);
+      settle(machine);
+      audit(keyspace);
+      expect(keyspace.size).toBe(size + 70_000);
+      expect(keyspace.slotLimit).toBeLessThan(1.01 * slots);
+      for (const entry of machine.entries.slice(applied)) replica.replay(entry);
+      expect(replica.state().equals(machine.state())).toBe(true);
+    },
+  );
 });
 
-describeLong('long values', () => {
+describe('long values', { tags: 'release' }, () => {
   const value = (number: number) => text(number, 300_000 + 100_000 * (number % 3));
   function started(machine: CommandMachine, ...words: string[]): ReplyBuffer {
     const reply = new ReplyBuffer();
@@ -243,7 +249,7 @@ describeLong('long values', () => {
     return machine;
   }
 
-  itLong('give their memory back', () => {
+  it('give their memory back', { tags: 'release' }, () => {
     const machine = withLongValues();
     deleteMost(machine, 100);
     expectBounds(machine);
@@ -252,29 +258,25 @@ describeLong('long values', () => {
     }
   });
 
-  itLong(
-    'stay as they were for a reply and a snapshot, although their memory is used again',
-    () => {
-      const machine = withLongValues();
-      machine.run('RPUSH', 'list', value(3), value(6));
-      const [state, view] = [machine.state(), machine.machine.openSnapshot()];
-      const replies = [
-        started(machine, 'GET', 'k30'),
-        started(machine, 'LRANGE', 'list', '0', '-1'),
-      ];
-      machine.run('SET', 'k33', value(9));
-      machine.run('DEL', 'k30', 'list');
-      machine.run('RENAME', 'k36', 'renamed');
-      for (const number of numbers(4)) machine.run('SET', `new${number}`, value(12));
-      const [string, list] = replies.map((reply) => drain(reply, () => {}));
-      expect(string!.split('\r\n')[1] === value(30)).toBe(true);
-      expect(stringsOf(list!).join() === [value(3), value(6)].join()).toBe(true);
-      expect(get(machine, 'renamed').split('\r\n')[1] === value(36)).toBe(true);
-      const chunks: Uint8Array[] = [];
-      for (let chunk = view.next(); chunk !== null; chunk = view.next()) chunks.push(chunk.slice());
-      expect(Buffer.concat(chunks).equals(state)).toBe(true);
-    },
-  );
+  it('stay as they were for a reply and a snapshot, although their memory is used again', {
+    tags: 'release',
+  }, () => {
+    const machine = withLongValues();
+    machine.run('RPUSH', 'list', value(3), value(6));
+    const [state, view] = [machine.state(), machine.machine.openSnapshot()];
+    const replies = [started(machine, 'GET', 'k30'), started(machine, 'LRANGE', 'list', '0', '-1')];
+    machine.run('SET', 'k33', value(9));
+    machine.run('DEL', 'k30', 'list');
+    machine.run('RENAME', 'k36', 'renamed');
+    for (const number of numbers(4)) machine.run('SET', `new${number}`, value(12));
+    const [string, list] = replies.map((reply) => drain(reply, () => {}));
+    expect(string!.split('\r\n')[1] === value(30)).toBe(true);
+    expect(stringsOf(list!).join() === [value(3), value(6)].join()).toBe(true);
+    expect(get(machine, 'renamed').split('\r\n')[1] === value(36)).toBe(true);
+    const chunks: Uint8Array[] = [];
+    for (let chunk = view.next(); chunk !== null; chunk = view.next()) chunks.push(chunk.slice());
+    expect(Buffer.concat(chunks).equals(state)).toBe(true);
+  });
 });
 
 it('nothing is done while there is little to gain', () => {
@@ -283,7 +285,9 @@ it('nothing is done while there is little to gain', () => {
   expect([settle(machine), machine.machine.keyspace.compactionSteps]).toEqual([0, 0]);
 });
 
-itLong('the work of an entry is bounded, also within a leaf of long members', () => {
+it('the work of an entry is bounded, also within a leaf of long members', {
+  tags: 'release',
+}, () => {
   const machine = newMachine();
   const { keyspace } = machine.machine;
   const long = 'x'.repeat(BLOCK_BYTES_MAX - 100);
@@ -302,14 +306,14 @@ itLong('the work of an entry is bounded, also within a leaf of long members', ()
 });
 
 describe('values that share their nodes', () => {
-  itLong('move if the copies take less than the pages that they hold', () => {
+  it('move if the copies take less than the pages that they hold', { tags: 'release' }, () => {
     const machine = filled('hashes');
     for (const number of numbers(300)) machine.run('COPY', `k${20 * number}`, `copy${number}`);
     deleteMost(machine);
     expectBounds(machine);
   });
 
-  itLong('are not multiplied, and move when their copies are gone', () => {
+  it('are not multiplied, and move when their copies are gone', { tags: 'release' }, () => {
     const machine = newMachine();
     const { blocks } = stateOf(machine.machine.keyspace);
     for (const number of numbers(6000)) machine.run('HSET', `k${number}`, ...fields(number));

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Rule 7: the evictions that a write causes never take its own keys. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { TransactionBuilder } from '../../../../src/statemachine/commands/transaction.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The preview must list the keys that are then evicted, for every policy and limit. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -9,7 +10,7 @@ import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { hashBytes } from '../../../../src/statemachine/keyspace/records/key-hash.js';
 import type { PolicyName } from '../../../../src/statemachine/keyspace/state/policy-numbers.js';
 import { howMany } from '../../../harness/full.js';
-import { firstInQuick, itLong } from '../../../harness/quick.js';
+import { firstInQuick } from '../../../harness/quick.js';
 import { ascii, find, keyText, put, random, snapshot } from '../keyspace-helpers.js';
 
 const FAR = 10 ** 9;
@@ -83,7 +84,7 @@ const cases = (
 describe.each(firstInQuick(1, cases))('under %s with %s', (policy, limit) => {
   const runs = { numRuns: howMany(16, 400), seed: 5 };
 
-  itLong('keys are evicted in the predicted order when a limit is lowered', () => {
+  it('keys are evicted in the predicted order when a limit is lowered', { tags: 'release' }, () => {
     let seen = 0;
     const lowered = fc.property(fc.nat(), fc.integer({ min: 1, max: 9 }), (seed, tenths) => {
       const keyspace = filled(seed, policy, limit);

@@ -4,7 +4,6 @@ import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { ABSENT } from '../../../../src/statemachine/keyspace/keyspace-view.js';
 import { hashBytes } from '../../../../src/statemachine/keyspace/records/key-hash.js';
 import type { PolicyName } from '../../../../src/statemachine/keyspace/state/policy-numbers.js';
-import { itLong } from '../../../harness/quick.js';
 import { ascii, find, has, keyText, put, random, snapshot } from '../keyspace-helpers.js';
 
 const FAR = 10 ** 9;
@@ -177,28 +176,29 @@ describe('TLRU', () => {
     expect(present(keyspace, keys).length).toBe(39);
   });
 
-  itLong(
-    'rule 6: a loop larger than the cache is detected, and part of it stays in the cache',
-    () => {
-      const keyspace = limited(1000);
-      const next = random(4);
-      let hits = 0;
-      const rounds = 120;
-      for (let at = 0; at < rounds * 1500; at++) {
-        const slot = find(keyspace, `loop${at % 1500}`);
-        if (slot === ABSENT) put(keyspace, `loop${at % 1500}`);
-        else {
-          keyspace.touch(slot);
-          if (at > (rounds / 2) * 1500) hits++;
-        }
-        if (next(1000) === 0) keyspace.advance(keyspace.nowMs + 1);
+  it('rule 6: a loop larger than the cache is detected, and part of it stays in the cache', {
+    tags: 'release',
+  }, () => {
+    const keyspace = limited(1000);
+    const next = random(4);
+    let hits = 0;
+    const rounds = 120;
+    for (let at = 0; at < rounds * 1500; at++) {
+      const slot = find(keyspace, `loop${at % 1500}`);
+      if (slot === ABSENT) put(keyspace, `loop${at % 1500}`);
+      else {
+        keyspace.touch(slot);
+        if (at > (rounds / 2) * 1500) hits++;
       }
-      // With LRU there would be no hits at all.
-      expect(hits / ((rounds / 2) * 1500)).toBeGreaterThan(0.25);
-    },
-  );
+      if (next(1000) === 0) keyspace.advance(keyspace.nowMs + 1);
+    }
+    // With LRU there would be no hits at all.
+    expect(hits / ((rounds / 2) * 1500)).toBeGreaterThan(0.25);
+  });
 
-  itLong('stays within maxmemory, counted by charge, and never evicts the key written', () => {
+  it('stays within maxmemory, counted by charge, and never evicts the key written', {
+    tags: 'release',
+  }, () => {
     const keyspace = new Keyspace();
     keyspace.configure({ maxmemory: 200_000, maxkeys: 0, policy: 'allkeys-tlru' });
     const next = random(6);
@@ -314,7 +314,9 @@ describe('other policies', () => {
     expect(keyspace.canMakeRoom()).toBe(true);
   });
 
-  itLong('any policy can replace any other, with a limited number of keys per entry', () => {
+  it('any policy can replace any other, with a limited number of keys per entry', {
+    tags: 'release',
+  }, () => {
     const keyspace = new Keyspace();
     const policies: PolicyName[] = ['allkeys-tlru', 'tlru-due', 'volatile-tlru', 'noeviction'];
     const next = random(12);

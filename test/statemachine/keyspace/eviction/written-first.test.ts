@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Eviction keeps data that is written first and never loaded again, such as sessions. */
 import { describe, expect, it } from 'vitest';
 import { OwnReplay } from '../../../../bench/hits/own-replay.js';

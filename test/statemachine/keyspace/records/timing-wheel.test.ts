@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
-import { itLong } from '../../../harness/quick.js';
 import { has, put, random } from '../keyspace-helpers.js';
 
 const SECOND = 1000;
@@ -55,7 +54,9 @@ describe('timing wheel', () => {
     expect(keyspace.size).toBe(0);
   });
 
-  itLong('predicts the next deadline never too late, and reaches it in a few pulses', () => {
+  it('predicts the next deadline never too late, and reaches it in a few pulses', {
+    tags: 'release',
+  }, () => {
     const next = random(5);
     for (let round = 0; round < 200; round++) {
       const keyspace = new Keyspace();
@@ -76,7 +77,7 @@ describe('timing wheel', () => {
     }
   });
 
-  itLong('moves a key when its deadline changes', () => {
+  it('moves a key when its deadline changes', { tags: 'release' }, () => {
     const next = random(17);
     const keyspace = new Keyspace();
     const due = new Map<string, number>();

@@ -5,7 +5,7 @@ import { KeyspaceRestorer } from '../../../../src/statemachine/keyspace/keyspace
 import type { PolicyName } from '../../../../src/statemachine/keyspace/state/policy-numbers.js';
 import { machineLimits } from '../../../../src/statemachine/limits.js';
 import { howMany } from '../../../harness/full.js';
-import { firstInQuick, itLong, quickOr } from '../../../harness/quick.js';
+import { firstInQuick, quickOr } from '../../../harness/quick.js';
 import {
   contents,
   find,
@@ -99,7 +99,9 @@ describe('snapshot view', () => {
     expect(sameBytes(readAll(view), expected)).toBe(true);
   });
 
-  itLong('keeps pages complete that are released and reused for other sizes', () => {
+  it('keeps pages complete that are released and reused for other sizes', {
+    tags: 'release',
+  }, () => {
     const keyspace = new Keyspace();
     for (let at = 0; at < 30_000; at++) put(keyspace, `k${at}`, new Uint8Array(200).fill(at));
     const expected = snapshot(keyspace);
@@ -162,31 +164,30 @@ describe('restore', () => {
     },
   );
 
-  itLong(
-    'returns the same bytes on replicas that read, or were restored, at different times',
-    () => {
-      const [left, right] = [random(5), random(5)];
-      const first = new Keyspace();
-      let second = new Keyspace();
-      for (const keyspace of [first, second]) {
-        keyspace.configure({ maxmemory: 0, maxkeys: 900, policy: 'allkeys-tlru' });
+  it('returns the same bytes on replicas that read, or were restored, at different times', {
+    tags: 'release',
+  }, () => {
+    const [left, right] = [random(5), random(5)];
+    const first = new Keyspace();
+    let second = new Keyspace();
+    for (const keyspace of [first, second]) {
+      keyspace.configure({ maxmemory: 0, maxkeys: 900, policy: 'allkeys-tlru' });
+    }
+    for (let at = 0; at < 6000; at++) {
+      randomStep(first, left, 4000);
+      find(first, `key:${at % 4000}`);
+      randomStep(second, right, 4000);
+      if (at % 1000 === 500) second = restore(snapshot(second));
+      if (at % 1500 === 0) second.openView().close();
+      if (at === 3000) {
+        first.flush();
+        second.flush();
       }
-      for (let at = 0; at < 6000; at++) {
-        randomStep(first, left, 4000);
-        find(first, `key:${at % 4000}`);
-        randomStep(second, right, 4000);
-        if (at % 1000 === 500) second = restore(snapshot(second));
-        if (at % 1500 === 0) second.openView().close();
-        if (at === 3000) {
-          first.flush();
-          second.flush();
-        }
-      }
-      expect(sameBytes(snapshot(first), snapshot(second))).toBe(true);
-    },
-  );
+    }
+    expect(sameBytes(snapshot(first), snapshot(second))).toBe(true);
+  });
 
-  itLong('continues a change of policy that is in progress', () => {
+  it('continues a change of policy that is in progress', { tags: 'release' }, () => {
     const original = lived(41, 6000);
     for (let at = 0; at < 5000; at++) put(original, `more:${at}`, 'v', at % 2 === 0 ? 0 : 10 ** 9);
     original.configure({ maxmemory: 2_000_000, maxkeys: 0, policy: 'tlru-due' });
@@ -210,35 +211,34 @@ describe('restore', () => {
     expect(keyspace.size).toBe(1);
   });
 
-  itLong(
-    'requirements 5, 43: refuses flipped bytes, missing, added, swapped and cut chunks',
-    () => {
-      const chunks = snapshot(lived(51, 1500));
-      const next = random(13);
-      const refused = (damaged: readonly Uint8Array[]): void => {
-        let code = '';
-        try {
-          restore(damaged);
-        } catch (error) {
-          code = error instanceof TgError ? error.code : String(error);
-        }
-        expect(['CORRUPT', 'UNKNOWN_FORMAT']).toContain(code);
-      };
-      for (let round = 0; round < howMany(20, 200); round++) {
-        const at = next(chunks.length);
-        const bytes = chunks[at]!.slice();
-        const place = next(3) === 0 ? next(32) : next(bytes.length);
-        bytes[place] = bytes[place]! ^ (1 << next(8));
-        refused(chunks.map((chunk, index) => (index === at ? bytes : chunk)));
+  it('requirements 5, 43: refuses flipped bytes, missing, added, swapped and cut chunks', {
+    tags: 'release',
+  }, () => {
+    const chunks = snapshot(lived(51, 1500));
+    const next = random(13);
+    const refused = (damaged: readonly Uint8Array[]): void => {
+      let code = '';
+      try {
+        restore(damaged);
+      } catch (error) {
+        code = error instanceof TgError ? error.code : String(error);
       }
-      refused([]);
-      refused(chunks.slice(1));
-      refused(chunks.slice(0, -1));
-      refused([...chunks, chunks[0]!]);
-      refused([chunks[0]!, chunks[2]!, chunks[1]!, ...chunks.slice(3)]);
-      refused(chunks.map((chunk) => chunk.subarray(0, chunk.length - 4)));
-      refused([new Uint8Array(3)]);
-      expect(() => new KeyspaceRestorer().finish()).toThrow(TgError);
-    },
-  );
+      expect(['CORRUPT', 'UNKNOWN_FORMAT']).toContain(code);
+    };
+    for (let round = 0; round < howMany(20, 200); round++) {
+      const at = next(chunks.length);
+      const bytes = chunks[at]!.slice();
+      const place = next(3) === 0 ? next(32) : next(bytes.length);
+      bytes[place] = bytes[place]! ^ (1 << next(8));
+      refused(chunks.map((chunk, index) => (index === at ? bytes : chunk)));
+    }
+    refused([]);
+    refused(chunks.slice(1));
+    refused(chunks.slice(0, -1));
+    refused([...chunks, chunks[0]!]);
+    refused([chunks[0]!, chunks[2]!, chunks[1]!, ...chunks.slice(3)]);
+    refused(chunks.map((chunk) => chunk.subarray(0, chunk.length - 4)));
+    refused([new Uint8Array(3)]);
+    expect(() => new KeyspaceRestorer().finish()).toThrow(TgError);
+  });
 });

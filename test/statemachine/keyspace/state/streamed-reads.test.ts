@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
@@ -8,6 +10,7 @@ import type {
 } from '../../../../src/statemachine/keyspace/state/streamed-reads.js';
 import { howMany } from '../../../harness/full.js';
 import { firstInQuick } from '../../../harness/quick.js';
+import { hasStreamedReads } from '../../../harness/streamed-reads.js';
 import { CommandMachine } from '../../command-machine.js';
 
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
@@ -124,7 +127,7 @@ describe.each([
       for (const each of walks) endWalk(each);
       for (const each of values) endValue(each);
       expect(compared).toBeGreaterThan(400);
-      expect(keyspace.isReadLater).toBe(false);
+      expect(hasStreamedReads(keyspace)).toBe(false);
     },
   );
 });
@@ -147,5 +150,5 @@ it('a value that is being read keeps no other memory of a flushed keyspace', asy
   const values = held.map((each) => text(each.view(0, each.length)));
   expect(values).toEqual(['long'.repeat(100_000), 'short'.repeat(10)]);
   for (const each of held) each.release();
-  expect(keyspace.isReadLater).toBe(false);
+  expect(hasStreamedReads(keyspace)).toBe(false);
 });

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, it, test } from 'vitest';
 import { ByteRange } from '../../../../src/statemachine/bytes/byte-ranges.js';
 import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { KeyspaceRestorer } from '../../../../src/statemachine/keyspace/keyspace-restorer.js';
@@ -12,7 +12,7 @@ import { MemberItems } from '../../../../src/statemachine/keyspace/trees/member-
 import { Nodes } from '../../../../src/statemachine/keyspace/trees/nodes.js';
 import { SortedSetItems } from '../../../../src/statemachine/keyspace/trees/sorted-set-items.js';
 import { howMany } from '../../../harness/full.js';
-import { itLong, quickOr } from '../../../harness/quick.js';
+import { quickOr } from '../../../harness/quick.js';
 
 const bytesOf = (text: string) => Buffer.from(text, 'latin1');
 
@@ -230,7 +230,9 @@ test('a sorted set sorts by score, then member', () => {
   );
 });
 
-itLong('many members: trees of several levels, and a copy that stays as it was', () => {
+it('many members: trees of several levels, and a copy that stays as it was', {
+  tags: 'release',
+}, () => {
   const nodes = newNodes(2048);
   const set = new SortedSetItems(nodes);
   set.create();
@@ -341,7 +343,7 @@ test('a held tree is read as it was, whatever changes meanwhile, also through co
   );
 });
 
-itLong('a snapshot holds trees, byte for byte', () => {
+it('a snapshot holds trees, byte for byte', { tags: 'release' }, () => {
   const state = newKeyspaceState(new OpenViews());
   const keyspace = new Keyspace(state);
   const nodes = new Nodes(state.blocks);

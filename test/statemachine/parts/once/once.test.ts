@@ -11,7 +11,7 @@ import { machineLimits } from '../../../../src/statemachine/limits.js';
 import { execSpec } from '../../../../src/statemachine/machine/logged-commands.js';
 import { Sessions } from '../../../../src/statemachine/parts/once/sessions.js';
 import { StateMachine, StateMachineRestorer } from '../../../../src/statemachine/state-machine.js';
-import { describeLong, itLong, quickOr } from '../../../harness/quick.js';
+import { quickOr } from '../../../harness/quick.js';
 import { CommandMachine } from '../../command-machine.js';
 import { argsOf, specOf } from '../../words.js';
 import { Draw, sampleLibrary, writeSamples } from '../../write-samples.js';
@@ -192,8 +192,8 @@ describe('an answer', () => {
   });
 });
 
-describeLong('each write', () => {
-  itLong('has no effect when it is repeated, and returns the same answer', () => {
+describe('each write', { tags: 'release' }, () => {
+  it('has no effect when it is repeated, and returns the same answer', { tags: 'release' }, () => {
     const machine = new CommandMachine();
     const session = machine.openSession();
     const draw = new Draw(7);

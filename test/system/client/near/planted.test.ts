@@ -1,6 +1,6 @@
+// @module-tag system
 /** The seeded check of caching finds bugs against each of its rules. */
 
-import { expect, it, onTestFinished } from 'vitest';
 import { EvictionShield } from '../../../../src/client/near/fills/eviction-shield.js';
 import { FillQueue } from '../../../../src/client/near/fills/fill-queue.js';
 import { GuardedFill } from '../../../../src/client/near/fills/guarded-fill.js';
@@ -16,7 +16,8 @@ import { FeedRead } from '../../../../src/features/changes/feed-read.js';
 import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { RemovalHistory } from '../../../../src/statemachine/keyspace/state/removal-history.js';
 import { checkCaching } from '../../../harness/caching/check.js';
-import { type Inside, type Plant, replace } from '../../../harness/sim/planted/plant.js';
+import { type Bug, findsEach } from '../../../harness/caching/planted.js';
+import { type Inside, replace } from '../../../harness/sim/planted/plant.js';
 
 const doNothing = () => async () => {};
 
@@ -29,58 +30,68 @@ const withArgument = (at: number, change: (given: Inside) => unknown) => (origin
     );
   };
 
-const bugs: readonly (readonly [rule: number, name: string, Plant])[] = [
-  [1, 'the deletion of an absent key does not count', replace(Keyspace, 'invalidate', doNothing)],
+const bugs: readonly Bug[] = [
+  [
+    1,
+    'the deletion of an absent key does not count',
+    1,
+    replace(Keyspace, 'invalidate', doNothing),
+  ],
   [
     1,
     'values outlive a rebuilt cluster',
+    1,
     replace(
       NearStore,
       'restart',
       withArgument(1, () => false),
     ),
   ],
-  [1, 'a fence does nothing', replace(RemovalHistory, 'fence', doNothing)],
-  [1, 'each load is confirmed', replace(GuardedFill, 'confirm', () => async () => true)],
+  [1, 'a fence does nothing', 18, replace(RemovalHistory, 'fence', doNothing)],
+  [1, 'each load is confirmed', 1, replace(GuardedFill, 'confirm', () => async () => true)],
   [
     2,
     'signals are ignored',
+    1,
     replace(
       Loads,
       'get',
       withArgument(2, (plan) => ({ ...plan, signal: null })),
     ),
   ],
-  [2, 'writes do not wait for their turn', replace(WriteOrder, 'waitFor', doNothing)],
+  [2, 'writes do not wait for their turn', 1, replace(WriteOrder, 'waitFor', doNothing)],
   [
     3,
     'a new TTL invalidates a tag',
+    2,
     replace(
       NearStore,
       'takeLibraryChange',
       withArgument(1, () => 'del'),
     ),
   ],
-  [1, 'packed changes are left out', replace(FeedRead, 'pack', () => () => 1)],
-  [3, 'a batch does not wait for its keys', replace(BatchSource, 'preparing', doNothing)],
-  [3, 'queued fills are dropped', replace(FillQueue, 'add', doNothing)],
-  [1, 'caughtUp does not wait', replace(NearStore, 'caughtUp', doNothing)],
-  [1, 'failed invalidations are forgotten', replace(PendingInvalidations, 'add', doNothing)],
-  [2, 'batches wait for each other', replace(LoaderNode, 'canWaitFor', () => () => true)],
+  [1, 'packed changes are left out', 24, replace(FeedRead, 'pack', () => () => 1)],
+  [3, 'a batch does not wait for its keys', 4, replace(BatchSource, 'preparing', doNothing)],
+  [3, 'queued fills are dropped', 1, replace(FillQueue, 'add', doNothing)],
+  [1, 'caughtUp does not wait', 5, replace(NearStore, 'caughtUp', doNothing)],
+  [1, 'failed invalidations are forgotten', 7, replace(PendingInvalidations, 'add', doNothing)],
+  [2, 'batches wait for each other', 8, replace(LoaderNode, 'canWaitFor', () => () => true)],
   [
     2,
     'tagged writes take a round trip each',
+    8,
     replace(
       WriteOrder,
       'run',
       withArgument(0, (write) => ({ ...write, overwrites: false })),
     ),
   ],
-  [3, 'tags and leases are evicted first', replace(EvictionShield, 'evicted', doNothing)],
-  [4, 'leases are not released', replace(Lease, 'release', doNothing)],
+  [3, 'tags and leases are evicted first', 1, replace(EvictionShield, 'evicted', doNothing)],
+  [4, 'leases are not released', 1, replace(Lease, 'release', doNothing)],
   [
     4,
     'tags never expire',
+    1,
     replace(
       TagVersions,
       'extend',
@@ -89,11 +100,4 @@ const bugs: readonly (readonly [rule: number, name: string, Plant])[] = [
   ],
 ];
 
-it.each(bugs)('rule %i: %s', async (rule, _, plant) => {
-  onTestFinished(plant());
-  let isFound = false;
-  for (let seed = 1; seed <= 200 && !isFound; seed++) {
-    isFound = (await checkCaching(seed)).some((each) => each.rule === rule);
-  }
-  expect(isFound).toBe(true);
-});
+findsEach(bugs, checkCaching);

@@ -1,3 +1,4 @@
+// @module-tag system
 /** Near caches on real nodes follow a real PostgreSQL. */
 import { expect, it, onTestFinished } from 'vitest';
 import { startBouncer } from '../../../../bench/peers/postgres.js';

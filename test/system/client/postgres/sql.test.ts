@@ -1,3 +1,4 @@
+// @module-tag system
 /** The outbox and the triggers in a real PostgreSQL, without a cluster. */
 import fc from 'fast-check';
 import pg from 'pg';

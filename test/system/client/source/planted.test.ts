@@ -1,12 +1,13 @@
+// @module-tag system
 /** The seeded check of caches with a source finds bugs in the relay and in the proof. */
-import { expect, it, onTestFinished } from 'vitest';
 import { elapsedMs } from '../../../../src/client/clock.js';
 import { Agreement } from '../../../../src/client/source/agreement.js';
 import { Proofs } from '../../../../src/client/source/proofs.js';
 import { ProvenReads } from '../../../../src/client/source/proven-reads.js';
 import { Relay } from '../../../../src/client/source/relay.js';
+import { type Bug, findsEach } from '../../../harness/caching/planted.js';
 import { checkSource } from '../../../harness/caching/source-check.js';
-import { type Inside, type Plant, replace } from '../../../harness/sim/planted/plant.js';
+import { type Inside, replace } from '../../../harness/sim/planted/plant.js';
 
 const returning = (value: unknown) => () => () => value;
 
@@ -29,22 +30,15 @@ const unchecked = () =>
     return this.reads.read(keys);
   };
 
-const bugs: readonly (readonly [rule: number, name: string, Plant])[] = [
-  [1, 'the relay skips tags', replace(Relay, 'apply', without('tag'))],
-  [1, 'the relay never clears the prefix', replace(Relay, 'apply', without('clear'))],
-  [1, 'receipts are not compared', replace(Relay, 'continuesFrom', returning(true))],
-  [1, 'a proof is dated by its end', replace(Proofs, 'takeProof', datedByItsEnd)],
-  [1, 'a proof never lapses', replace(Agreement, 'provenUntilMs', returning(Number.MAX_VALUE))],
-  [1, 'reads of the cluster need no proof', replace(ProvenReads, 'read', unchecked)],
-  [1, 'caughtUp does not wait for a pass', replace(Agreement, 'caughtUp', returning(undefined))],
-  [3, 'each pass clears the prefix', replace(Relay, 'continuesFrom', returning(false))],
+const bugs: readonly Bug[] = [
+  [1, 'the relay skips tags', 4, replace(Relay, 'apply', without('tag'))],
+  [1, 'the relay never clears the prefix', 2, replace(Relay, 'apply', without('clear'))],
+  [1, 'receipts are not compared', 4, replace(Relay, 'continuesFrom', returning(true))],
+  [1, 'a proof is dated by its end', 18, replace(Proofs, 'takeProof', datedByItsEnd)],
+  [1, 'a proof never lapses', 3, replace(Agreement, 'provenUntilMs', returning(Number.MAX_VALUE))],
+  [1, 'reads of the cluster need no proof', 1, replace(ProvenReads, 'read', unchecked)],
+  [1, 'caughtUp does not wait for a pass', 1, replace(Agreement, 'caughtUp', returning(undefined))],
+  [3, 'each pass clears the prefix', 4, replace(Relay, 'continuesFrom', returning(false))],
 ];
 
-it.each(bugs)('rule %i: %s', async (rule, _, plant) => {
-  onTestFinished(plant());
-  let isFound = false;
-  for (let seed = 1; seed <= 200 && !isFound; seed++) {
-    isFound = (await checkSource(seed)).some((each) => each.rule === rule);
-  }
-  expect(isFound).toBe(true);
-});
+findsEach(bugs, checkSource);

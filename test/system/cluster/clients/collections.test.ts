@@ -1,3 +1,4 @@
+// @module-tag system
 /**
  * Packages as people install them that need hashes, sets, sorted sets or lists, while the leader of
  * the cluster is killed and changed: no limit lets more pass, and no acknowledged write is lost.

@@ -1,3 +1,4 @@
+// @module-tag system
 /**
  * Stock clients with TLS and client certificates, while the leader is killed and changed, and while
  * all certificates are renewed.

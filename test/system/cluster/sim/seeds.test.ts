@@ -1,3 +1,4 @@
+// @module-tag system
 /** Runs enough seeds to meet every kind of fault and every workload. */
 import { expect, it } from 'vitest';
 import { howMany } from '../../../harness/full.js';

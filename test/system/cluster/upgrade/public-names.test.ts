@@ -1,3 +1,4 @@
+// @module-tag system
 /**
  * What others rely on keeps its name. released-names.json holds the names of the newest release;
  * a run of this file with `REWRITE=1` writes it again for the next one.

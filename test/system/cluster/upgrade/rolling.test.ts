@@ -1,3 +1,5 @@
+// @module-tag system
+
 import { afterEach, describe, expect, it } from 'vitest';
 import { oldestPeer } from '../../../../src/levels.js';
 import { type TestCluster, waitFor } from '../../../harness/processes/clusters.js';

@@ -1,3 +1,4 @@
+// @module-tag system
 /**
  * The digest of a node is a hash of its memory. While a member runs an older release, each entry
  * must put every byte where that release puts it.
