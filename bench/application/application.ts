@@ -16,7 +16,7 @@ import {
 } from './results.js';
 import type { Servers } from './servers.js';
 import { generateTrace, readTrace } from './trace.js';
-import { ways } from './ways.js';
+import { type Way, ways } from './ways.js';
 
 export interface ApplicationOptions {
   readonly ways: readonly WayName[];
@@ -36,7 +36,9 @@ export const applicationDefaults: ApplicationOptions = {
 };
 
 const calibrationMs = 250;
-const warmUpOf = (keys: readonly string[]) => Math.floor(keys.length / 5);
+const minuteSeconds = 60;
+/** Returns how many requests of a round only fill the caches. */
+const fillingOf = (keys: readonly string[]) => Math.floor(keys.length / 5);
 const sum = (values: readonly number[]) => values.reduce((a, b) => a + b, 0);
 
 export async function benchApplication(options: ApplicationOptions): Promise<void> {
@@ -47,32 +49,68 @@ export async function benchApplication(options: ApplicationOptions): Promise<voi
   const comparison: Comparison = {
     measuredOn: measuredOn(describeRun(needsRedis ? ['redis-server'] : [])),
     trace: name,
-    requests: keys.length - warmUpOf(keys),
+    requests: keys.length - fillingOf(keys),
     instances,
     rate,
     rounds,
-    results: await takeTurns([...new Set(options.ways)], rounds, async (way) => {
-      const round = await measureRound(way, keys, options);
-      console.log(roundLine(way, round));
-      return round;
-    }),
+    ...(await measureWays(keys, options)),
   };
   const parts = applicationParts(comparison);
   console.log(`\n${parts[benchmarksPage]!.application}\n\n${ratioTable(comparison)}`);
   if (options.write) writeParts(parts);
 }
 
-/** Each round has new servers and instances. Errors count during the warm-up too. */
+/**
+ * Each way has its first minute at new servers. One set of each kind of servers stays, warms up for
+ * a second minute with all its ways, and then serves their rounds.
+ */
+async function measureWays(
+  trace: readonly string[],
+  options: ApplicationOptions,
+): Promise<Pick<Comparison, 'firstMinutes' | 'results'>> {
+  const chosen = [...new Set(options.ways)];
+  const running = new Map<Way['start'], Servers>();
+  let runs = 0;
+  /** No run has the keys of another one, because a repeated trace would favour TLRU. */
+  const run = async (title: string, way: WayName, length: number, filling = 0) => {
+    runs++;
+    const keys = Array.from({ length }, (_, at) => `${runs}:${trace[at % trace.length]}`);
+    const round = await measureRound(way, running.get(ways[way].start)!, keys, filling, options);
+    console.log(`${title}, ${roundLine(way, round)}`);
+    return round;
+  };
+  const minute = minuteSeconds * options.rate;
+  const firstMinutes = new Map<WayName, Round>();
+  try {
+    for (const way of chosen) {
+      const { start } = ways[way];
+      await running.get(start)?.stop();
+      running.set(start, await start());
+      firstMinutes.set(way, await run('first minute', way, minute));
+    }
+    for (const way of chosen) {
+      const sharing = chosen.filter((other) => ways[other].start === ways[way].start);
+      await run('second minute', way, Math.ceil(minute / sharing.length));
+    }
+    const warm = (way: WayName) => run('warm', way, trace.length, fillingOf(trace));
+    return { firstMinutes, results: await takeTurns(chosen, options.rounds, warm) };
+  } finally {
+    for (const servers of running.values()) await servers.stop();
+  }
+}
+
+/** Each round has new instances. Of its first `filling` requests, only the errors count. */
 async function measureRound(
   way: WayName,
+  servers: Servers,
   keys: readonly string[],
+  filling: number,
   options: ApplicationOptions,
 ): Promise<Round> {
   let errors = 0;
   const onError = (error: unknown) => {
     if (errors++ === 0) console.error(`The first error of ${way}:`, error);
   };
-  const servers = await ways[way].start();
   const instances = await Promise.all(
     Array.from({ length: options.instances }, () => ways[way].open(servers, onError)),
   );
@@ -84,13 +122,12 @@ async function measureRound(
     const seconds = (performance.now() - startMs) / 1000;
     return { ...served, seconds, cpu: cpuUse(), rows: await endCalibration() };
   };
-  await serve(keys.slice(0, warmUpOf(keys)));
-  const measured = keys.slice(warmUpOf(keys));
+  await serve(keys.slice(0, filling));
+  const measured = keys.slice(filling);
   const before = await servers.counters();
   const { rows, loads, stale, waitsMs, seconds, cpu } = await serve(measured);
   const after = await servers.counters();
   await Promise.all(instances.map((instance) => instance.close()));
-  await servers.stop();
   if (waitsMs.length === 0) throw new Error(`${way} has answered no read`);
   return {
     rows,

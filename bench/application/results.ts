@@ -1,6 +1,7 @@
 /** What `npm run bench -- application` has measured, and its tables. */
 import { median } from '../load/load-result.js';
 import { benchmarksPage, digits, type Parts, table } from '../results/manual.js';
+import { pairedRatio } from '../results/ratio.js';
 import { database } from './replay.js';
 
 export const wayTitles = {
@@ -19,6 +20,7 @@ const heads = {
   stale: 'stale reads',
   errors: 'errors',
   meanMs: 'mean wait, ms',
+  firstMeanMs: 'the same in the first minute',
   medianMs: 'median wait, ms',
   rate: 'requests a second',
   serverCores: 'cores of the servers',
@@ -28,17 +30,19 @@ const heads = {
   wakeUps: 'feed wake-ups per request',
 } as const;
 type Figure = keyof typeof heads;
-export type Round = Readonly<Record<Figure, number>>;
+export type Round = Readonly<Record<Exclude<Figure, 'firstMeanMs'>, number>>;
 
 export interface Comparison {
   /** The sentence that names the day, the machine and the versions. */
   readonly measuredOn: string;
   readonly trace: string;
-  /** The number of requests after the warm-up. */
+  /** The number of requests that a round measures. */
   readonly requests: number;
   readonly instances: number;
   readonly rate: number;
   readonly rounds: number;
+  /** The first minute of new servers, with empty caches. */
+  readonly firstMinutes: ReadonlyMap<WayName, Round>;
   readonly results: ReadonlyMap<WayName, readonly Round[]>;
 }
 
@@ -52,21 +56,22 @@ export function roundLine(way: WayName, round: Round): string {
   return `${way}: ${figures.join('; ')}`;
 }
 
-function figureTable({ results }: Comparison, figures: readonly Figure[]): string {
-  const cell = (rounds: readonly Round[], figure: Figure) => {
-    const values = rounds.map((round) => round[figure]);
+function figureTable({ results, firstMinutes }: Comparison, figures: readonly Figure[]): string {
+  const cell = (way: WayName, figure: Figure) => {
+    if (figure === 'firstMeanMs') return format(firstMinutes.get(way)!.meanMs);
+    const values = results.get(way)!.map((round) => round[figure]);
     const [middle, most] = [median(values), Math.max(...values)];
     // A median of 0 must not hide a round with stale reads or errors.
     return middle === 0 && most > 0 ? `0 (up to ${format(most)})` : format(middle);
   };
-  const rows = [...results].map(([way, rounds]) => [
+  const rows = [...results.keys()].map((way) => [
     wayTitles[way],
-    ...figures.map((figure) => cell(rounds, figure)),
+    ...figures.map((figure) => cell(way, figure)),
   ]);
   return table(['', ...figures.map((figure) => heads[figure])], rows);
 }
 
-/** Divides the medians of each way by those of GET and SET. */
+/** Divides each round of a way by the same round of GET and SET, and gives the median. */
 export function ratioTable({ results }: Comparison): string {
   const measures = {
     'mean wait': (round: Round) => round.meanMs,
@@ -78,7 +83,7 @@ export function ratioTable({ results }: Comparison): string {
     Object.entries(measures).map(([name, measure]) => ({
       head: `${name} / ${base}`,
       ratioOf: (rounds: readonly Round[]) =>
-        median(rounds.map(measure)) / median(results.get(base)!.map(measure)),
+        pairedRatio(rounds.map(measure), results.get(base)!.map(measure)).value,
     })),
   );
   const rows = [...results].map(([way, rounds]) => [
@@ -96,7 +101,7 @@ function caption({ instances, requests, trace, rate, rounds, measuredOn }: Compa
     `The database is imitated: a load takes ${usualMs} ms, and one in ${1 / slowShare} takes ` +
       `${slowMs} ms.`,
     'A stale read returns a row that was invalidated more than a second before. ' +
-      (rounds === 1 ? 'One round.' : `Medians of ${rounds} rounds.`),
+      `${rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`} after two minutes of warm-up.`,
     measuredOn,
   ].join('\n');
 }
@@ -107,9 +112,9 @@ export function applicationParts(comparison: Comparison): Parts {
     return { application: [...texts, caption(comparison)].join('\n\n') };
   };
   return {
-    'README.md': part(['loads', 'stale', 'meanMs', 'serverCores']),
+    'README.md': part(['loads', 'stale', 'meanMs', 'firstMeanMs', 'serverCores']),
     [benchmarksPage]: part(
-      ['rows', 'loads', 'stale', 'errors', 'meanMs', 'medianMs', 'rate'],
+      ['rows', 'loads', 'stale', 'errors', 'meanMs', 'firstMeanMs', 'medianMs', 'rate'],
       ['serverCores', 'applicationCores', 'commands', 'logEntries', 'wakeUps'],
     ),
   };

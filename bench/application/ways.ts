@@ -7,7 +7,7 @@ import type { Instance, Row } from './replay.js';
 import type { WayName } from './results.js';
 import { connectStock, type Servers, startRedisServers, startTgcacheServers } from './servers.js';
 
-interface Way {
+export interface Way {
   start(): Promise<Servers>;
   /** `onError` gets the errors that belong to no request, such as those of background stores. */
   open(servers: Servers, onError: (error: unknown) => void): Promise<Instance>;

@@ -9,11 +9,14 @@ import { preferRedis8 } from '../peers/redis.js';
 import { describeRun, root, writeParts } from '../results/manual.js';
 import { failoverChart } from './chart.js';
 import { measureFailovers } from './failovers.js';
-import { partsOfPages } from './pages.js';
+import { everydayParts, partsOfPages } from './pages.js';
 import { measureEveryday, measureRates } from './rates.js';
 import type { Headline } from './results.js';
 
+export const headlineParts = ['rates', 'everyday', 'application'] as const;
+
 export interface HeadlineOptions {
+  readonly only: readonly (typeof headlineParts)[number][];
   readonly rounds: number;
   readonly seconds: number;
   readonly failovers: number;
@@ -21,18 +24,31 @@ export interface HeadlineOptions {
 }
 
 export async function benchHeadline(options: HeadlineOptions): Promise<void> {
-  const { rounds, seconds, failovers, trace } = options;
+  const { only, rounds, seconds, trace } = options;
   preferRedis8();
+  // This comes first, so that a missing etcd is reported at once.
+  if (only.includes('rates')) await benchRatesAndFailovers(options);
+  if (only.includes('everyday')) {
+    const run = describeRun(['redis-server']);
+    writeParts(everydayParts(await measureEveryday(rounds, seconds), run));
+  }
+  if (only.includes('application'))
+    await benchApplication({ ...applicationDefaults, trace, write: true });
+}
+
+async function benchRatesAndFailovers({
+  rounds,
+  seconds,
+  failovers,
+}: HeadlineOptions): Promise<void> {
   const run = describeRun(['redis-server', 'etcd']);
   const load = Number(loadavg()[0]!.toFixed(1));
   console.log(`${run.machine}; ${run.versions}; load average ${load}`);
-  await benchApplication({ ...applicationDefaults, trace, write: true });
   const headline: Headline = {
     ...run,
     load,
     rounds,
     seconds,
-    everyday: await measureEveryday(rounds, seconds),
     rates: await measureRates(rounds, seconds),
     failovers: await measureFailovers(failovers),
   };

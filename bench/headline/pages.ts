@@ -1,9 +1,17 @@
 /** Puts the results into the README and docs/reference/benchmarks.md, between their markers. */
 
 import { coresOf, type LoadResult, median, medianResult } from '../load/load-result.js';
-import { benchmarksPage, digits, measuredOn, type Parts, table } from '../results/manual.js';
+import {
+  benchmarksPage,
+  digits,
+  measuredOn,
+  type Parts,
+  type Run,
+  table,
+} from '../results/manual.js';
 import { pairedRatio } from '../results/ratio.js';
 import {
+  type Everyday,
   type Failover,
   type Headline,
   lostIn,
@@ -55,7 +63,7 @@ function resultTable(
   return table(['', ...Object.values(serverNames)], rows);
 }
 
-const loadsInReadme = [
+const comparedLoads = [
   'GET, 50 clients',
   'GET with `lease-all`, 50 clients',
   'SET, 1 client',
@@ -65,7 +73,7 @@ const loadsInReadme = [
 function ratioTable(rates: readonly RateRow[]): string {
   const others = servers.slice(1);
   const rows = rates
-    .filter((row) => loadsInReadme.includes(loadName(row)))
+    .filter((row) => comparedLoads.includes(loadName(row)))
     .map((row) => [loadName(row), ...others.map((other) => shareOf(row, other))]);
   return table(['', ...others.map((server) => serverNames[server])], rows);
 }
@@ -74,13 +82,16 @@ function ratioTable(rates: readonly RateRow[]): string {
 const getsAndSets = (rounds: readonly LoadResult[]) =>
   [rounds, rounds.map(({ otherSets }) => otherSets!)].map(medianResult);
 
-function everydayTable({ everyday }: Headline): string {
+export function everydayParts(everyday: Everyday, run: Run): Parts {
   const rows = Object.entries(everyday).map(([name, rounds]) => [
     name,
     digits(median(rounds.map(coresOf)), 2),
     ...getsAndSets(rounds).map(({ p50Ms, p99Ms }) => `${digits(p50Ms, 2)}; ${digits(p99Ms, 2)}`),
   ]);
-  return table(['', 'cores of all three', 'GET, ms: median; p99', 'SET, ms: median; p99'], rows);
+  const heads = ['', 'cores of all three', 'GET, ms: median; p99', 'SET, ms: median; p99'];
+  const method = `Medians of ${Object.values(everyday)[0]!.length} alternating rounds.`;
+  const parts = { everyday: `${table(heads, rows)}\n\n${method}\n${measuredOn(run)}` };
+  return { 'README.md': parts, [benchmarksPage]: parts };
 }
 
 function failoverTable({ failovers }: Headline): string {
@@ -106,10 +117,9 @@ export function partsOfPages(headline: Headline): Parts {
   const run = measuredOn(headline);
   const turns = `Rounds for each rate: ${rounds}, of ${seconds} s each.`;
   return {
-    'README.md': { everyday: everydayTable(headline), ratios: `${ratioTable(rates)}\n\n${run}` },
     [benchmarksPage]: {
       run: `${run}\n${turns} Load average before: ${load}.`,
-      everyday: everydayTable(headline),
+      ratios: ratioTable(rates),
       rates: resultTable(rates, thousandsOf),
       latencies: resultTable(rates, (turns) => digits(median(turns.map(({ p99Ms }) => p99Ms)), 2)),
       failovers: failoverTable(headline),

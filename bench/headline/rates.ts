@@ -2,15 +2,12 @@
 import { deployments } from '../rates/deployments.js';
 import { measureRow, printRow } from '../rates/runner.js';
 import { everydayRow, headlineRows } from '../rates/table.js';
-import type { Headline, RateRow } from './results.js';
+import type { Everyday, RateRow } from './results.js';
 
 /** A moderate rate needs longer rounds for its percentiles. */
 const everydayFactor = 4;
 
-export async function measureEveryday(
-  rounds: number,
-  seconds: number,
-): Promise<Headline['everyday']> {
+export async function measureEveryday(rounds: number, seconds: number): Promise<Everyday> {
   const turns = await measureRow(everydayRow, { rounds, seconds: everydayFactor * seconds });
   printRow(everydayRow, turns);
   return Object.fromEntries([...turns].map(([{ name }, results]) => [name, results]));

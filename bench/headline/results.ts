@@ -36,8 +36,6 @@ export interface Headline extends Run {
   readonly rounds: number;
   readonly seconds: number;
   readonly rates: readonly RateRow[];
-  /** The rounds of GETs beside SETs at fixed rates, by the name of the server. tgcache is first. */
-  readonly everyday: Readonly<Record<string, readonly LoadResult[]>>;
   /** The same number of runs for each system that was measured with a fault. */
   readonly failovers: Record<Fault, Partial<Record<System, readonly Failover[]>>>;
 }
@@ -51,3 +49,6 @@ export const systemNames: Readonly<Record<System, string>> = {
 export function lostIn({ writes }: Failover): number {
   return writes.filter(({ isLost }) => isLost).length;
 }
+
+/** The rounds of GETs beside SETs at fixed rates, by the name of the server. tgcache is first. */
+export type Everyday = Readonly<Record<string, readonly LoadResult[]>>;

@@ -8,7 +8,6 @@ import { Application, type Instance } from '../../bench/application/replay.js';
 import { applicationParts, type Comparison, ratioTable } from '../../bench/application/results.js';
 import { generateTrace, readTrace } from '../../bench/application/trace.js';
 import { withParts } from '../../bench/results/manual.js';
-import { itLong } from '../harness/quick.js';
 
 const round = (meanMs: number, stale = 0, rate = 1500) => ({
   rows: 3000,
@@ -31,6 +30,10 @@ const comparison: Comparison = {
   instances: 4,
   rate: 1500,
   rounds: 3,
+  firstMinutes: new Map([
+    ['redis', round(8)],
+    ['library', round(9)],
+  ]),
   results: new Map([
     ['redis', [round(4, 10), round(9, 30), round(3, 20)]],
     ['library', [round(5, 0, 750), round(6, 2, 750), round(7)]],
@@ -39,7 +42,7 @@ const comparison: Comparison = {
 
 it('writes medians into both pages, hides no stale read, and keeps their other figures', () => {
   const parts = applicationParts(comparison);
-  expect(parts['README.md']!.application).toContain('SET | 23,456 | 20 | 4 | 0.5 |');
+  expect(parts['README.md']!.application).toContain('SET | 23,456 | 20 | 4 | 8 | 0.5 |');
   for (const [name, own] of Object.entries(parts)) {
     const page = readFileSync(new URL(`../../${name}`, import.meta.url), 'utf8');
     const text = withParts(page, own);
@@ -50,7 +53,7 @@ it('writes medians into both pages, hides no stale read, and keeps their other f
 });
 
 it('compares the CPU time for each request', () => {
-  expect(ratioTable(comparison)).toContain('| library | 1.5 | 2 |');
+  expect(ratioTable(comparison)).toContain('| library | 1.25 | 2 |');
 });
 
 it('generates the same trace each time', () => {
@@ -73,7 +76,9 @@ it('reads both formats of traces, and refuses one that is cut off anywhere', () 
   }
 });
 
-itLong('counts stale reads only for a cache that ignores invalidations', async () => {
+it('counts stale reads only for a cache that ignores invalidations', {
+  tags: 'release',
+}, async () => {
   const staleWith = async (get: Instance['get']) => {
     const done = () => Promise.resolve();
     const instance = { get, invalidate: done, close: done };

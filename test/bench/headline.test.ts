@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { failoverChart } from '../../bench/headline/chart.js';
-import { partsOfPages } from '../../bench/headline/pages.js';
+import { everydayParts, partsOfPages } from '../../bench/headline/pages.js';
 import type { Failover, Headline } from '../../bench/headline/results.js';
 import { withParts } from '../../bench/results/manual.js';
 
@@ -38,16 +38,17 @@ const headline: Headline = {
   rounds: 5,
   seconds: 1,
   rates: [{ command: 'SET', connections: 50, pipeline: 1, results }],
-  everyday: { tgcache: [{ ...round(5000), otherSets: { ...round(500), p50Ms: 1.75 } }] },
   failovers: {
     kill: { tgcache: kept, sentinel: kept, etcd: kept },
     cut: { tgcache: kept, sentinel: [run(2000, 20), run(1000, 3), run(1500, 7)] },
   },
 };
 
+const everyday = { tgcache: [{ ...round(5000), otherSets: { ...round(500), p50Ms: 1.75 } }] };
+
 function written(name: string): string {
   const page = readFileSync(new URL(`../../${name}`, import.meta.url), 'utf8');
-  const parts = partsOfPages(headline)[name]!;
+  const parts = { ...partsOfPages(headline)[name], ...everydayParts(everyday, headline)[name] };
   const text = withParts(page, parts);
   expect(withParts(text, parts)).toBe(text);
   expect(text.match(/^#.*/gm)).toEqual(page.match(/^#.*/gm));
@@ -55,9 +56,9 @@ function written(name: string): string {
 }
 
 it('replaces the figures of both pages', () => {
-  expect(written('README.md')).toContain('| SET, 50 clients | 0.5 | 0.1 | 12 |');
   expect(written('README.md')).toContain('| tgcache | 0.025 | 1; 2.3 | 1.8; 2.3 |');
   const page = written('docs/reference/benchmarks.md');
+  expect(page).toContain('| SET, 50 clients | 0.5 | 0.1 | 12 |');
   expect(page).toContain('| tgcache | 0.025 | 1; 2.3 | 1.8; 2.3 |');
   expect(page).toContain(
     '| SET, 50 clients | 12 (9.9–15) | 25 (25–25) | 120 (120–120) | 1 (1–1) |',
