@@ -14,7 +14,7 @@ import {
   type WayName,
   wayTitles,
 } from './results.js';
-import type { Servers } from './servers.js';
+import { deleteKeys, type Servers } from './servers.js';
 import { generateTrace, readTrace } from './trace.js';
 import { type Way, ways } from './ways.js';
 
@@ -128,6 +128,7 @@ async function measureRound(
   const { rows, loads, stale, waitsMs, seconds, cpu } = await serve(measured);
   const after = await servers.counters();
   await Promise.all(instances.map((instance) => instance.close()));
+  await deleteKeys(servers);
   if (waitsMs.length === 0) throw new Error(`${way} has answered no read`);
   return {
     rows,

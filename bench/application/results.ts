@@ -20,7 +20,7 @@ const heads = {
   stale: 'stale reads',
   errors: 'errors',
   meanMs: 'mean wait, ms',
-  firstMeanMs: 'the same in the first minute',
+  firstMeanMs: 'the same in the first minute of new servers',
   medianMs: 'median wait, ms',
   rate: 'requests a second',
   serverCores: 'cores of the servers',

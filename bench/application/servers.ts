@@ -30,6 +30,14 @@ export function connectStock(url: string): Promise<RedisClientType> {
     .connect();
 }
 
+/** Deletes the keys by name, because a flush would make tgcache keep a copy of them on its disk. */
+export async function deleteKeys({ urls }: Servers): Promise<void> {
+  const client = await connectStock(urls[0]!);
+  const keys = await client.keys('*');
+  if (keys.length > 0) await client.del(keys);
+  await client.close();
+}
+
 const urlOf = (port: number) => `redis://127.0.0.1:${port}`;
 
 /** Adds the numbers that follow this text at the start of a line of INFO. */

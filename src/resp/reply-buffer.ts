@@ -95,8 +95,11 @@ export class ReplyBuffer implements ReplySink {
   }
 
   get isFull(): boolean {
-    const mayStream = this.takesLate && this.streamedCount < streamedWhenFullMax;
-    return mayStream && this.byteLength > this.allowedBytes();
+    return this.streamableCount > 0 && this.byteLength > this.allowedBytes();
+  }
+
+  get streamableCount(): number {
+    return this.takesLate ? streamedWhenFullMax - this.streamedCount : 0;
   }
 
   defers(bytes: number): boolean {

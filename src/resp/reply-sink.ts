@@ -14,6 +14,8 @@ export interface ReplySink {
    * too. Only the output of a client has it, because it differs between nodes.
    */
   readonly isFull?: boolean;
+  /** For how many more values `isFull` can be true. Further ones are copied in any case. */
+  readonly streamableCount?: number;
   /** Returns how much this sink should hold at most now. See pieceBytesOf(). */
   allowedBytes?(): number;
   /** May be called only after defers() has returned true, or while `isFull`. */

@@ -75,7 +75,7 @@ describe('a transaction that is undone', () => {
 });
 
 describe('a large reply', () => {
-  it('of MGET is held back only if its values exceed the limit', async () => {
+  it('of MGET is not held back while its values fit the limit', async () => {
     const client = await (await startNode(small)).connect();
     const value = 'v'.repeat(1000);
     await client.call('SET', 'k', value);

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The seeded check of caching. */
 import { expect, it } from 'vitest';
 import { checkCaching } from '../../harness/caching/check.js';

@@ -70,6 +70,9 @@ export function replyStrings(
     const length = slot === ABSENT ? 0 : keyspace.valueLength(slot);
     bytes += Math.min(elementBytes + length, agreedLimits.streamedValueBytesMin);
   }
+  // The sink would copy further values even for a client that does not read, so they are held.
+  if (slots.length > (reply.streamableCount ?? 0))
+    bytes = args.count * agreedLimits.streamedValueBytesMin;
   replyLimited(keyspace, bytes, reply, (sink) => {
     begin(sink);
     for (let at = 0; at < slots.length; at++) replyString(keyspace, slots[at]!, sink);

@@ -9,6 +9,7 @@ import { execOpcode } from '../../../../src/statemachine/api/commands.js';
 import { boundedCommands } from '../../../../src/statemachine/commands/exec/bounded-tail.js';
 import { encodeSettings } from '../../../../src/statemachine/entries/batch-format.js';
 import { noHost } from '../../../../src/statemachine/scripts/host.js';
+import type { ReadSpec } from '../../../../src/statemachine/specs/command-spec.js';
 import { howMany } from '../../../harness/full.js';
 import { quickOr } from '../../../harness/quick.js';
 import { CommandMachine, restored } from '../../command-machine.js';
@@ -308,4 +309,19 @@ it('the examples of the manual fit a node of 512 MiB', { tags: 'release' }, () =
   const writes = times(100_000, (nth) => ['SET', `k${nth}`, '1']);
   const replies = node.exec(transactionOf([['EVAL', 'return 1', '0'], ...writes]));
   expect(replies.slice(0, 20)).toMatch(/^\*100001\r\n/);
+});
+
+it.each([
+  [1, 20_000],
+  [4, 5000],
+])('%i MGETs of %i keys copy few values for a client without memory', (commands, keys) => {
+  const node = limit(started(), limitsOf(0, 55 * 2 ** 20));
+  node.run('SET', 'k', 'v'.repeat(2700));
+  const output = new ReplyBuffer(undefined, true);
+  output.allowedBytes = () => 100_000;
+  const args = commandOfAll(['MGET', ...times(keys, () => 'k')]);
+  const context = node.machine.readContext(node.nowMs, () => 0, true, 0);
+  times(commands, () => (specOf('mget') as ReadSpec).read(context, args, output));
+  expect(output.heldBytes).toBeLessThan(600 * commands * keys);
+  expect(drained(output).length).toBeGreaterThan(2700 * commands * keys);
 });
