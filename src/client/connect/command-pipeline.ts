@@ -441,6 +441,11 @@ export class CommandPipeline implements Traffic {
     return true;
   }
 
+  /** A new cluster does not know the session, so a write that is sent twice would be uncertain. */
+  replaced(): void {
+    if (typeof this.session === 'string') this.session = null;
+  }
+
   get mustStay(): boolean {
     return this.staysAtNode || this.isBlocked;
   }

@@ -39,6 +39,8 @@ export interface Traffic {
   readonly mustStay: boolean;
   /** Called when there is a connection. */
   flow(): void;
+  /** Called when the cluster, or one of its shards, has been replaced. */
+  replaced?(): void;
 }
 
 export interface RouteParts extends Access {
@@ -119,6 +121,7 @@ export class Route {
 
   /** Leaves a node whose cluster was replaced, although it still answers. */
   replaced(): void {
+    this.parts.traffic.replaced?.();
     const { connection } = this;
     if (connection === null || !this.parts.identity.isOutdated(connection.node)) return;
     this.abandon(connection, new Error('the cluster was replaced'));

@@ -23,7 +23,7 @@ function create({ server }: FeatureHost): Changes {
   return {
     feed,
     feedReaders,
-    subcommands: [getCommand({ group }), unchangedCommand({ group }), nearCommand({ feedReaders })],
+    subcommands: [getCommand(server), unchangedCommand(server), nearCommand({ feedReaders })],
     variants: [feedXread({ group, clock, table, acl, feed, feedReaders })],
     answers: { [holdChanges]: (details) => feed.holdForOthers(details) },
     checks: [() => feed.tick()],

@@ -4,8 +4,10 @@
  * include. TGCACHE UNCHANGED renews such a position for a guarded fill.
  */
 
-import type { Group, SessionReadSpec } from '../../group/group.js';
+import type { Group, SessionReadSpec, SharedSettings } from '../../group/group.js';
 import { Level } from '../../levels.js';
+import { policySetting } from '../../statemachine/api/admission.js';
+import { formedSetting } from '../../statemachine/api/entries.js';
 import {
   checkPosition,
   isUnchangedSince,
@@ -17,6 +19,7 @@ import { ShardLabel } from './shard-label.js';
 /** The parts of the server that these commands use. */
 export interface PositionParts {
   readonly group: Group;
+  readonly sharedSettings: Pick<SharedSettings, 'clusterSetting'>;
 }
 
 export function getCommand({ group }: PositionParts): SessionReadSpec {
@@ -48,7 +51,8 @@ export function getCommand({ group }: PositionParts): SessionReadSpec {
   };
 }
 
-export function unchangedCommand({ group }: PositionParts): SessionReadSpec {
+export function unchangedCommand(parts: PositionParts): SessionReadSpec {
+  const { group } = parts;
   const label = new ShardLabel(group);
   return {
     kind: 'session-read',
@@ -66,7 +70,8 @@ export function unchangedCommand({ group }: PositionParts): SessionReadSpec {
     complexity: 'O(N) with N keys removed since the position.',
     syntax: 'key position',
     run(_origin, context, args, reply) {
-      const error = context.level < Level.guardedFills ? lowLevel : checkPosition(args, 3);
+      const error =
+        context.level < Level.guardedFills ? lowLevelError(parts) : checkPosition(args, 3);
       if (error !== null) return reply.error(error);
       if (!isUnchangedSince(context, args, 2, 3)) return reply.nil();
       reply.text(group.appliedIndex + label.suffixFor(args, 2));
@@ -74,6 +79,18 @@ export function unchangedCommand({ group }: PositionParts): SessionReadSpec {
   };
 }
 
-const lowLevel =
-  `ERR guarded fills need level ${Level.guardedFills}: ` +
-  'upgrade all nodes, and send TGCACHE RAISE-LEVEL';
+/**
+ * Clients take ERR for an older cluster, and stop guarding their fills. But a new cluster also
+ * answers reads for a moment before it has logged its level.
+ */
+function lowLevelError({ group, sharedSettings }: PositionParts): string {
+  const needed = Level.guardedFills;
+  const isAboutToRise =
+    Number(sharedSettings.clusterSetting(formedSetting)) >= needed &&
+    group
+      .nodes()
+      .every(({ self, connected, level }) => self || (connected && (level ?? 0) >= needed));
+  return isAboutToRise || sharedSettings.clusterSetting(policySetting) === null
+    ? 'TRYAGAIN the cluster is still forming'
+    : `ERR guarded fills need level ${needed}: upgrade all nodes, and send TGCACHE RAISE-LEVEL`;
+}

@@ -3,7 +3,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connect, locks, nearCache, type RedisClient, replica } from '../../../src/client/index.js';
 import { ChangeFeed } from '../../../src/features/changes/change-feed.js';
-import { hostApplications } from '../../harness/scenario/applications.js';
+import { forgetConnections, hostApplications } from '../../harness/scenario/applications.js';
 import {
   type Cluster,
   pass,
@@ -228,3 +228,30 @@ it('TGCACHE IDENTITY needs a login, but no permission', async () => {
   await node.command('CONFIG', 'SET', 'requirepass', 'secret');
   await expect((await node.connect()).call('TGCACHE', 'IDENTITY')).rejects.toThrow('NOAUTH');
 });
+
+it('a write to a rebuilt cluster can be sent again', async () => {
+  hostApplications();
+  const cluster = await startCluster({ nodes: 1 });
+  const client = await connectTo(cluster.leader);
+  await client.incr('n');
+  await cluster.rebuild();
+  await client.get('n');
+  forgetConnections();
+  expect(await client.incr('n')).toBe(1);
+});
+
+it.each(clientKinds)(
+  'a cache with %s that waits for a new cluster guards its fills',
+  async (kind) => {
+    hostApplications();
+    const cluster = await startCluster();
+    const cache = nearCache(await clientOf(kind, cluster.node('n2')), { prefix: 'p:' });
+    onTestFinished(() => cache.close());
+    await until(() => cache.stats.connected);
+    await Promise.all([cluster.rebuild(), pass(30).then(() => cache.getOrLoad('first', () => 1))]);
+    await pass(1500);
+    await cache.getOrLoad('k', () => cluster.leader.command('DEL', 'p:k').then(() => 'old'));
+    expect(await cache.get('k')).toBeUndefined();
+    expect(cache.stats.fillsRefused).toBe(1);
+  },
+);
