@@ -21,11 +21,18 @@ function runsOtherCommands({ group, commandAt, keys }: WriteSpec): boolean {
   return keys.first === 0 || commandAt !== undefined || group === 'scripting';
 }
 
+/** Call when the write is undone, which must leave the state as it was. */
+export function cancelUses(context: ApplyContext): void {
+  context.writeArgs = null;
+}
+
 /** Call after a write. Counts a use of each of its keys that it has left unchanged. */
 export function endUses(context: ApplyContext, spec: WriteSpec, args: Args, before: number): void {
   const { keyspace, database } = context;
+  const isCancelled = context.writeArgs === null;
   context.writeArgs = null;
   keyspace.endCommand();
+  if (isCancelled) return;
   if (hasOneKey(spec) ? keyspace.changes !== before : changesAllKeys(spec)) return;
   for (const key of keyPositions(spec, args)) {
     const slot = keyspace.find(args.bytes, args.start(key), args.end(key), database);

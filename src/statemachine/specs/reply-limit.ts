@@ -9,6 +9,7 @@ import { CapacityError, refusalIn } from '../bytes/capacity-error.js';
 import type { StreamedView } from '../keyspace/keyspace-view.js';
 import type { ApplyContext, ReadSpec, WriteSpec } from './command-spec.js';
 import { HeldReply } from './held-reply.js';
+import { cancelUses } from './key-uses.js';
 
 /** The limit above which what a command returns for one argument is streamed. */
 type PerArgument = 'streamedValueBytesMin' | 'streamedPieceBytes';
@@ -73,11 +74,12 @@ export function limitedWrite(each: PerArgument, apply: WriteSpec['apply']): Writ
 
 /** Runs a write that replies to `held`. It is undone and refused if it meets a limit. */
 export function applyOnTrial(
-  { keyspace }: ApplyContext,
+  context: ApplyContext,
   held: HeldReply,
   reply: ReplySink,
   apply: () => void,
 ): void {
+  const { keyspace } = context;
   keyspace.beginUndoable();
   try {
     apply();
@@ -86,6 +88,7 @@ export function applyOnTrial(
     const refusal = refusalIn(error);
     held.close();
     keyspace.undoChanges();
+    cancelUses(context);
     return reply.error(refusal);
   }
   keyspace.keepChanges();

@@ -3,6 +3,7 @@
  * on sqlite3, which they never import, and which may need a compiler.
  */
 import { createRequire } from 'node:module';
+import { afterAll } from 'vitest';
 import { ClientProject } from './client-project.js';
 
 type Suite = (vitest: object, Keyv: unknown, newStore: () => unknown) => void;
@@ -10,10 +11,7 @@ type Suites = Record<'default' | 'keyvApiTests' | 'keyvValueTests' | 'keyvNamesp
 
 export async function loadKeyvSuites(): Promise<Suites> {
   const project = new ClientProject();
-  try {
-    await project.install('--ignore-scripts', '@keyv/test-suite@2.1.2', 'keyv@5.6.0');
-    return createRequire(`${project.dir}/`)('@keyv/test-suite');
-  } finally {
-    project.remove();
-  }
+  afterAll(() => project.remove());
+  await project.install('--ignore-scripts', '@keyv/test-suite@2.1.2', 'keyv@5.6.0');
+  return createRequire(`${project.dir}/`)('@keyv/test-suite');
 }
