@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Eviction at whole nodes: misses at followers, and the LRU policies in upgrades and shards. */
 
 import { expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What `cluster status --connect` learns about the members from the nodes themselves. */
 import { beforeEach, expect, it } from 'vitest';
 import { findingsIn, statusOfMembers } from '../../../src/admin/client/status.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The store for Keyv, alone and under cache-manager. Keyv's own suite is a system test. */
 import { createCache } from 'cache-manager';
 import { Keyv, type KeyvOptions } from 'keyv';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What hits and misses cost the cluster, and the other processes. */
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { CommandSender } from '../../../src/client/command-sender.js';

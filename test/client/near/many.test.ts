@@ -1,3 +1,4 @@
+// @module-tag slow
 /** `getManyOrLoad`, and what is best seen with many keys: jitter and the statistics of loaders. */
 import { getEventListeners } from 'node:events';
 import { beforeEach, expect, it, vi } from 'vitest';
@@ -77,7 +78,7 @@ it('refreshes stale keys together, and reports a failure once', async () => {
   expect([onError.mock.calls.length, cache.stats.loads]).toEqual([1, 2]);
 });
 
-it('hardTimeout does not count the wait for a shard that hangs', { tags: 'slow' }, async () => {
+it('hardTimeout does not count the wait for a shard that hangs', async () => {
   const shards = await startShards(2, { nodes: 1, isSpread: true });
   const cache = await cacheAt(shards[0]!.leader, { hardTimeout: 200 });
   const keys = numbered(8);

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** `retryInvalidations`: what a cache does with invalidations that have failed. */
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { type NearCache, nearCache } from '../../../src/client/index.js';
@@ -45,7 +46,7 @@ it.each(Object.keys(ways))('after a failed %s the old value does not come back',
   expect(await cache.get('k')).toBe('new');
 });
 
-it.each([1, 0])('clears its prefix only beyond the bound: +%i', { tags: 'slow' }, async (more) => {
+it.each([1, 0])('clears its prefix only beyond the bound: +%i', async (more) => {
   const { node, cache } = await inOutage();
   const keys = Array.from({ length: pendingMax.keys + more - 1 }, (_, nth) => `${nth}`);
   await outcomeOf(cache.delete('k', ...keys));

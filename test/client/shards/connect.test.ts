@@ -1,3 +1,4 @@
+// @module-tag slow
 /** `connect()` with shards: each write runs once and in order, wherever its slot goes. */
 import { connect } from 'tgcache';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';

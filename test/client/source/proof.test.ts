@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What a near cache with a source returns, with a proof and without one. */
 import { expect, it, onTestFinished } from 'vitest';
 import { nearCache } from '../../../src/client/index.js';
@@ -115,7 +116,7 @@ it('caughtUp waits for a pass that began after the call', async () => {
   expect(await waiting).toBe('CLOSED');
 });
 
-it('a process keeps its proof if the relay has a longer maxLag', { tags: 'slow' }, async () => {
+it('a process keeps its proof if the relay has a longer maxLag', async () => {
   const { fleet } = await start();
   await fleet.add({ maxLag: '1h' });
   const strict = await fleet.add({ maxLag: '1s', maxStaleness: '2s' });

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Shards are added, removed, restored and given up. */
 import { expect, it } from 'vitest';
 import { restored } from '../../../src/statemachine/parts/shards/repair.js';

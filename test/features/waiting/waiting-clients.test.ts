@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Clients that wait for elements at a single node, and elements whose clients are lost. */
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';

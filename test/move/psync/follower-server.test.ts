@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The port for followers, with a source in memory and followers that are plain sockets. */
 import { connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';

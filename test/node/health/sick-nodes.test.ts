@@ -1,3 +1,4 @@
+// @module-tag slow
 /** A node whose disk hangs or is slow, or whose process pauses, beside a healthy majority. */
 
 import { describe, expect, it } from 'vitest';

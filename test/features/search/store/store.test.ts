@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The structures of an index, compared with plain ones. */
 
 import { readFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Slots move into shards that are full. */
 import { expect, it } from 'vitest';
 import { firstInQuick } from '../../../harness/quick.js';

@@ -79,7 +79,7 @@ const bugs: readonly Bug[] = [
   [
     2,
     'tagged writes take a round trip each',
-    8,
+    17,
     replace(
       WriteOrder,
       'run',
