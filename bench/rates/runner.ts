@@ -121,12 +121,9 @@ async function fill(target: Target, row: Row): Promise<void> {
   if (!row.isFull) return;
   const port = writable.ports[0]!;
   const used = await infoField(port, 'memory', 'used_memory');
-  const reply = await ask(
-    port,
-    `CONFIG SET maxmemory-policy allkeys-lru maxmemory ${used}`,
-    1,
-    10_000,
-  );
+  // tgcache keeps its default policy, but the default of Redis evicts nothing.
+  const policy = deployment.needs === 'redis-server' ? ' maxmemory-policy allkeys-lru' : '';
+  const reply = await ask(port, `CONFIG SET maxmemory ${used}${policy}`, 1, 10_000);
   if (!reply.startsWith('+OK')) throw new Error(`The memory limit was refused: ${reply}`);
 }
 
