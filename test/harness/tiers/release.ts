@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import path from 'node:path';
 import { program } from 'commander';
-import { type Reporter, startVitest } from 'vitest/node';
+import { type Reporter, startVitest, type TestModule } from 'vitest/node';
 import { leftOutReporter } from './left-out.js';
 import { Results } from './results.js';
 import { readTests, selectFiles, tiersOf } from './tiers.js';
@@ -17,6 +17,15 @@ const code = createHash('sha1')
   .update(git('diff', 'HEAD'))
   .digest('hex');
 
+/** Vitest prints errors only at the end of the run, which may be hours away or never come. */
+function printErrors(module: TestModule): void {
+  const errors = [
+    ...[module, ...module.children.allSuites()].flatMap((suite) => suite.errors()),
+    ...[...module.children.allTests('failed')].flatMap((test) => test.result().errors ?? []),
+  ];
+  for (const { message, stack, diff } of errors) console.log(`${stack ?? message}\n${diff ?? ''}`);
+}
+
 async function runTests(files: readonly string[]): Promise<void> {
   const recorder: Reporter = {
     onTestModuleEnd(module) {
@@ -25,6 +34,7 @@ async function runTests(files: readonly string[]): Promise<void> {
       // Ctrl-C skips the remaining tests of a file.
       const hasPassed = module.ok() && !isCancelled;
       results.record(path.relative('.', module.moduleId), { hasPassed, seconds, code });
+      printErrors(module);
     },
     onInit: (vitest) =>
       void vitest.onCancel(() => {
