@@ -1,12 +1,14 @@
 /** In each tier, the folder of a test has the path of the folder that it tests. */
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
+import { projectFiles } from './harness/project-files.js';
 
 const root = new URL('../', import.meta.url);
-const files = readdirSync(new URL('test', root), { recursive: true, encoding: 'utf8' })
+const files = projectFiles(fileURLToPath(root), 'test')
   .filter((name) => name.endsWith('.ts'))
-  .map((name) => name.split(path.sep).join('/'));
+  .map((name) => path.posix.relative('test', name));
 
 /** Whether the folder of this file, without its tier, exists in src or beside it. */
 function followsSource(file: string): boolean {

@@ -3,11 +3,12 @@
  * its number, or src/raft/REQUIREMENTS.md says why it does not apply; and its table tells
  * no lies.
  */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
+import { projectFiles } from './harness/project-files.js';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 const requirements = Array.from({ length: 69 }, (_, at) => at + 1);
@@ -46,9 +47,7 @@ function numbersIn(titles: readonly string[]): number[] {
   });
 }
 
-const files = readdirSync(path.join(root, 'test'), { recursive: true, encoding: 'utf8' })
-  .filter((name) => name.endsWith('.ts'))
-  .map((name) => path.posix.join('test', name.split(path.sep).join('/')));
+const files = projectFiles(root, 'test').filter((name) => name.endsWith('.ts'));
 /** File without its ending to the numbers in its titles. */
 const shown = new Map<string, number[]>();
 for (const file of files) {

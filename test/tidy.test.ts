@@ -7,6 +7,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
+import { projectFiles } from './harness/project-files.js';
 import { limitTables } from './harness/set-limits.js';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
@@ -29,9 +30,7 @@ interface Import {
 }
 
 function listFiles(folder: string, ending: RegExp): string[] {
-  return readdirSync(path.join(root, folder), { recursive: true, encoding: 'utf8' })
-    .map((name) => path.posix.join(folder, name.split(path.sep).join('/')))
-    .filter((name) => ending.test(name));
+  return projectFiles(root, folder).filter((name) => ending.test(name));
 }
 
 function readText(name: string): Text {

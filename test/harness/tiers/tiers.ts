@@ -2,8 +2,9 @@
  * Says which command runs a test first. A test or its file has the name of that tier as a tag.
  * Without one it is in `quick`, or in `release` if it is in `system/` or `soak/`.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { projectFiles } from '../project-files.js';
 
 export type Tier = 'quick' | 'slow' | 'system' | 'release';
 
@@ -26,9 +27,8 @@ export function tiersOf(file: string, source: string): Tier[] {
 
 /** Returns the source of each test file by its path from `root`, the folder of the repository. */
 export function readTests(root: string): Map<string, string> {
-  const files = readdirSync(path.join(root, 'test'), { recursive: true, encoding: 'utf8' })
+  const files = projectFiles(root, 'test')
     .filter((name) => /\.(test|spec)\.\w+$/.test(name))
-    .map((name) => `test/${name}`)
     .sort();
   return new Map(files.map((file) => [file, readFileSync(path.join(root, file), 'utf8')]));
 }
