@@ -59,10 +59,15 @@ function countFound(find: (context: ReadContext, args: Args, index: number) => n
 /** As in Redis, a key can be renamed at `maxmemory`, unless its name grows by more than this. */
 const freeNameGrowthMax = 1024;
 
+/** Returns true if this RENAME or RENAMENX can be refused in a full cache. */
+export function nameNeedsSpace(level: number, args: Args): boolean {
+  return level >= Level.chargedRenames && args.length(2) - args.length(1) > freeNameGrowthMax;
+}
+
 function hasSpaceForName(context: ApplyContext, args: Args, slot: number): boolean {
   const growth = args.length(2) - args.length(1);
   const { keyspace, level, isAdmitted } = context;
-  if (growth <= freeNameGrowthMax || level < Level.chargedRenames || isAdmitted) return true;
+  if (isAdmitted || !nameNeedsSpace(level, args)) return true;
   const { maxmemory, usedBytes, keptBytes } = keyspace;
   if (maxmemory === 0 || usedBytes + growth <= maxmemory) return true;
   // The key that is replaced frees more than its name.
@@ -78,7 +83,9 @@ function rename(onlyIfAbsent: boolean): WriteSpec['apply'] {
     if (slot === ABSENT) return reply.error(noSuchKey);
     const same = sameArgument(args, 1, 2);
     if (onlyIfAbsent && (same || context.peek(args, 2) !== ABSENT)) return reply.integer(0);
-    if (!hasSpaceForName(context, args, slot)) return reply.error(fullText(keyspace));
+    if (!hasSpaceForName(context, args, slot)) {
+      return reply.error(keyspace.budget.noteLimit(fullText(keyspace)));
+    }
     if (!same) {
       const entry = entryOf(keyspace, slot);
       // Its elements are still jobs, also while a worker has them under another name.

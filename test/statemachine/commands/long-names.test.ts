@@ -6,6 +6,7 @@ import { hashBytes } from '../../../src/statemachine/keyspace/records/key-hash.j
 import { firstInQuick } from '../../harness/quick.js';
 import { CommandMachine } from '../command-machine.js';
 import { random } from '../keyspace/keyspace-helpers.js';
+import { transactionOf } from './exec/random-transactions.js';
 
 const below = random(7);
 const bytes = Uint8Array.from({ length: 5000 }, () => below(256));
@@ -114,4 +115,25 @@ it('RENAME needs no space for a long name that exists', () => {
   const long = 'n'.repeat(2000);
   for (const key of ['a', long]) machine.run('rpush', key, 'x'.repeat(60_000));
   expect(machine.run('rename', 'a', long)).toBe('+OK\r\n');
+});
+
+it.each([
+  ['rename', 11, 30_000, false],
+  ['renamenx', 11, 30_000, false],
+  ['rename', 11, 5000, true],
+  ['rename', 10, 30_000, true],
+])('a transaction with %s at level %i to %i bytes runs: %s', (rename, level, length, runs) => {
+  const settings = { level: String(level), maxmemory: '100000', 'maxmemory-policy': 'noeviction' };
+  const machine = new CommandMachine(Object.entries(settings));
+  for (const key of ['a', 'b']) machine.run('rpush', key, 'x'.repeat(45_000));
+  const name = 'n'.repeat(length);
+  const reply = machine.exec(
+    transactionOf([
+      ['incr', 'count'],
+      [rename, 'a', name],
+    ]),
+  );
+  expect(reply).toMatch(runs ? /^\*2/ : /^-EXECABORT.*OOM/);
+  expect(machine.run('exists', 'count', name)).toBe(runs ? ':2\r\n' : ':0\r\n');
+  expect(machine.run('exists', 'a')).toBe(runs ? ':0\r\n' : ':1\r\n');
 });

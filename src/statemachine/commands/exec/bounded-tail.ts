@@ -10,6 +10,7 @@ import { CHARGE_OVERHEAD_BYTES } from '../../keyspace/state/keyspace-state.js';
 import { fitsBesideKept } from '../../specs/apply-write.js';
 import { type ApplyContext, fullName } from '../../specs/command-spec.js';
 import { admitsTogether, mayAdd, slotsOf } from '../../specs/within-capacity.js';
+import { nameNeedsSpace } from '../keys.js';
 import { type CommandOf, isLiteral, readQueued } from '../transaction.js';
 
 /**
@@ -109,7 +110,7 @@ export class BoundedTail {
     return !(this.adds || this.moves) || this.eachValueFits(context);
   }
 
-  /** Returns false if a value may outgrow maxmemory by itself, and would then be evicted. */
+  /** Returns false if a value may outgrow maxmemory by itself, or a longer name may not fit. */
   private eachValueFits(context: ApplyContext): boolean {
     const { args, queued } = this;
     const { keyspace } = context;
@@ -124,6 +125,7 @@ export class BoundedTail {
       const moves = moving.has(spec.name);
       if (spec.kind === 'read' || !(moves || mayAdd(spec, queued))) continue;
       if (spec.check(queued, context.level) !== null) continue;
+      if (spec.movesValue && nameNeedsSpace(context.level, queued)) return false;
       context.database = databaseOf(code);
       if (!fitsBesideKept(context, spec, queued)) return false;
       if (spec.group === 'string') continue;
