@@ -52,6 +52,7 @@ describe('many keys', () => {
     await page.getByText('1,201 keys counted. Nothing is changed yet.').waitFor();
     await page.getByText('1,200 expire within 30 minutes').waitFor();
     await page.getByText('Choose an action for these keys.').waitFor();
+    const [position] = (await answer('TGCACHE', 'GET', 'session:loading')) as [string];
     await page.getByLabel('Action').selectOption('Delete');
     const button = begin(page, 'Delete 1,201 keys');
     await confirm(page, '1200');
@@ -64,7 +65,9 @@ describe('many keys', () => {
     await page.getByRole('heading', { name: '1,200 of 1,200 keys deleted.' }).waitFor();
     expect(await earlier.textContent()).toMatch(/^donesession:\* deleted.*1,200$/);
     expect(await answer('GET', 'session:7')).toBe('new');
-    expect(await answer('DBSIZE')).toBe(2);
+    expect(await answer('SET', 'session:loading', 'old', 'IFUNCHANGED', position)).toBeNull();
+    expect(await answer('SET', 'unrelated', 'v', 'IFUNCHANGED', position)).toBe('OK');
+    expect(await answer('DBSIZE')).toBe(3);
     expect(errors).toEqual([]);
     await close();
   });
@@ -114,6 +117,7 @@ describe('many keys', () => {
 
   it('are exported as they are, and imported again', async () => {
     const { page, errors, close } = await openConsole(browser, url, 'many?match=*b*&action=delete');
+    await page.getByText('may still be stored: the pattern has no literal prefix').waitFor();
     const link = page.getByRole('link', { name: 'Export them first' });
     const [download] = await Promise.all([page.waitForEvent('download'), link.click()]);
     const [line] = readFileSync(await download.path(), 'utf8')

@@ -30,7 +30,7 @@ export function queryOf({ db, match, type }: Chosen): string {
 /** Counting takes longer than other reads, as it searches all keys. */
 const countMsMax = 60_000;
 
-/** Before a deletion it stops running loads, which would store their keys afterwards. */
+/** Before a deletion it stops guarded fills, which would store their keys afterwards. */
 export async function countKeys(
   chosen: Chosen,
   isForDeletion: boolean,

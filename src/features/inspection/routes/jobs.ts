@@ -34,7 +34,7 @@ function literalPrefix(pattern: Buffer): Buffer {
   return Buffer.from(literal.replace(/\\(.)/gs, '$1'), 'latin1');
 }
 
-/** Stops the running loads of keys that match. Returns null, or why that is not certain. */
+/** Stops the guarded fills of keys that match. Returns null, or why that is not certain. */
 async function fence({ caller, query, server }: Exchange): Promise<string | null> {
   const prefix = literalPrefix(query.bytes('match') ?? Buffer.alloc(0));
   if (prefix.length === 0) return 'the pattern has no literal prefix';

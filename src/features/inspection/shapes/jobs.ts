@@ -11,7 +11,7 @@ export interface KeyCount {
   readonly usedMost: number | null;
   /** The number of keys that need DUMP to be exported, for which the user has no permission. */
   readonly notExportable: number;
-  /** Only with `fence`: null if running loads can no longer store such keys, or why they may. */
+  /** Only with `fence`: null if guarded fills can no longer store such keys, or why they may. */
   readonly whyNotFenced?: string | null;
   /** Some of the keys. */
   readonly samples: readonly string[];
