@@ -23,7 +23,11 @@ afterAll(async () => {
 
 async function heapBytes(): Promise<number> {
   // Hidden classes outlive their last object by two collections.
-  for (let round = 0; round < 4; round++) await sleep(10).then(collect);
+  for (let round = 0; round < 4; round++) {
+    await sleep(10);
+    // With any argument, even undefined, Node.js 24 collects only young objects.
+    collect();
+  }
   return process.memoryUsage().heapUsed;
 }
 
