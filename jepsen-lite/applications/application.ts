@@ -2,6 +2,7 @@
  * One instance of an application, in a process of its own: it reads keys through a near cache and a
  * replica all the time, and records the values that it received. Its parent sends it messages.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
 import { connect, nearCache, type RedisClient, replica } from '../../src/client/index.js';
@@ -37,6 +38,7 @@ const keysPerIteration = 6;
 const ownPauseMs = 20;
 /** Maximum number of reads without an answer, because a node may be paused. */
 const waitingMax = 50;
+const firstHitMsMax = 30_000;
 
 /** Time in ns by a clock that all processes of the machine share. */
 const now = () => Number(process.hrtime.bigint());
@@ -119,7 +121,7 @@ async function writeOwn(): Promise<void> {
     } catch (error) {
       errors.add(`${count}: ${String(error)}`);
     }
-    await new Promise((resolve) => setTimeout(resolve, ownPauseMs));
+    await sleep(ownPauseMs);
   }
 }
 
@@ -133,7 +135,10 @@ setInterval(() => {
   void ask('caughtUp', key, () => caughtUp(key), 0);
 }, turnMs);
 
-process.on('message', () => {
+process.on('message', async () => {
+  // The faults may have left this instance no moment with a working connection until now.
+  const endMs = performance.now() + firstHitMsMax;
+  while (cache.stats.hits === 0 && performance.now() < endMs) await sleep(turnMs);
   const { hits, misses } = cache.stats;
   const report: Report = { given, hits, misses, errors: [...errors], unseen };
   process.send!(report, () => process.exit(0));
