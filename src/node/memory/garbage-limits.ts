@@ -146,6 +146,28 @@ export class ShrinkLimit {
 }
 
 /**
+ * Handles a flush during a snapshot. The old keys stay until the snapshot ends, so the new ones
+ * cannot reuse their pages, and the collection that follows the flush finds nothing.
+ */
+export class FlushedKeys {
+  private lastBytes = 0;
+
+  constructor(
+    private readonly collect: () => void,
+    private readonly trimAllocator: () => void,
+  ) {}
+
+  /** `bytes` is what snapshots keep of flushed keys. */
+  check(bytes: number): void {
+    const growth = bytes - this.lastBytes;
+    this.lastBytes = bytes;
+    // The free pages of the allocator make up for the memory that the new keys take.
+    if (growth > shrinkBytesMin) this.trimAllocator();
+    else if (-growth > shrinkBytesMin) this.collect();
+  }
+}
+
+/**
  * Decides when the buffers through which commands have passed are collected, which for young ones
  * takes about a ms. V8 alone waits for 32 MiB of them, and the allocator would keep that memory.
  */

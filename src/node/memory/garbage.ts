@@ -10,6 +10,7 @@ import type { Clock } from '../../ports.js';
 import { nodeLimits } from '../limits.js';
 import {
   BufferLimit,
+  FlushedKeys,
   GrowthLimit,
   HeavyLoad,
   ShrinkLimit,
@@ -47,6 +48,8 @@ export interface GarbageOwner {
   isLoading(): boolean;
   /** Returns what keys and indexes hold. */
   heldBytes(): number;
+  /** Returns the memory of flushed keys that a snapshot still reads. */
+  flushedBytes(): number;
   /** Returns the part of the buffers that takes no memory, or is freed without a collection. */
   uncollectedBytes(): number;
 }
@@ -71,6 +74,7 @@ const youngSpaceBytesMax = 32 * MiB;
 export class Garbage {
   private readonly growth: GrowthLimit;
   private readonly shrinking: ShrinkLimit;
+  private readonly flushed: FlushedKeys;
   private readonly load: HeavyLoad;
   private readonly youngBuffers = new BufferLimit();
   private readonly oldBuffers = new BufferLimit();
@@ -104,6 +108,7 @@ export class Garbage {
       () => void this.growth.collectShrunk(),
       heap.trimAllocator,
     );
+    this.flushed = new FlushedKeys(() => void this.growth.collectShrunk(), heap.trimAllocator);
     this.load = new HeavyLoad(heap.keepReleasedMemory);
     this.endChecks = clock.every(checkMs, () => this.check());
   }
@@ -177,6 +182,7 @@ export class Garbage {
     if (!isLoading && shares.garbage >= allocatorBytes) this.load.check(heap.pageFaults());
     this.growth.check(isIdle, owner.heldBytes(), shares.garbage * oldPart);
     this.shrinking.check(isIdle && !this.isMarking);
+    this.flushed.check(owner.flushedBytes());
     if (this.checksAfterCommand > 0) {
       this.checksAfterCommand--;
       this.checkResident(shares);

@@ -46,6 +46,7 @@ export class Governor {
         isLoading: () => state.loading,
         heldBytes: () =>
           keyspace().allocatedBytes + state.loadingProgress.restoredBytes + derivedBytes(),
+        flushedBytes: () => keyspace().flushedBytes,
         uncollectedBytes: () =>
           keyspace().untouchedBytes + (heap.countsResizableBuffers ? keyspace().copiesBytes : 0),
       });

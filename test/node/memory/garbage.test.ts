@@ -39,6 +39,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
       shares: () => planMemory(size, { maxmemory: 0, clientsBytes: 32 * MiB }),
       isLoading: () => now.isLoading,
       heldBytes: () => now.held * MiB,
+      flushedBytes: () => now.flushed * MiB,
       uncollectedBytes: () => now.copies * MiB,
     },
   );
@@ -54,6 +55,7 @@ const usual = {
   buffers: 0,
   copies: 0,
   held: 0,
+  flushed: 0,
   young: 2,
   utilization: 1,
   isHeavy: true,
@@ -142,4 +144,15 @@ it.each([
   const load = new HeavyLoad(() => found.push(check));
   for (; check < 30; check++) load.check((check * step * MiB) / 4096);
   expect(found).toEqual(expected);
+});
+
+it.each([
+  [80, ['trimmed'], ['trimmed', 'in steps']],
+  [3, [], []],
+])('makes up for %i MiB of flushed keys that a snapshot keeps', (flushed, during, after) => {
+  const { grow, now } = start(512);
+  now.flushed = flushed;
+  expect(grow('copies', 5)).toEqual(during);
+  now.flushed = 0;
+  expect(grow('copies', 5)).toEqual(after);
 });

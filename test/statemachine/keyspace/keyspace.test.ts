@@ -262,6 +262,24 @@ describe('Keyspace', () => {
     keyspace.undoChanges();
     expect(has(keyspace, 'after!')).toBe(true);
   });
+
+  it('knows the memory of flushed keys for as long as a view reads them', () => {
+    const keyspace = new Keyspace();
+    const flush = (valueBytes: number) => {
+      put(keyspace, 'key', new Uint8Array(valueBytes));
+      const { allocatedBytes } = keyspace;
+      keyspace.flush();
+      return allocatedBytes;
+    };
+    flush(1);
+    expect(keyspace.flushedBytes).toBe(0);
+    const view = keyspace.openView();
+    const viewedBytes = flush(9_000_000);
+    flush(1);
+    expect(keyspace.flushedBytes).toBe(viewedBytes);
+    view.close();
+    expect(keyspace.flushedBytes).toBe(0);
+  });
 });
 
 describe('keys that are prefetched', () => {

@@ -74,6 +74,8 @@ export class OpenViews {
   epoch = 0;
   /** Total number of bytes copied because they changed while a view was open. */
   copiedBytes = 0;
+  /** The memory of the state that was flushed last while a view reads it; 0 without views. */
+  flushedBytes = 0;
   /** Number of open views. */
   count = 0;
   private views: GranuleKeeper[] = [];
@@ -108,13 +110,23 @@ export class OpenViews {
     this.count = this.views.length;
     this.active = this.canUndo || this.count > 0;
     if (this.count > 0) return;
+    this.flushedBytes = 0;
     for (const { buffers } of this.copies.values()) this.unused.push(...buffers);
     this.copies.clear();
   }
 
   /** Returns true if a view or the undo log may read a state that was created in this epoch. */
   mayRead(epoch: number): boolean {
-    return this.canUndo || this.views.some((view) => view.epoch > epoch);
+    return this.canUndo || this.isViewed(epoch);
+  }
+
+  /** Records that a state of this epoch and size is flushed. */
+  flushed(epoch: number, bytes: number): void {
+    if (this.isViewed(epoch)) this.flushedBytes = bytes;
+  }
+
+  private isViewed(epoch: number): boolean {
+    return this.views.some((view) => view.epoch > epoch);
   }
 
   /** Says whether changes may be undone (undo-log.ts). */

@@ -125,7 +125,7 @@ export class KeyspaceState {
   readonly late = new StreamedReads(this);
   private undo: UndoLog | null = null;
   /** Views up to this epoch are those of earlier states. */
-  private readonly epoch: number;
+  readonly epoch: number;
 
   constructor(
     readonly views: OpenViews,
