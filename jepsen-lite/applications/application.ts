@@ -135,13 +135,19 @@ setInterval(() => {
   void ask('caughtUp', key, () => caughtUp(key), 0);
 }, turnMs);
 
-process.on('message', async () => {
-  // The faults may have left this instance no moment with a working connection until now.
-  const endMs = performance.now() + firstHitMsMax;
-  while (cache.stats.hits === 0 && performance.now() < endMs) await sleep(turnMs);
+process.on('message', () => {
   const { hits, misses } = cache.stats;
   const report: Report = { given, hits, misses, errors: [...errors], unseen };
   process.send!(report, () => process.exit(0));
 });
 process.on('disconnect', () => process.exit(0));
+// The faults begin only once this instance holds values that they could make stale. If keys are
+// evicted, the shared ones may be gone already.
+const isNear = () =>
+  orders.evicts ? cache.stats.hits > 0 : keys.some((key) => cache.peek(key) !== undefined);
+const endMs = performance.now() + firstHitMsMax;
+while (!isNear()) {
+  if (performance.now() > endMs) throw new Error(`nothing was near: ${[...errors].join('; ')}`);
+  await sleep(turnMs);
+}
 process.send!('ready');

@@ -68,6 +68,10 @@ class NearCaches implements Workload {
     const left = this.context.random.next() % clientKinds.length;
     const kinds = clientKinds.filter((_, at) => at !== left);
     try {
+      // The applications are ready once they hold one of these values.
+      for (const [at, writer] of this.writers.entries()) {
+        await this.set(writer, this.prefix + this.keysOf(at)[0]!);
+      }
       await Promise.all(kinds.map((client) => this.begin({ ...orders, client })));
     } catch (error) {
       this.close();
@@ -113,6 +117,11 @@ class NearCaches implements Workload {
     });
   }
 
+  private async set(writer: Client, key: string): Promise<void> {
+    const version = String(++this.version);
+    await writer.command(key, 'write', version, ['SET', key, version]);
+  }
+
   /** Each writer has its own keys, and the first of them are never deleted. */
   private async write(writer: Client, at: number): Promise<void> {
     const { random } = this.context;
@@ -124,11 +133,11 @@ class NearCaches implements Workload {
       await writer.command(key, 'look', undefined, ['GET', key]);
       return;
     }
-    const version = String(++this.version);
     const dice = nth < keysPerWriter / 2 ? 0 : random.next() % 4;
-    if (dice < 2) await writer.command(key, 'write', version, ['SET', key, version]);
+    if (dice < 2) await this.set(writer, key);
     else if (dice === 2) await writer.command(key, 'del', undefined, ['DEL', key]);
     else {
+      const version = String(++this.version);
       const life = String(20 + (random.next() % 500));
       await writer.command(key, 'expiring', version, ['SET', key, version, 'PX', life]);
     }
