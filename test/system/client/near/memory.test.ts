@@ -25,7 +25,7 @@ async function heapBytes(): Promise<number> {
   // Hidden classes outlive their last object by two collections.
   for (let round = 0; round < 4; round++) {
     await sleep(10);
-    // With any argument, even undefined, Node.js 24 collects only young objects.
+    // With undefined as its argument, Node.js 24 collects only young objects.
     collect();
   }
   return process.memoryUsage().heapUsed;
