@@ -11,6 +11,7 @@ import { isTransient, noAuth, refusalText, sendsAway } from '../group/refusals.j
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import { Args } from '../resp/args.js';
+import { execSpec } from '../statemachine/api/commands.js';
 import { fullName, type KeyspaceSpec, type WriteSpec } from '../statemachine/api/specs.js';
 import type { Acl } from './acl/acl.js';
 import { provisionalRefusal } from './acl/provisional.js';
@@ -242,9 +243,7 @@ export class Dispatcher {
     if (spec.kind === 'write') {
       const { attempt } = args;
       const fault = attempt === null ? null : attemptFault(client.session.user, attempt);
-      // Arguments of a higher level raise it, or are refused later with the names of older members.
-      const level = Math.max(group.level, spec.levelOf?.(args) ?? 0);
-      const error = fault ?? spec.check(args, level);
+      const error = fault ?? this.checkArguments(spec, args);
       if (error !== null) return this.fail(client, error, spec);
       const { waiting } = spec;
       const blocks = waiting !== undefined && waiting.reads?.timeoutMs(args) !== null;
@@ -265,6 +264,13 @@ export class Dispatcher {
     }
     args.attempt = null;
     return this.submit(client, spec, args);
+  }
+
+  private checkArguments(spec: WriteSpec, args: Args): string | null {
+    // The commands of a transaction are checked when they run, and finding their level takes long.
+    if (spec === execSpec) return null;
+    // Arguments of a higher level raise it, or are refused later with the names of older members.
+    return spec.check(args, Math.max(this.parts.group.level, spec.levelOf?.(args) ?? 0));
   }
 
   private submit(client: Client, spec: KeyspaceSpec | SessionReadSpec, args: Args): Stall | null {

@@ -6,8 +6,18 @@
 import type { Refusal } from '../../group/group.js';
 import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
-import { CHARGE_OVERHEAD_BYTES, mayGrow, resultFits } from '../../statemachine/api/admission.js';
-import { execSpec, forEachQueued, specByOpcode } from '../../statemachine/api/commands.js';
+import {
+  CHARGE_OVERHEAD_BYTES,
+  mayExceedArguments,
+  mayGrow,
+  resultFits,
+} from '../../statemachine/api/admission.js';
+import {
+  execSpec,
+  forEachQueued,
+  hasQueued,
+  specByOpcode,
+} from '../../statemachine/api/commands.js';
 import type { SpecBase } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
@@ -62,6 +72,7 @@ export class Admission {
   private resultFits(spec: SpecBase, args: Args, database: number): boolean {
     const { machine } = this.options.state;
     if (spec !== execSpec) return resultFits(machine.presentContext(database), spec, args);
+    if (!hasQueued(args, (opcode) => mayExceedArguments(specByOpcode(opcode)))) return true;
     let fits = true;
     forEachQueued(args, (opcode, queued, of) => {
       fits &&= resultFits(machine.presentContext(of), specByOpcode(opcode), queued);

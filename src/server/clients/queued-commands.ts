@@ -1,8 +1,10 @@
 /**
  * The commands of a client since MULTI. The objects of one command take about 700 bytes of the
- * heap, so those of a long transaction are packed into shared arrays.
+ * heap, so those of a long transaction are packed as they arrive. They are packed in the format of
+ * the log, because a leader that encoded all of them at EXEC could miss its heartbeats.
  */
-import { Args } from '../../resp/args.js';
+import type { Args } from '../../resp/args.js';
+import { EncodedBlock, encodedBlockBytesMax } from '../../statemachine/api/commands.js';
 
 export interface Queued<Spec> {
   readonly spec: Spec;
@@ -11,71 +13,57 @@ export interface Queued<Spec> {
 
 /** Number of commands that are packed together. */
 const blockCommands = 256;
-/** Larger blocks stay as they are, because a copy would cost more than their objects. */
-const packedBytesMax = 1024 * 1024;
 
-class PackedBlock<Spec> implements Iterable<Queued<Spec>> {
-  private readonly specs: readonly Spec[];
-  private readonly counts: readonly number[];
-  private readonly all: Args;
+export class PackedBlock<Spec extends object> implements Iterable<Queued<Spec>> {
+  readonly specs: readonly Spec[];
+  readonly encoded: EncodedBlock;
 
-  constructor(commands: readonly Queued<Spec>[], bytes: number) {
+  constructor(commands: readonly Queued<Spec>[]) {
     this.specs = commands.map(({ spec }) => spec);
-    this.counts = commands.map(({ args }) => args.count);
-    this.all = new Args(this.counts.reduce((sum, count) => sum + count));
-    this.all.reset(new Uint8Array(bytes));
-    let at = 0;
-    for (const { args } of commands) {
-      const from = args.start(0);
-      this.all.bytes.set(args.bytes.subarray(from, from + args.byteLength), at);
-      for (let index = 0; index < args.count; index++) {
-        this.all.push(at + args.start(index) - from, at + args.end(index) - from);
-      }
-      at += args.byteLength;
-    }
+    this.encoded = EncodedBlock.of(commands);
   }
 
   *[Symbol.iterator](): Iterator<Queued<Spec>> {
-    let first = 0;
-    for (const [nth, count] of this.counts.entries()) {
-      const args = new Args(count);
-      args.pointAt(this.all, first, first + count);
-      first += count;
-      yield { spec: this.specs[nth]!, args };
-    }
+    const { specs, encoded } = this;
+    for (let nth = 0; nth < specs.length; nth++)
+      yield { spec: specs[nth]!, args: encoded.command(nth) };
   }
 }
 
-export class QueuedCommands<Spec> implements Iterable<Queued<Spec>> {
+export class QueuedCommands<Spec extends object> implements Iterable<Queued<Spec>> {
   length = 0;
-  private readonly blocks: Iterable<Queued<Spec>>[] = [];
   private newest: Queued<Spec>[] = [];
+  /** All commands in their order. The last block is never packed. */
+  readonly blocks: (PackedBlock<Spec> | readonly Queued<Spec>[])[] = [this.newest];
 
   /** The arguments must stay valid. */
   push(command: Queued<Spec>): void {
-    const { newest } = this;
+    const { newest, blocks } = this;
     this.length++;
     if (newest.push(command) < blockCommands) return;
     const bytes = newest.reduce((sum, { args }) => sum + args.byteLength, 0);
-    this.blocks.push(bytes > packedBytesMax ? newest : new PackedBlock(newest, bytes));
+    if (bytes <= encodedBlockBytesMax) blocks[blocks.length - 1] = new PackedBlock(newest);
     this.newest = [];
-  }
-
-  find(test: (command: Queued<Spec>) => boolean): Queued<Spec> | undefined {
-    for (const block of this.blocks) for (const each of block) if (test(each)) return each;
-    return this.newest.find(test);
+    blocks.push(this.newest);
   }
 
   some(test: (command: Queued<Spec>) => boolean): boolean {
-    return this.find(test) !== undefined;
+    for (const block of this.blocks) for (const each of block) if (test(each)) return true;
+    return false;
+  }
+
+  /** Does the same as some() for a test that needs no arguments, and unpacks nothing. */
+  someSpec(test: (spec: Spec) => boolean): boolean {
+    return this.blocks.some((block) =>
+      block instanceof PackedBlock ? block.specs.some(test) : block.some(({ spec }) => test(spec)),
+    );
   }
 
   [Symbol.iterator](): Iterator<Queued<Spec>> {
-    return this.blocks.length === 0 ? this.newest.values() : this.unpacked();
+    return this.blocks.length === 1 ? this.newest.values() : this.unpacked();
   }
 
   private *unpacked(): Iterator<Queued<Spec>> {
     for (const block of this.blocks) yield* block;
-    yield* this.newest;
   }
 }

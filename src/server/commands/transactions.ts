@@ -13,8 +13,14 @@ import { allKeys, type ReadContext, withKeyUses } from '../../statemachine/api/s
 import type { Acl } from '../acl/acl.js';
 import { withRights } from '../acl/script-rights.js';
 import { Client } from '../clients/client.js';
-import { QueuedCommands } from '../clients/queued-commands.js';
-import type { CommandQueue, Execution, LocalCommand } from '../clients/session.js';
+import { PackedBlock, QueuedCommands } from '../clients/queued-commands.js';
+import type {
+  ClientCommand,
+  CommandQueue,
+  Execution,
+  LocalCommand,
+  QueuedCommand,
+} from '../clients/session.js';
 import type { Dispatcher } from '../dispatcher.js';
 import type { LiveSettings } from '../live-settings.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
@@ -159,7 +165,7 @@ function exec(
       const text = 'EXECABORT Transaction discarded because a key could not be watched.';
       return abort(parts, client, reply, text);
     }
-    if (session.watchCount === 0 && !session.queued.some(({ spec }) => spec.kind !== 'local')) {
+    if (session.watchCount === 0 && !session.queued.someSpec(({ kind }) => kind !== 'local')) {
       parts.monitors.notify(client, execSpec, noArgs);
       return runHere(parts, client, session.queued, reply);
     }
@@ -169,7 +175,7 @@ function exec(
   execution.args.attempt = args.attempt;
   const refusal = changedRights(parts, client, execution, session.queued);
   if (refusal !== null) return abort(parts, client, reply, refusal);
-  const reads = !session.queued.some(({ spec }) => spec.kind === 'write');
+  const reads = !session.queued.someSpec(({ kind }) => kind === 'write');
   const spec = reads ? execReadSpec : execSpec;
   if (!reads && session.watchCount > 0 && leadershipLost(parts, client, execution.args)) {
     client.undoExecution();
@@ -234,7 +240,7 @@ function changedRights(
  */
 function mustDrain(client: Client, queued: CommandQueue): boolean {
   if (client.session.watchMissing || client.session.missingWatches.length > 0) return true;
-  return queued.some(({ spec }) => spec.kind === 'local' && spec.anytime !== true);
+  return queued.someSpec((spec) => spec.kind === 'local' && spec.anytime !== true);
 }
 
 /** Runs a transaction without commands of the keyspace, which needs no log and no leader. */
@@ -272,20 +278,41 @@ function prepare(parts: TransactionCommandParts, client: Client, queued: Command
  */
 function build(parts: TransactionCommandParts, client: Client, queued: CommandQueue): Args {
   const { transaction } = client.session;
-  for (const { spec, args } of queued) {
-    const refusal = parts.acl.execRefusal(client, spec, args);
-    if (refusal !== null) {
-      transaction.queueLiteral(client.replies.capture((sink) => sink.error(refusal)));
-    } else if (spec.kind === 'local') {
-      transaction.queueLiteral(
-        client.replies.capture((sink) => runLocal(parts, client, spec, args, sink)),
-      );
-    } else if (spec.kind !== 'session-read') {
-      const sent = withRights(parts.nodeId, client, spec, args);
-      transaction.queue(sent.spec, sent.args, client.database);
-    }
+  for (const block of queued.blocks) {
+    if (block instanceof PackedBlock && isSentAsQueued(client, block)) {
+      transaction.queueBlock(block.encoded, client.database);
+    } else for (const command of block) addCommand(parts, client, command);
   }
   return transaction.build();
+}
+
+/** Returns whether addCommand() would pass on each command of the block unchanged. */
+function isSentAsQueued({ session: { user } }: Client, block: PackedBlock<ClientCommand>): boolean {
+  if (!block.specs.every(({ kind }) => kind === 'read' || kind === 'write')) return false;
+  if (user.unrestricted) return true;
+  for (const { spec, args } of block) {
+    if (spec.group === 'scripting' || user.check(spec, args) !== null) return false;
+  }
+  return true;
+}
+
+function addCommand(
+  parts: TransactionCommandParts,
+  client: Client,
+  { spec, args }: QueuedCommand,
+): void {
+  const { transaction } = client.session;
+  const refusal = parts.acl.execRefusal(client, spec, args);
+  if (refusal !== null) {
+    transaction.queueLiteral(client.replies.capture((sink) => sink.error(refusal)));
+  } else if (spec.kind === 'local') {
+    transaction.queueLiteral(
+      client.replies.capture((sink) => runLocal(parts, client, spec, args, sink)),
+    );
+  } else if (spec.kind !== 'session-read') {
+    const sent = withRights(parts.nodeId, client, spec, args);
+    transaction.queue(sent.spec, sent.args, client.database);
+  }
 }
 
 function runLocal(

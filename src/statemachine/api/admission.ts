@@ -18,4 +18,9 @@ export {
 } from '../keyspace/state/capacity.js';
 export { CHARGE_OVERHEAD_BYTES } from '../keyspace/state/keyspace-state.js';
 export { fullMemory, mayGrow } from '../machine/growth.js';
-export { fullText, largerThanMemory, resultFits } from '../specs/apply-write.js';
+export {
+  fullText,
+  largerThanMemory,
+  mayExceedArguments,
+  resultFits,
+} from '../specs/apply-write.js';

@@ -11,8 +11,11 @@ export { distanceUnits } from '../commands/geo/geo-arguments.js';
 export { latitudeMax, longitudeMax, type Position } from '../commands/geo/geo-hash.js';
 export { isOrderToRaise, raiseLevelSpec } from '../commands/raise-level.js';
 export {
+  EncodedBlock,
+  encodedBlockBytesMax,
   execOpcode,
   forEachQueued,
+  hasQueued,
   TransactionBuilder,
   watchName,
   watchVersion,

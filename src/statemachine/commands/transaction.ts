@@ -90,35 +90,93 @@ function writeParts(parts: readonly Part[], into: Args, start: number, gap: numb
   return at;
 }
 
+function commandPart(code: number, args: Args): Part {
+  let length = commandHeaderBytes;
+  for (let index = 1; index < args.count; index++) length += 4 + args.length(index);
+  return { length, code, args };
+}
+
+const nameLength = (part: Part) => (part.code === null ? 0 : part.args.length(0));
+const gapBefore = (part: Part) => Math.max(varintBytesMax, nameLength(part));
+
 const encodedTogether = 1024;
 /** Larger blocks are not encoded early, because a copy would cost more than their objects. */
-const encodedBlockBytes = 1024 * 1024;
+export const encodedBlockBytesMax = 1024 * 1024;
 
-/** Consecutive parts of a long transaction. */
-class Block {
-  readonly length: number;
-  private readonly parts: readonly Part[] | Args;
+/**
+ * Consecutive parts of a long transaction, encoded as in EXEC, which takes them with one copy.
+ * Before each part is a gap for its length (BatchWriter). Until then the gap holds the name of the
+ * command.
+ */
+export class EncodedBlock {
+  private readonly parts: Args;
+  private readonly nameLengths: readonly number[];
 
-  constructor(parts: readonly Part[]) {
-    this.length = parts.reduce((sum, { length }) => sum + length, 0);
-    this.parts = parts;
-    if (this.length > encodedBlockBytes) return;
-    this.parts = new Args(parts.length);
-    this.parts.reset(new Uint8Array(this.length));
-    writeParts(parts, this.parts, 0, 0);
+  /** Encodes commands for database 0. Those without an opcode can only be read again. */
+  static of(commands: readonly { spec: object | KeyspaceSpec; args: Args }[]): EncodedBlock {
+    return new EncodedBlock(
+      commands.map(({ spec, args }) => commandPart('opcode' in spec ? spec.opcode : 0, args)),
+    );
   }
 
-  /** Does the same as writeParts(). */
-  writeTo(into: Args, start: number, gap: number): number {
-    const { parts } = this;
-    if (!(parts instanceof Args)) return writeParts(parts, into, start, gap);
-    let at = start;
-    for (let index = 0; index < parts.count; index++) {
-      copyBytes(into.bytes, at, parts.bytes, parts.start(index), parts.end(index));
-      into.push(at, at + parts.length(index));
-      at += parts.length(index) + gap;
+  constructor(parts: readonly Part[]) {
+    const bytes = new Uint8Array(
+      parts.reduce((sum, part) => sum + gapBefore(part) + part.length, 0),
+    );
+    const view = new DataView(bytes.buffer);
+    this.nameLengths = parts.map(nameLength);
+    this.parts = new Args(parts.length);
+    this.parts.reset(bytes);
+    let at = 0;
+    for (const part of parts) {
+      at += gapBefore(part);
+      if (part.code !== null) {
+        const { args } = part;
+        copyBytes(bytes, at - args.length(0), args.bytes, args.start(0), args.end(0));
+      }
+      writePart(bytes, view, at, part);
+      this.parts.push(at, at + part.length);
+      at += part.length;
     }
-    return at;
+  }
+
+  get count(): number {
+    return this.parts.count;
+  }
+
+  get byteLength(): number {
+    return this.parts.bytes.length;
+  }
+
+  /** Returns the arguments of a command, with its name. They refer to the bytes of this block. */
+  command(nth: number): Args {
+    const { bytes } = this.parts;
+    const start = this.parts.start(nth);
+    const args = new Args(1 + wordAt(bytes, start + 3));
+    args.reset(bytes);
+    args.push(start - this.nameLengths[nth]!, start);
+    pushArguments(bytes, start, args);
+    return args;
+  }
+
+  /** Sets the database of all commands. The block must contain no replies. */
+  select(database: number): void {
+    const { parts } = this;
+    const view = new DataView(parts.bytes.buffer);
+    for (let nth = 0; nth < parts.count; nth++) {
+      const at = parts.start(nth) + 1;
+      view.setUint16(at, commandCode(opcodeOf(view.getUint16(at, true)), database), true);
+    }
+  }
+
+  /** Adds each part as an argument, from `start` on. Returns the end. */
+  writeTo(into: Args, start: number): number {
+    const { parts } = this;
+    into.bytes.set(parts.bytes, start);
+    for (let nth = 0; nth < parts.count; nth++) {
+      into.push(start + parts.start(nth), start + parts.end(nth));
+    }
+    return start + this.byteLength;
   }
 }
 
@@ -130,10 +188,12 @@ export function watchName(key: Uint8Array, database: number): string {
 export class TransactionBuilder {
   /** The watched keys by database and name. There can be very many. */
   private readonly watches = new Map<string, Watch>();
-  /** The older commands of a long transaction, which take far less memory when they are encoded. */
-  private readonly blocks: Block[] = [];
-  private commands: Part[] = [];
-  byteLength = 0;
+  /** The older parts of a long transaction, which take far less memory when they are encoded. */
+  private readonly blocks: (EncodedBlock | readonly Part[])[] = [];
+  private newest: Part[] = [];
+  /** The number and the total length of all parts. */
+  private count = 0;
+  private partsBytes = 0;
   /** True if a watched key is known to have changed, whatever its version is by now. */
   hasChangedKey = false;
 
@@ -146,16 +206,11 @@ export class TransactionBuilder {
     return this.watches.keys();
   }
 
-  get commandCount(): number {
-    return this.blocks.length * encodedTogether + this.commands.length;
-  }
-
   /** Watches a key. As in Redis, the first WATCH of a key counts. `key` is kept without a copy. */
   watch(key: Uint8Array, version: number, database = 0): void {
     const name = watchName(key, database);
     if (this.watches.has(name)) return;
     this.watches.set(name, { key, version, database });
-    this.byteLength += key.length;
   }
 
   /** Returns 0 if the key did not exist or is not watched. */
@@ -165,9 +220,16 @@ export class TransactionBuilder {
 
   /** Queues a command. Its arguments must not change until build(). */
   queue(spec: KeyspaceSpec, args: Args, database = 0): void {
-    let length = commandHeaderBytes;
-    for (let index = 1; index < args.count; index++) length += 4 + args.length(index);
-    this.add({ length, code: commandCode(spec.opcode, database), args });
+    this.add(commandPart(commandCode(spec.opcode, database), args));
+  }
+
+  /** Queues all commands of a block that EncodedBlock.of() has returned. */
+  queueBlock(block: EncodedBlock, database: number): void {
+    if (this.newest.length > 0) this.endBlock();
+    if (database !== 0) block.select(database);
+    this.blocks.push(block);
+    this.count += block.count;
+    this.partsBytes += block.byteLength;
   }
 
   /** Queues the reply of a command that does not go through the log. */
@@ -180,44 +242,50 @@ export class TransactionBuilder {
    */
   build(): Args {
     const watches = this.watchBytes();
-    let total = watches.length;
-    for (const { length } of this.blocks) total += length;
-    for (const { length } of this.commands) total += length;
+    const total = watches.length + this.partsBytes;
     const isLong = total >= limits.takenBytesMin;
     const gap = isLong ? varintBytesMax : 0;
     let at = isLong ? limits.takenRoomBytes : 0;
-    const bytes = new Uint8Array(at + total + gap * (1 + this.commandCount));
-    const args = new Args(2 + this.commandCount);
+    let gaps = 1 + this.newest.length;
+    for (const block of this.blocks) gaps += block instanceof EncodedBlock ? 1 : block.length;
+    const bytes = new Uint8Array(at + total + gap * gaps);
+    const args = new Args(2 + this.count);
     args.reset(bytes);
     args.push(at, at);
     bytes.set(watches, at);
     args.push(at, at + watches.length);
     at += watches.length + gap;
-    for (const block of this.blocks) at = block.writeTo(args, at, gap);
-    writeParts(this.commands, args, at, gap);
+    for (const block of this.blocks) {
+      if (block instanceof EncodedBlock) at = block.writeTo(args, at) + gap;
+      else at = writeParts(block, args, at, gap);
+    }
+    writeParts(this.newest, args, at, gap);
     if (isLong) args.owner = ownerOfCopy;
     return args;
-  }
-
-  clearCommands(): void {
-    this.commands = [];
-    this.blocks.length = 0;
-    this.byteLength = 0;
-    for (const { key } of this.watches.values()) this.byteLength += key.length;
   }
 
   clear(): void {
     this.watches.clear();
     this.hasChangedKey = false;
-    this.clearCommands();
+    this.newest = [];
+    this.blocks.length = 0;
+    this.count = 0;
+    this.partsBytes = 0;
   }
 
   private add(part: Part): void {
-    this.commands.push(part);
-    this.byteLength += part.length;
-    if (this.commands.length < encodedTogether) return;
-    this.blocks.push(new Block(this.commands));
-    this.commands = [];
+    this.count++;
+    this.partsBytes += part.length;
+    if (this.newest.push(part) === encodedTogether) this.endBlock();
+  }
+
+  private endBlock(): void {
+    const { newest } = this;
+    const bytes = newest.reduce((sum, { length }) => sum + length, 0);
+    const block = bytes > encodedBlockBytesMax ? newest : new EncodedBlock(newest);
+    if (block instanceof EncodedBlock) this.partsBytes += block.byteLength - bytes;
+    this.blocks.push(block);
+    this.newest = [];
   }
 
   private watchBytes(): Uint8Array {
@@ -270,20 +338,36 @@ export function giveLiteral(args: Args, index: number, reply: ReplySink): boolea
   return true;
 }
 
+/** Adds the arguments of the command that begins at `start`, without its name. */
+function pushArguments(bytes: Uint8Array, start: number, into: Args): void {
+  let at = start + commandHeaderBytes;
+  for (let left = wordAt(bytes, start + 3); left > 0; left--) {
+    const end = at + 4 + wordAt(bytes, at);
+    into.push(at + 4, end);
+    at = end;
+  }
+}
+
+const codeAt = (bytes: Uint8Array, start: number) => bytes[start + 1]! | (bytes[start + 2]! << 8);
+
 /** Points `queued` at the arguments of the command in argument `index`; returns its code. */
 export function readQueued(args: Args, index: number, queued: Args): number {
   const { bytes } = args;
   const start = args.start(index);
-  const count = wordAt(bytes, start + 3);
   queued.reset(bytes);
   queued.push(0, 0);
-  let at = start + commandHeaderBytes;
-  for (let each = 0; each < count; each++) {
-    const end = at + 4 + wordAt(bytes, at);
-    queued.push(at + 4, end);
-    at = end;
+  pushArguments(bytes, start, queued);
+  return codeAt(bytes, start);
+}
+
+/** Returns true if `test` does so for the opcode of a queued command. No arguments are decoded. */
+export function hasQueued(args: Args, test: (opcode: number) => boolean): boolean {
+  const { bytes } = args;
+  for (let index = 2; index < args.count; index++) {
+    const start = args.start(index);
+    if (bytes[start] === kindCommand && test(opcodeOf(codeAt(bytes, start)))) return true;
   }
-  return bytes[start + 1]! | (bytes[start + 2]! << 8);
+  return false;
 }
 
 /** Calls `run` for each queued command of an EXEC, in order, with its opcode and arguments. */

@@ -1,6 +1,6 @@
 /** Determines which commands need memory, and which error they return if there is none. */
 import type { Args } from '../../resp/args.js';
-import { forEachQueued } from '../commands/transaction.js';
+import { hasQueued } from '../commands/transaction.js';
 import type { SpecBase } from '../specs/command-spec.js';
 import { execSpec, specByOpcode } from './logged-commands.js';
 
@@ -12,11 +12,7 @@ export function mayGrow(spec: SpecBase, args: Args): boolean {
   if (spec !== execSpec) {
     return spec.flags.includes('denyoom') && (spec.needsMemory?.(args) ?? true);
   }
-  let grows = false;
-  forEachQueued(args, (opcode) => {
-    grows ||= specByOpcode(opcode).flags.includes('denyoom');
-  });
-  return grows;
+  return hasQueued(args, (opcode) => specByOpcode(opcode).flags.includes('denyoom'));
 }
 
 /** Adds what Redis adds to `text`, one of the texts in apply-write.ts, for this command. */

@@ -15,6 +15,7 @@ import { SLAB_PAGE_BYTES } from '../keyspace/memory/slab.js';
 import { hashKey } from '../keyspace/records/key-hash.js';
 import { isTree } from '../keyspace/trees/collection.js';
 import { machineLimits } from '../limits.js';
+import { mayExceedArguments } from '../specs/apply-write.js';
 import type { KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
 import { heldBytes } from '../specs/key-access.js';
 import { execSpec, specByOpcode } from './logged-commands.js';
@@ -30,10 +31,7 @@ const itemHeadBytes = 64;
 /** Returns true if the command may produce a long value even with short arguments. */
 function makesLong(opcode: number): boolean {
   const spec = specByOpcode(opcode);
-  return (
-    spec === execSpec ||
-    (spec.kind === 'write' && (spec.movesValue ?? spec.resultBytes) !== undefined)
-  );
+  return spec === execSpec || mayExceedArguments(spec);
 }
 
 export class Preparation {

@@ -35,9 +35,14 @@ export function fullText(keyspace: StreamedView): string {
  * Returns false if the value that the command produces could not be stored even without other keys.
  */
 export function resultFits(context: ReadContext, spec: SpecBase, args: Args): boolean {
-  const { resultBytes, movesValue, check } = spec as Partial<WriteSpec>;
-  if (resultBytes === undefined && movesValue === undefined) return true;
-  return check?.(args, context.level) !== null || hasRoom(context, spec as WriteSpec, args);
+  if (!mayExceedArguments(spec)) return true;
+  return spec.check(args, context.level) !== null || hasRoom(context, spec, args);
+}
+
+/** Returns true if the command may produce a long value even with short arguments. */
+export function mayExceedArguments(spec: SpecBase): spec is WriteSpec {
+  const { resultBytes, movesValue } = spec as Partial<WriteSpec>;
+  return resultBytes !== undefined || movesValue !== undefined;
 }
 
 /** Does the same as resultFits() for arguments that have already passed check(). */
