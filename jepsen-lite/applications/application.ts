@@ -125,6 +125,13 @@ async function writeOwn(): Promise<void> {
   }
 }
 
+/** Returns false if the condition has not come true in time. */
+async function comesTrue(holds: () => boolean): Promise<boolean> {
+  const endMs = performance.now() + firstHitMsMax;
+  while (!holds() && performance.now() < endMs) await sleep(turnMs);
+  return holds();
+}
+
 const any = () => keys[Math.floor(Math.random() * keys.length)]!;
 
 await copy.ready;
@@ -135,19 +142,19 @@ setInterval(() => {
   void ask('caughtUp', key, () => caughtUp(key), 0);
 }, turnMs);
 
-process.on('message', () => {
-  const { hits, misses } = cache.stats;
-  const report: Report = { given, hits, misses, errors: [...errors], unseen };
-  process.send!(report, () => process.exit(0));
-});
 process.on('disconnect', () => process.exit(0));
 // The faults begin only once this instance holds values that they could make stale. If keys are
 // evicted, the shared ones may be gone already.
 const isNear = () =>
   orders.evicts ? cache.stats.hits > 0 : keys.some((key) => cache.peek(key) !== undefined);
-const endMs = performance.now() + firstHitMsMax;
-while (!isNear()) {
-  if (performance.now() > endMs) throw new Error(`nothing was near: ${[...errors].join('; ')}`);
-  await sleep(turnMs);
-}
+if (!(await comesTrue(isNear))) throw new Error(`nothing was near: ${[...errors].join('; ')}`);
+
+const hitsBefore = cache.stats.hits;
+process.on('message', async () => {
+  // The faults may have left this instance no moment with a working connection until now.
+  await comesTrue(() => cache.stats.hits > hitsBefore);
+  const { hits, misses } = cache.stats;
+  const report: Report = { given, hits: hits - hitsBefore, misses, errors: [...errors], unseen };
+  process.send!(report, () => process.exit(0));
+});
 process.send!('ready');

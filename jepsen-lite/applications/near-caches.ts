@@ -7,7 +7,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import type { Client } from '../client.js';
 import { pause } from '../client.js';
-import { compiled } from '../node-cluster.js';
+import { compiled, waitFor } from '../node-cluster.js';
 import { Recorder } from '../recorder.js';
 import { closeAll, makeClients, type Workload, type WorkloadContext } from '../workload.js';
 import type { Orders, Report } from './application.js';
@@ -70,7 +70,8 @@ class NearCaches implements Workload {
     try {
       // The applications are ready once they hold one of these values.
       for (const [at, writer] of this.writers.entries()) {
-        await this.set(writer, this.prefix + this.keysOf(at)[0]!);
+        const key = this.prefix + this.keysOf(at)[0]!;
+        await waitFor(`a write of ${key}`, async () => (await this.set(writer, key)) || null);
       }
       await Promise.all(kinds.map((client) => this.begin({ ...orders, client })));
     } catch (error) {
@@ -117,9 +118,10 @@ class NearCaches implements Workload {
     });
   }
 
-  private async set(writer: Client, key: string): Promise<void> {
+  /** Returns true if the write was acknowledged. */
+  private async set(writer: Client, key: string): Promise<boolean> {
     const version = String(++this.version);
-    await writer.command(key, 'write', version, ['SET', key, version]);
+    return (await writer.command(key, 'write', version, ['SET', key, version]))?.st === 'ok';
   }
 
   /** Each writer has its own keys, and the first of them are never deleted. */
