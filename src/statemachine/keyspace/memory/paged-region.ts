@@ -74,7 +74,7 @@ export class OpenViews {
   epoch = 0;
   /** Total number of bytes copied because they changed while a view was open. */
   copiedBytes = 0;
-  /** The memory of the state that was flushed last while a view reads it; 0 without views. */
+  /** The memory of states that were flushed while a view read them; 0 once all views are closed. */
   flushedBytes = 0;
   /** Number of open views. */
   count = 0;
@@ -122,7 +122,7 @@ export class OpenViews {
 
   /** Records that a state of this epoch and size is flushed. */
   flushed(epoch: number, bytes: number): void {
-    if (this.isViewed(epoch)) this.flushedBytes = bytes;
+    if (this.isViewed(epoch)) this.flushedBytes += bytes;
   }
 
   private isViewed(epoch: number): boolean {
