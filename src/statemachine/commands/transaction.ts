@@ -96,19 +96,20 @@ function commandPart(code: number, args: Args): Part {
   return { length, code, args };
 }
 
+const lengthOf = (parts: readonly Part[]) => parts.reduce((sum, { length }) => sum + length, 0);
 const nameLength = (part: Part) => (part.code === null ? 0 : part.args.length(0));
-const gapBefore = (part: Part) => Math.max(varintBytesMax, nameLength(part));
 
 const encodedTogether = 1024;
 /** Larger blocks are not encoded early, because a copy would cost more than their objects. */
 export const encodedBlockBytesMax = 1024 * 1024;
 
 /**
- * Consecutive parts of a long transaction, encoded as in EXEC, which takes them with one copy.
- * Before each part is a gap for its length (BatchWriter). Until then the gap holds the name of the
- * command.
+ * Consecutive parts of a long transaction, encoded as in EXEC, which only has to copy them. Each
+ * command follows its name, so that it can also be read as it was sent.
  */
 export class EncodedBlock {
+  /** The total length of the parts, without the names. */
+  readonly length: number;
   private readonly parts: Args;
   private readonly nameLengths: readonly number[];
 
@@ -121,18 +122,19 @@ export class EncodedBlock {
 
   constructor(parts: readonly Part[]) {
     const bytes = new Uint8Array(
-      parts.reduce((sum, part) => sum + gapBefore(part) + part.length, 0),
+      parts.reduce((sum, part) => sum + nameLength(part) + part.length, 0),
     );
     const view = new DataView(bytes.buffer);
+    this.length = lengthOf(parts);
     this.nameLengths = parts.map(nameLength);
     this.parts = new Args(parts.length);
     this.parts.reset(bytes);
     let at = 0;
     for (const part of parts) {
-      at += gapBefore(part);
       if (part.code !== null) {
         const { args } = part;
-        copyBytes(bytes, at - args.length(0), args.bytes, args.start(0), args.end(0));
+        copyBytes(bytes, at, args.bytes, args.start(0), args.end(0));
+        at += args.length(0);
       }
       writePart(bytes, view, at, part);
       this.parts.push(at, at + part.length);
@@ -142,10 +144,6 @@ export class EncodedBlock {
 
   get count(): number {
     return this.parts.count;
-  }
-
-  get byteLength(): number {
-    return this.parts.bytes.length;
   }
 
   /** Returns the arguments of a command, with its name. They refer to the bytes of this block. */
@@ -169,14 +167,17 @@ export class EncodedBlock {
     }
   }
 
-  /** Adds each part as an argument, from `start` on. Returns the end. */
-  writeTo(into: Args, start: number): number {
+  /** Does the same as writeParts(). */
+  writeTo(into: Args, start: number, gap: number): number {
     const { parts } = this;
-    into.bytes.set(parts.bytes, start);
+    let at = start;
     for (let nth = 0; nth < parts.count; nth++) {
-      into.push(start + parts.start(nth), start + parts.end(nth));
+      const part = parts.view(nth);
+      into.bytes.set(part, at);
+      into.push(at, at + part.length);
+      at += part.length + gap;
     }
-    return start + this.byteLength;
+    return at;
   }
 }
 
@@ -229,7 +230,7 @@ export class TransactionBuilder {
     if (database !== 0) block.select(database);
     this.blocks.push(block);
     this.count += block.count;
-    this.partsBytes += block.byteLength;
+    this.partsBytes += block.length;
   }
 
   /** Queues the reply of a command that does not go through the log. */
@@ -246,9 +247,7 @@ export class TransactionBuilder {
     const isLong = total >= limits.takenBytesMin;
     const gap = isLong ? varintBytesMax : 0;
     let at = isLong ? limits.takenRoomBytes : 0;
-    let gaps = 1 + this.newest.length;
-    for (const block of this.blocks) gaps += block instanceof EncodedBlock ? 1 : block.length;
-    const bytes = new Uint8Array(at + total + gap * gaps);
+    const bytes = new Uint8Array(at + total + gap * (1 + this.count));
     const args = new Args(2 + this.count);
     args.reset(bytes);
     args.push(at, at);
@@ -256,7 +255,7 @@ export class TransactionBuilder {
     args.push(at, at + watches.length);
     at += watches.length + gap;
     for (const block of this.blocks) {
-      if (block instanceof EncodedBlock) at = block.writeTo(args, at) + gap;
+      if (block instanceof EncodedBlock) at = block.writeTo(args, at, gap);
       else at = writeParts(block, args, at, gap);
     }
     writeParts(this.newest, args, at, gap);
@@ -281,10 +280,7 @@ export class TransactionBuilder {
 
   private endBlock(): void {
     const { newest } = this;
-    const bytes = newest.reduce((sum, { length }) => sum + length, 0);
-    const block = bytes > encodedBlockBytesMax ? newest : new EncodedBlock(newest);
-    if (block instanceof EncodedBlock) this.partsBytes += block.byteLength - bytes;
-    this.blocks.push(block);
+    this.blocks.push(lengthOf(newest) > encodedBlockBytesMax ? newest : new EncodedBlock(newest));
     this.newest = [];
   }
 

@@ -29,7 +29,6 @@ it.each([
   async (_, id, length) => {
     const client = await (await startCluster({ nodes: 2 })).node(id).connect();
     const value = (at: number) => String(at).padEnd(length);
-    // The names are shorter and longer than the gaps that hold them.
     const push = (at: number) => [at % 2 === 0 ? 'APPEND' : 'SET', `key:${at}`, value(at)];
     const sent = [...times(600, push), ['SELECT', 15], ...times(600, push), ['DBSIZE']];
     const replies = times(600, (at) => (at % 2 === 0 ? value(at).length : 'OK'));
@@ -69,4 +68,14 @@ it('MONITOR shows packed commands as they were sent', async () => {
   expect(lines?.map((line) => line.toLowerCase())).toEqual(
     times(300, (at) => `"incrbyfloat" "key" "${at}"`),
   );
+});
+
+it.each([
+  [3000, 3000],
+  [4000, expect.stringMatching(/OOM/)],
+])('the names of %i packed commands do not count towards maxmemory', async (count, expected) => {
+  const client = await (await startNode({ maxmemory: '70000' })).connect();
+  await client.pipeline([['MULTI'], ...times(count, () => ['HINCRBYFLOAT', 'h', 'f', 1])]);
+  const reply = await client.reply('EXEC');
+  expect(Array.isArray(reply) ? reply.length : String(reply)).toEqual(expected);
 });
