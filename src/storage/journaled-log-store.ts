@@ -95,7 +95,9 @@ export class JournaledLogStore implements LogStore {
   ): Promise<RestoredLog> {
     const from = (index: LogIndex) => this.entriesFrom(index);
     if (this.journal !== null) {
-      return this.log.load(windowBytesMax, async () => ({ spans: [], from }), this.outline!, look);
+      const laterThan = async () => ({ spans: [], from });
+      // An entry that moved to LevelDB meanwhile would be found neither there nor in the journal.
+      return this.inTurn(() => this.log.load(windowBytesMax, laterThan, this.outline!, look));
     }
     const journal = await this.openJournal();
     try {

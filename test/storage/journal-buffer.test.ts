@@ -2,12 +2,14 @@
 /** With `storage leveldb` the journal is a buffer: when and how its entries reach LevelDB. */
 import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { LogStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { Journal } from '../../src/storage/journal.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
+import { LevelDb } from '../../src/storage/leveldb-database.js';
 import { LevelDbLogStore } from '../../src/storage/leveldb-log-store.js';
 import { append, appendOnly, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
@@ -79,6 +81,26 @@ describe('entries go on to LevelDB', () => {
       await write(index, index);
       await expect.poll(() => batches().flat().at(-1)).toBe(index);
     }
+  });
+
+  it('but not while the log is read again, as when a cluster is formed', async () => {
+    setLimits({ journalDelayMs: 20 });
+    await start();
+    const batches = watchBatches();
+    const { pairs } = LevelDb.prototype;
+    // The move becomes due after LevelDB was read, and before the journal is.
+    vi.spyOn(LevelDb.prototype, 'pairs').mockImplementationOnce(async function (
+      this: LevelDb,
+      ...args
+    ) {
+      const found = await pairs.apply(this, args);
+      await sleep(100);
+      return found;
+    });
+    await write(1, 1);
+    expect((await log.load(1e9)).entries.map(({ index }) => index)).toEqual([1]);
+    await write(2, 2);
+    await expect.poll(() => batches().flat()).toEqual([1, 2]);
   });
 
   it('only at a stop from a very long one on', async () => {
