@@ -9,7 +9,9 @@ export function startGo(name: string, addresses: readonly Address[], env = {}) {
   return startClient(goProgram, 'go/main.go', name, addresses, env);
 }
 
-const mayFail = /EOF$|connection re(set|fused)|broken pipe|i\/o timeout|use of closed/;
+/** The last is what go-redis says instead of connecting, once the map shows a leader as failed. */
+const mayFail =
+  /EOF$|connection re(set|fused)|broken pipe|i\/o timeout|use of closed|master \S+ db:0> is fail$/;
 
 export const goKinds = ({ addresses, env }: Deployment): readonly ClientKind[] =>
   ['go-redis Client', 'go-redis ClusterClient', 'rueidis'].map((name) => ({
