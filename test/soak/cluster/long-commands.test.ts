@@ -16,6 +16,8 @@ interface Long {
   /** Sent before, and not judged. */
   readonly before?: readonly string[][];
   readonly commands: readonly string[][];
+  /** True if a refused command may be sent again without those before it. */
+  readonly areIndependent?: true;
   /** What the last of them answers begins with. */
   readonly answer: string;
 }
@@ -71,18 +73,26 @@ const others: readonly Long[] = [
     name: 'several in one batch',
     before: fill,
     commands: [...fill, ['UNLINK', ...keys], ...fill, ['DEL', ...keys]],
+    areIndependent: true,
     answer: `:${many}`,
   },
 ];
 
 /**
- * Sends all commands again while one is refused with TRYAGAIN. The leader does that while its
- * followers are still busy with the long command before.
+ * Sends commands again while one is refused with TRYAGAIN. The leader does that while its followers
+ * are still busy with the long command before. So independent commands go on from the refused one:
+ * behind the same long commands, a slow machine would refuse it each time.
  */
-async function askUntilAccepted(pipe: RespPipe, commands: readonly string[][]): Promise<Reply[]> {
-  for (;;) {
-    const replies = await pipe.ask(commands);
-    if (!replies.some(({ raw }) => raw.startsWith('-TRYAGAIN '))) return replies;
+async function askUntilAccepted(
+  pipe: RespPipe,
+  commands: readonly string[][],
+  areIndependent = false,
+): Promise<Reply[]> {
+  for (let rest = commands; ; ) {
+    const replies = await pipe.ask(rest);
+    const refused = replies.findIndex(({ raw }) => raw.startsWith('-TRYAGAIN '));
+    if (refused < 0) return replies;
+    if (areIndependent) rest = rest.slice(refused);
   }
 }
 
@@ -97,13 +107,13 @@ describe('a command that takes longer than an election timeout', () => {
   it.each([...usual, ...others])(
     '$name: the leader stays',
     { timeout: 300_000 },
-    async ({ before = [], commands, answer }) => {
+    async ({ before = [], commands, areIndependent, answer }) => {
       const leader = await cluster.leader();
       const pipe = await RespPipe.open(cluster.port(leader), 2);
       onTestFinished(() => pipe.close());
       if (before.length > 0) await askUntilAccepted(pipe, before);
       const term = (await cluster.raft(leader)).get('term');
-      const replies = await askUntilAccepted(pipe, commands);
+      const replies = await askUntilAccepted(pipe, commands, areIndependent);
       expect(replies.at(-1)!.raw.slice(0, answer.length)).toBe(answer);
       // All have applied it, and an election that it caused would be over.
       await cluster.equalDigest(120_000);
