@@ -29,6 +29,7 @@ const commits = {
   '0.7.0': '703a35d482be5bbe5dc7560a4e88967e1d54b5a4',
   '0.8.0': '8f46c1a1971cf8334b336d41ef2c45bf51f020c0',
   '0.9.0': 'b2e21dd1c78f1c65df0976e9981722fc39144320',
+  '0.10.0': '77bad9078e35929e75e6e319f92dc4c2d35243ff',
 } as const;
 export type Release = keyof typeof commits;
 
@@ -43,6 +44,7 @@ const allReleases: readonly (readonly [Release, level: number])[] = [
   ['0.7.0', 8],
   ['0.8.0', 9],
   ['0.9.0', 10],
+  ['0.10.0', 11],
 ];
 
 /** The releases to compare with. The gate builds only the last one. */
