@@ -254,6 +254,8 @@ export const agreedLimits = {
   probationKeysPerLoss: 16,
   /** One load in this many may fail without counting as a loss. */
   probationLoadsPerFailure: 32,
+  /** The longest period in which writes to a new key count as part of its creation. */
+  creationPeriodMs: 1000,
   /** Maximum number of moves of slots that a shard remembers. The oldest ended ones go first. */
   shardMovesMax: 64,
   /** Epochs that a repair skips for steps that no log remembers. 64-bit tokens hold 32,768. */

@@ -184,6 +184,13 @@ const table = {
   lruPolicies: 11,
   /** RENAME and COPY count a collection and a longer name against `maxmemory`. */
   chargedRenames: 11,
+
+  /** The commands that build a new key don't count as further uses of it. */
+  creationIsOneUse: 12,
+  /** Only a miss of a command that asks for the value can enlarge probation. */
+  valueMissesOnly: 12,
+  /** RENAME accepts keys that are larger than a lowered `maxmemory`. */
+  oversizedRenames: 12,
 };
 
 /** The level of the cluster from which each feature or behaviour is on. */

@@ -8,6 +8,7 @@ import { type Cell, measureCells } from './cells.js';
 import { benchLive } from './live.js';
 import { OwnReplay } from './own-replay.js';
 import { RedisModel, redisPolicies } from './redis-model.js';
+import { runSideTraffic, sideTraffic } from './side-traffic.js';
 import { allWorkloads, capacityShares, haveTraces } from './workloads.js';
 import { type Found, runWrittenFirst, writtenFirst } from './written-first.js';
 
@@ -32,7 +33,9 @@ export async function benchHits({
   rate,
   live,
 }: HitsOptions): Promise<readonly Cell[]> {
-  const hasRun = benchWrittenFirst(only ?? '', policy, Number(rate));
+  const hasRun = [benchWrittenFirst, benchSideTraffic]
+    .map((bench) => bench(only ?? '', policy, Number(rate)))
+    .includes(true);
   if (hasRun && only !== undefined && !haveTraces()) return [];
   if (!haveTraces()) throw new Error('../shared/data/traces is not there: no trace to replay');
   const names = (await allWorkloads()).map(({ name }) => name);
@@ -86,6 +89,22 @@ function benchWrittenFirst(only: string, policy: string, requestsPerSecond: numb
       (trace, capacity) => new RedisModel(trace, capacity, 'allkeys-lru'),
     );
     print(workload.name, [...own, redis].map(describe));
+  }
+  return true;
+}
+
+/** Prints the table of pages alongside other traffic. Returns false if none of it is chosen. */
+function benchSideTraffic(only: string, policy: string, requestsPerSecond: number): boolean {
+  const chosen = sideTraffic.filter(({ name }) => `side traffic: ${name}`.includes(only));
+  if (chosen.length === 0) return false;
+  const print = (name: string, texts: readonly string[]) =>
+    console.log(`${name.padEnd(24)}${texts.map((text) => text.padStart(16)).join('')}`);
+  console.log("Page hits in %, and probation's share of the capacity");
+  print('side traffic', [policy, 'probation', 'allkeys-lru']);
+  for (const workload of chosen) {
+    const own = runSideTraffic(workload, { policy, requestsPerSecond });
+    const lru = runSideTraffic(workload, { policy: 'allkeys-lru', requestsPerSecond });
+    print(workload.name, [own.hits, own.probationShare, lru.hits].map(percent));
   }
   return true;
 }

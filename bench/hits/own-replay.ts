@@ -31,6 +31,8 @@ import {
 export interface OwnOptions {
   readonly capacity: Capacity;
   readonly policy: string;
+  /** The cluster level, by default the newest. */
+  readonly level?: number;
   /** Requests per second of real time: how many fall into one window of touches. */
   readonly requestsPerSecond: number;
 }
@@ -41,7 +43,7 @@ export interface OwnResult {
   readonly logBytesPerGet: number;
 }
 
-const opcodes = new Map(keyspaceSpecs.map(({ name, opcode }) => [name, opcode]));
+const specs = new Map(keyspaceSpecs.map((spec) => [spec.name, spec]));
 const epochMs = 1_700_000_000_000;
 
 export class OwnReplay implements Cache {
@@ -77,7 +79,7 @@ export class OwnReplay implements Cache {
       ['maxmemory', String(bytes)],
       ...settingsOfPolicy(options.policy),
     ] as const;
-    this.entry(encodeLevel(epochMs, 0, newestLevel()));
+    this.entry(encodeLevel(epochMs, 0, options.level ?? newestLevel()));
     this.entry(encodeSettings(epochMs, 0, settings));
     this.machine.onTouch = this.touches.note;
     this.machine.onMiss = this.touches.noteMiss;
@@ -144,9 +146,32 @@ export class OwnReplay implements Cache {
     this.write('del');
   }
 
+  /** Sends a command whose first argument is the key. */
+  send(name: string, key: number, ...more: readonly string[]): void {
+    const { args, words, machine } = this;
+    this.begin(key);
+    let at = keyBytes;
+    for (const word of more) {
+      words.set(latin1Bytes(word), at);
+      args.push(at, at + word.length);
+      at += word.length;
+    }
+    const spec = specs.get(name)!;
+    if (spec.kind === 'write') return this.write(name);
+    spec.read(
+      machine.readContext(this.nowMs, () => 0),
+      args,
+      nullSink,
+    );
+  }
+
+  get probationShare(): number {
+    return this.machine.keyspace.outlook.probationShare;
+  }
+
   private write(name: string): void {
     this.writer.begin();
-    this.writer.append(opcodes.get(name)!, this.args);
+    this.writer.append(specs.get(name)!.opcode, this.args);
     this.entry(this.writer.finish(this.nowMs, 0));
   }
 }

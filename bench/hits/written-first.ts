@@ -47,7 +47,7 @@ const uncountedTurnovers = 2;
 const requestMs = 10;
 
 /** Returns a function that draws a page by Zipf's law. */
-function zipfPages(count: number): () => number {
+export function zipfPages(count: number): () => number {
   let sum = 0;
   const sums = Float64Array.from({ length: count }, (_, rank) => {
     sum += (rank + 1) ** -zipfExponent;

@@ -129,6 +129,9 @@ const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
     probationKeysPerLoss: 16,
     probationLoadsPerFailure: 32,
   },
+  12: {
+    creationPeriodMs: 1000,
+  },
 };
 const actual = { ...agreedLimits, FAR_DUE_MAX_MS };
 

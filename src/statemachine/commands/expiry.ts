@@ -10,7 +10,7 @@ import type {
   ReadSpec,
   WriteSpec,
 } from '../specs/command-spec.js';
-import { invalidateAbsent, lookUp } from '../specs/key-access.js';
+import { inspectKey, invalidateAbsent } from '../specs/key-access.js';
 import { noCheck, oneKey, readSpec, withKeyUses, writeSpec } from '../specs/spec-helpers.js';
 import {
   checkExpire,
@@ -96,7 +96,7 @@ function ttlSpec(
 ): ReadSpec {
   const summary = 'Returns the expiration time of a key.';
   return readSpec(opcode, name, 2, { group, since, summary }, (context, args, reply) => {
-    const slot = lookUp(context, args, 1);
+    const slot = inspectKey(context, args, 1);
     if (slot === ABSENT) return reply.integer(-2);
     const due = context.keyspace.dueMs(slot);
     reply.integer(due === 0 ? -1 : value(context, due));

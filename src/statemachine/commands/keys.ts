@@ -11,7 +11,7 @@ import { isTree } from '../keyspace/trees/collection.js';
 import { machineLimits } from '../limits.js';
 import { fullText } from '../specs/apply-write.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext, WriteSpec } from '../specs/command-spec.js';
-import { copyValue, lookUp, removeOrInvalidate } from '../specs/key-access.js';
+import { copyValue, inspectKey, lookUp, removeOrInvalidate } from '../specs/key-access.js';
 import {
   allKeys,
   noCheck,
@@ -289,7 +289,7 @@ export const keyCommands: readonly KeyspaceSpec[] = [
       summary: 'Counts existing keys.',
       syntax: 'key [key ...]',
     },
-    countFound(lookUp),
+    countFound(inspectKey),
   ),
   readSpec(
     33,
@@ -303,7 +303,7 @@ export const keyCommands: readonly KeyspaceSpec[] = [
       summary: 'Counts existing keys and notes their use.',
       syntax: 'key [key ...]',
     },
-    countFound((context, args, index) => context.find(args, index)),
+    countFound((context, args, index) => context.find(args, index, false)),
   ),
   readSpec(
     34,
@@ -311,7 +311,7 @@ export const keyCommands: readonly KeyspaceSpec[] = [
     2,
     { keys: withKeyUses(oneKey, 'RO'), group, summary: 'Returns the type of a key.' },
     (context, args, reply) => {
-      const slot = lookUp(context, args, 1);
+      const slot = inspectKey(context, args, 1);
       reply.simple(slot === ABSENT ? 'none' : typeOfValue(context.keyspace, slot).name);
     },
   ),

@@ -246,6 +246,8 @@ export interface UseCounting {
   /** Until endCommand(), only the first change of a key counts as a touch. Returns `changes`. */
   beginCommand(): number;
   endCommand(): void;
+  /** Records the use of a key by a write that has left it unchanged. */
+  touchUnchanged(slot: number): void;
   readonly changes: number;
   /** Returns true if the slot has the same key and version as when `changes` was `validAt`. */
   isUnchanged(slot: number, validAt: number): boolean;

@@ -49,11 +49,11 @@ export class LocalReadContext implements ReadContext {
     return this.keyspace.nowMs;
   }
 
-  find(args: Args, index: number): number {
+  find(args: Args, index: number, wantsValue = true): number {
     const slot = this.peek(args, index);
     if (slot === ABSENT) {
       this.misses++;
-      this.missed(args, index);
+      this.missed(args, index, wantsValue);
     } else {
       this.hits++;
       if (this.counts) this.onTouch?.(slot);
@@ -61,8 +61,8 @@ export class LocalReadContext implements ReadContext {
     return slot;
   }
 
-  missed(args: Args, index: number): void {
-    if (this.counts) this.onMiss?.(args, index, this.database);
+  missed(args: Args, index: number, wantsValue = true): void {
+    if (this.counts && wantsValue) this.onMiss?.(args, index, this.database);
     const { listener } = this.keyspace;
     if (listener?.event === undefined) return;
     listener.event('m', 'keymiss', args.bytes, args.start(index), args.end(index), this.database);
@@ -121,16 +121,18 @@ export class LogApplyContext implements ApplyContext {
     return this.prng.next();
   }
 
-  find(args: Args, index: number): number {
+  find(args: Args, index: number, wantsValue = true): number {
     const slot = this.peek(args, index);
-    if (slot === ABSENT) this.missed(args, index);
+    if (slot === ABSENT) this.missed(args, index, wantsValue);
     else if (args !== this.writeArgs) this.keyspace.touch(slot);
     return slot;
   }
 
-  missed(args: Args, index: number): void {
+  missed(args: Args, index: number, wantsValue = true): void {
     const { keyspace } = this;
-    keyspace.misses?.missed(keyspace.hashOf(args, index, this.database));
+    if (wantsValue || this.level < Level.valueMissesOnly) {
+      keyspace.misses?.missed(keyspace.hashOf(args, index, this.database));
+    }
     this.notify('m', 'keymiss', args, index);
   }
 

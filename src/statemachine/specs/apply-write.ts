@@ -9,6 +9,8 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 import { ABSENT, type StreamedView } from '../keyspace/keyspace-view.js';
 import { Kept } from '../keyspace/records/record-table.js';
 import { CHARGE_OVERHEAD_BYTES, chargeFor } from '../keyspace/state/keyspace-state.js';
+import { isVolatile } from '../keyspace/state/policy-numbers.js';
+import { isTree } from '../keyspace/trees/collection.js';
 import type { ApplyContext, ReadContext, SpecBase, WriteSpec } from './command-spec.js';
 import { heldBytes } from './key-access.js';
 import { keyPositions } from './key-arguments.js';
@@ -48,7 +50,25 @@ export function mayExceedArguments(spec: SpecBase): spec is WriteSpec {
 /** Does the same as resultFits() for arguments that have already passed check(). */
 function hasRoom(context: ReadContext, spec: WriteSpec, args: Args): boolean {
   const { maxmemory } = context.keyspace;
-  return maxmemory === 0 || (resultCharge(context, spec, args) ?? 0) <= maxmemory;
+  if (maxmemory === 0 || (resultCharge(context, spec, args) ?? 0) <= maxmemory) return true;
+  return isHarmlessRename(context, spec, args);
+}
+
+/**
+ * A key may be larger than `maxmemory`, for example after that was lowered. It can be renamed
+ * if it stays safe from eviction, or if it is a collection that was already too large. RENAME
+ * checks much longer names itself.
+ */
+function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args): boolean {
+  const { keyspace, level } = context;
+  if (level < Level.oversizedRenames || (name !== 'rename' && name !== 'renamenx')) return false;
+  const slot = context.peek(args, 1);
+  if (slot === ABSENT) return false;
+  const { policy, maxmemory } = keyspace;
+  if (policy === 'noeviction' || (isVolatile(policy) && keyspace.dueMs(slot) === 0)) return true;
+  if (keyspace.kept(slot) === Kept.waitedFor) return true;
+  if (keyspace.names.hasPrefix(args.bytes, args.start(2), args.end(2))) return true;
+  return isTree(keyspace.typeOf(slot)) && keyspace.charge(slot) > maxmemory;
 }
 
 /** Returns the charge of the value that the command produces; null if its arguments show it. */

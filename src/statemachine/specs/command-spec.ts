@@ -305,11 +305,14 @@ export interface ReadContext {
    */
   readonly clockMs: number;
   /** Looks up a key argument and records the use (TLRU recency). Returns its slot or ABSENT. */
-  find(args: Args, index: number): number;
+  find(args: Args, index: number, wantsValue?: boolean): number;
   /** Looks up a key argument without recording a use (TYPE, TTL, EXISTS ...). */
   peek(args: Args, index: number): number;
-  /** Tells eviction and subscribers (keymiss) that a read found no key. find() calls it. */
-  missed(args: Args, index: number): void;
+  /**
+   * Tells subscribers (keymiss) that a read found no key. Eviction counts it as a lost read, unless
+   * `wantsValue` is false. find() calls it.
+   */
+  missed(args: Args, index: number, wantsValue?: boolean): void;
   /** Returns an unsigned 32-bit number. In apply it is derived from the entry's seed. */
   random(): number;
   /** Commands that run scripts use scriptsOf() (scripts/scripts.ts). */

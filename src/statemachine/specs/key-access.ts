@@ -28,6 +28,13 @@ export function lookUp(context: ReadContext, args: Args, index: number): number 
   return slot;
 }
 
+/** Like lookUp(), for a command that doesn't ask for the value, such as EXISTS or TTL. */
+export function inspectKey(context: ReadContext, args: Args, index: number): number {
+  const slot = context.peek(args, index);
+  if (slot === ABSENT) context.missed(args, index, false);
+  return slot;
+}
+
 /** Removes the key in argument `index` and sends the notification. */
 export function removeKey(context: ApplyContext, args: Args, index: number, slot: number): void {
   context.keyspace.remove(slot);

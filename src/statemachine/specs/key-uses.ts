@@ -36,7 +36,7 @@ export function endUses(context: ApplyContext, spec: WriteSpec, args: Args, befo
   if (hasOneKey(spec) ? keyspace.changes !== before : changesAllKeys(spec)) return;
   for (const key of keyPositions(spec, args)) {
     const slot = keyspace.find(args.bytes, args.start(key), args.end(key), database);
-    if (slot !== ABSENT && keyspace.isUnchanged(slot, before)) keyspace.touch(slot);
+    if (slot !== ABSENT && keyspace.isUnchanged(slot, before)) keyspace.touchUnchanged(slot);
   }
 }
 

@@ -80,15 +80,23 @@ export const Num = {
   periodLateReturns: 40,
   /** How many of the saved steps of eviction are used up. */
   spentEvictionSteps: 41,
+  /** The newest version before this creation period and the last (orders/creation-period.ts). */
+  creationAfter: 42,
+  lastCreationAfter: 43,
+  /** When this period began, and how many keys were created in it. */
+  creationBeganMs: 44,
+  creationKeys: 45,
   /** Total size of the separate buffers that are in use. */
-  longBytes: 42,
+  longBytes: 46,
   /** What the data may take at the smallest voter, or 0; and what that node has beyond it. */
-  memoryCapacity: 43,
-  memoryHeadroom: 44,
+  memoryCapacity: 47,
+  memoryHeadroom: 48,
 } as const;
 
 /** A snapshot has only these first numbers. The others are counted, or come from the settings. */
-export const NUM_COUNT = 42;
+export const NUM_COUNT = 46;
+/** At level 11 a snapshot has only these first numbers. */
+export const SHARE_NUM_COUNT = 42;
 /** At levels 7 to 10 a snapshot has only these first numbers. The others are zero. */
 export const OWN_KEYS_NUM_COUNT = 34;
 /** At level 6 a snapshot has only these first numbers. The others are zero. */

@@ -62,6 +62,7 @@ export class Entries {
     const { records, blocks, index, header, databases } = this.state;
     const keyLength = key.end - key.start;
     assert(keyLength <= KEY_BYTES_MAX, 'a key is longer than the server lets through');
+    if (this.state.level >= Level.creationIsOneUse) this.state.creation.countKey();
     const slot = records.allocate();
     if (this.state.late.active) this.state.late.keyComes(slot);
     const address = blocks.allocate(keyLength + valueLength, false);

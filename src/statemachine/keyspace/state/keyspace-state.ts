@@ -12,6 +12,7 @@ import { type Header, Int, Num, newHeader, WALL_SHIFT_AT } from '../memory/heade
 import { type OpenViews, PagedInts, PagedRegion } from '../memory/paged-region.js';
 import { BlockStore, SLAB_PAGE_BYTES } from '../memory/slab.js';
 import { UndoLog } from '../memory/undo-log.js';
+import { CreationPeriod } from '../orders/creation-period.js';
 import { DueHeap } from '../orders/due-heap.js';
 import { GhostTable } from '../orders/ghosts.js';
 import { OwnKeys } from '../orders/own-keys.js';
@@ -112,6 +113,7 @@ export class KeyspaceState {
   readonly ghosts: GhostTable;
   readonly duel: ThrashDuel;
   readonly share: ProbationShare;
+  readonly creation: CreationPeriod;
   readonly ownKeys: OwnKeys;
   readonly databases: Databases;
   readonly nodes: Nodes;
@@ -166,6 +168,7 @@ export class KeyspaceState {
     this.ghosts = new GhostTable(ints(ghosts), header);
     this.duel = new ThrashDuel(header);
     this.share = new ProbationShare(header);
+    this.creation = new CreationPeriod(this.records, header);
     this.ownKeys = new OwnKeys(this.records, header);
     this.databases = new Databases(header);
     this.nodes = new Nodes(this.blocks);

@@ -26,3 +26,8 @@ export function policyName(number: number): PolicyName | null {
 export function isVolatile(policy: PolicyName): boolean {
   return policy === 'volatile-tlru' || policy === 'volatile-lru';
 }
+
+/** Returns true if the number of a key's uses decides whether the policy evicts it. */
+export function isTlru(policy: PolicyName): boolean {
+  return policy === 'allkeys-tlru' || policy === 'volatile-tlru';
+}

@@ -37,6 +37,8 @@ function start(level = newestLevel()) {
     run(`DEL ${key}`);
     expect(run(creation.replace('$', key))).not.toMatch(/^-/);
     keyspace.setUses(find(keyspace, key), 0, false);
+    // Later writes are no longer part of the key's creation.
+    commands.nowMs += 2000;
   };
   const uses = (key: string) => {
     const slot = find(keyspace, key);
@@ -154,10 +156,12 @@ it('a key keeps its uses under a new name or in another database', () => {
   const { commands, create, run, uses } = start();
   create('SET $ 1', 'a');
   run('INCR a');
+  commands.nowMs += 1000;
   run('RENAME a b');
   expect(uses('b')).toBe(2);
   create('SET $ 1', 'c');
   run('MOVE c 1');
+  commands.nowMs += 1000;
   commands.runIn(1, 'MOVE', 'c', '0');
   expect(uses('c')).toBe(2);
 });

@@ -1,0 +1,75 @@
+/**
+ * Applications often build a key with several commands, such as LPUSH, LTRIM and EXPIRE. Those must
+ * not look like repeated use (rule 2 of ../eviction/README.md).
+ *
+ * A record has no space for its creation time, so the log is divided into short periods, and a
+ * key's version shows in which period it last changed. A key that is written continually still
+ * gains a use in every period.
+ */
+import { agreedLimits } from '../../../agreed-limits.js';
+import { type Header, Int, Num } from '../memory/header.js';
+import { ABSENT, Field, Queue, type RecordTable } from '../records/record-table.js';
+
+/** A period ends when it has created this fraction of all keys, or of those on probation. */
+const PERIODS_PER_TURNOVER_MIN = 100;
+const PERIODS_PER_PROBATION_MIN = 10;
+
+export class CreationPeriod {
+  private readonly nums: Float64Array;
+  private readonly ints: Int32Array;
+
+  constructor(
+    private readonly records: RecordTable,
+    header: Header,
+  ) {
+    this.nums = header.nums;
+    this.ints = header.ints;
+  }
+
+  /** Call when the log's time has advanced. */
+  advance(): void {
+    const passedMs = this.nums[Num.nowMs]! - this.nums[Num.creationBeganMs]!;
+    if (passedMs >= agreedLimits.creationPeriodMs) this.begin();
+    if (passedMs >= 2 * agreedLimits.creationPeriodMs) this.begin();
+  }
+
+  /** Call before a key is created. */
+  countKey(): void {
+    const { nums, ints } = this;
+    const keys = nums[Num.creationKeys]!;
+    const isFull =
+      keys * PERIODS_PER_TURNOVER_MIN >= ints[Int.size]! ||
+      keys * PERIODS_PER_PROBATION_MIN >= ints[Int.probationCount]!;
+    if (isFull) this.begin();
+    nums[Num.creationKeys]! += 1;
+  }
+
+  /**
+   * Returns true if a write to this key is part of its creation. A write that changes nothing
+   * can't prolong the creation, so it may also come in the following period.
+   */
+  includes(slot: number, isChange: boolean): boolean {
+    const { records } = this;
+    const mark = isChange ? Num.creationAfter : Num.lastCreationAfter;
+    if (!this.hasChangedSince(slot, mark)) return false;
+    if (records.queue(slot) !== Queue.probation) return records.isPersistent(slot);
+    // Probation is ordered by creation, so this key is old if the next newer one is.
+    const newer = records.get(slot, Field.queuePrevious);
+    return newer === ABSENT || this.hasChangedSince(newer, Num.lastCreationAfter);
+  }
+
+  private hasChangedSince(slot: number, mark: number): boolean {
+    // Counting back from the present also works after the counter has wrapped at 2^32.
+    const changes = this.ints[Int.changes]!;
+    const age = (changes - this.records.get(slot, Field.version)) >>> 0;
+    return age < (changes - this.nums[mark]!) >>> 0;
+  }
+
+  private begin(): void {
+    const { nums } = this;
+    nums[Num.lastCreationAfter] = nums[Num.creationAfter]!;
+    nums[Num.creationAfter] = this.ints[Int.changes]! >>> 0;
+    nums[Num.creationBeganMs] = nums[Num.nowMs]!;
+    nums[Num.creationKeys] = 0;
+  }
+}
