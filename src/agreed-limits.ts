@@ -256,6 +256,15 @@ export const agreedLimits = {
   probationLoadsPerFailure: 32,
   /** The longest period in which writes to a new key count as part of its creation. */
   creationPeriodMs: 1000,
+  /**
+   * The work that each entry spends on flushed keys, in bytes. Passing a record costs the second
+   * number, and freeing a key costs its charge, up to the third.
+   */
+  flushedBytesPerEntry: 256 * KiB,
+  flushedBytesPerRecord: 8,
+  flushedBytesPerKeyMax: 1 * KiB,
+  /** SCAN may pass this many records that are empty or in other databases, whatever its COUNT. */
+  scanSkippedRecords: 8192,
   /** Maximum number of moves of slots that a shard remembers. The oldest ended ones go first. */
   shardMovesMax: 64,
   /** Epochs that a repair skips for steps that no log remembers. 64-bit tokens hold 32,768. */

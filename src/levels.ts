@@ -191,6 +191,10 @@ const table = {
   valueMissesOnly: 12,
   /** RENAME accepts keys that are larger than a lowered `maxmemory`. */
   oversizedRenames: 12,
+  /** FLUSHDB ASYNC hides its keys immediately, and later entries free them. */
+  asyncFlush: 12,
+  /** SCAN skips many records of other databases in one call. */
+  scanSkipsOtherDatabases: 12,
 };
 
 /** The level of the cluster from which each feature or behaviour is on. */

@@ -2,15 +2,13 @@
  * `npm run bench -- stalls --only compacted`: the longest wait of a client while memory is
  * compacted. Three of four keys are deleted evenly, so that every page is sparse.
  */
-import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fillKeys, inBatches } from '../load/fill.js';
-import { LoadConnection } from '../load/load-connection.js';
-import { encodeCommand, encodeWords, keyName } from '../load/loads.js';
+import { encodeWords, keyName } from '../load/loads.js';
 import { mib } from '../memory/memory.js';
-import { type Cluster, infoField } from '../peers/cluster.js';
-import { until } from '../peers/process.js';
-import { clearStalls, stallLine, startProbedCluster } from './node-stalls.js';
+import type { Cluster } from '../peers/cluster.js';
+import { allApplied, measure, memoryOf } from './client-latency.js';
+import { startProbedCluster } from './node-stalls.js';
 
 export interface CompactionOptions {
   readonly megabytes: number;
@@ -94,21 +92,6 @@ function deleteMost(cluster: Cluster, keys: number): Promise<void> {
   return inBatches(cluster, Math.ceil(keys / deletedAtOnce), command, 4);
 }
 
-async function allApplied({ nodes, ports }: Cluster): Promise<void> {
-  const index = await infoField(ports[0]!, 'raft', 'commit_index');
-  for (const { port } of nodes) {
-    const hasAll = async () => (await infoField(port, 'raft', 'last_applied')) >= index || null;
-    await until('a node to apply all entries', hasAll);
-  }
-}
-
-/** Returns the mean of a field of INFO over the nodes. */
-async function memoryOf({ nodes }: Cluster, field: string): Promise<number> {
-  const read = (port: number) => until(field, () => infoField(port, 'memory', field));
-  const all = await Promise.all(nodes.map(({ port }) => read(port)));
-  return all.reduce((sum, bytes) => sum + bytes) / all.length;
-}
-
 /** Waits until deleted values are freed, and the allocated memory has stopped falling. */
 async function shrinking(cluster: Cluster, from: number) {
   const begunMs = performance.now();
@@ -124,37 +107,4 @@ async function shrinking(cluster: Cluster, from: number) {
     if (bytes < lowest.bytes) lowest = { bytes, tookMs: performance.now() - begunMs };
   }
   return lowest;
-}
-
-/** Sends a SET and a GET in turns until `during` ends. Returns the longest wait in ms. */
-async function measure(
-  cluster: Cluster,
-  what: string,
-  during: () => Promise<void>,
-): Promise<number> {
-  const connection = await LoadConnection.open(cluster, 0);
-  const commands = [encodeCommand('SET', 'other', 'value'), encodeCommand('GET', 'other')];
-  const longestMs = [0, 0];
-  let isOver = false;
-  const probe = async () => {
-    for (let nth = 0; !isOver; nth = 1 - nth) {
-      const sentMs = performance.now();
-      await connection.exchange(commands[nth]!, 1);
-      longestMs[nth] = Math.max(longestMs[nth]!, performance.now() - sentMs);
-      await sleep(1);
-    }
-  };
-  clearStalls(cluster);
-  await Promise.all([
-    probe(),
-    during().finally(() => {
-      isOver = true;
-    }),
-  ]);
-  connection.close();
-  const [set, get] = longestMs.map((ms) => ms.toFixed(1));
-  const busy = loadavg()[0]!.toFixed(1);
-  console.log(`  ${what}: longest SET ${set} ms, longest GET ${get} ms (load average ${busy})`);
-  for (const node of cluster.nodes) console.log(`    ${node.id}: ${stallLine(node)}`);
-  return Math.max(...longestMs);
 }

@@ -31,6 +31,8 @@ export const machineLimits = {
   loadedLibraryBytesMax: 16 * MiB,
   /** To copy this much data for a snapshot counts as the work of one command. */
   applyCopiedPieceBytes: 1 * KiB,
+  /** An entry that frees flushed keys takes about as long as this many commands. */
+  applyCommandsPerFreeingEntry: 2048,
   /**
    * From `preparedBytesMin`, which is more than a batch of short commands, the memory for an entry
    * is prefaulted before the entry is applied, one piece at a time, which takes some ms. A

@@ -153,6 +153,7 @@ export class StateMachine {
       expiredMembers +
       evicted +
       compacted +
+      this.keyspace.freeingEntries * machineLimits.applyCommandsPerFreeingEntry +
       copiedBytes / machineLimits.applyCopiedPieceBytes
     );
   }

@@ -131,6 +131,10 @@ const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
   },
   12: {
     creationPeriodMs: 1000,
+    flushedBytesPerEntry: 256 * KiB,
+    flushedBytesPerRecord: 8,
+    flushedBytesPerKeyMax: 1 * KiB,
+    scanSkippedRecords: 8192,
   },
 };
 const actual = { ...agreedLimits, FAR_DUE_MAX_MS };

@@ -87,8 +87,8 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
     undone(depth) {
       for (const listener of listeners) listener.undone?.(depth);
     },
-    flushed() {
-      for (const listener of listeners) listener.flushed?.();
+    flushed(database) {
+      for (const listener of listeners) listener.flushed?.(database);
     },
     handingOut(...handed) {
       for (const listener of listeners) listener.handingOut?.(...handed);

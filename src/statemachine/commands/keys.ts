@@ -225,7 +225,7 @@ function flush(
   opcode: number,
   name: string,
   summary: string,
-  run: (context: ApplyContext) => void,
+  run: (context: ApplyContext, args: Args) => void,
 ): WriteSpec {
   return writeSpec(
     opcode,
@@ -240,8 +240,8 @@ function flush(
       syntax: '[ASYNC | SYNC]',
     },
     checkFlush,
-    (context, _args, reply) => {
-      run(context);
+    (context, args, reply) => {
+      run(context, args);
       reply.ok();
     },
   );
@@ -375,8 +375,8 @@ export const keyCommands: readonly KeyspaceSpec[] = [
     { group, keys: noKeys, summary: 'Returns the number of keys.', syntax: '' },
     (context, _args, reply) => reply.integer(context.keyspace.sizeOf(context.database)),
   ),
-  flush(40, 'flushdb', 'Removes all keys of the selected database.', (context) => {
-    context.keyspace.flushDatabase(context.database);
+  flush(40, 'flushdb', 'Removes all keys of the selected database.', (context, args) => {
+    context.keyspace.flushDatabase(context.database, args.count === 2 && args.is(1, 'ASYNC'));
     context.parts.flushed(context.database);
   }),
   flush(41, 'flushall', 'Removes all keys of all databases.', (context) => {

@@ -3,6 +3,8 @@
  * is a slot, which is valid on every replica, and returns each key that exists throughout exactly
  * once.
  */
+import { agreedLimits } from '../../agreed-limits.js';
+import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { LimitedGlob } from '../bytes/glob.js';
@@ -12,6 +14,9 @@ import { noKeys, readSpec } from '../specs/spec-helpers.js';
 import { invalidCursor, parseCursor, scanBytesMax, scanOptions } from '../values/scan-options.js';
 import { type KeyTest, replyKeys } from '../values/streamed-replies.js';
 import { typeNamed } from './value-types.js';
+
+/** Number of skipped records that count as one step of a script's work. */
+const skippedPerStep = 16;
 
 function keyMatches(keyspace: KeyspaceView, slot: number, glob: LimitedGlob): boolean {
   const start = keyspace.keyStart(slot);
@@ -38,7 +43,7 @@ function keys(context: ReadContext, args: Args, reply: ReplySink): void {
 }
 
 function scan(context: ReadContext, args: Args, reply: ReplySink): void {
-  const { keyspace } = context;
+  const { keyspace, database } = context;
   const cursor = parseCursor(args.text(1));
   if (cursor === null) return reply.error(invalidCursor);
   const options = scanOptions(args, 2, 'keys');
@@ -46,21 +51,29 @@ function scan(context: ReadContext, args: Args, reply: ReplySink): void {
   const type = options.type === null ? null : typeNamed(options.type);
   const glob = options.pattern && new LimitedGlob(options.pattern, keyspace.budget);
   const found: number[] = [];
-  let slot = cursor;
+  const canSkip = context.level >= Level.scanSkipsOtherDatabases;
+  const skipsMax = canSkip ? agreedLimits.scanSkippedRecords : 0;
+  let skipped = 0;
+  let slot = canSkip && keyspace.sizeOf(database) === 0 ? keyspace.slotLimit : cursor;
   // Ten empty slots cost as much as one key, so that scanning a sparse keyspace takes fewer calls.
   let budget = options.count * 10;
   const bytesMax = scanBytesMax(context.level);
   let [seen, seenBytes] = [0, 0];
   for (; slot < keyspace.slotLimit && seen < options.count && budget > 0; slot++) {
     if (seenBytes >= bytesMax) break;
+    const end = Math.min(keyspace.slotLimit, slot + skipsMax - skipped);
+    const next = keyspace.nextSlotIn(database, slot, end);
+    skipped += next - slot;
+    slot = next;
     budget--;
-    if (!keyspace.isLiveIn(slot, context.database)) continue;
+    if (!keyspace.isLiveIn(slot, database)) continue;
     seen++;
     seenBytes += keyspace.keyLength(slot);
     if (options.type !== null && keyspace.typeOf(slot) !== type?.code) continue;
     if (glob !== null && !keyMatches(keyspace, slot, glob)) continue;
     found.push(slot);
   }
+  if (skipped > 0) keyspace.budget.visited(skipped / skippedPerStep);
   const refusal = glob?.finish() ?? null;
   if (refusal !== null) return reply.error(refusal);
   reply.array(2);

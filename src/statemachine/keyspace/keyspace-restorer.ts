@@ -7,6 +7,7 @@ import { TgError } from '../../errors.js';
 import { Keyspace } from './keyspace.js';
 import { type Header, INT_COUNT, Int, Num, newHeader, WALL_SHIFT_AT } from './memory/header.js';
 import { OpenViews, type PagedRegion } from './memory/paged-region.js';
+import { Measure } from './records/databases.js';
 import { PAGE_SLOTS, packedBytes, RECORD_BYTES } from './records/record-pages.js';
 import {
   ALL_REGIONS,
@@ -47,6 +48,7 @@ export class KeyspaceRestorer {
   private packed: Int32Array = new Int32Array(0);
   /** The timers of the slots below this one are counted. */
   private countedSlots = 0;
+  private version = 0;
 
   constructor(private readonly mode: RestoreMode = 'check-and-load') {}
 
@@ -73,6 +75,7 @@ export class KeyspaceRestorer {
     fillUp(regions[Kind.own]!, header.ints[Int.largeLimit]!);
     this.state.blocks.recount();
     this.countTimers(this.state);
+    if (this.version < Version.withFlushes) countCharges(this.state);
     // The snapshot does not say whether timers were postponed just before it was taken.
     this.state.postponeTimers();
     return new Keyspace(this.state);
@@ -88,7 +91,8 @@ export class KeyspaceRestorer {
   }
 
   private readHeader(words: Int32Array): void {
-    const { header, packed } = parseHeader(words);
+    const { header, packed, version } = parseHeader(words);
+    this.version = version;
     this.packed = packed;
     const state = new KeyspaceState(new OpenViews(), header);
     this.state = state;
@@ -119,6 +123,15 @@ export class KeyspaceRestorer {
   }
 }
 
+/** Counts the charges per database, which older snapshots lack. */
+function countCharges(state: KeyspaceState): void {
+  const { records, databases, header } = state;
+  if (databases.stored(Measure.keys, 0) === header.ints[Int.size]) return;
+  for (let slot = 0; slot < header.ints[Int.slotLimit]!; slot++) {
+    if (records.database(slot) !== 0) state.countInDatabase(slot, 1);
+  }
+}
+
 /** Returns the bytes as words. Copies them if they are not aligned. */
 function wordsOf(bytes: Uint8Array): Int32Array {
   if (bytes.length < CHUNK_HEADER_BYTES || bytes.length % 4 !== 0) throw corrupt('length');
@@ -127,12 +140,16 @@ function wordsOf(bytes: Uint8Array): Int32Array {
   return new Int32Array(aligned.buffer, aligned.byteOffset, aligned.length / 4);
 }
 
-function parseHeader(words: Int32Array): { readonly header: Header; readonly packed: Int32Array } {
+function parseHeader(words: Int32Array): {
+  readonly header: Header;
+  readonly packed: Int32Array;
+  readonly version: number;
+} {
   const prefix = CHUNK_HEADER_BYTES / 4;
   if (words[0] !== Kind.header || words[1] !== 0 || words[2] !== 0) throw corrupt('no header');
   if (words[prefix] !== SNAPSHOT_MAGIC) throw corrupt('magic');
   const version = words[prefix + 1] ?? 0;
-  if (version < Version.first || version > Version.withCreations) {
+  if (version < Version.first || version > Version.withFlushes) {
     throw new TgError('UNKNOWN_FORMAT', `keyspace snapshot of version ${version}`);
   }
   const numsAt = prefix + HEADER_PREFIX_BYTES / 4;
@@ -150,7 +167,7 @@ function parseHeader(words: Int32Array): { readonly header: Header; readonly pac
   const packed = words.slice(packedAt);
   if (packed.length !== (version >= Version.compacted ? pages : 0)) throw corrupt('header');
   if (!packed.every(isPackedLength)) throw corrupt('length of a page of records');
-  return { header, packed };
+  return { header, packed, version };
 }
 
 function isPackedLength(bytes: number): boolean {
@@ -183,7 +200,7 @@ function checkHeader({ nums, ints }: Header): void {
   within(Int.slabPages, 0, SLAB_PAGES_MAX);
   within(Int.largeLimit, 0, SLOTS_MAX);
   if (policyName(ints[Int.policy]!) === null) throw corrupt('policy');
-  for (const at of Object.values(Num)) {
+  for (const at of nums.keys()) {
     if (!(signedNums.includes(at) ? Number.isFinite(nums[at]) : nums[at]! >= 0)) {
       throw corrupt('a number of the header');
     }

@@ -134,6 +134,8 @@ export interface StreamedView extends KeyspaceView {
   readonly evictedLinked: number;
   /** Returns why the key is never evicted (Kept in record-table.ts), or Kept.no. */
   kept(slot: number): number;
+  /** Returns the first slot in this range that may have a key of the database, or `end`. */
+  nextSlotIn(database: number, from: number, end: number): number;
   /** Keeps the present value readable. Call release() on the result. */
   holdValue(slot: number): HeldValue;
   /** Iterates over the live keys of a database. Call close() on the result. */
@@ -234,7 +236,7 @@ export interface MutableKeyspace extends KeyspaceView {
   moveTo(slot: number, database: number): void;
   /** Exchanges the contents of two databases. */
   swapDatabases(one: number, other: number): void;
-  flushDatabase(database: number): void;
+  flushDatabase(database: number, isAsync?: boolean): void;
   /** Records a use of the key. */
   touch(slot: number): void;
   /** Removes all keys. */

@@ -1,7 +1,8 @@
 /**
  * Keeps the keyspace within its limits. It removes expired keys (rule 1 of eviction/README.md),
- * evicts keys when a write needs space (rule 4), and adopts keys after a change of policy. Each
- * call does a bounded amount of work and leaves the rest to later calls, equally on every replica.
+ * evicts keys when a write needs space (rule 4), frees flushed keys, and adopts keys after a change
+ * of policy. Each call does a bounded amount of work and leaves the rest to later calls, equally on
+ * every replica.
  */
 import { agreedLimits } from '../../agreed-limits.js';
 import { Level } from '../../levels.js';
@@ -12,7 +13,7 @@ import {
   shortageOf,
 } from './eviction/eviction.js';
 import type { KeptNames } from './eviction/kept-names.js';
-import { Int, Num, WALL_SHIFT_AT } from './memory/header.js';
+import { countedBytes, countedKeys, Int, Num, WALL_SHIFT_AT } from './memory/header.js';
 import type { NamedSlots } from './orders/own-keys.js';
 import { byWall, imposed } from './records/deadline.js';
 import { ABSENT } from './records/record-table.js';
@@ -51,6 +52,7 @@ export class SpaceReclaimer {
     this.forgetNew();
     if (this.ints[WALL_SHIFT_AT] !== 0) this.shiftDeadlines();
     this.expire();
+    this.freeFlushed(agreedLimits.flushedBytesPerEntry);
     if (this.state.level >= Level.pacedReclaiming) this.free(agreedLimits.bytesFreedPerEntry);
     else {
       const more = entryBytes / agreedLimits.entryBytesPerFreedBlock;
@@ -74,10 +76,10 @@ export class SpaceReclaimer {
    * It takes many calls to prove that there is no other key, and each write meanwhile adds memory.
    */
   private get isFallingBehind(): boolean {
-    const { nums, ints, state } = this;
-    if (nums[Num.postponedInRow]! < POSTPONED_PER_CALL) return false;
+    const { header } = this.state;
+    if (this.nums[Num.postponedInRow]! < POSTPONED_PER_CALL) return false;
     const part = 7 / 8;
-    return shortageOf(state.header, part * nums[Num.usedBytes]!, part * ints[Int.size]!) !== null;
+    return shortageOf(header, part * countedBytes(header), part * countedKeys(header)) !== null;
   }
 
   /**
@@ -91,6 +93,8 @@ export class SpaceReclaimer {
     const allocated = blocks.newBytes + blocks.newLongBytes;
     if (allocated < agreedLimits.pacedBytesMin || level < Level.pacedReclaiming) return;
     this.expire(Math.ceil(blocks.newBytes / CHARGE_OVERHEAD_BYTES));
+    // A small block also needs a record, which may be several times as large.
+    this.freeFlushed(4 * blocks.newBytes + 2 * blocks.newLongBytes);
     // No key counts less than its overhead.
     if (this.shortage(0, 0) !== null) {
       this.make(0, 0, ABSENT, Math.ceil(allocated / CHARGE_OVERHEAD_BYTES));
@@ -103,6 +107,34 @@ export class SpaceReclaimer {
     const { blocks, graves } = this.state;
     graves.freeBytes(least + 2 * (blocks.newBytes + blocks.newLongBytes));
     this.forgetNew();
+  }
+
+  /** Searches for flushed keys and frees them, until the work is worth this many bytes. */
+  private freeFlushed(bytes: number): void {
+    const { flushed, records } = this.state;
+    if (flushed.isEmpty) return;
+    const { flushedBytesPerRecord, flushedBytesPerKeyMax } = agreedLimits;
+    let slot = this.nums[Num.flushedAt]!;
+    for (let left = bytes; left > 0 && !flushed.isEmpty; slot++) {
+      if (slot >= this.ints[Int.slotLimit]!) slot = 0;
+      left -= flushedBytesPerRecord;
+      if (!flushed.hasAnyIn(records.database(slot))) continue;
+      // Telling whether a key is flushed takes a pass over its name.
+      const hashed = records.keyLength(slot);
+      const freed = flushed.has(slot) ? this.entries.dropFlushed(slot) : 0;
+      left -= Math.max(hashed, Math.min(freed, flushedBytesPerKeyMax));
+    }
+    this.nums[Num.flushedAt] = slot;
+  }
+
+  /** Frees the key of this record or timer if it is flushed, and returns whether it was. */
+  private freeIfFlushed(slot: number): boolean {
+    const { flushed, records, timers } = this.state;
+    if (flushed.isEmpty) return false;
+    const key = records.isTimer(slot) ? timers.ownerOf(slot) : slot;
+    if (!flushed.has(key)) return false;
+    this.entries.dropFlushed(key);
+    return true;
   }
 
   private forgetNew(): void {
@@ -119,7 +151,7 @@ export class SpaceReclaimer {
   get workOwed(): boolean {
     if (this.expiryOwed || this.ints[Int.sweepAt]! >= 0) return true;
     if (this.ints[WALL_SHIFT_AT] !== 0 || !this.state.graves.isEmpty) return true;
-    return this.areEvictionsOwed;
+    return !this.state.flushed.isEmpty || this.areEvictionsOwed;
   }
 
   private get areEvictionsOwed(): boolean {
@@ -157,6 +189,7 @@ export class SpaceReclaimer {
    */
   private expireDue(slot: number, most: number): number {
     const { records, timers } = this.state;
+    if (this.freeIfFlushed(slot)) return 1;
     if (records.isTimer(slot)) return this.expireMembers(timers.ownerOf(slot), most) || 1;
     this.expireSlot(slot);
     return 1;
@@ -201,7 +234,7 @@ export class SpaceReclaimer {
 
   private shortage(bytes: number, keys: number): Shortage | null {
     const { header, capacity, level } = this.state;
-    const set = shortageOf(header, this.nums[Num.usedBytes]! + bytes, this.ints[Int.size]! + keys);
+    const set = shortageOf(header, countedBytes(header) + bytes, countedKeys(header) + keys);
     if (set !== null || !isLimited(header) || level < Level.nodeCapacities) return set;
     return capacity.isExceeded(keys) ? 'capacity' : null;
   }
@@ -218,6 +251,7 @@ export class SpaceReclaimer {
       slot = this.policy.victim(protectedSlot, shortage);
     }
     if (slot === ABSENT) return Step.stuck;
+    if (this.freeIfFlushed(slot)) return Step.removed;
     if (this.state.ownKeys.has(slot)) return this.postpone(slot);
     this.nums[Num.postponedInRow] = 0;
     if (this.state.level >= Level.evictionCountsByKind) this.countKindOf(slot);
@@ -272,7 +306,8 @@ export class SpaceReclaimer {
     const end = Math.min(ints[Int.slotLimit]!, from + agreedLimits.deadlinesSeenPerEntryMax);
     let slot = from;
     for (let moves = 0; slot < end && moves < agreedLimits.deadlinesMovedPerEntryMax; slot++) {
-      if (records.isTimer(slot)) {
+      if (this.freeIfFlushed(slot)) moves++;
+      else if (records.isTimer(slot)) {
         const owner = this.state.timers.ownerOf(slot);
         this.openMembers(owner);
         this.entries.setMemberDue(owner, this.state.expiring.nextDueMs);
@@ -295,7 +330,7 @@ export class SpaceReclaimer {
     const end = this.ints[Int.slotLimit]!;
     const to = Math.min(end, from + agreedLimits.sweepPerEntryMax);
     for (let slot = from; slot < to; slot++) {
-      if (!this.state.records.isHeld(slot)) continue;
+      if (!this.state.records.isHeld(slot) || this.freeIfFlushed(slot)) continue;
       this.policy.adopt(slot);
       this.entries.exempt(slot);
     }

@@ -158,7 +158,8 @@ export class Indexes implements KeyListener {
   }
 
   /** The walk begins after the entry, so it also finds what an undone flush has brought back. */
-  flushed(): void {
+  flushed(database = 0): void {
+    if (database !== 0) return;
     for (const named of this.byName.values()) {
       named.index.beginWalk();
       this.wake(named);

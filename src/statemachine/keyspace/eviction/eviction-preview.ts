@@ -87,6 +87,7 @@ export class EvictionPreview {
     let staying = 0;
     for (const key of this.policy.preview()) {
       if (found.length >= count || ++steps > machineLimits.previewStepsMax) break;
+      if (this.state.flushed.has(key.slot)) continue;
       staying = key.leaves ? staying : staying + 1;
       if (staying > stayingMax && !key.leaves) continue;
       found.push({ ...key, alsoStay: key.leaves ? Math.max(0, staying - stayingMax) : 0 });

@@ -61,7 +61,7 @@ export class KeepingPolicy implements EvictionPolicy {
   victim(protectedSlot: number, shortage: Shortage): number {
     for (let step = 0; step < agreedLimits.evictionStepsMax; step++) {
       const slot = this.policy.victim(protectedSlot, shortage);
-      if (slot === ABSENT || !this.isSweeping) return slot;
+      if (slot === ABSENT || !this.isSweeping || this.state.flushed.has(slot)) return slot;
       const reason = this.reasonFor(slot);
       if (reason === Kept.no) return slot;
       this.state.keep(slot, reason);
@@ -109,7 +109,8 @@ export class KeepingPolicy implements EvictionPolicy {
     if (names.size > 0) {
       const { bytes, start } = state.valueAt(slot);
       const from = start - records.keyLength(slot);
-      const hash = hashOfName(records.get(slot, Field.hash), records.database(slot));
+      const seed = state.databases.seed(records.database(slot));
+      const hash = hashOfName(records.get(slot, Field.hash), seed);
       if (names.isWaitedFor(bytes, from, start, hash)) return Kept.waitedFor;
       if (names.hasPrefix(bytes, from, start)) return Kept.byPrefix;
     }

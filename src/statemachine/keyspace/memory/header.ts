@@ -86,15 +86,31 @@ export const Num = {
   /** When this period began, and how many keys were created in it. */
   creationBeganMs: 44,
   creationKeys: 45,
+  /** The next slot to search for flushed keys (state/flushed-keys.ts). */
+  flushedAt: 46,
+  /** What those keys still add to the other totals, in the order of Measure (databases.ts). */
+  flushedKeys: 47,
+  flushedKeysWithTtl: 48,
+  flushedTimedValues: 49,
+  flushedBytes: 50,
+  flushedKeptKeys: 51,
+  flushedKeptBytes: 52,
+  /** The start of a table with the same six numbers for each of the 16 databases. */
+  flushedByDatabase: 53,
+  /** The starts of four tables with one number per database (records/databases.ts). */
+  databaseBytes: 149,
+  databaseKeptKeys: 165,
+  databaseKeptBytes: 181,
+  databaseGenerations: 197,
   /** Total size of the separate buffers that are in use. */
-  longBytes: 46,
+  longBytes: 213,
   /** What the data may take at the smallest voter, or 0; and what that node has beyond it. */
-  memoryCapacity: 47,
-  memoryHeadroom: 48,
+  memoryCapacity: 214,
+  memoryHeadroom: 215,
 } as const;
 
 /** A snapshot has only these first numbers. The others are counted, or come from the settings. */
-export const NUM_COUNT = 46;
+export const NUM_COUNT = 213;
 /** At level 11 a snapshot has only these first numbers. */
 export const SHARE_NUM_COUNT = 42;
 /** At levels 7 to 10 a snapshot has only these first numbers. The others are zero. */
@@ -182,8 +198,18 @@ export function newHeader(): Header {
   ints[Int.sweepAt] = -1;
   ints[Int.cascading] = -1;
   return {
-    nums: new Float64Array(Object.keys(Num).length),
+    nums: new Float64Array(Math.max(...Object.values(Num)) + 1),
     ints,
     timed: new Int32Array(DATABASE_TTLS - DATABASE_SIZES + 1),
   };
+}
+
+/** Returns the number of keys that count towards the limits, which flushed keys don't. */
+export function countedKeys({ nums, ints }: Header): number {
+  return ints[Int.size]! - (nums[Num.flushedKeys]! | 0);
+}
+
+/** Returns the sum of those keys' charges. */
+export function countedBytes({ nums }: Header): number {
+  return nums[Num.usedBytes]! - nums[Num.flushedBytes]!;
 }

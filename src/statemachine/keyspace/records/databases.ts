@@ -3,17 +3,40 @@
  * database, so SWAPDB only swaps two entries of the map. Keys are counted for every internal number
  * except 0, whose count is the rest.
  */
-import { DATABASE_MAP, DATABASE_SIZES, DATABASE_TTLS, type Header, Int } from '../memory/header.js';
+import {
+  DATABASE_MAP,
+  DATABASE_SIZES,
+  DATABASE_TTLS,
+  type Header,
+  Int,
+  Num,
+} from '../memory/header.js';
 
 export const DATABASES_MAX = 16;
 const PLACE_BITS = 4;
 const PLACE_MASK = 15;
 const PLACES_PER_WORD = 8;
 
+/** Generations wrap here, so that a seed has 32 bits. */
+const GENERATIONS = 2 ** 28;
+
+/** What is counted per database. The numbers are part of the snapshot format. */
+export const Measure = {
+  keys: 0,
+  keysWithTtl: 1,
+  timedValues: 2,
+  bytes: 3,
+  keptKeys: 4,
+  keptBytes: 5,
+} as const;
+export type Measure = (typeof Measure)[keyof typeof Measure];
+
 export class Databases {
   private readonly ints: Int32Array;
+  private readonly nums: Float64Array;
 
-  constructor(header: Header) {
+  constructor(private readonly header: Header) {
+    this.nums = header.nums;
     this.ints = header.ints;
   }
 
@@ -30,6 +53,17 @@ export class Databases {
       if (this.internal(database) === internal) return database;
     }
     return internal;
+  }
+
+  /** Returns the seed for hashKey(). It differs for each database and each of its generations. */
+  seed(internal: number): number {
+    return internal | (this.nums[Num.databaseGenerations + internal]! << PLACE_BITS);
+  }
+
+  /** Changes the seed, so that lookups no longer find the database's present keys. */
+  beginGeneration(internal: number): void {
+    const at = Num.databaseGenerations + internal;
+    this.nums[at] = (this.nums[at]! + 1) % GENERATIONS;
   }
 
   swap(one: number, other: number): void {
@@ -54,18 +88,44 @@ export class Databases {
     if (internal !== 0) this.ints[DATABASE_TTLS + internal - 1]! += difference;
   }
 
-  size(internal: number): number {
-    return this.counted(internal, DATABASE_SIZES, Int.size);
+  countBytes(internal: number, bytes: number): void {
+    if (internal !== 0) this.nums[Num.databaseBytes + internal]! += bytes;
   }
 
-  keysWithTtl(internal: number): number {
-    return this.counted(internal, DATABASE_TTLS, Int.keysWithTtl);
+  countKept(internal: number, keys: number, bytes: number): void {
+    if (internal === 0) return;
+    this.nums[Num.databaseKeptKeys + internal]! += keys;
+    this.nums[Num.databaseKeptBytes + internal]! += bytes;
   }
 
-  private counted(internal: number, counts: number, total: number): number {
-    if (internal !== 0) return this.ints[counts + internal - 1]!;
-    let rest = this.ints[total]!;
-    for (let other = 1; other < DATABASES_MAX; other++) rest -= this.ints[counts + other - 1]!;
-    return rest;
+  /** Returns a database's count, including flushed keys that haven't been freed yet. */
+  stored(measure: Measure, internal: number): number {
+    const { ints, nums } = this;
+    switch (measure) {
+      case Measure.keys:
+        return countIn(ints, DATABASE_SIZES - 1, Int.size, internal);
+      case Measure.keysWithTtl:
+        return countIn(ints, DATABASE_TTLS - 1, Int.keysWithTtl, internal);
+      case Measure.timedValues:
+        return this.header.timed[internal]!;
+      case Measure.bytes:
+        return countIn(nums, Num.databaseBytes, Num.usedBytes, internal);
+      case Measure.keptKeys:
+        return countIn(nums, Num.databaseKeptKeys, Num.keptKeys, internal);
+      case Measure.keptBytes:
+        return countIn(nums, Num.databaseKeptBytes, Num.keptBytes, internal);
+    }
   }
+}
+
+function countIn(
+  numbers: ArrayLike<number>,
+  table: number,
+  total: number,
+  internal: number,
+): number {
+  if (internal !== 0) return numbers[table + internal]!;
+  let rest = numbers[total]!;
+  for (let other = 1; other < DATABASES_MAX; other++) rest -= numbers[table + other]!;
+  return rest;
 }

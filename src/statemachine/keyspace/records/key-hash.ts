@@ -45,16 +45,16 @@ function addWord(hash: number, word: number): number {
 }
 
 /**
- * Hashes a key together with its database. For internal number 0 the result is that of hashBytes().
+ * Hashes a key together with its database's seed. For seed 0 the result is that of hashBytes().
  */
-export function hashKey(bytes: Uint8Array, start: number, end: number, internal: number): number {
+export function hashKey(bytes: Uint8Array, start: number, end: number, seed: number): number {
   const hash = hashBytes(bytes, start, end);
-  return internal === 0 ? hash : hash ^ Math.imul(internal, 0x9e3779b1);
+  return seed === 0 ? hash : hash ^ Math.imul(seed, 0x9e3779b1);
 }
 
-/** Returns what hashBytes() returns for a key, from its hash in this database. */
-export function hashOfName(hash: number, internal: number): number {
-  return hash ^ Math.imul(internal, 0x9e3779b1);
+/** Returns what hashBytes() returns for a key, from its hash with this seed. */
+export function hashOfName(hash: number, seed: number): number {
+  return hash ^ Math.imul(seed, 0x9e3779b1);
 }
 
 function mixWord(word: number): number {

@@ -77,8 +77,8 @@ export interface KeyListener {
   undoable?(depth: number): void;
   /** All changes since the last call of undoable() with this depth were undone. */
   undone?(depth: number): void;
-  /** All keys were removed or replaced. */
-  flushed?(): void;
+  /** All keys were removed or replaced, or only those of `database`. They aren't named. */
+  flushed?(database?: number): void;
   /**
    * An event of a whole database, reported after those of its keys. `other` is the second one of
    * SWAPDB.

@@ -41,13 +41,13 @@ export class KeyPrefetcher {
     this.ints = header.ints;
   }
 
-  /** `internal` is the number of the database of the keys. */
-  prefetch(keys: Args, internal: number): void {
+  /** `seed` is the hash seed of the keys' database. */
+  prefetch(keys: Args, seed: number): void {
     const count = Math.min(keys.count, AHEAD_MAX);
     // A single key has no other one with which it could share a wait.
     if (count < 2) return;
     this.found = 0;
-    this.readBuckets(keys, count, internal);
+    this.readBuckets(keys, count, seed);
     while (this.sought > 0) {
       this.readRecords();
       this.followChains();
@@ -56,11 +56,11 @@ export class KeyPrefetcher {
     this.readSplits(count - this.found);
   }
 
-  private readBuckets(keys: Args, count: number, internal: number): void {
+  private readBuckets(keys: Args, count: number, seed: number): void {
     const { buckets, hashes, slots } = this;
     const bucketCount = this.ints[Int.bucketCount]!;
     for (let at = 0; at < count; at++) {
-      hashes[at] = hashKey(keys.bytes, keys.start(at), keys.end(at), internal);
+      hashes[at] = hashKey(keys.bytes, keys.start(at), keys.end(at), seed);
     }
     for (let at = 0; at < count; at++) {
       slots[at] = buckets.get(linearBucket(hashes[at]!, bucketCount)) - 1;

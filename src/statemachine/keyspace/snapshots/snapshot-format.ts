@@ -31,7 +31,7 @@ export const SNAPSHOT_MAGIC = 0x534b4754;
  * The third one has the numbers of compaction in the header, and after that word one for each page
  * of records: its length if it is packed, otherwise 0. The fourth one adds the numbers that
  * protect the keys of a write from its evictions, and the fifth those of the share of probation.
- * The sixth adds the creation period.
+ * The sixth adds the creation period, the charges per database, and the counts of flushed keys.
  */
 export const Version = {
   first: 1,
@@ -39,11 +39,11 @@ export const Version = {
   compacted: 3,
   withOwnKeys: 4,
   withShare: 5,
-  withCreations: 6,
+  withFlushes: 6,
 } as const;
 
 export function versionAt(level: number): number {
-  if (level >= Level.creationIsOneUse) return Version.withCreations;
+  if (level >= Level.asyncFlush) return Version.withFlushes;
   if (level >= Level.adaptiveProbation) return Version.withShare;
   if (level >= Level.evictionSparesOwnKeys) return Version.withOwnKeys;
   if (level >= Level.compaction) return Version.compacted;
@@ -52,7 +52,7 @@ export function versionAt(level: number): number {
 
 /** Returns how many of the header's `nums` a snapshot of this version has. */
 export function numCountOf(version: number): number {
-  if (version >= Version.withCreations) return NUM_COUNT;
+  if (version >= Version.withFlushes) return NUM_COUNT;
   if (version >= Version.withShare) return SHARE_NUM_COUNT;
   if (version >= Version.withOwnKeys) return OWN_KEYS_NUM_COUNT;
   return version >= Version.compacted ? COMPACTED_NUM_COUNT : EARLY_NUM_COUNT;

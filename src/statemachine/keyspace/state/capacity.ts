@@ -6,7 +6,7 @@
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { capacityText, noFreePage } from '../../bytes/capacity-error.js';
-import { type Header, Int, Num } from '../memory/header.js';
+import { countedKeys, type Header, Int, Num } from '../memory/header.js';
 import { type BlockStore, SLAB_PAGE_BYTES } from '../memory/slab.js';
 import type { Graves } from '../trees/graves.js';
 import { chargeOf } from '../trees/item-tree.js';
@@ -117,7 +117,7 @@ export class Capacity {
    */
   private holdsMoreThan(bytes: number): boolean {
     const { liveBytes } = this.blocks;
-    return liveBytes > bytes && liveBytes - this.graves.bytes > bytes;
+    return liveBytes > bytes && liveBytes - this.graves.bytes - this.flushedBytes > bytes;
   }
 
   /** What the data may take; infinite unless the leader has logged it. */
@@ -130,7 +130,13 @@ export class Capacity {
    * next entries free, and which evicting a key would only increase.
    */
   get memoryBytes(): number {
-    return this.unfreedMemoryBytes - this.graves.bytes;
+    return this.unfreedMemoryBytes - this.graves.bytes - this.flushedBytes;
+  }
+
+  /** The memory of flushed keys, estimated by their charges, which count shared copies in full. */
+  private get flushedBytes(): number {
+    const charges = this.header.nums[Num.flushedBytes]!;
+    return charges === 0 ? 0 : Math.min(charges, this.unfreedMemoryBytes);
   }
 
   private get unfreedMemoryBytes(): number {
@@ -159,7 +165,7 @@ export class Capacity {
 
   /** True if the data, with its gaps and deleted values, has used that up too. */
   get isOverdrawn(): boolean {
-    const bytes = this.unfreedMemoryBytes + this.blocks.holeBytes;
+    const bytes = this.unfreedMemoryBytes + this.blocks.holeBytes - this.flushedBytes;
     return bytes > this.memoryBytesMax + this.overdraftBytes;
   }
 
@@ -177,14 +183,14 @@ export class Capacity {
 
   /** Returns true if a capacity is exceeded with this number of further keys. */
   isExceeded(moreKeys: number): boolean {
-    const keys = this.header.ints[Int.size]! + moreKeys;
+    const keys = countedKeys(this.header) + moreKeys;
     const { keysMax, blockBytesMax } = this.limits;
     return keys > keysMax || this.holdsMoreThan(blockBytesMax) || this.isMemoryFull;
   }
 
   /** True from three quarters of a capacity on. */
   get isNear(): boolean {
-    const keys = this.header.ints[Int.size]!;
+    const keys = countedKeys(this.header);
     if (this.memoryBytes * 4 >= this.memoryBytesMax * 3) return true;
     return (
       keys * 4 >= this.limits.keysMax * 3 || this.holdsMoreThan(this.limits.blockBytesMax * 0.75)
@@ -194,7 +200,7 @@ export class Capacity {
   /** The error for writes that need memory, if no key may be evicted. Null below the capacities. */
   get refusal(): string | null {
     if (this.isMemoryFull) return memoryFullText;
-    if (this.header.ints[Int.size]! >= this.limits.keysMax) return capacityText(keysLimitText());
+    if (countedKeys(this.header) >= this.limits.keysMax) return capacityText(keysLimitText());
     return this.holdsMoreThan(this.limits.blockBytesMax) ? capacityText(blocksLimitText()) : null;
   }
 

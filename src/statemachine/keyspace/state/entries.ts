@@ -81,6 +81,7 @@ export class Entries {
     databases.countKey(internal, 1);
     const charge = chargeFor(keyLength, valueLength);
     header.nums[Num.usedBytes] = header.nums[Num.usedBytes]! + charge;
+    databases.countBytes(internal, charge);
     index.add(slot);
     this.changed(slot);
     if (this.listener?.event !== undefined) this.reportEvent(slot, 'n', 'new');
@@ -270,18 +271,31 @@ export class Entries {
 
   drop(slot: number, why: Removal): void {
     if (this.listener !== null) this.reportRemoval(slot, why);
+    if (!this.isHidden(slot)) this.history.removed(this.records.get(slot, Field.hash));
+    this.free(slot, this.state.chargeOf(slot));
+  }
+
+  /** Frees a flushed key and returns its charge. The flush has already reported the removal. */
+  dropFlushed(slot: number): number {
+    const charge = this.state.chargeOf(slot);
+    this.state.flushed.remove(slot, charge);
+    this.free(slot, charge);
+    return charge;
+  }
+
+  private free(slot: number, charge: number): void {
     const { state, records, blocks } = this;
-    if (!this.isHidden(slot)) this.history.removed(records.get(slot, Field.hash));
     if (state.late.active) {
       state.late.valueChanges(slot);
       state.late.keyGoes(slot);
     }
     const { nums, ints } = state.header;
-    const charge = state.chargeOf(slot);
     state.detach(slot);
     this.setDue(slot, 0);
     state.index.remove(slot);
-    state.databases.countKey(records.database(slot), -1);
+    const internal = records.database(slot);
+    state.databases.countKey(internal, -1);
+    state.databases.countBytes(internal, -charge);
     state.buryTree(slot);
     blocks.free(records.get(slot, Field.address), records.isLarge(slot));
     records.release(slot);
@@ -310,6 +324,7 @@ export class Entries {
     const ttl = records.hasDue(slot) ? 1 : 0;
     const timed = timers.has(slot) ? 1 : 0;
     timers.count(slot, -timed);
+    state.countInDatabase(slot, -1);
     index.remove(slot);
     records.set(slot, Field.hash, hash);
     records.set(slot, Field.key, keyWord(records.keyLength(slot), internal));
@@ -319,6 +334,7 @@ export class Entries {
     databases.countKey(internal, 1);
     databases.countTtl(internal, ttl);
     timers.count(slot, timed);
+    state.countInDatabase(slot, 1);
     this.changed(slot);
   }
 

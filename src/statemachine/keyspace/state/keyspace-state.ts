@@ -45,6 +45,7 @@ import { Graves } from '../trees/graves.js';
 import { HashItems } from '../trees/hash-items.js';
 import { Nodes } from '../trees/nodes.js';
 import { Capacity } from './capacity.js';
+import { FlushedKeys } from './flushed-keys.js';
 import { MemberTimers, TIMER_CHARGE } from './member-timers.js';
 import { policyNumbers } from './policy-numbers.js';
 import { StreamedReads } from './streamed-reads.js';
@@ -116,6 +117,7 @@ export class KeyspaceState {
   readonly creation: CreationPeriod;
   readonly ownKeys: OwnKeys;
   readonly databases: Databases;
+  readonly flushed: FlushedKeys;
   readonly nodes: Nodes;
   readonly graves: Graves;
   readonly capacity: Capacity;
@@ -171,6 +173,7 @@ export class KeyspaceState {
     this.creation = new CreationPeriod(this.records, header);
     this.ownKeys = new OwnKeys(this.records, header);
     this.databases = new Databases(header);
+    this.flushed = new FlushedKeys(this);
     this.nodes = new Nodes(this.blocks);
     this.graves = new Graves(this.nodes, header);
     this.capacity = new Capacity(header, this.blocks, this.graves);
@@ -276,10 +279,11 @@ export class KeyspaceState {
   keep(slot: number, reason: number): void {
     this.detach(slot);
     this.records.setKept(slot, reason);
-    this.countKept(1, this.chargeOf(slot));
+    this.countKept(slot, 1, this.chargeOf(slot));
   }
 
-  private countKept(keys: number, bytes: number): void {
+  private countKept(slot: number, keys: number, bytes: number): void {
+    this.databases.countKept(this.records.database(slot), keys, bytes);
     const { nums } = this.header;
     nums[Num.keptKeys] = nums[Num.keptKeys]! + keys;
     nums[Num.keptBytes] = nums[Num.keptBytes]! + bytes;
@@ -316,7 +320,7 @@ export class KeyspaceState {
           this.records.setPersistent(slot, false);
         }
         if (this.records.kept(slot) === Kept.no) break;
-        this.countKept(-1, -this.chargeOf(slot));
+        this.countKept(slot, -1, -this.chargeOf(slot));
         this.records.setKept(slot, Kept.no);
         break;
       case Queue.probation: {
@@ -334,13 +338,23 @@ export class KeyspaceState {
     }
   }
 
+  /** Adds the key's charge to its database's counts, or subtracts it. The totals don't change. */
+  countInDatabase(slot: number, sign: 1 | -1): void {
+    const { records, databases } = this;
+    const internal = records.database(slot);
+    const bytes = sign * this.chargeOf(slot);
+    databases.countBytes(internal, bytes);
+    if (records.kept(slot) !== Kept.no) databases.countKept(internal, sign, bytes);
+  }
+
   /** Adds `bytes` to the charge of an existing key. */
   addCharge(slot: number, bytes: number): void {
     const { nums } = this.header;
     nums[Num.usedBytes] = nums[Num.usedBytes]! + bytes;
+    this.databases.countBytes(this.records.database(slot), bytes);
     if (this.records.queue(slot) === Queue.probation) {
       nums[Num.probationBytes] = nums[Num.probationBytes]! + bytes;
-    } else if (this.records.kept(slot) !== Kept.no) this.countKept(0, bytes);
+    } else if (this.records.kept(slot) !== Kept.no) this.countKept(slot, 0, bytes);
     else if (this.records.isPersistent(slot)) this.countPersistent(0, bytes);
   }
 }

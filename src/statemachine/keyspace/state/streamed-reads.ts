@@ -10,10 +10,12 @@ import type { CopyWatcher } from '../../../resp/reply-sink.js';
 import { machineLimits } from '../../limits.js';
 import { type Header, Int, Num } from '../memory/header.js';
 import type { BlockStore } from '../memory/slab.js';
+import type { Databases } from '../records/databases.js';
 import { Field, type RecordTable } from '../records/record-table.js';
 import { HeldTree } from '../trees/held-tree.js';
 import type { ItemTree } from '../trees/item-tree.js';
 import type { NodeKeeper, Nodes } from '../trees/nodes.js';
+import type { FlushedKeys } from './flushed-keys.js';
 
 /** The parts of a keyspace that streamed replies read. */
 interface ReadState {
@@ -21,6 +23,8 @@ interface ReadState {
   readonly records: RecordTable;
   readonly blocks: BlockStore;
   readonly nodes: Nodes;
+  readonly databases: Databases;
+  readonly flushed: FlushedKeys;
 }
 
 export type VisitKey = (bytes: Uint8Array, start: number, end: number) => void;
@@ -200,6 +204,8 @@ export class KeyWalk {
   private next = 0;
   private readonly end: number;
   private readonly nowMs: number;
+  /** The database's hash seed when the walk began, or null if it had no flushed keys then. */
+  private readonly seed: number | null;
   /** Has a bit for each slot to skip: its key was visited early, or is newer than this walk. */
   private done: Uint8Array | null = null;
 
@@ -216,6 +222,7 @@ export class KeyWalk {
   ) {
     this.end = state.header.ints[Int.slotLimit]!;
     this.nowMs = state.header.nums[Num.nowMs]!;
+    this.seed = state.flushed.hasAnyIn(internal) ? state.databases.seed(internal) : null;
   }
 
   /** Visits the next slots. Returns true when all are done. */
@@ -247,6 +254,7 @@ export class KeyWalk {
   private visitSlot(slot: number): void {
     const { records, blocks } = this.state;
     if (!records.isHeld(slot) || records.database(slot) !== this.internal) return;
+    if (this.seed !== null && !this.state.flushed.hasSeed(slot, this.seed)) return;
     // No command gives a key a deadline in the past, so a key with one had expired before the walk
     // began.
     const dueMs = records.dueMs(slot);

@@ -1,0 +1,99 @@
+/**
+ * The keys that FLUSHDB ASYNC has removed, until the space reclaimer frees them.
+ *
+ * A flush visits no key. It gives the database a new hash seed, so lookups no longer match the old
+ * records, and a record is flushed exactly if its hash doesn't fit the present seed. Flushed keys
+ * stay in all structures and totals. This class counts their share, which limits and replies
+ * subtract, so nothing may change such a key's charge, TTL or protection.
+ */
+import { type Header, Num } from '../memory/header.js';
+import type { BlockStore } from '../memory/slab.js';
+import { type Databases, Measure } from '../records/databases.js';
+import { hashKey } from '../records/key-hash.js';
+import { Field, Kept, type RecordTable } from '../records/record-table.js';
+import type { MemberTimers } from './member-timers.js';
+
+interface FlushedState {
+  readonly header: Header;
+  readonly records: RecordTable;
+  readonly blocks: BlockStore;
+  readonly databases: Databases;
+  readonly timers: MemberTimers;
+}
+
+const measures = Object.values(Measure);
+
+function positionOf(measure: Measure, internal: number): number {
+  return Num.flushedByDatabase + internal * measures.length + measure;
+}
+
+export class FlushedKeys {
+  private readonly nums: Float64Array;
+
+  constructor(private readonly state: FlushedState) {
+    this.nums = state.header.nums;
+  }
+
+  get isEmpty(): boolean {
+    return this.nums[Num.flushedKeys] === 0;
+  }
+
+  hasAnyIn(internal: number): boolean {
+    return this.nums[positionOf(Measure.keys, internal)] !== 0;
+  }
+
+  /** Returns true if the slot holds a flushed key. */
+  has(slot: number): boolean {
+    if (this.isEmpty) return false;
+    const { records, databases } = this.state;
+    const internal = records.database(slot);
+    if (!this.hasAnyIn(internal) || !records.isHeld(slot)) return false;
+    return !this.hasSeed(slot, databases.seed(internal));
+  }
+
+  /** Returns true if the slot's key was stored while its database had this seed. */
+  hasSeed(slot: number, seed: number): boolean {
+    const { records, blocks } = this.state;
+    const address = records.get(slot, Field.address);
+    const isLarge = records.isLarge(slot);
+    const start = blocks.start(address, isLarge);
+    const end = start + records.keyLength(slot);
+    return (
+      hashKey(blocks.buffer(address, isLarge), start, end, seed) === records.get(slot, Field.hash)
+    );
+  }
+
+  /** Returns a database's count without its flushed keys. */
+  remaining(measure: Measure, internal: number): number {
+    return (
+      this.state.databases.stored(measure, internal) - this.nums[positionOf(measure, internal)]!
+    );
+  }
+
+  /** Flushes all keys of a database. */
+  addAll(internal: number): void {
+    // A running search continues and wraps around, so repeated flushes can't starve any slot.
+    if (this.isEmpty) this.nums[Num.flushedAt] = 0;
+    for (const measure of measures)
+      this.count(measure, internal, this.remaining(measure, internal));
+    this.state.databases.beginGeneration(internal);
+  }
+
+  /** Call just before a flushed key is freed. */
+  remove(slot: number, charge: number): void {
+    const { records, timers } = this.state;
+    const internal = records.database(slot);
+    this.count(Measure.keys, internal, -1);
+    this.count(Measure.bytes, internal, -charge);
+    if (records.hasDue(slot)) this.count(Measure.keysWithTtl, internal, -1);
+    if (timers.has(slot)) this.count(Measure.timedValues, internal, -1);
+    if (records.kept(slot) === Kept.no) return;
+    this.count(Measure.keptKeys, internal, -1);
+    this.count(Measure.keptBytes, internal, -charge);
+  }
+
+  private count(measure: Measure, internal: number, difference: number): void {
+    this.nums[Num.flushedKeys + measure]! += difference;
+    this.nums[positionOf(measure, internal)]! += difference;
+  }
+}
