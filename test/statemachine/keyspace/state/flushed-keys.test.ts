@@ -205,7 +205,8 @@ it('an undone script brings back the keys that it flushed, but not those flushed
   fill(commands, 1, 'page', 1, 'new');
   const before = countsOf(commands);
   const script =
-    "redis.call('FLUSHDB', 'ASYNC') redis.call('SET', 'page1', string.rep('x', 1e5)) while true do end";
+    "redis.call('FLUSHDB', 'ASYNC') redis.call('SET', 'page1', string.rep('x', 1e5)) " +
+    'while true do end';
   expect(commands.runIn(1, 'EVAL', script, '0')).toMatch(/^-/);
   expect(countsOf(commands)).toBe(before);
   drain(commands);
