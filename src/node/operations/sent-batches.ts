@@ -44,7 +44,7 @@ import { nodeLimits } from '../limits.js';
 import type { CurrentUsers } from '../shared-settings/current-users.js';
 import { asError, lostReplies, type UncertainCounts } from './lost-operations.js';
 import type { Batch, BatchFailure, OperationQueue } from './operation-queue.js';
-import { withoutDenied } from './without-denied.js';
+import { type WriteCheck, withoutRefused } from './without-refused.js';
 
 export interface SentBatchesOptions {
   readonly queue: Pick<
@@ -101,7 +101,8 @@ interface SentBatch {
   readonly raisesLevel: boolean;
 }
 
-const unsent = failure('TRYAGAIN no leader took the command in time; it was not executed');
+const unsentText = 'TRYAGAIN no leader took the command in time; it was not executed';
+const unsent = failure(unsentText);
 const uncertain = failure(
   'UNCERTAIN the leader was lost after the command was sent to it; it may or may not take effect',
 );
@@ -193,29 +194,42 @@ export class SentBatches {
   }
 
   /**
-   * Fails the batches that have waited and would need a higher level, or contain commands of a
-   * client that has left, because it may have sent them again elsewhere.
+   * Fails the writes that have waited and would need a higher level, or whose client has left,
+   * because it may have sent them again elsewhere. Other clients' writes stay in their batch.
    */
   private dropLeft(): void {
-    const isDropped = ({ message, hasWaited, raisesLevel, segment }: SentBatch) =>
-      message === 0 &&
-      hasWaited &&
-      (raisesLevel || segment.origins.some((origin) => origin?.isGone === true));
-    for (const batch of this.batches.filter(isDropped)) {
-      this.options.queue.batchFailed(batch.segment, unsent);
-      this.remove(this.batches.indexOf(batch), 1);
+    const waiting = this.batches.filter(({ message, hasWaited }) => message === 0 && hasWaited);
+    for (const batch of waiting) {
+      const origins = batch.segment.origins.filter((origin) => origin !== null);
+      const gone = origins.filter(({ isGone }) => isGone === true);
+      if (batch.raisesLevel || gone.length === origins.length) {
+        this.options.queue.batchFailed(batch.segment, unsent);
+        this.remove(this.batches.indexOf(batch), 1);
+      } else if (gone.length > 0) {
+        this.refuseWrites(batch, ({ isGone }) => (isGone === true ? unsentText : null));
+        for (const origin of gone) origin.leaderLost?.();
+      }
     }
   }
 
   /** Checks the commands of a batch again if users have changed while it waited. */
   private checkAgain(batch: SentBatch): void {
     const { users } = this;
-    if (batch.users.mark === users.mark) return;
+    const { mark, index } = batch.users;
+    if (mark === users.mark) return;
+    this.refuseWrites(
+      batch,
+      (origin, spec, args) => origin.deniedSince?.(index, spec, args) ?? null,
+    );
+    batch.users = users;
+  }
+
+  private refuseWrites(batch: SentBatch, check: WriteCheck): void {
     const refuse = (at: number, error: string) =>
       this.options.queue.refuseWrite(batch.segment, at, asError(error));
-    const payload = withoutDenied(batch.segment, batch.payload, batch.users.index, refuse);
+    const payload = withoutRefused(batch.segment, batch.payload, check, refuse);
     this.bytes += payload.length - batch.payload.length;
-    Object.assign(batch, { payload, users });
+    batch.payload = payload;
   }
 
   /** Returns the number of the message, or 0 if it was certainly not sent. */

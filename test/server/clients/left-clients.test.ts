@@ -91,3 +91,27 @@ it('what can be done at once is done for who sends and ends (printf ... | nc)', 
   client.socket.end();
   expect(await client.rest()).toBe(':1\r\n:2\r\n');
 });
+
+it("a client that gives up during a failover doesn't fail other writes in its batch", async () => {
+  const cluster = await startCluster();
+  // One follower becomes the leader and logs its batch itself, and the other sends it again.
+  const { leader, followers } = cluster;
+  const impatient = await Promise.all(followers.map((each) => each.connect()));
+  const patient = await Promise.all(followers.map((each) => each.connect()));
+  await pass(100);
+  leader.pause();
+  for (const each of followers) each.pause();
+  for (const client of impatient) client.send(encode('INCR', 'abandoned'));
+  const replies = patient.map((client, at) =>
+    client.pipeline([
+      ['INCR', at],
+      ['GET', at],
+    ]),
+  );
+  await pass(20);
+  for (const each of followers) each.resume();
+  await pass(200);
+  for (const client of impatient) client.close();
+  for (const reply of replies) expect(await reply).toEqual([1, '1']);
+  expect(await followers[0]!.command('GET', 'abandoned')).toBeNull();
+});

@@ -1,5 +1,5 @@
-/** Checks the writes of a batch again that has waited while users were changed. */
-import type { LogIndex } from '../../raft/types.js';
+/** Removes single writes from a batch that had to wait, without affecting the others. */
+import type { Origin } from '../../group/group.js';
 import { Args } from '../../resp/args.js';
 import { specByOpcode } from '../../statemachine/api/commands.js';
 import {
@@ -8,17 +8,20 @@ import {
   opcodeOf,
   PayloadReader,
 } from '../../statemachine/api/entries.js';
+import type { SpecBase } from '../../statemachine/api/specs.js';
 import { type Batch, commandMark } from './operation-queue.js';
 
+/** Returns the error for a write that must no longer be logged, or null. */
+export type WriteCheck = (origin: Origin, spec: SpecBase, args: Args) => string | null;
+
 /**
- * Returns the entry without the writes that are no longer allowed. They were allowed when this node
- * had applied the log up to `index`. `refuse` is called for each, with its position in the batch
- * and the error.
+ * Returns the entry without the writes that fail the check. `refuse` is called for each of them,
+ * with its position in the batch and the error.
  */
-export function withoutDenied(
+export function withoutRefused(
   { marks, origins }: Batch,
   payload: Uint8Array,
-  index: LogIndex,
+  check: WriteCheck,
   refuse: (at: number, error: string) => void,
 ): Uint8Array {
   const reader = new PayloadReader();
@@ -30,7 +33,7 @@ export function withoutDenied(
   for (const [at, mark] of marks.entries()) {
     if (mark !== commandMark) continue;
     const code = reader.next(args);
-    const error = origins[at]!.deniedSince?.(index, specByOpcode(opcodeOf(code)), args) ?? null;
+    const error = check(origins[at]!, specByOpcode(opcodeOf(code)), args);
     if (error === null) writer.append(opcodeOf(code), args, databaseOf(code));
     else {
       isWhole = false;
