@@ -90,6 +90,11 @@ const fromSubscriber: ReadonlySet<string> = new Set([
   'reset',
 ]);
 
+/** An EXEC that had to wait is dispatched again after its own SUBSCRIBE has already run. */
+function maySubscriberSend({ session }: Client, { name }: AnySpec): boolean {
+  return fromSubscriber.has(name) || session.execution !== null;
+}
+
 function notFromSubscriber(name: string): string {
   return (
     `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET ` +
@@ -150,7 +155,7 @@ export class Dispatcher {
       ? this.checkProvisional(client, spec, args)
       : null;
     if (unconfirmed !== null) return this.refuseProvisional(client, spec, args, unconfirmed);
-    if (client.protocol === 2 && client.subscriptions.any && !fromSubscriber.has(spec.name)) {
+    if (client.protocol === 2 && client.subscriptions.any && !maySubscriberSend(client, spec)) {
       return this.refuse(client, notFromSubscriber(spec.name), spec);
     }
     const mode = client.session.maintenance;
@@ -197,7 +202,6 @@ export class Dispatcher {
       return null;
     }
     if (this.mayWait(client, why, subscribes)) return 'wait';
-    client.undoExecution();
     return this.refuse(client, this.textOf(why, client, spec, args), spec);
   }
 
@@ -422,6 +426,7 @@ export class Dispatcher {
     if (isExec && session.watchMissing && client.pending > 0) return 'drain';
     if (spec !== undefined) this.parts.usage.rejected(spec);
     if (isExec) {
+      client.undoExecution();
       session.endTransaction();
       const cause = error.replace(/^ERR /, '');
       return this.replyError(client, `EXECABORT Transaction discarded because of: ${cause}`);

@@ -1,6 +1,6 @@
 /**
  * Receives the reply of an EXEC whose local commands depend on its outcome: messages are published,
- * and SELECT and HELLO remain, only if the transaction may have taken effect.
+ * and SELECT, HELLO and subscriptions remain, only if the transaction may have taken effect.
  */
 import { HeldReply } from '../../statemachine/api/values.js';
 

@@ -362,11 +362,11 @@ export class Client implements Origin, Subscriber {
   }
 
   private awaitOutcome(execution: Execution): void {
-    const { publish, databaseBefore, protocolBefore } = execution;
+    const { publish, restoreSubscriptions, databaseBefore, protocolBefore } = execution;
     // The group writes the reply, perhaps at once.
     this.isReplyLocal = false;
-    if (publish === null && databaseBefore === this.database && protocolBefore === this.protocol)
-      return;
+    const isUnchanged = databaseBefore === this.database && protocolBefore === this.protocol;
+    if (publish === null && restoreSubscriptions === null && isUnchanged) return;
     assert(this.pending === 0, 'such a transaction has waited for the pending commands');
     this.awaited = new AwaitedExec((isDiscarded) =>
       isDiscarded ? this.undoExecution(execution) : publish?.(),
@@ -448,11 +448,15 @@ export class Client implements Origin, Subscriber {
     return spec.group === 'scripting' || isExec(spec) ? usersChanging : this.denied(spec, args);
   }
 
-  /** Undoes SELECT and HELLO of a transaction, because EXEC was refused as a whole. */
+  /** Undoes a transaction's SELECT, HELLO and subscriptions, because EXEC had no effect. */
   undoExecution(execution = this.session.execution): void {
     if (execution === null) return;
     this.session.database = execution.databaseBefore;
     this.replies.protocol = execution.protocolBefore;
+    if (execution.restoreSubscriptions === null || this.closed) return;
+    execution.restoreSubscriptions();
+    // A RESP2 client that isn't subscribed would mistake these messages for replies.
+    if (this.protocol === 2) this.replies.dropHeldPushes();
   }
 
   // Replies

@@ -70,6 +70,11 @@ export class ReplyQueue {
     this.isReplying = true;
   }
 
+  dropHeldPushes(): void {
+    this.heldPushes?.close();
+    this.heldPushes = null;
+  }
+
   /** Ends the reply and appends the push messages that arrived while it was written. */
   end(): void {
     this.isReplying = false;
@@ -143,8 +148,7 @@ export class ReplyQueue {
   close(): void {
     this.isClosed = true;
     this.sink = nullSink;
-    this.heldPushes?.close();
-    this.heldPushes = null;
+    this.dropHeldPushes();
     this.output.clear();
   }
 }

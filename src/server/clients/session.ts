@@ -53,6 +53,8 @@ export interface Execution {
   /** The state from before the transaction, in which SELECT and HELLO have already run. */
   readonly databaseBefore: number;
   readonly protocolBefore: 2 | 3;
+  /** Restores the earlier subscriptions. Null if the transaction doesn't change them. */
+  readonly restoreSubscriptions: (() => void) | null;
   /** Publishes the messages of the transaction. Null if it has none. */
   readonly publish: (() => void) | null;
 }

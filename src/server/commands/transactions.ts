@@ -39,7 +39,7 @@ export interface TransactionCommandParts {
   readonly acl: Acl;
   readonly usage: UsageMeter;
   readonly monitors: Monitors;
-  readonly pubsub: Pick<PubSub, 'publish' | 'withholding'>;
+  readonly pubsub: Pick<PubSub, 'publish' | 'withholding' | 'saveSubscriptions'>;
 }
 
 const noArgs = new Args();
@@ -262,13 +262,16 @@ function runHere(
 function prepare(parts: TransactionCommandParts, client: Client, queued: CommandQueue): Execution {
   const { pubsub, acl } = parts;
   const { database: databaseBefore, protocol: protocolBefore } = client;
+  const subscribes = queued.someSpec(({ name }) => name.endsWith('subscribe'));
+  const restoreSubscriptions = subscribes ? pubsub.saveSubscriptions(client) : null;
   const messages: PublishedMessage[] = [];
   const args = pubsub.withholding(messages, () => build(parts, client, queued));
   const publishAll = () => {
     for (const message of messages) pubsub.publish(message);
   };
   const publish = messages.length > 0 ? publishAll : null;
-  return { args, usersVersion: acl.version, databaseBefore, protocolBefore, publish };
+  const usersVersion = acl.version;
+  return { args, usersVersion, databaseBefore, protocolBefore, restoreSubscriptions, publish };
 }
 
 /**

@@ -31,8 +31,13 @@ export class PubSub {
     cluster.own = this;
   }
 
-  subscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
-    subscriber.subscriptions.add(kind, name, subscriber.user);
+  subscribe(
+    subscriber: Subscriber,
+    kind: SubscriptionKind,
+    name: string,
+    user = subscriber.user,
+  ): void {
+    subscriber.subscriptions.add(kind, name, user);
     const listeners = this.tables[kind].get(name);
     if (listeners === undefined) this.tables[kind].set(name, new Set([subscriber]));
     else listeners.add(subscriber);
@@ -45,6 +50,19 @@ export class PubSub {
     listeners?.delete(subscriber);
     if (listeners?.size === 0) this.tables[kind].delete(name);
     this.cluster.changed(kind, name);
+  }
+
+  /** Returns a function that restores the current subscriptions, if they are still permitted. */
+  saveSubscriptions(subscriber: Subscriber): () => void {
+    const saved = subscriptionKinds.flatMap((kind) =>
+      [...subscriber.subscriptions[kind]].map(([name, user]) => ({ kind, name, user })),
+    );
+    return () => {
+      this.forget(subscriber);
+      for (const { kind, name, user } of saved) {
+        if (user.mayHear(name, kind === 'patterns')) this.subscribe(subscriber, kind, name, user);
+      }
+    };
   }
 
   /** Ends the subscriptions of a shard channel, so that its clients look for the new owner. */

@@ -342,3 +342,40 @@ describe('WATCH', () => {
     );
   });
 });
+
+describe('a transaction that changes subscriptions', () => {
+  /** Resolves when EXEC is waiting for the node. */
+  async function sendHeldExec(): Promise<void> {
+    await expectReplies(['MULTI', 'SET k v', 'SUBSCRIBE a b'], ['+OK', '+QUEUED', '+QUEUED']);
+    node.parts.holds.hold();
+    client.send('EXEC\r\n');
+    await until(() => parkedAt(node).length === 1);
+  }
+
+  it('runs in RESP2 even if EXEC had to wait', async () => {
+    await sendHeldExec();
+    node.parts.holds.release();
+    const confirmation = (name: string, count: number) =>
+      `*3\r\n$9\r\nsubscribe\r\n$1\r\n${name}\r\n:${count}\r\n`;
+    const expected = `*2\r\n+OK\r\n${confirmation('a', 1)}${confirmation('b', 2)}`;
+    expect(await client.take(expected.length)).toBe(expected);
+    expect(await node.command('GET', 'k')).toBe('v');
+  });
+
+  it('leaves no subscription or stray message if EXEC is refused', async () => {
+    await sendHeldExec();
+    await node.command('PUBLISH', 'a', 'too early');
+    await until(() => parkedAt(node).length === 0);
+    node.parts.holds.release();
+    client.send('GET k\r\nQUIT\r\n');
+    expect(await client.rest()).toMatch(/^-TRYAGAIN .*\r\n\$-1\r\n\+OK\r\n$/);
+  });
+
+  it('keeps the earlier subscriptions if a watched key has changed', async () => {
+    await client.call('HELLO', 3);
+    client.send('SUBSCRIBE old\r\n');
+    const lines = ['WATCH k', 'SET k v', 'MULTI', 'UNSUBSCRIBE old', 'SUBSCRIBE new', 'EXEC'];
+    expect((await client.pipeline(lines.map((line) => line.split(' ')))).at(-1)).toBeNull();
+    expect(await node.command('PUBSUB', 'NUMSUB', 'old', 'new')).toEqual(['old', 1, 'new', 0]);
+  });
+});
