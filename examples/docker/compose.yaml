@@ -18,6 +18,8 @@ x-settings: &settings
   # TGCACHE_KEEP_PREFIXES: "lock: rate: bull:"
   # Clients stay at the address that they were given, such as a published port.
   TGCACHE_MAINT_NOTIFICATIONS: "no"
+  # The client port stays closed until the node can serve, so clients try another node.
+  TGCACHE_LISTEN_WHEN_READY: "yes"
   TGCACHE_REQUIREPASS: ${TGCACHE_REQUIREPASS:?is the password of the clients}
   TGCACHE_CLUSTER_SECRET: ${TGCACHE_CLUSTER_SECRET:?is the secret of the nodes, with 16 characters or more}
 

@@ -12,3 +12,5 @@ maxmemory: auto
 # keep-prefixes: "lock: rate: bull:"
 # Clients stay at the address that they were given, such as that of a proxy.
 maint-notifications: no
+# The client port stays closed until the node can serve, so proxies and clients try another node.
+listen-when-ready: yes

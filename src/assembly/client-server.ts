@@ -18,7 +18,7 @@ import { RespListener } from '../server/resp/resp-listener.js';
 import { createServer, type Server, type ServerOptions } from '../server/server.js';
 import type { NodeConfig } from '../settings/node-config.js';
 import { RedisSettings } from '../settings/redis-settings.js';
-import type { Settings } from '../settings/settings.js';
+import { badConfig, type Settings } from '../settings/settings.js';
 import { rewriteConfigFile } from '../settings/settings-file.js';
 import { createFeatures } from './create-features.js';
 import type { TlsPorts } from './tls-ports.js';
@@ -100,7 +100,8 @@ export function createClientServer(
     parts: served,
     derivedBytes: () => served.extensions.usedBytes,
     use,
-    start: () => served.start(listeners),
+    start: (onFailed) =>
+      served.start(listeners, ({ message }) => onFailed(badConfig('client-listen', message))),
     stop: async (drainMs) => {
       tls()?.stop();
       await served.stop(drainMs);

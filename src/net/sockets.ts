@@ -74,6 +74,7 @@ export class Listener {
   private readonly server: Server;
   private readonly open = new Set<Socket>();
   private readonly batch: AcceptBatch<Socket> | undefined;
+  private portClosing: Promise<void> | null = null;
   private closing: Promise<void> | null = null;
 
   constructor(private readonly options: ListenerOptions) {
@@ -138,6 +139,18 @@ export class Listener {
     });
   }
 
+  /** Closes the port, but still passes on the connections that were already accepted. */
+  closePort(): void {
+    this.portClosing ??= new Promise<void>((resolve) => this.server.close(() => resolve()));
+    this.batch?.passAll();
+  }
+
+  /** True while an accepted connection hasn't completed its TLS handshake. */
+  get hasHandshakes(): boolean {
+    const { tls, ioProcesses } = this.options;
+    return tls?.hasHandshakes === true || ioProcesses?.hasHandshakes === true;
+  }
+
   /** Accepts no more connections. Resolves when the last one is closed. */
   close(): Promise<void> {
     this.closing ??= this.allClosed();
@@ -156,14 +169,13 @@ export class Listener {
    * tracked here.
    */
   private async allClosed(): Promise<void> {
-    this.batch?.passAll();
+    this.closePort();
     this.options.tls?.closeStarting();
     this.options.ioProcesses?.closeStarting();
-    const ended = new Promise<void>((resolve) => this.server.close(() => resolve()));
     const gone = [...this.open].map(
       (socket) => new Promise<void>((resolve) => socket.once('close', () => resolve())),
     );
-    await Promise.all([ended, ...gone]);
+    await Promise.all([this.portClosing, ...gone]);
   }
 
   /** `first` contains bytes that were already read, or null. */

@@ -324,8 +324,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.governor = this.makeGovernor();
     const lastLeaderMs = await directory.lastLeaderMs(theGroupId);
     this.parts.lastLeader.restore(lastLeaderMs, () => directory.recordLeader(theGroupId));
-    // Clients get LOADING instead of a refused connection.
-    await server.start();
+    // By default, clients get LOADING instead of a refused connection.
+    await server.start((error) => this.fail(error));
     await directory.openDatabases(this.parts.state.loadingProgress);
     await server.openFiles();
     const logStore = directory.logStore(theGroupId);

@@ -3,6 +3,7 @@
  * server for clients. src/assembly has the real ones, and the simulator has its own.
  */
 
+import type { TgError } from '../errors.js';
 import type { PublishedMessage } from '../group/cluster-subscribers.js';
 import type { Group, GroupReport, SharedSettings } from '../group/group.js';
 import type { Membership } from '../group/membership.js';
@@ -38,7 +39,8 @@ export interface NodeServices {
 
 /** The server for clients. */
 export interface ClientServer {
-  start(): Promise<unknown>;
+  /** `onFailed` is called if a port that opens later is unavailable. */
+  start(onFailed: (error: TgError) => void): Promise<unknown>;
   /** Lets it use the data directory, which is not locked yet at start(). */
   openFiles(): Promise<void>;
   stop(drainMs: number): Promise<void>;

@@ -49,7 +49,7 @@ export interface StateReportOptions {
   readonly state: AppliedState;
   readonly consensus: Consensus;
   readonly level: ClusterLevel;
-  readonly view: Pick<ClusterView, 'emptiedMajority' | 'ownHttpAddress'>;
+  readonly view: Pick<ClusterView, 'emptiedMajority' | 'ownHttpAddress' | 'peerHttpAddresses'>;
   readonly logWatch: LogWatch;
   readonly memory: MemoryReport;
   /** Returns null until the node has a log. */
@@ -90,6 +90,7 @@ export class StateReport implements GroupReport {
       ['clock_ahead_ms', numbers.clockAheadMs],
       ['second_secret_peers', this.options.secondSecretPeers().join(',')],
       ['http_address', this.options.view.ownHttpAddress ?? ''],
+      ['peer_http_addresses', this.options.view.peerHttpAddresses.join()],
     ]);
   }
 

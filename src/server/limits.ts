@@ -58,6 +58,14 @@ export const serverLimits = {
    */
   movingSeconds: 10,
   drainMovingMsMax: 10_000,
+  /** A stopping node treats a connection as short-lived up to this age. */
+  shortLivedMsMax: 10_000,
+  /**
+   * How long `listen-when-ready` keeps the client port closed on a loaded node that finds no
+   * leader, and on a node that makes no progress for any other reason.
+   */
+  closedLeaderlessMsMax: 10_000,
+  closedStuckMsMax: 60_000,
   /** Maximum number of API tokens in the cluster. Each of them is part of every snapshot. */
   tokensMax: 1000,
   /**

@@ -16,6 +16,7 @@ import type { Client } from './clients/client.js';
 import { ClientPause } from './clients/client-pause.js';
 import { ClientScheduler } from './clients/client-scheduler.js';
 import { type ClientListener, Connections } from './clients/connections.js';
+import { DeferredListeners } from './clients/deferred-listeners.js';
 import { describeClient } from './clients/describe-client.js';
 import { Maintenance } from './clients/maintenance.js';
 import { ClientsBudget } from './clients/memory/budget.js';
@@ -93,8 +94,11 @@ export interface ServerOptions {
 export interface Server extends ServerOptions, ReturnType<typeof createParts> {
   /** Fills the table of commands. Call it once, before start(), also without any extension. */
   extend(extensions: readonly Extension[]): void;
-  /** Resolves when clients can connect to these listeners and to those of the extensions. */
-  start(listeners: readonly ClientListener[]): Promise<void>;
+  /**
+   * Resolves when clients can connect to these listeners and to those of the extensions. With
+   * `listen-when-ready` these listeners open later, and report a failure to `onLateError`.
+   */
+  start(listeners: readonly ClientListener[], onLateError: (error: Error) => void): Promise<void>;
   /** Waits at most `drainMs` for the replies to pending commands (shutdown.ts). */
   stop(drainMs: number): Promise<void>;
 }
@@ -104,7 +108,7 @@ export function createServer(options: ServerOptions): Server {
     ...options,
     ...createParts(options),
     extend: (extensions) => extend(server, extensions),
-    start: (listeners) => start(server, listeners),
+    start: (listeners, onLateError) => start(server, listeners, onLateError),
     async stop(drainMs) {
       const stopped = server.extensions.all.map((extension) => extension.stop?.());
       await Promise.all([...stopped, shutDown(server, drainMs)]);
@@ -135,10 +139,18 @@ function extend(server: Server, extensions: readonly Extension[]): void {
   for (const { answers = {} } of extensions) server.requests.add(answers);
 }
 
-async function start(server: Server, own: readonly ClientListener[]): Promise<void> {
+async function start(
+  server: Server,
+  own: readonly ClientListener[],
+  onLateError: (error: Error) => void,
+): Promise<void> {
   const { extensions, connections } = server;
   for (const extension of extensions.all) extension.start?.();
-  await connections.open([...own, ...extensions.all.flatMap(({ listeners = [] }) => listeners)]);
+  const others = extensions.all.flatMap(({ listeners = [] }) => listeners);
+  connections.listeners = [...own, ...others];
+  const isDeferred = server.settings.redisValue('listen-when-ready') === 'yes';
+  if (isDeferred) server.deferredListeners.openWhenReady(own, onLateError);
+  await Promise.all((isDeferred ? others : connections.listeners).map((each) => each.open()));
   server.checks.start([
     ...ownChecks(server),
     ...extensions.all.flatMap(({ checks = [] }) => checks),
@@ -272,6 +284,7 @@ function createBasics(options: ServerOptions) {
      */
     streamedReplies: new StreamedReplies(clock),
     checks: new PeriodicChecks(clock, clients),
+    deferredListeners: new DeferredListeners(options),
     clusterMap: new ClusterMap(group, live, extensions),
     /** The state of BGREWRITEAOF, which INFO shows. */
     logRewrite: { isRunning: false, savesNext: false },

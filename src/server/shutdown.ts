@@ -2,11 +2,14 @@
 
 import type { Group } from '../group/group.js';
 import type { Clock } from '../ports.js';
+import type { SettingsAccess } from '../settings/settings-access.js';
 import type { Client } from './clients/client.js';
 import type { ClientScheduler } from './clients/client-scheduler.js';
 import type { Connections } from './clients/connections.js';
+import type { DeferredListeners } from './clients/deferred-listeners.js';
 import type { Maintenance } from './clients/maintenance.js';
 import type { Extensions } from './extensions.js';
+import { serverLimits } from './limits.js';
 import type { ServerStats } from './metrics/stats.js';
 import type { PeriodicChecks } from './periodic-checks.js';
 import type { Tracking } from './pushes/tracking.js';
@@ -15,6 +18,8 @@ interface ShutdownParts {
   readonly clients: ReadonlyMap<number, Client>;
   readonly group: Pick<Group, 'isLeader'>;
   readonly connections: Connections;
+  readonly deferredListeners: DeferredListeners;
+  readonly settings: SettingsAccess;
   readonly clientScheduler: ClientScheduler;
   readonly maintenance: Maintenance;
   readonly checks: PeriodicChecks;
@@ -32,13 +37,15 @@ const busyMsMax = 500;
 const awaitedMsMax = 5000;
 
 /**
- * Ends the waits for jobs, and lets clients move to another node (maintenance.ts). Then stops
- * accepting commands, waits at most `drainMs` for the replies to pending ones, and closes all
- * connections.
+ * Closes the ports, ends the waits for jobs, lets short-lived connections finish, and lets clients
+ * move to another node (maintenance.ts). Then stops accepting commands, waits at most `drainMs` for
+ * the replies to pending ones, and closes all connections.
  */
 export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<void> {
   const { clients, connections, maintenance } = parts;
   const { blockingWrites } = parts.extensions;
+  const grace = beginGrace(parts);
+  await parts.deferredListeners.cancel();
   await connections.leave();
   const closed = connections.close();
   // Commands that waited for another leader are answered, because there is one.
@@ -51,8 +58,16 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
     if (parts.group.isLeader || !maintenance.canLeave(client)) client.finish();
   };
   await blockingWrites?.dismissAll(dismiss, drainMs);
-  await dismissAtPauses(parts, dismiss);
-  await maintenance.drain();
+  const spared = new Set([...clients.values()].filter(grace.covers));
+  await dismissAtPauses(
+    parts,
+    [...clients.values()].filter((each) => !spared.has(each)),
+    dismiss,
+  );
+  const waitedMs = await grace.waitFor([...spared]);
+  await dismissAtPauses(parts, [...spared], dismiss);
+  for (const client of clients.values()) dismiss(client);
+  await maintenance.drain(waitedMs);
   await finishAll(parts);
   const cancel = parts.clock.after(drainMs, () => {
     for (const client of [...clients.values()]) client.close();
@@ -63,6 +78,26 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   // Until here the checks end waits, and log again what has failed.
   parts.checks.stop();
   parts.stats.loopDelay.watch(false);
+}
+
+/**
+ * PHP opens a connection per page, pauses for SQL queries, and can't reconnect halfway through. So
+ * recent connections get `shutdown-grace-ms` to finish, unless they are evidently meant to last.
+ */
+function beginGrace({ clock, settings, maintenance }: ShutdownParts) {
+  const untilMs = clock.monotonicMs() + Number(settings.redisValue('shutdown-grace-ms'));
+  const openedAfterMs = clock.wallMs() - serverLimits.shortLivedMsMax;
+  const covers = (client: Client) =>
+    client.openedAtMs > openedAfterMs &&
+    clock.monotonicMs() < untilMs &&
+    !(client.isEnding || client.listens || client.goesToLeader || maintenance.canLeave(client));
+  /** Resolves to the time that it has waited. */
+  async function waitFor(spared: readonly Client[]): Promise<number> {
+    const fromMs = clock.monotonicMs();
+    while (spared.some(covers)) await new Promise<void>((done) => clock.after(pauseMs, done));
+    return clock.monotonicMs() - fromMs;
+  }
+  return { covers, waitFor };
 }
 
 function isAwaited({ extensions }: ShutdownParts, client: Client): boolean {
@@ -90,12 +125,13 @@ async function finishAll(parts: ShutdownParts): Promise<void> {
  * Sidekiq, for example, loses a job if its connection ends while it moves the job to a queue.
  */
 async function dismissAtPauses(
-  { clients, clock, extensions }: ShutdownParts,
+  { clock, extensions }: ShutdownParts,
+  clients: readonly Client[],
   dismiss: (client: Client) => void,
 ): Promise<void> {
   const untilMs = clock.monotonicMs() + busyMsMax;
   // Subscribers stay as long as others may publish.
-  let busy = [...clients.values()].filter((client) => !client.listens && !client.isEnding);
+  let busy = clients.filter((client) => !client.listens && !client.isEnding);
   while (busy.length > 0 && clock.monotonicMs() < untilMs) {
     const before = busy.map((client) => (client.pending > 0 ? null : client.commands));
     await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
@@ -107,5 +143,5 @@ async function dismissAtPauses(
     for (const client of paused) dismiss(client);
     busy = busy.filter((client) => !paused.has(client) && !client.isEnding);
   }
-  for (const client of clients.values()) dismiss(client);
+  for (const client of busy) dismiss(client);
 }

@@ -444,6 +444,19 @@ const replicationRows: readonly Row[] = [
     doc: 'Whether clients that ask for it are moved to the leader with MOVING; no behind a proxy.',
   },
   {
+    name: 'listen-when-ready',
+    default: 'no',
+    schema: yesOrNo,
+    fixed: true,
+    doc: 'Keep the client port closed until a starting node can serve; yes behind a proxy.',
+  },
+  {
+    name: 'shutdown-grace-ms',
+    default: '2000',
+    schema: time('ms', 0, 10_000),
+    doc: 'How long a stopping node keeps serving connections that are under ten seconds old.',
+  },
+  {
     name: 'sentinel-master-name',
     default: 'tgcache',
     schema: z.string().regex(/^[!-~]{1,128}$/, 'must have 1 to 128 ASCII characters and no space'),

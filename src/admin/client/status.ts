@@ -7,11 +7,13 @@ import { finding, mergeFindings, unreachable } from '../../group/findings.js';
 import type { Finding, Notice } from '../../group/node-reports.js';
 import { nodeOfShard, redisNodeId } from '../../group/nodes.js';
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
+import { defaultClientPort, httpPortOffset } from '../../settings/node-config.js';
 import { CommandError } from '../command-error.js';
 import { ask } from './ask.js';
 import { parseInfo } from './info.js';
 import type { Login } from './login.js';
 import { errorForPeople } from './refusals.js';
+import { askProgress } from './starting-progress.js';
 import { TlsError } from './tls-options.js';
 
 export type ProcessState = 'running' | 'paused' | 'down';
@@ -32,9 +34,17 @@ export type NodeRole = 'leader' | 'follower' | 'candidate' | 'learner' | 'spare'
 /**
  * `refused` means that the node answers but refuses the request, for example because of a password,
  * a permission or too many clients. `removed` means that it is down and no longer a member of the
- * cluster, and `replaced` that a spare has taken its place until it returns.
+ * cluster, and `replaced` that a spare has taken its place until it returns. A `starting` node
+ * hasn't opened its client port yet.
  */
-export type NodeTrouble = 'down' | 'removed' | 'replaced' | 'paused' | 'no answer' | 'refused';
+export type NodeTrouble =
+  | 'down'
+  | 'removed'
+  | 'replaced'
+  | 'paused'
+  | 'no answer'
+  | 'refused'
+  | 'starting';
 
 export interface NodeStatus {
   readonly node: string;
@@ -93,6 +103,10 @@ interface Answer {
   /** Former members that a spare has replaced. */
   readonly replaced: readonly string[];
   readonly shardId: string | null;
+  /** ID=HOST:PORT for the HTTP ports of the node's peers. */
+  readonly peerHttp?: readonly string[];
+  /** If the connection failed, how much of the node's time to answer is left. */
+  readonly leftMs?: number;
 }
 
 function withoutAnswer(
@@ -125,16 +139,21 @@ async function answerOf(endpoint: Endpoint, login: Login): Promise<Answer> {
     return withoutAnswer(endpoint, endpoint.process);
   }
   const { address } = endpoint;
+  const untilMs = performance.now() + answerMs;
   const replies = await ask({ ...login, address, commands: questions, timeoutMs: answerMs }).catch(
     (error: Error): unknown[] | null => (error instanceof TlsError ? [error] : null),
   );
-  if (replies === null) return withoutAnswer(endpoint, 'no answer');
+  if (replies === null) {
+    return { ...withoutAnswer(endpoint, 'no answer'), leftMs: untilMs - performance.now() };
+  }
   const refusal = replies.find((reply) => reply instanceof Error);
   if (refusal !== undefined) return withoutAnswer(endpoint, 'refused', refusal.message);
   const info = parseInfo(replies.join('\r\n'));
   const members = [...idsIn(info, 'voters'), ...idsIn(info, 'learners')];
   const shardId = info.get('shard_id') ?? null;
-  return { status: fromInfo(endpoint, info), members, replaced: idsIn(info, 'replaced'), shardId };
+  const replaced = idsIn(info, 'replaced');
+  const peerHttp = idsIn(info, 'peer_http_addresses');
+  return { status: fromInfo(endpoint, info), members, replaced, shardId, peerHttp };
 }
 
 function idsIn(info: ReadonlyMap<string, string>, field: string): readonly string[] {
@@ -192,14 +211,32 @@ export async function clusterStatus(
   const members = newest?.members ?? [];
   const redisIdOf = (id: string) =>
     redisNodeId(newest?.shardId ? nodeOfShard(newest.shardId, id) : id);
-  return answers.map(({ status }, at) => {
+  const peerHttp = answers.flatMap((answer) => answer.peerHttp ?? []);
+  const statuses = answers.map(async ({ status, leftMs = 0 }, at): Promise<NodeStatus> => {
     const member = members.find((id) => redisIdOf(id) === endpoints[at]!.redisId);
     const node = status.term === null ? (member ?? status.node) : status.node;
+    const http = leftMs >= 1 ? httpAddressOf(endpoints[at]!, node, peerHttp) : null;
+    const progress = http && (await askProgress(http, login.tls, Math.floor(leftMs)));
+    if (progress) return { ...status, ...progress, role: 'starting', http: formatHostPort(http) };
     const isOut = status.role === 'down' && members.length > 0 && !members.includes(status.node);
     const lag = status.applied === null ? null : committed - status.applied;
     const outside = newest?.replaced.includes(status.node) ? 'replaced' : 'removed';
     return { ...status, node, role: isOut ? outside : status.role, lag };
   });
+  return Promise.all(statuses);
+}
+
+/** If no peer knows the address, only a node with the default ports can be found. */
+function httpAddressOf(
+  { http, address }: Endpoint,
+  node: string,
+  peerHttp: readonly string[],
+): HostPort | null {
+  if (http !== null) return http;
+  const known = peerHttp.find((each) => each.startsWith(`${node}=`));
+  if (known !== undefined) return readHostPort(known.slice(node.length + 1));
+  const { host, port } = address;
+  return port === defaultClientPort ? { host, port: port + httpPortOffset } : null;
 }
 
 /** Returns the answer of the leader or, without a leader, of the node with the newest log. */
@@ -226,6 +263,7 @@ export function findingsIn(nodes: readonly NodeStatus[]): Finding[] {
       const cause = `The status of ${node} is not known: ${errorForPeople(refusal)}.`;
       return { ...finding('unreachable', node, cause), remedy: 'Correct that, and ask again.' };
     }
+    if (role === 'starting') return finding('lagging', node, `${node} is still starting.`);
     return role === 'down' || role === 'paused' || role === 'no answer'
       ? unreachable(node, null)
       : [];

@@ -198,6 +198,10 @@ export class IoProcesses {
     return true;
   }
 
+  get hasHandshakes(): boolean {
+    return this.starting.size > 0;
+  }
+
   /** Closes the connections that have not completed the TLS handshake. */
   closeStarting(): void {
     for (const socket of this.starting) socket.destroy();

@@ -101,6 +101,10 @@ export class ServerTls {
     return this.options.handshakesMax?.() ?? netLimits.tlsHandshakesMax;
   }
 
+  get hasHandshakes(): boolean {
+    return this.starting.size > 0;
+  }
+
   /** Closes the connections that have not completed the handshake. */
   closeStarting(): void {
     for (const [key, { raw }] of this.starting) {

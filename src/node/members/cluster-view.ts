@@ -118,6 +118,15 @@ export class ClusterView {
     return httpAdvertise === null ? null : formatHostPort(httpAdvertise);
   }
 
+  /** ID=HOST:PORT for each peer that has reported an HTTP address, even if it is down now. */
+  get peerHttpAddresses(): string[] {
+    const addresses: string[] = [];
+    for (const [id, { hello }] of this.peers) {
+      if (hello.httpAddress) addresses.push(`${id}=${hello.httpAddress}`);
+    }
+    return addresses;
+  }
+
   private node(id: NodeId, core: RaftCore | null, matchIndex: number | undefined): ClusterNode {
     const self = id === this.config.id;
     const address = this.address(id);

@@ -57,7 +57,8 @@ const idBaseEnd = 2 ** 30;
 export const fullText = 'ERR max number of clients reached';
 
 export class Connections {
-  private listeners: readonly ClientListener[] = [];
+  /** All listeners, including those that aren't open yet. */
+  listeners: readonly ClientListener[] = [];
   private readonly clientParts: ClientParts;
   private nextId: number;
   private isStopping = false;
@@ -67,12 +68,6 @@ export class Connections {
     this.nextId = 1 + (parts.senders.base % idBaseEnd);
     this.clientParts = { ...parts, onClose: (client) => this.closed(client) };
     parts.group.onChange(() => this.closeMisled());
-  }
-
-  /** Resolves when clients can connect to all listeners. */
-  async open(listeners: readonly ClientListener[]): Promise<void> {
-    this.listeners = listeners;
-    await Promise.all(listeners.map((listener) => listener.open()));
   }
 
   /** Asks clients to move to another node while they are still served. */

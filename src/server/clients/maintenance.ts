@@ -165,11 +165,14 @@ export class Maintenance {
     this.tick();
   }
 
-  /** Resolves when all clients that can move have moved, or when the time limit is reached. */
-  async drain(): Promise<void> {
+  /**
+   * Resolves when all clients that can move have moved, or when the time limit is reached. They
+   * have already had `waitedMs` of that time.
+   */
+  async drain(waitedMs: number): Promise<void> {
     const { clock, group } = this.parts;
-    const begun = clock.monotonicMs();
-    let leaderSeenMs = begun;
+    let leaderSeenMs = clock.monotonicMs();
+    const begun = leaderSeenMs - waitedMs;
     while (this.leaving.size > 0 && !group.isLeader) {
       this.tick();
       this.finishStaying();

@@ -7,6 +7,7 @@ import { Listener, type Network } from '../../net/sockets.js';
 import { isCertified } from '../../net/tls/is-encrypted.js';
 import type { RefusalLog } from '../../net/tls/refusal-log.js';
 import type { ServerTls } from '../../net/tls/server-tls.js';
+import type { Clock } from '../../ports.js';
 import type { ClientScheduler } from '../clients/client-scheduler.js';
 import type { ClientListener, Connections } from '../clients/connections.js';
 import type { LiveSettings } from '../live-settings.js';
@@ -33,6 +34,7 @@ export interface RespListenerOptions {
 }
 
 interface RespListenerParts extends RespConnectionParts {
+  readonly clock: Clock;
   readonly connections: Connections;
   readonly stats: RespConnectionParts['stats'] & { rejectedConnections: number };
   readonly live: LiveSettings;
@@ -40,10 +42,15 @@ interface RespListenerParts extends RespConnectionParts {
   readonly listensAt: { host: string; port: number; tlsPort: number };
 }
 
+/** How long a stopping node waits for connections that are still being established. */
+const leaveMsMax = 500;
+const handshakeCheckMs = 10;
+
 export class RespListener implements ClientListener {
   readonly connections = new Set<RespConnection>();
   private readonly listener: Listener;
   private readonly keepAlive: KeepAlive;
+  private arrivals = 0;
 
   constructor(
     private readonly server: RespListenerParts,
@@ -62,7 +69,10 @@ export class RespListener implements ClientListener {
       // KeepAlive configures it.
       keepAlive: false,
       batches: { clock: server.clock, capacity: () => -server.connections.surplus },
-      onArrival: () => server.clientScheduler.connectionArrived(),
+      onArrival: () => {
+        this.arrivals++;
+        server.clientScheduler.connectionArrived();
+      },
       refusal: (socket) => this.refusal(socket),
       onSocket: (socket) => this.connected(socket),
       onError: (error) => options.onError('client port', error),
@@ -91,6 +101,25 @@ export class RespListener implements ClientListener {
     await this.listener.start(host, port);
     const own = tls === undefined ? { port: this.port } : { tlsPort: this.port };
     Object.assign(this.server.listensAt, { host, ...own });
+  }
+
+  /**
+   * Closes the port without losing a connection that its client already considers open. The kernel
+   * resets those in its accept queue, so this waits for an iteration that finds the queue empty.
+   */
+  async leave(): Promise<void> {
+    const { clock } = this.server;
+    const untilMs = clock.monotonicMs() + leaveMsMax;
+    const nextIteration = () => new Promise<void>((resolve) => clock.nextIteration(resolve));
+    await nextIteration();
+    for (let seen = -1; seen !== this.arrivals && clock.monotonicMs() < untilMs; ) {
+      seen = this.arrivals;
+      await nextIteration();
+    }
+    this.listener.closePort();
+    while (this.listener.hasHandshakes && clock.monotonicMs() < untilMs) {
+      await new Promise<void>((resolve) => clock.after(handshakeCheckMs, resolve));
+    }
   }
 
   close(): Promise<void> {

@@ -86,6 +86,7 @@ const tools = {
   'django-redis': [apt('python3-django-redis'), python, '-c', 'import django_redis'],
   'redis-rb': [apt('ruby-redis'), 'ruby', '-rredis', '-e', '0'],
   phpredis: [apt('php-cli php-redis'), 'php', '-r', 'new Redis;'],
+  predis: [apt('php-cli php-predis'), 'php', '-r', "require 'Predis/Autoloader.php';"],
   laravel: [
     apt('php-illuminate-cache php-illuminate-redis'),
     'php',

@@ -3,6 +3,7 @@
  * is ready for requests. A node that starts or joins is not ready before it has caught up.
  */
 import { readinessChecks } from '../../../group/node-status.js';
+import { startingHeader } from '../../../group/starting-node.js';
 import { type Exchange, sendText } from '../exchange.js';
 import { HttpError } from '../http-error.js';
 import type { Route } from '../route.js';
@@ -15,6 +16,11 @@ function ready({ server, query, response }: Exchange): void {
   const isVerbose = query.flag('verbose');
   const { failedChecks } = server.group.status;
   const checks = readinessChecks.map((name): Check => [name, !failedChecks.includes(name)]);
+  const { progress } = server.deferredListeners;
+  if (progress !== null) {
+    checks.push(['listening', false]);
+    response.setHeader(startingHeader, JSON.stringify(progress));
+  }
   if (role === 'leader') checks.push(['leads', server.group.isLeader]);
   const isReady = checks.every(([, holds]) => holds);
   const shown = checks.filter(([, holds]) => isVerbose || !holds);

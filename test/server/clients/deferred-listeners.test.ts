@@ -1,0 +1,52 @@
+import { expect, it } from 'vitest';
+import { startingHeader } from '../../../src/group/starting-node.js';
+import { serverLimits } from '../../../src/server/limits.js';
+import { pass, startCluster, waitFor } from '../../harness/scenario/index.js';
+import { cutOff } from '../../harness/scenario/situations.js';
+
+/** Restarts a follower, which then takes `loadMs` to load its data. */
+async function restartFollower(loadMs: number) {
+  const cluster = await startCluster({ set: { 'listen-when-ready': 'yes' } });
+  await cluster.leader.command('SET', 'k', 'v');
+  const node = cluster.node('n3');
+  node.crash();
+  node.disk.nextLoadMs = loadMs;
+  node.sim.start();
+  return { cluster, node };
+}
+
+it('opens the client port when the node can serve, and never closes it again', async () => {
+  const { cluster, node } = await restartFollower(15_000);
+  await pass(14_000);
+  await expect(node.connect()).rejects.toThrow('ECONNREFUSED');
+  const { headers } = await node.http('GET', '/readyz');
+  expect(JSON.parse(String(headers[startingHeader]))).toMatchObject({ node: 'n3', loading: 0 });
+  await waitFor(
+    'readiness',
+    async () => (await node.http('GET', '/readyz')).status === 200 || null,
+  );
+  expect(await node.command('GET', 'k')).toBe('v');
+  await cutOff(cluster, node);
+  expect(await (await node.connect()).call('PING')).toBe('PONG');
+});
+
+it.each([
+  ['finds no leader', 0, serverLimits.closedLeaderlessMsMax],
+  ['hangs while loading', 600_000, serverLimits.closedStuckMsMax],
+])('opens the port for operators if the node %s', async (_, loadMs, closedMs) => {
+  const { cluster, node } = await restartFollower(loadMs);
+  for (const id of ['n1', 'n2']) cluster.node(id).crash();
+  await pass(closedMs - 500);
+  await expect(node.connect()).rejects.toThrow('ECONNREFUSED');
+  await pass(1500);
+  expect(await node.command('INFO', 'raft')).toContain('node_id:n3');
+  expect((await node.http('GET', '/readyz')).status).toBe(503);
+});
+
+it('stops a node whose port is still closed', async () => {
+  const { cluster, node } = await restartFollower(0);
+  cluster.isolate(node);
+  await pass(1000);
+  await node.stop();
+  expect(node.failure).toBeNull();
+});
