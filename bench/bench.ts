@@ -10,6 +10,7 @@ import { addHeadlineCommands } from './headline/commands.js';
 import { addHitsCommands } from './hits/commands.js';
 import { addMemoryCommands } from './memory/commands.js';
 import { addMemoryLimit } from './memory-limit/memory-limit.js';
+import { addPageCommands } from './page/commands.js';
 import { addPausesCommands } from './pauses/commands.js';
 import { removeRunnersAtExit } from './peers/process.js';
 import { addProfileCommands } from './profile/commands.js';
@@ -23,6 +24,7 @@ const program = new Command('bench').description('Benchmarks of tgcache, beside 
 addRatesCommands(program);
 addHeadlineCommands(program);
 addApplicationCommands(program);
+addPageCommands(program);
 addFloorCommands(program);
 addCpuSharesCommands(program);
 addHitsCommands(program);
