@@ -134,6 +134,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/settings/',
     'src/group/findings',
     'src/group/node-reports',
+    'src/group/starting-node',
     // The ids that members have in CLUSTER NODES.
     'src/group/nodes',
     'src/storage/backup-format',

@@ -69,7 +69,8 @@ it('closes idle clients first, those at work when they pause, and then subscribe
 });
 
 it('stops also if a write gets no answer, as when the leader is paused', async () => {
-  const cluster = await startCluster();
+  // During a grace period, the write would time out and get UNCERTAIN.
+  const cluster = await startCluster({ set: { 'shutdown-grace-ms': '0' } });
   const node = cluster.node('n2');
   const client = await node.connect();
   for (const other of cluster.nodes) if (other !== node) other.pause();
