@@ -322,6 +322,8 @@ export interface Operations {
    * iteration share one round to the leader.
    */
   catchUp(): Promise<boolean>;
+  /** True if a lease proves that every acknowledged change of users or settings is applied here. */
+  readonly hasLeasedSettings: boolean;
 }
 
 /** What this node has applied of the log, and how current that is. */

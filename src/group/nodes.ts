@@ -51,8 +51,18 @@ export function canReach(
  * Redis.
  */
 export function redisNodeId(nodeId: string): string {
-  return createHash('sha1').update(nodeId).digest('hex');
+  let id = knownIds.get(nodeId);
+  if (id === undefined) {
+    if (knownIds.size >= knownIdsMax) knownIds.clear();
+    id = createHash('sha1').update(nodeId).digest('hex');
+    knownIds.set(nodeId, id);
+  }
+  return id;
 }
+
+/** Every INFO and cluster map needs these hashes. */
+const knownIds = new Map<string, string>();
+const knownIdsMax = 1000;
 
 /** Returns an id for a node that is unique among all shards. */
 export function nodeOfShard(shard: string, nodeId: string): string {

@@ -12,9 +12,11 @@ const idleCheckIntervalMs = 1000;
 export class PeriodicChecks {
   private checks: readonly (() => void)[] = [];
   private cancel: () => void = () => {};
+  private ranAtMs = Number.NEGATIVE_INFINITY;
+  private isSlow = true;
 
   constructor(
-    private readonly clock: Pick<Clock, 'after'>,
+    private readonly clock: Pick<Clock, 'after' | 'monotonicMs'>,
     private readonly clients: { readonly size: number },
   ) {}
 
@@ -24,8 +26,19 @@ export class PeriodicChecks {
     this.schedule();
   }
 
-  /** Runs the checks at once. Called when the first client connects, as the interval changes. */
-  runNow(): void {
+  /**
+   * Switches to the short interval when the first client connects. With one connection per page,
+   * every client may be the first, so this runs the checks only if they are due.
+   */
+  speedUp(): void {
+    if (!this.isSlow) return;
+    const passedMs = this.clock.monotonicMs() - this.ranAtMs;
+    if (passedMs >= checkIntervalMs) this.runNow();
+    else this.schedule(Math.floor(passedMs));
+  }
+
+  private runNow(): void {
+    this.ranAtMs = this.clock.monotonicMs();
     for (const check of this.checks) check();
     this.schedule();
   }
@@ -34,9 +47,10 @@ export class PeriodicChecks {
     this.cancel();
   }
 
-  private schedule(): void {
+  private schedule(passedMs = 0): void {
     this.cancel();
-    const ms = this.clients.size === 0 ? idleCheckIntervalMs : checkIntervalMs;
-    this.cancel = this.clock.after(ms, () => this.runNow());
+    this.isSlow = this.clients.size === 0;
+    const ms = this.isSlow ? idleCheckIntervalMs : checkIntervalMs;
+    this.cancel = this.clock.after(ms - passedMs, () => this.runNow());
   }
 }

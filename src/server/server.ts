@@ -12,6 +12,7 @@ import type { Chance, Clock } from '../ports.js';
 import type { SettingsAccess } from '../settings/settings-access.js';
 import { keyspaceSpecs } from '../statemachine/api/commands.js';
 import { Acl } from './acl/acl.js';
+import { ActiveClients } from './clients/active-clients.js';
 import type { Client } from './clients/client.js';
 import { ClientPause } from './clients/client-pause.js';
 import { ClientScheduler } from './clients/client-scheduler.js';
@@ -245,7 +246,9 @@ function createParts(options: ServerOptions) {
     faults,
     checks,
     extensions,
+    activeClients: basics.activeClients,
     states: [
+      basics.activeClients,
       clientScheduler,
       acl.confirmations,
       maintenance,
@@ -270,6 +273,7 @@ function createBasics(options: ServerOptions) {
   return {
     /** The clients of this node, by id. */
     clients,
+    activeClients: new ActiveClients(),
     live,
     table: new CommandTable(),
     extensions,
@@ -297,13 +301,25 @@ function createBasics(options: ServerOptions) {
 }
 
 /** What measures the clients and their commands. */
-function createMetrics(options: ServerOptions, { live, clients, extensions }: Basics) {
+function createMetrics(
+  options: ServerOptions,
+  { live, clients, activeClients, extensions }: Basics,
+) {
   const { group, report, clock, readDisk, onWarning } = options;
   const stats = new ServerStats(clock);
   const machineUsage = new MachineUsage(readDisk);
   const slowLog = new SlowLog(live);
   const latency = new LatencyEvents();
-  const budget = new ClientsBudget({ clock, group, report, clients, live, stats, onWarning });
+  const budget = new ClientsBudget({
+    clock,
+    group,
+    report,
+    clients,
+    activeClients,
+    live,
+    stats,
+    onWarning,
+  });
   live.onRefresh(() => budget.divide());
   return {
     stats,

@@ -13,6 +13,8 @@ import { memberOf, reachable } from './configuration-changes.js';
 
 interface Known {
   readonly hello: PeerHello;
+  /** The hello's client addresses, parsed on first use. */
+  address?: NodeAddress;
   connected: boolean;
   /** Unix time in ms, or null while the peer is connected. */
   lostAt: number | null;
@@ -89,9 +91,11 @@ export class ClusterView {
     if (id === this.config.id) return { id, ...clientAdvertise, tls: clientTlsAdvertise };
     const known = this.peers.get(id);
     if (known === undefined) return null;
+    if (known.address !== undefined) return known.address;
     const { clientAddress, clientTlsAddress } = known.hello;
     const tls = clientTlsAddress === undefined ? null : parse(clientTlsAddress);
-    return { id, ...parse(clientAddress), tls };
+    known.address = { id, ...parse(clientAddress), tls };
+    return known.address;
   }
 
   /** Returns the last reported zone of a node, even if it is disconnected. */

@@ -67,6 +67,20 @@ export class LeaseReads {
   }
 
   /**
+   * Returns whether the applied users and settings are current. This doesn't request a lease,
+   * because writes shouldn't wait for a node that only sees logins.
+   */
+  coversSettings(): boolean {
+    const { consensus, state, clock } = this.options;
+    const core = consensus.core!;
+    const { lease } = core;
+    if (lease === null || !this.isValid(this.ageOf(lease, clock.elapsedMs()))) return false;
+    if (!this.hasApplied(lease, core)) return false;
+    if (core.role === 'leader') return true;
+    return this.unapplied.check(core, state.machine) && this.unapplied.changeOnlyNamedKeys;
+  }
+
+  /**
    * Returns Infinity if the age is not known. A jump of the wall clock may be the only sign of a
    * suspend, so it ends the lease, and also those that are still on their way.
    */

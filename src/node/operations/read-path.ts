@@ -45,6 +45,10 @@ export type ReadPath =
   /** The read runs after a leader has reported its commit index and that index is applied here. */
   | 'when-confirmed';
 
+export function allowsLease(consistency: ReadConsistency, isLeader: boolean): boolean {
+  return consistency === 'lease-all' || (isLeader && consistency === 'lease');
+}
+
 export function chooseReadPath(read: ReadFacts): ReadPath {
   const { status, isLeader, consistency } = read;
   const isLocal = consistency === 'local' || (!isLeader && read.takesOld);
@@ -56,7 +60,7 @@ export function chooseReadPath(read: ReadFacts): ReadPath {
     if (read.precedesWrite && !read.forwards) return 'not-leader';
   }
   if (read.levelRefusal !== null) return read.levelRefusal;
-  const usesLease = consistency === 'lease-all' || (isLeader && consistency === 'lease');
+  const usesLease = allowsLease(consistency, isLeader);
   const isNext = (isLocal || usesLease) && read.hasWhatClientSaw && !read.isBehindOthers;
   if (isNext && (isLocal || read.hasLease)) return 'now';
   if (read.isFull) return 'overloaded';

@@ -38,7 +38,7 @@ import { PauseGuard } from './pause-guard.js';
 import type { Proposer } from './proposer.js';
 import type { ReadExecutor } from './read-executor.js';
 import { CurrentReadFacts } from './read-facts.js';
-import { chooseReadPath, type ReadConsistency } from './read-path.js';
+import { allowsLease, chooseReadPath, type ReadConsistency } from './read-path.js';
 import type { WaitingReads } from './waiting-reads.js';
 
 export interface ReplicatedGroupOptions {
@@ -58,7 +58,7 @@ export interface ReplicatedGroupOptions {
   readonly queue: OperationQueue;
   readonly reads: WaitingReads;
   readonly proposer: Proposer;
-  readonly leaseReads: Pick<LeaseReads, 'mayRun'>;
+  readonly leaseReads: Pick<LeaseReads, 'mayRun' | 'coversSettings'>;
 }
 
 const runningScripts: readonly string[] = ['eval', 'evalsha', 'fcall'];
@@ -74,6 +74,7 @@ export class ReplicatedGroup implements Group {
   /** After this time without contact, another node may have replaced this one. */
   private readonly pauseMsMax: number;
   private readonly followerWrites: () => string;
+  private readonly readConsistency: () => ReadConsistency;
   private readonly answerWaits: (() => void)[] = [];
 
   constructor(private readonly options: ReplicatedGroupOptions) {
@@ -81,6 +82,7 @@ export class ReplicatedGroup implements Group {
     this.hooks = hooks;
     this.health = options.health;
     this.followerWrites = settings.watch('follower-writes');
+    this.readConsistency = settings.watch('read-consistency') as () => ReadConsistency;
     this.pauseMsMax = settings.number('election-timeout-ms') / 2;
     this.afterPause = new PauseGuard({
       clock,
@@ -102,7 +104,7 @@ export class ReplicatedGroup implements Group {
       leaseReads,
       status: this.currentStatus,
       forwards: (origin) => this.forwards(origin),
-      readConsistency: settings.watch('read-consistency') as () => ReadConsistency,
+      readConsistency: this.readConsistency,
       replicaReads: settings.watch('replica-reads'),
       maxStalenessMs: settings.watch('max-staleness-ms'),
     });
@@ -246,6 +248,13 @@ export class ReplicatedGroup implements Group {
         resolve(isSure && !state.isWrong && !this.keyspace().isReleased),
       ),
     );
+  }
+
+  get hasLeasedSettings(): boolean {
+    if (!allowsLease(this.readConsistency(), this.isLeader)) return false;
+    const { reads, localReads, logins } = this.currentStatus.get();
+    const isServing = reads === null && localReads === null && logins === 'confirmed';
+    return isServing && this.options.leaseReads.coversSettings();
   }
 
   tick(): void {

@@ -82,6 +82,11 @@ export class UnappliedKeys {
     return true;
   }
 
+  /** False if an entry may change anything else, such as a user. Call check() first. */
+  get changeOnlyNamedKeys(): boolean {
+    return this.allNamed <= this.applied;
+  }
+
   /** The times in the entries keep reads linearizable, whatever the clock of this node says. */
   private latestMs(logMs: number): number {
     return Math.max(logMs, this.newestStampMs);

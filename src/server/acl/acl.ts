@@ -275,11 +275,15 @@ export class Acl {
    * Returns true while the command has to wait for a check of the users; the same command is then
    * dispatched again. A change of users is effective when it is acknowledged, but other nodes apply
    * it a moment later. So before this node accepts a login or refuses a command, it asks for the
-   * newest state.
+   * newest state, unless its lease proves that it has that state.
    */
   private retriesLogin(client: AclClient): boolean {
     if (client.session.secondCheck === 'asked') return true;
     if (client.session.secondCheck !== 'none') return false;
+    if (this.parts.group.hasLeasedSettings) {
+      client.session.secondCheck = 'sure';
+      return false;
+    }
     client.session.secondCheck = 'asked';
     void this.confirmations.ask().then((isSure) => {
       client.session.secondCheck = isSure ? 'sure' : 'unsure';

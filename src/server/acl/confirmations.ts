@@ -12,7 +12,7 @@ import type { AclClient } from './acl-client.js';
 import type { Login } from './login.js';
 
 interface ConfirmationsParts {
-  readonly group: Pick<Group, 'leader' | 'catchUp' | 'status'>;
+  readonly group: Pick<Group, 'leader' | 'catchUp' | 'status' | 'hasLeasedSettings'>;
   readonly clock: Pick<Clock, 'every'>;
 }
 
@@ -63,6 +63,7 @@ export class Confirmations {
    * to the login, as in Redis.
    */
   confirmLater(client: AclClient): void {
+    if (this.parts.group.hasLeasedSettings) return client.session.confirmed();
     this.waiting.set(client, client.session.login);
     void this.confirmWaiting();
   }

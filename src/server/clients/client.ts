@@ -117,6 +117,7 @@ export interface ClientParts {
   };
   readonly maintenance: { forwardsToLeader(client: Client): boolean };
   readonly extensions: { readonly router: { movedWithTls(error: string): string } | null };
+  readonly activeClients: { add(client: Client): void };
   readonly senders: { add(client: Client): number };
   readonly faults: Pick<Faults, 'report'>;
   readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
@@ -161,6 +162,8 @@ export class Client implements Origin, Subscriber {
   stall: Stall | null = null;
   /** True if flush() will be called at the end of this event loop iteration. */
   isDirty = false;
+  /** See ActiveClients. */
+  isListedActive = false;
   closed = false;
   /** True if the client was closed before all replies were sent. */
   hasLostReplies = false;
@@ -329,6 +332,7 @@ export class Client implements Origin, Subscriber {
     const { skips } = replies;
     const stall = this.parts.dispatcher.dispatch(this, args);
     this.stall = stall;
+    if (!this.isListedActive) this.parts.activeClients.add(this);
     if (session.secondCheck !== 'asked') session.secondCheck = 'none';
     if (skips === 'next' && (stall === null || stall === 'busy')) replies.skips = 'this';
     if (session.caching === 'next' && stall === null) this.endCaching();
@@ -379,6 +383,7 @@ export class Client implements Origin, Subscriber {
 
   /** Records that the client is not idle, so that `timeout` does not close it. */
   markActive(): void {
+    if (!this.isListedActive) this.parts.activeClients.add(this);
     this.lastActiveMs = this.parts.clock.wallMs();
   }
 
@@ -650,6 +655,7 @@ export class Client implements Origin, Subscriber {
   }
 
   private flushSoon(): void {
+    if (!this.isListedActive) this.parts.activeClients.add(this);
     if (this.output.hasOverflowed && !this.closed)
       return this.closeAtOutputLimit('one reply exceeds command-memory-limit');
     if (this.isDirty) return;

@@ -44,7 +44,7 @@ export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
     letInNobody(client: Client): void;
   };
   readonly stats: ClientParts['stats'] & { connections: number };
-  readonly checks: Pick<PeriodicChecks, 'runNow'>;
+  readonly checks: Pick<PeriodicChecks, 'speedUp'>;
   readonly states: readonly ClientState[];
 }
 
@@ -120,8 +120,9 @@ export class Connections {
     stats.connections++;
     const client = new Client(this.nextId++, ends, link, this.clientParts);
     clients.set(client.id, client);
+    this.parts.activeClients.add(client);
     acl.letInNobody(client);
-    if (clients.size === 1) checks.runNow();
+    if (clients.size === 1) checks.speedUp();
     return client;
   }
 

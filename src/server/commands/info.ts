@@ -3,7 +3,7 @@
 import { arch, platform, release, totalmem } from 'node:os';
 import type { Group, GroupReport, KeyspaceInfo, SharedSettings } from '../../group/group.js';
 import type { CertificateFacts, LeaseReport } from '../../group/node-reports.js';
-import { leaderNode, redisNodeId, replicaNodes, seenBy, selfNode } from '../../group/nodes.js';
+import { redisNodeId, replicaNodes, seenBy, selfNode } from '../../group/nodes.js';
 import { sharedValue } from '../../group/shared-values.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
@@ -11,6 +11,7 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 import { bytesOfSetting, type SettingsAccess } from '../../settings/settings-access.js';
 import { ownShard } from '../../statemachine/api/shards.js';
 import type { Acl } from '../acl/acl.js';
+import type { ActiveClients } from '../clients/active-clients.js';
 import type { Client } from '../clients/client.js';
 import type { ClientPause } from '../clients/client-pause.js';
 import type { ClientsBudget } from '../clients/memory/budget.js';
@@ -26,6 +27,7 @@ import type { UsageMeter } from '../metrics/usage.js';
 import type { PubSub } from '../pushes/pubsub.js';
 import type { Tracking } from '../pushes/tracking.js';
 import type { ShownRole } from '../shown-role.js';
+import { SectionText } from './info-text.js';
 import { moduleInfo } from './modules.js';
 import { type LogRewrite, lastSaveSeconds } from './persistence.js';
 
@@ -40,6 +42,7 @@ export interface InfoCommandParts {
   readonly settings: SettingsAccess;
   readonly clock: Clock;
   readonly clients: ReadonlyMap<number, Client>;
+  readonly activeClients: ActiveClients;
   readonly budget: ClientsBudget;
   readonly shownRole: ShownRole;
   readonly live: LiveSettings;
@@ -61,10 +64,11 @@ interface Section {
   /** True if INFO without arguments includes the section. */
   readonly byDefault: boolean;
   readonly fields: (parts: InfoCommandParts, client: Client) => Fields;
+  readonly text: SectionText;
 }
 
 function section(title: string, fields: Section['fields'], byDefault = true): Section {
-  return { title, byDefault, fields };
+  return { title, byDefault, fields, text: new SectionText(title) };
 }
 
 const ownSections: readonly Section[] = [
@@ -134,8 +138,9 @@ function withAdditions(additions: readonly InfoAddition[]): readonly Section[] {
  * modules.
  */
 function isWanted({ title, byDefault }: Section, wanted: ReadonlySet<string>): boolean {
+  if (wanted.size === 0) return byDefault;
   if (wanted.has('all') || wanted.has('everything') || wanted.has(title.toLowerCase())) return true;
-  return byDefault && (wanted.size === 0 || wanted.has('default'));
+  return byDefault && wanted.has('default');
 }
 
 function info(
@@ -149,11 +154,7 @@ function info(
   for (let index = 1; index < args.count; index++) wanted.add(args.text(index).toLowerCase());
   const shown: string[] = [];
   for (const each of sections) {
-    if (!isWanted(each, wanted)) continue;
-    const lines = [...each.fields(parts, client)].map(([field, value]) => `${field}:${value}\r\n`);
-    const text = `# ${each.title}\r\n${lines.join('')}`;
-    // Error codes are bytes that a script may have chosen. All other fields are text.
-    shown.push(each.title === 'Errorstats' ? text : bytesOfSetting(text));
+    if (isWanted(each, wanted)) shown.push(each.text.format(each.fields(parts, client)));
   }
   reply.verbatim('txt', shown.join('\r\n'));
 }
@@ -161,6 +162,8 @@ function info(
 /** The version of Redis whose behaviour tgcache implements. */
 export const redisVersion = '7.4.0';
 
+const system = `${platform()} ${release()} ${arch()}`;
+const systemBytes = totalmem();
 const KiB = 1024;
 /** The memory that is charged for each key in addition to its bytes (docs/operate/eviction.md). */
 const keyOverheadBytes = 56;
@@ -173,7 +176,7 @@ function server(parts: InfoCommandParts): Fields {
     ['redis_git_dirty', 0],
     ['redis_build_id', '0'],
     ['redis_mode', parts.live.isStandalone ? 'standalone' : 'cluster'],
-    ['os', `${platform()} ${release()} ${arch()}`],
+    ['os', system],
     ['arch_bits', 64],
     ['monotonic_clock', 'process.hrtime'],
     ['multiplexing_api', 'libuv'],
@@ -218,7 +221,7 @@ function clientStats(parts: InfoCommandParts): Fields {
   let mostInput = 0;
   let mostOutput = 0;
   const watched = new Set<string>();
-  for (const client of clients.values()) {
+  for (const client of parts.activeClients.values()) {
     const { stall, session, subscriptions } = client;
     if (stall === 'wait' || session.blocked !== null) blocked++;
     if (session.blocked?.isLimited === true) limited++;
@@ -295,7 +298,7 @@ function memory(parts: InfoCommandParts): Fields {
     ['allocator_allocated', measured.used],
     ['allocator_active', measured.reserved],
     ['allocator_resident', measured.resident],
-    ...sized('total_system_memory', totalmem()),
+    ...sized('total_system_memory', systemBytes),
     ...sized('maxmemory', maxmemory),
     ['maxmemory_policy', isLimited ? setting('maxmemory-policy') : 'noeviction'],
     ...memoryPlan(parts),
@@ -502,9 +505,9 @@ function stats(parts: InfoCommandParts): Fields {
     ['current_eviction_exceeded_time', 0],
     ['keyspace_hits', hits],
     ['keyspace_misses', misses],
-    ['pubsub_channels', [...pubsub.names('channels')].length],
-    ['pubsub_patterns', [...pubsub.names('patterns')].length],
-    ['pubsubshard_channels', [...pubsub.names('shards')].length],
+    ['pubsub_channels', pubsub.nameCount('channels')],
+    ['pubsub_patterns', pubsub.nameCount('patterns')],
+    ['pubsubshard_channels', pubsub.nameCount('shards')],
     ['latest_fork_usec', 0],
     ['total_forks', 0],
     ['migrate_cached_sockets', 0],
@@ -544,8 +547,10 @@ function replication(parts: InfoCommandParts, client: Client): Fields {
   const group = seenBy(client, parts.group);
   const { isStandalone } = parts.live;
   const isMaster = parts.shownRole.isMasterFor(client);
-  const leader = leaderNode(group);
-  const offset = selfNode(group)?.offset ?? 0;
+  const nodes = group.nodes();
+  const leaderId = group.leader()?.id;
+  const leader = nodes.find(({ id }) => id === leaderId);
+  const offset = nodes.find(({ self }) => self)?.offset ?? 0;
   const received = report.receivedBytes();
   const fields: [string, string | number][] = [['role', isMaster ? 'master' : 'slave']];
   if (!isMaster) {

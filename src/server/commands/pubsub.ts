@@ -168,9 +168,7 @@ const countsOwnOnly = ({ settings }: PubSubCommandParts) =>
 
 function countPatterns(parts: PubSubCommandParts): number {
   const { pubsub } = parts;
-  return countsOwnOnly(parts)
-    ? [...pubsub.names('patterns')].length
-    : pubsub.clusterNames('patterns').size;
+  return countsOwnOnly(parts) ? pubsub.nameCount('patterns') : pubsub.clusterNames('patterns').size;
 }
 
 function countsSpec(parts: PubSubCommandParts, name: string, kind: SubscriptionKind): LocalSpec {

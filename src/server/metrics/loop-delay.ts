@@ -25,6 +25,8 @@ export class LoopDelay {
   private cancel: (() => void) | null = null;
   private sampledAtMs = 0;
   private worstMs = 0;
+  /** Sorting is too slow for every INFO, so the result is kept for a second, or until it rises. */
+  private percentile: { readonly second: number; readonly ms: number } | null = null;
 
   constructor(private readonly clock: Pick<Clock, 'every' | 'monotonicMs'>) {}
 
@@ -37,8 +39,12 @@ export class LoopDelay {
 
   /** Delays in ms: the percentile of the last seconds, and the maximum since the last reset. */
   get late(): { readonly p99: number; readonly max: number } {
-    const sorted = Float64Array.from(this.recent.flatMap(({ delaysMs }) => delaysMs)).sort();
-    return { p99: sorted[Math.ceil(0.99 * sorted.length) - 1] ?? 0, max: this.maxMs };
+    const second = Math.floor(this.clock.monotonicMs() / 1000);
+    if (this.percentile?.second !== second) {
+      const sorted = Float64Array.from(this.recent.flatMap(({ delaysMs }) => delaysMs)).sort();
+      this.percentile = { second, ms: sorted[Math.ceil(0.99 * sorted.length) - 1] ?? 0 };
+    }
+    return { p99: this.percentile.ms, max: this.maxMs };
   }
 
   get isOftenLate(): boolean {
@@ -60,6 +66,7 @@ export class LoopDelay {
   reset(): void {
     this.seconds = [];
     this.maxMs = 0;
+    this.percentile = null;
   }
 
   private sample(): void {
@@ -73,6 +80,7 @@ export class LoopDelay {
     const second = this.seconds.at(-1)!;
     second.delaysMs.push(lateMs);
     second.hasLongDelay ||= lateMs > longMs;
+    if (lateMs > (this.percentile?.ms ?? 0)) this.percentile = null;
     if (lateMs > this.maxMs) this.maxMs = lateMs;
     if (lateMs > this.worstMs) this.worstMs = lateMs;
   }

@@ -5,13 +5,13 @@
  */
 import { getHeapStatistics } from 'node:v8';
 import type { GroupReport } from '../../group/group.js';
-import type { Client } from '../clients/client.js';
+import type { ActiveClients } from '../clients/active-clients.js';
 import type { ClientsBudget } from '../clients/memory/budget.js';
 
 /** The parts of the server that the statistics come from. */
 export interface MemoryParts {
   readonly report: GroupReport;
-  readonly clients: ReadonlyMap<number, Client>;
+  readonly activeClients: ActiveClients;
   readonly budget: ClientsBudget;
   readonly stats: {
     readonly peakBytes: number;
@@ -36,17 +36,18 @@ export interface MemoryStats {
   readonly clients: number;
 }
 
-export function memoryStats({ report, stats, clients, budget }: MemoryParts): MemoryStats {
+export function memoryStats({ report, stats, activeClients, budget }: MemoryParts): MemoryStats {
   const { usedBytes: dataset, untouchedBytes } = report.keyspaceInfo();
-  const used = usedBytes() - untouchedBytes;
+  const heap = getHeapStatistics();
+  const used = usedBytes(heap) - untouchedBytes;
   stats.notePeak(used);
   // Clients share their waiting messages.
   let bytesOfClients = budget.pushes.bytes;
-  for (const client of clients.values())
+  for (const client of activeClients.values())
     bytesOfClients += client.totalBytes - client.replies.pushBytes;
   return {
     used,
-    reserved: reservedBytes() - untouchedBytes,
+    reserved: reservedBytes(heap) - untouchedBytes,
     resident: residentBytes(),
     peak: stats.peakBytes,
     startup: stats.startupBytes,
@@ -57,15 +58,13 @@ export function memoryStats({ report, stats, clients, budget }: MemoryParts): Me
 }
 
 /** Returns the used heap and external arrays, which contain the keys and values. */
-export function usedBytes(): number {
-  const { used_heap_size: heap, external_memory: external } = getHeapStatistics();
-  return heap + external;
+export function usedBytes(heap = getHeapStatistics()): number {
+  return heap.used_heap_size + heap.external_memory;
 }
 
 /** Returns the memory that the system has assigned to the heap, and external arrays. */
-export function reservedBytes(): number {
-  const { total_heap_size: heap, external_memory: external } = getHeapStatistics();
-  return heap + external;
+export function reservedBytes(heap = getHeapStatistics()): number {
+  return heap.total_heap_size + heap.external_memory;
 }
 
 export function residentBytes(): number {

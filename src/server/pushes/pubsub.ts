@@ -166,6 +166,10 @@ export class PubSub {
     return this.tables[kind].keys();
   }
 
+  nameCount(kind: SubscriptionKind): number {
+    return this.tables[kind].size;
+  }
+
   listeners(kind: SubscriptionKind, name: string): number {
     return this.tables[kind].get(name)?.size ?? 0;
   }

@@ -24,6 +24,7 @@ export interface BudgetParts extends EvictionParts {
   readonly group: Pick<Group, 'isLeader' | 'nodes' | 'forwardedBytes'>;
   readonly report: Pick<GroupReport, 'snapshotInfo'>;
   readonly clients: ReadonlyMap<number, BudgetedClient>;
+  readonly activeClients: { values(): Iterable<BudgetedClient> };
   readonly live: { readonly clientsBytesMax: number; readonly inputBytesMax: number };
 }
 
@@ -81,7 +82,7 @@ export class ClientsBudget {
   /** The clients that hold most, if that is more than any client may. */
   get largest(): readonly LargeClient[] {
     const large: LargeClient[] = [];
-    for (const { id, address, session, totalBytes } of this.parts.clients.values()) {
+    for (const { id, address, session, totalBytes } of this.parts.activeClients.values()) {
       if (totalBytes <= budgetLimits.allowanceBytes) continue;
       large.push({ id, name: session.name, address, bytes: totalBytes });
     }
