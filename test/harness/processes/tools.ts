@@ -29,6 +29,8 @@ export const helm = cached('helm/bin/helm');
 export const kubernetes = cached('kubernetes/bin');
 /** The image has Debian's rclone, which is too old to be an S3 server. */
 export const newRclone = cached('rclone/bin/rclone');
+/** Debian's Django is too old to have its own Redis backend. */
+export const djangoPython = cached('django/bin/python');
 
 /** The path of a Node.js whose major version differs from the one that runs the tests. */
 export const otherNode =
@@ -84,6 +86,8 @@ const tools = {
   'redis-py': [apt('python3-redis'), python, '-c', 'import redis.cluster'],
   celery: [apt('python3-celery python3-redis'), python, '-c', 'import celery, redis'],
   'django-redis': [apt('python3-django-redis'), python, '-c', 'import django_redis'],
+  'django-5': ['.ci/tools --all', djangoPython, '-c', 'import django, redis'],
+  rails: [apt('ruby-activesupport'), 'ruby', '-ractive_support', '-e', '0'],
   'redis-rb': [apt('ruby-redis'), 'ruby', '-rredis', '-e', '0'],
   phpredis: [apt('php-cli php-redis'), 'php', '-r', 'new Redis;'],
   predis: [apt('php-cli php-predis'), 'php', '-r', "require 'Predis/Autoloader.php';"],
@@ -93,6 +97,7 @@ const tools = {
     '-r',
     laravel('Cache', 'Redis'),
   ],
+  'laravel-events': [apt('php-illuminate-events'), 'php', '-r', laravel('Events')],
   // Only test/soak and `npm run queues` need the following ones.
   root: ['run the tests as root', 'sh', '-c', '[ $(id -u) = 0 ]'],
   pip: [apt('python3-pip'), pipPython, '-m', 'pip', '--version'],

@@ -1,0 +1,15 @@
+"""Replaces django.core.cache.backends.redis.RedisCache, which exists since Django 4.0."""
+from django.core.cache.backends.redis import RedisCache
+
+from . import GuardedFills
+
+
+class GuardedCache(GuardedFills, RedisCache):
+    def _command(self, *words):
+        return self._cache.get_client(write=True).execute_command(*words)
+
+    def _full_key(self, key, version):
+        return self.make_and_validate_key(key, version=version)
+
+    def _encode(self, value):
+        return self._cache._serializer.dumps(value)
