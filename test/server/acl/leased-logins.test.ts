@@ -1,5 +1,6 @@
 /** A follower with a lease checks logins by itself, and never accepts a revoked password. */
 import { expect, it } from 'vitest';
+import { hashPassword } from '../../../src/server/acl/passwords.js';
 import { now, pass, startCluster, until } from '../../harness/scenario/index.js';
 
 async function startHolder() {
@@ -26,7 +27,11 @@ it('confirms a login without asking the leader', async () => {
 it('refuses a password whose revocation it has received but not applied', async () => {
   const { cluster, leader, holder, client, revoke } = await startHolder();
   const revoked = revoke();
-  await until(() => !holder.group.hasLeasedSettings);
+  const core = holder.sim.core!;
+  await until(() => {
+    const entry = core.entryAt(core.lastLogIndex);
+    return entry?.kind === 'command' && Buffer.from(entry.data).includes(hashPassword('new'));
+  });
   cluster.links.cut(leader.id, holder.id);
   await revoked;
   expect(holder.server.report.leases().isHeld).toBe(true);
