@@ -1,4 +1,4 @@
-/** Reads and writes for Keyv. Reads and fills do not wait during a known outage. */
+/** Reads and writes for Keyv. With `failFast`, reads and fills don't wait in a known outage. */
 import { isOutage } from '../connect/outcome.js';
 import { TgcacheError } from '../errors.js';
 import { type CacheInternals, NearCache } from '../near/near-cache.js';
@@ -18,11 +18,15 @@ export class PlainAccess implements Access {
   /** The keys whose next `set` is probably a fill. */
   private readonly missed = new Set<string>();
 
-  constructor(readonly cache: NearCache<string>) {
+  constructor(
+    readonly cache: NearCache<string>,
+    private readonly isFailFast: boolean,
+  ) {
     this.inner = NearCache.internalsOf(cache);
   }
 
   async get(key: string): Promise<string | undefined> {
+    if (!this.isFailFast) return this.cache.get(key);
     let text: string | undefined;
     try {
       text = await this.read(key);
@@ -50,6 +54,7 @@ export class PlainAccess implements Access {
 
   /** Reads a key without expecting a fill. */
   async read(key: string): Promise<string | undefined> {
+    if (!this.isFailFast) return this.cache.get(key);
     const { store, counts, staleWhileDisconnected } = this.inner;
     const fresh = store.fresh(key);
     if (fresh !== undefined) counts.hits++;

@@ -15,6 +15,7 @@ import { type Access, PlainAccess } from './access.js';
 import { isExpired } from './envelope.js';
 import { GuardedAccess } from './guarded-access.js';
 import { namesForKeyv5, namesForKeyv6 } from './key-names.js';
+import { acceptDirectCalls, createSetMany, directCapabilities, type SetMany } from './keyv-6.js';
 
 const nearOptions = [
   'maxEntries',
@@ -28,6 +29,7 @@ const knownOptions: ReadonlySet<string> = new Set([
   'prefix',
   'codec',
   'guardFills',
+  'failFast',
   ...nearOptions,
 ]);
 /** Maximum number of keys in one deletion. */
@@ -46,11 +48,13 @@ export interface KeyvStoreOptions
    * default is false.
    */
   readonly guardFills?: boolean;
+  /**
+   * Makes reads, and the `set` after a miss, fail immediately once an outage is known, so that
+   * `wrap` calls its loader without waiting. Keys can then read as missing during an election, so
+   * don't use it for sessions. The default is false, but `guardFills` always fails fast.
+   */
+  readonly failFast?: boolean;
 }
-
-type SetMany = <Result = boolean[]>(
-  entries: readonly { key: string; value: string; ttl?: number | string }[],
-) => Promise<Result>;
 
 /** The store of one Keyv. Create it with `keyvStore()`. */
 export class KeyvStore extends EventEmitter {
@@ -66,6 +70,14 @@ export class KeyvStore extends EventEmitter {
   private isUsed = false;
   /** The number of listeners for errors when the namespace was set. Each Keyv adds one before. */
   private listenersAtNaming = 0;
+  /** The number of error listeners before the first Keyv 6 added its own. Null without Keyv 6. */
+  private listenersBeforeKeyv6: number | null = null;
+  /** The same number for a further Keyv 6 that is being created. Null if there is none. */
+  private listenersBeforeNext: number | null = null;
+  private isShared = false;
+  private readonly isGuarded: boolean;
+  /** True if the options allow deleting a key whose `set` has failed. */
+  private readonly canDropValues: boolean;
   private readonly newCache: () => NearCache<string>;
   private readonly plain: PlainAccess;
   private access: Access;
@@ -76,8 +88,20 @@ export class KeyvStore extends EventEmitter {
   constructor(client: RedisClient, options: KeyvStoreOptions) {
     super();
     refuseUnknown(options, knownOptions, 'keyvStore');
-    const { prefix = 'keyv:', codec = codecs.text, guardFills = false, ...others } = options;
+    const {
+      prefix = 'keyv:',
+      codec = codecs.text,
+      guardFills = false,
+      failFast = guardFills,
+      ...others
+    } = options;
     checkBoolean(guardFills, 'guardFills');
+    checkBoolean(failFast, 'failFast');
+    if (guardFills && !failFast) {
+      throw new TypeError('keyvStore(): guardFills always fails fast, so remove failFast: false');
+    }
+    this.isGuarded = guardFills;
+    this.canDropValues = guardFills || others.retryInvalidations === true;
     if (prefix === '') {
       throw new TypeError('keyvStore(): prefix must not be empty, or clear() deletes other keys');
     }
@@ -87,15 +111,22 @@ export class KeyvStore extends EventEmitter {
       return cache;
     };
     this.cache = this.newCache();
-    this.plain = new PlainAccess(this.cache);
+    this.plain = new PlainAccess(this.cache, failFast);
     this.access = guardFills ? new GuardedAccess(this.plain) : this.plain;
     this.cache.on('error', (error) => this.reportError(error));
   }
 
   /** Keyv 6 reads this before it uses a store, and Keyv 5 does not. So it tells them apart. */
   get capabilities(): undefined {
-    if (this.name === null && !this.isUsed) this.adaptToKeyv6();
-    return undefined;
+    const listeners = this.listenerCount('error');
+    if (listeners <= (this.listenersBeforeKeyv6 ?? listeners)) {
+      if (this.name === null && !this.isUsed) this.adaptToKeyv6();
+      return undefined;
+    }
+    // Behind a bridge, a further Keyv without a namespace would silently adopt the first one's.
+    // Without the bridge it either sets or reads `namespace`, so it can be checked.
+    this.listenersBeforeNext = listeners;
+    return (this.name ? directCapabilities : undefined) as undefined;
   }
 
   /**
@@ -103,21 +134,22 @@ export class KeyvStore extends EventEmitter {
    * Keyv: `clear` does not learn who calls it, so one would delete the keys of the other.
    */
   get namespace(): string | undefined {
+    if (this.name && this.takeFurtherKeyv6()) throw this.namespaceError('');
     return this.name || undefined;
   }
 
   set namespace(namespace: string | undefined) {
     const name = namespace ?? '';
-    const isShared = this.name !== null && this.listenerCount('error') > this.listenersAtNaming;
-    if ((this.isUsed || isShared) && (this.name ?? '') !== name) {
-      throw new TypeError(
-        `this store already has the namespace '${this.name ?? ''}': use a new one, as in ` +
-          `new Keyv({ store: keyvStore(client), namespace: '${name}' })`,
-      );
-    }
+    const listeners = this.listenerCount('error');
+    const isFurther = this.takeFurtherKeyv6();
+    this.isShared ||= isFurther;
+    const isTaken = this.isShared || (this.name !== null && listeners > this.listenersAtNaming);
+    if ((this.isUsed || isTaken) && (this.name ?? '') !== name) throw this.namespaceError(name);
+    if (isFurther && name !== '') acceptDirectCalls(this);
+    if (this.listenersBeforeKeyv6 === null && listeners > 0) this.adaptToKeyv5();
     this.names = this.namesFor(name);
     this.name = name;
-    this.listenersAtNaming = this.listenerCount('error');
+    this.listenersAtNaming = listeners;
   }
 
   /** The counters and the state of the near cache. */
@@ -141,9 +173,16 @@ export class KeyvStore extends EventEmitter {
     return Promise.all(keys.map((key) => this.get<Value>(key)));
   }
 
-  /** Returns true if the key exists. A failed read emits `error`, and counts as a miss. */
+  /**
+   * Returns true if the key exists. A failed read emits `error` and counts as a miss. A store
+   * without `guardFills` leaves this check to Keyv 5, so call `has` on the Keyv instance there.
+   */
   async has(key: string): Promise<boolean> {
-    const text = await this.plain.read(this.keyOf(key)).catch((error) => this.reportError(error));
+    const text = await this.plain.read(this.keyOf(key)).catch((error: unknown) => {
+      // Keyv 6 emits the error itself, or throws it if there is no listener.
+      if (this.listenersBeforeKeyv6 !== null && !this.isGuarded) throw error;
+      this.reportError(error);
+    });
     return typeof text === 'string' && !isExpired(text);
   }
 
@@ -159,8 +198,8 @@ export class KeyvStore extends EventEmitter {
   async set(key: string, value: string, ttl?: number | string): Promise<void> {
     const given = typeof ttl === 'string' && /^\d+$/.test(ttl) ? Number(ttl) : ttl;
     const isOver = typeof given === 'number' && given < 0;
-    // A value that has already expired, or cannot be stored any more, still replaces the old one.
-    if (isOver || this.isDisconnected) await this.delete(key);
+    // An expired value still replaces the old one. In a cache, so does one that comes too late.
+    if (isOver || (this.isDisconnected && this.canDropValues)) await this.delete(key);
     if (isOver) return;
     const isEndless = !given || given === Number.POSITIVE_INFINITY;
     const ttlMs = isEndless ? null : milliseconds(given as number, 'ttl');
@@ -169,11 +208,15 @@ export class KeyvStore extends EventEmitter {
 
   /** Deletes a key, and returns true if it existed. */
   delete(key: string): Promise<boolean> {
-    return this.deleteMany([key]);
+    return this.deleteKeys([key]);
   }
 
   /** Deletes keys, and returns true if any of them existed. */
   async deleteMany(keys: readonly string[]): Promise<boolean> {
+    return this.deleteKeys(keys);
+  }
+
+  private async deleteKeys(keys: readonly string[]): Promise<boolean> {
     const counts: Promise<number>[] = [];
     for (let at = 0; at < keys.length; at += deletedKeysMax) {
       const some = keys.slice(at, at + deletedKeysMax).map((key) => this.keyOf(key));
@@ -195,13 +238,33 @@ export class KeyvStore extends EventEmitter {
     return this.cache.close();
   }
 
+  /**
+   * Keyv 5 honors `throwOnErrors` in `has` only if the store lacks that method, and it uses `get`.
+   * A guarded store keeps the method, because its `get` would expect a fill.
+   */
+  private adaptToKeyv5(): void {
+    if (!this.isGuarded) Object.assign(this, { has: undefined, hasMany: undefined });
+  }
+
   private adaptToKeyv6(): void {
+    this.listenersBeforeKeyv6 = this.listenerCount('error');
     this.namesFor = namesForKeyv6;
     this.names = namesForKeyv6('');
-    this.setMany = async <Result>(entries: Parameters<SetMany>[0]) => {
-      await Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
-      return entries.map(() => true) as Result;
-    };
+    this.setMany = createSetMany(this);
+  }
+
+  /** Returns true once after a further Keyv 6 has attached itself. */
+  private takeFurtherKeyv6(): boolean {
+    const before = this.listenersBeforeNext;
+    this.listenersBeforeNext = null;
+    return before !== null && this.listenerCount('error') > before;
+  }
+
+  private namespaceError(wanted: string): TypeError {
+    return new TypeError(
+      `this store already has the namespace '${this.name ?? ''}': use a new one, as in ` +
+        `new Keyv({ store: keyvStore(client), namespace: '${wanted}' })`,
+    );
   }
 
   private keyOf(key: string): string {

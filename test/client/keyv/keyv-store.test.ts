@@ -7,7 +7,7 @@ import { codecs, type KeyvStoreOptions, keyvStore } from '../../../src/client/in
 import { pendingMax } from '../../../src/client/near/pending-invalidations.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { now, pass, startNode, until } from '../../harness/scenario/index.js';
-import { connectTo } from '../application.js';
+import { connectTo, outcomeOf } from '../application.js';
 
 beforeEach(hostApplications);
 
@@ -68,6 +68,7 @@ it('refuses a second namespace, an empty prefix and unknown options', async () =
   expect(() => new Keyv({ store, namespace: 'b' })).toThrow("already has the namespace 'a'");
   expect(new Keyv({ store, namespace: 'a' }).store.namespace).toBe('a');
   await expect(keyvAt(node, {}, { prefix: '' })).rejects.toThrow('must not be empty');
+  await expect(keyvAt(node, {}, { guardFills: true, failFast: false })).rejects.toThrow('always');
   await expect(keyvAt(node, {}, { ttl: 1 } as never)).rejects.toThrow('unknown option ttl');
 });
 
@@ -103,9 +104,40 @@ it('takes a new namespace until its first use', async () => {
   expect(() => Object.assign(keyv, { namespace: 'late' })).toThrow("the namespace 'users'");
 });
 
-it('leaves no old value after disconnect, as long as the client is open', async () => {
+it('keeps a session whose write comes after disconnect', async () => {
+  const node = await startNode();
+  const [closing, other] = [await keyvAt(node), await keyvAt(node)];
+  await closing.set('session', 'old');
+  await closing.disconnect();
+  expect([await closing.set('session', 'new'), await other.get('session')]).toEqual([false, 'old']);
+  expect(await closing.delete('session')).toBe(true);
+});
+
+it('by default, reads and the write after a miss wait for the cluster', async () => {
+  const node = await startNode();
+  const keyv = await keyvAt(node);
+  await keyv.set('session', 1);
+  await keyv.get('new');
+  node.pause();
+  await pass(2000);
+  const calls = Promise.all([keyv.get('session'), keyv.has('session'), keyv.set('new', 2)]);
+  await pass(5000);
+  node.resume();
+  expect(await calls).toEqual([1, true, true]);
+});
+
+it.each([true, false])('has honors throwOnErrors: %s in an outage', async (throwOnErrors) => {
+  const node = await startNode();
+  const keyv = await keyvAt(node, { throwOnErrors });
+  node.crash();
+  const outcomes = await Promise.all([keyv.has('k'), keyv.hasMany(['k'])].map(outcomeOf));
+  expect(outcomes).toEqual(throwOnErrors ? ['TIMEOUT', 'TIMEOUT'] : [false, [false]]);
+});
+
+const forCaches = ['guardFills', 'retryInvalidations'];
+it.each(forCaches)('with %s, leaves no stale value after disconnect', async (option) => {
   const client = await connectTo(await startNode());
-  const store = keyvStore(client);
+  const store = keyvStore(client, { [option]: true });
   for (const key of 'abcd') await store.set(key, 'old');
   await store.disconnect();
   expect(await Promise.all([store.delete('a'), store.delete('b')])).toEqual([true, true]);
@@ -117,9 +149,9 @@ it('leaves no old value after disconnect, as long as the client is open', async 
   await expect(store.delete('a')).rejects.toMatchObject({ code: 'CLOSED' });
 });
 
-it.each([false, true])('in an outage only writes wait, with guardFills %s', async (guardFills) => {
+it.each(['failFast', 'guardFills'])('with %s, only writes wait in an outage', async (option) => {
   const node = await startNode();
-  const keyv = await keyvAt(node, {}, { guardFills, whenDisconnected: { staleFor: '1m' } });
+  const keyv = await keyvAt(node, {}, { [option]: true, whenDisconnected: { staleFor: '1m' } });
   const cache = createCache({ stores: [keyv] });
   await cache.wrap('near', () => 'old');
   await pass(500);

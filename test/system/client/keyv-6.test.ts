@@ -65,7 +65,8 @@ it.each([
 });
 
 it('fails only calls in an outage, if Keyv has no listener for errors', async () => {
-  const store = newStore();
+  const store = keyvStore(client, { failFast: true });
+  stores.push(store);
   const keyv = new Keyv(store);
   await cluster.kill('n1');
   await waitFor('the outage', async () => !store.stats.connected || null);

@@ -1,0 +1,49 @@
+/**
+ * The calling conventions of Keyv 6. It normally wraps a store in a bridge that passes TTLs. If the
+ * store's capabilities include `expires`, Keyv calls it directly and passes timestamps instead.
+ */
+
+interface Store {
+  set(key: string, value: string, ttl?: number | string): Promise<unknown>;
+  deleteMany(keys: readonly string[]): Promise<unknown>;
+}
+
+/** Stores several keys. */
+export type SetMany = <Result = boolean[]>(
+  entries: readonly { key: string; value: string; ttl?: number | string }[],
+) => Promise<Result>;
+
+/** A number counts as a timestamp unless it lies more than this many ms in the past. */
+const pastMsMax = 86_400_000;
+
+export const directCapabilities = { expires: true };
+
+export function createSetMany(store: Store): SetMany {
+  return async <Result>(entries: readonly (Parameters<SetMany>[0][0] & { expires?: number })[]) => {
+    await Promise.all(
+      entries.map(({ key, value, ttl, expires }) =>
+        store.set(key, value, expires === undefined ? ttl : ttlUntil(expires)),
+      ),
+    );
+    return entries.map(() => true) as Result;
+  };
+}
+
+/** Makes a store serve direct calls as well as a bridge, which accepts the same results. */
+export function acceptDirectCalls(store: Store): void {
+  const { set, deleteMany } = Object.getPrototypeOf(store) as Store;
+  store.set = async (key, value, time) => {
+    const isTimestamp = typeof time === 'number' && time > Date.now() - pastMsMax;
+    await set.call(store, key, value, isTimestamp ? ttlUntil(time) : time);
+    return true;
+  };
+  store.deleteMany = async (keys) => {
+    const hasDeleted = await deleteMany.call(store, keys);
+    return keys.map(() => hasDeleted);
+  };
+}
+
+/** Never returns 0, which would mean that the key doesn't expire. */
+function ttlUntil(expiresAtMs: number): number {
+  return expiresAtMs - Date.now() || -1;
+}
