@@ -114,6 +114,7 @@ function nodeClientOf(connection: OwnConnection): NodeClient {
   return {
     connect: () => Promise.resolve(),
     destroy: () => connection.close(),
+    bytesRead: () => connection.bytesRead?.() ?? null,
     on: (_, listener) => {
       lost = listener;
     },

@@ -19,8 +19,7 @@ export class BlockTime {
 
   /** Returns null if the command waits without a limit, or its time-out is invalid. */
   static of(name: string, args: CommandArguments, graceMs: number): BlockTime | null {
-    const last = name.endsWith('mpop') ? 1 : args.length - 1;
-    const at = name.startsWith('xread') ? blockOptionIn(args) : last;
+    const at = timeoutIndexIn(name, args);
     if (at === null) return null;
     const time = new BlockTime(args, at, /^(xread|wait)/.test(name) ? 1 : 1000, graceMs);
     return time.leftMs > 0 ? time : null;
@@ -46,6 +45,12 @@ export class BlockTime {
   private get wholeMs(): number {
     return Number(String(this.args[this.at])) * this.unitMs;
   }
+}
+
+/** Returns the index of a blocking command's timeout, or null if it has none. */
+export function timeoutIndexIn(name: string, args: CommandArguments): number | null {
+  if (name.startsWith('xread')) return blockOptionIn(args);
+  return name.endsWith('mpop') ? 1 : args.length - 1;
 }
 
 /** Returns the index of the value of BLOCK in XREAD or XREADGROUP, or null if there is none. */

@@ -18,6 +18,7 @@ import type { CommandKinds } from './command-kinds.js';
 import type { CommandPipeline } from './command-pipeline.js';
 import type { CommandArguments, Connection, Reading } from './connection.js';
 import type { ClusterIdentity } from './identity.js';
+import { JobRecovery } from './job-recovery.js';
 import { type Kind, Operation, type Send } from './operation.js';
 import { warnOfAsap } from './redis-options.js';
 import {
@@ -49,6 +50,7 @@ interface Work extends Pick<Operation, 'kind' | 'send' | 'commands'> {
   readonly database: number;
   readonly to: CommandPipeline | null;
   readonly blockTime?: BlockTime | null;
+  readonly onAbandoned?: Operation['onAbandoned'];
 }
 
 /** What a client uses once it is connected. */
@@ -104,6 +106,7 @@ export async function checkNodeRedisHooks(newClient: NewClient): Promise<void> {
 class SafeClient {
   readonly facade: AnyClient;
   private pipelines: CommandPipelines | null = null;
+  private readonly jobs = new JobRecovery();
   private isOpening = false;
   private subscriptions: Subscriptions | null = null;
   /** The database of the next commands. */
@@ -222,6 +225,7 @@ class SafeClient {
 
   private end({ router }: CommandPipelines, reason: Error): void {
     router.destroy(reason);
+    this.jobs.close(reason);
     this.subscriptions?.close(reason);
     this.subscriptions = null;
     // node-redis counts its open clients, and this is one of them.
@@ -269,7 +273,10 @@ class SafeClient {
         const command = blockTime?.command ?? words;
         return connection.send(attempt.length === 0 ? command : [...attempt, ...command], reading);
       };
-      return { kind, send, commands: [words], database, to, blockTime };
+      const work = { kind, send, commands: [words], database, to, blockTime };
+      if (!kind.mayBlock && kind.name !== 'xreadgroup') return work;
+      const pop = { name: kind.name, args, database, reading, blockTime };
+      return { ...work, ...this.jobs.protect(pop, send) };
     };
     switch (kind.name) {
       case 'select':
@@ -362,7 +369,7 @@ class SafeClient {
 
   private submit(
     router: Router,
-    { kind, send, commands, database, to, blockTime }: Work,
+    { kind, send, commands, database, to, blockTime, onAbandoned }: Work,
     { timeout, abortSignal, asap }: CommandOptions,
   ): Promise<unknown> {
     if (asap) warnOfAsap();
@@ -371,6 +378,7 @@ class SafeClient {
     return new Promise((resolve, reject) => {
       const operation = new Operation(kind, database, deadline, send, resolve, reject, commands);
       operation.blockTime = blockTime ?? null;
+      operation.onAbandoned = onAbandoned ?? null;
       if (abortSignal !== undefined) this.abortOn(abortSignal, operation, router);
       if (!operation.isSettled) router.submit(operation, to);
     });

@@ -32,6 +32,8 @@ const freeMin = 256;
  * connections a command is sent alone, and after `max` it is no longer sent.
  */
 const losses = { together: 3, max: 6 };
+/** No node closes a connection because of a command of this size. */
+const smallBytesMax = 64 * 1024;
 /** The time in ms for which a node may refuse all reads before the client leaves it. */
 const refusingMsMax = 1000;
 const checkEveryMs = 100;
@@ -97,6 +99,9 @@ export class CommandPipeline implements Traffic {
   private numbered: Operation[] = [];
   private ticker: NodeJS.Timeout | null = null;
   private tickedAtMs = 0;
+  /** The number of unfinished recovery steps. Each replaces an operation that was in flight. */
+  private recoveries = 0;
+  private recoveryDeadlineMs = Number.POSITIVE_INFINITY;
 
   constructor(private readonly parts: PipelineParts) {
     this.route = new Route({ ...parts, traffic: this });
@@ -110,14 +115,12 @@ export class CommandPipeline implements Traffic {
 
   submit(operation: Operation): void {
     const { queueMax } = this.parts;
-    if (
-      queueMax !== null &&
-      this.inFlight.size + this.again.length + this.waiting.length >= queueMax
-    ) {
+    if (queueMax !== null && !operation.isRecovery && this.size - this.recoveries >= queueMax) {
       return operation.fail(new TgcacheError('QUEUE_FULL', 'The queue is full'));
     }
     operation.at = ++this.count;
     if (this.ticker === null) this.startTicker();
+    else if (this.recoveries > 0) this.ticker.ref();
     const isFirst = this.waiting.length + this.again.length === 0;
     if (!isFirst || !this.sendNow(operation)) this.waiting.push(operation);
   }
@@ -142,6 +145,12 @@ export class CommandPipeline implements Traffic {
     operation.fail(reason);
   }
 
+  /** Gives recovery steps the usual time limit from now, so that an outage can't block closing. */
+  limitRecovery(): void {
+    const deadlineMs = performance.now() + this.parts.timeoutMs;
+    this.recoveryDeadlineMs = Math.min(this.recoveryDeadlineMs, deadlineMs);
+  }
+
   /** Resolves when all submitted operations are answered. */
   async settled(): Promise<void> {
     while (!this.isIdle) await pause(retryMs);
@@ -162,7 +171,11 @@ export class CommandPipeline implements Traffic {
   }
 
   get isIdle(): boolean {
-    return this.inFlight.size + this.again.length + this.waiting.length === 0;
+    return this.size === 0;
+  }
+
+  private get size(): number {
+    return this.inFlight.size + this.again.length + this.waiting.length;
   }
 
   destroy(reason: Error): void {
@@ -209,7 +222,8 @@ export class CommandPipeline implements Traffic {
     // No later command may pass an operation that first checks whether MULTI is allowed.
     const checksMulti =
       connection.refusesMulti !== null && /^(exec|watch)$/.test(operation.kind.name);
-    this.alone = checksMulti || operation.losses >= losses.together ? operation : null;
+    const isAlone = checksMulti || operation.isRecovery || operation.losses >= losses.together;
+    this.alone = isAlone ? operation : null;
     this.send(operation, connection, attempt);
     return true;
   }
@@ -282,7 +296,7 @@ export class CommandPipeline implements Traffic {
         if (operation.kind.repeat === 'again') connection.refusesReadsSinceMs = null;
         if (!operation.isSettled) operation.answer(answer);
         const isFree = this.inFlight.size <= inFlightMax - freeMin;
-        if (isFree && this.waiting.length > 0) this.flow();
+        if (operation.isRecovery || (isFree && this.waiting.length > 0)) this.flow();
       },
       (error) => {
         this.onReply(operation, connection);
@@ -302,7 +316,9 @@ export class CommandPipeline implements Traffic {
   private failed(operation: Operation, connection: Connection, error: unknown): void {
     if (connection.isLost) {
       // A command that waits may outlast any number of connections.
-      if (connection.wasEnded && !operation.kind.mayBlock) operation.losses++;
+      const mayOutlast =
+        operation.kind.mayBlock || (operation.isRecovery && operation.bytes <= smallBytesMax);
+      if (connection.wasEnded && !mayOutlast) operation.losses++;
       return this.answerLost(operation, connection.lostBy);
     }
     if (!this.parts.isErrorReply(error)) return operation.fail(error);
@@ -386,12 +402,16 @@ export class CommandPipeline implements Traffic {
     const passedMs = now - this.tickedAtMs - lostMs;
     this.tickedAtMs = now;
     const { oldest } = this.inFlight;
+    const isReceiving = this.silence.checkInput();
     for (const operations of [this.inFlight, this.again, this.waiting]) {
       for (const operation of operations) {
         operation.deadlineMs += lostMs;
-        // A node begins a time-out when it has answered the commands before.
-        operation.blockTime?.count(passedMs, oldest === null || oldest === operation);
-        const isOver = now >= operation.deadlineMs || operation.blockTime?.isOver;
+        if (operation.isRecovery) operation.deadlineMs = this.recoveryDeadlineMs;
+        // A node starts a timeout once it has answered the earlier commands.
+        const isNext = oldest === null || oldest === operation || oldest.isRecovery;
+        operation.blockTime?.count(passedMs, isNext);
+        const isArriving = isReceiving && oldest === operation;
+        const isOver = now >= operation.deadlineMs || (operation.blockTime?.isOver && !isArriving);
         if (isOver && !operation.isSettled) this.expire(operation);
       }
     }
@@ -403,6 +423,10 @@ export class CommandPipeline implements Traffic {
       this.numbered = [];
     }
     this.silence.check(lostMs);
+    if (this.recoveries === 0) return;
+    // No caller waits for a recovery, so it must not keep an unreferenced client's process alive.
+    if (this.size === this.recoveries) this.ticker?.unref();
+    this.flow();
   }
 
   private expire(operation: Operation): void {
@@ -415,6 +439,22 @@ export class CommandPipeline implements Traffic {
         ? new UncertainError(kind.name, why, problem)
         : this.parts.timeoutError(`${shownName(kind.name)} was not executed: ${why}`),
     );
+    if (operation.attempt === null || !this.mayBeDone(operation)) return;
+    operation.onAbandoned?.(operation.attempt, (step) => this.submitRecovery(step, operation));
+  }
+
+  private submitRecovery(step: Operation, abandoned: Operation): void {
+    step.isRecovery = true;
+    step.at = abandoned.at;
+    this.recoveries++;
+    step.onSettled = () => {
+      this.recoveries--;
+      this.ticker?.ref();
+    };
+    // Later writes must not confirm the stored answer before it has been fetched.
+    this.numbered = this.numbered.map((each) => (each === abandoned ? step : each));
+    this.again.push(step);
+    if (this.ticker === null) this.startTicker();
   }
 
   private mayBeDone(operation: Operation): boolean {

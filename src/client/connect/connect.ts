@@ -3,6 +3,7 @@
  * settings that suit a cluster.
  */
 
+import { countBytes } from '../driver/byte-count.js';
 import type { Address } from '../driver/driver.js';
 import { withCode } from '../errors.js';
 import { notifySafely } from '../listeners.js';
@@ -86,7 +87,7 @@ const ownOptions = [
 const timeoutMs = 10_000;
 /**
  * The time in ms after which a node counts as hung although `connectTimeout` is 0. Linux gives up
- * after about as long. Nodes that were down are tried again only when all attempts have ended.
+ * after about as long.
  */
 const hungMsMax = 120_000;
 
@@ -226,7 +227,7 @@ function connectionTo(
 ): NodeClient {
   // Node.js itself sends no server name, by which some proxies choose the node.
   const name = /^[\d.]+$|:/.test(host) ? {} : { servername: host };
-  return newClient({
+  const client = newClient({
     ...settings,
     socket: {
       ...(usesTls(socket) ? name : {}),
@@ -239,4 +240,5 @@ function connectionTo(
     // The pipeline enforces the time limit of each command.
     commandOptions: { timeout: undefined },
   });
+  return Object.assign(client, { bytesRead: countBytes(client) });
 }

@@ -3,6 +3,7 @@
  * replaces a lost one.
  */
 
+import type { ByteCount } from '../driver/byte-count.js';
 import type { Address } from '../driver/driver.js';
 import { discard, type redis } from '../node-redis.js';
 import { ClusterIdentity, identityCommand, identityIn, type NodeIdentity } from './identity.js';
@@ -25,6 +26,7 @@ export interface NodeClient {
   destroy(): void;
   on(event: 'error', listener: (error: unknown) => void): unknown;
   sendCommand(args: CommandArguments, reading: Reading): Promise<unknown>;
+  readonly bytesRead?: ByteCount;
   ref(): void;
   unref(): void;
 }
@@ -63,6 +65,7 @@ export class Connection {
   /** True if the node or the network has ended the connection, and not this client. */
   wasEnded = false;
   onLost: () => void = () => {};
+  readonly openedAtMs = performance.now();
   /** The monotonic time in ms of the last reply. */
   lastReplyMs = performance.now();
   /** The monotonic time in ms at which the node last answered, also on another connection. */
@@ -171,6 +174,11 @@ export class Connection {
   /** Runs a read without keys, which every user with +@read may run. */
   async read(): Promise<void> {
     await this.send(['DBSIZE']);
+  }
+
+  /** The number of bytes received so far, or null if the client can't count them. */
+  get bytesRead(): number | null {
+    return this.client.bytesRead?.() ?? null;
   }
 
   /** The round trip time in ms. Single answers may be late because the process was busy. */

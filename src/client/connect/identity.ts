@@ -5,6 +5,7 @@
 import { elapsedMs } from '../clock.js';
 import { type Address, codeOf } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
+import { bounded } from '../waiting.js';
 import { refusesLogin } from './outcome.js';
 import { nameOf } from './servers.js';
 
@@ -25,6 +26,9 @@ export interface IdentityListener {
   /** Called for each new connection to one of our nodes. */
   admitted?(node: NodeIdentity): void;
 }
+
+/** The time in ms that the other addresses get once one of them has identified its cluster. */
+const stragglerMsMax = 2000;
 
 export const identityCommand = ['TGCACHE', 'IDENTITY'];
 
@@ -115,10 +119,25 @@ export class ClusterIdentity {
     this.reportReplaced(own);
   }
 
+  /** Asks the given addresses, without waiting for a hung node's whole connection timeout. */
+  private async identifyGiven(): Promise<readonly NodeIdentity[]> {
+    const nodes: (NodeIdentity | undefined)[] = [];
+    await new Promise((resolve) => {
+      const all: Promise<unknown> = Promise.allSettled(
+        this.given().map(async (address, at) => {
+          const node = await this.ask(address);
+          nodes[at] = node;
+          if (this.isOurs(node)) resolve(null);
+          else if (node.shards) void bounded(all, { ms: stragglerMsMax }).then(resolve);
+        }),
+      ).then(resolve);
+    });
+    return nodes.filter((node) => node !== undefined);
+  }
+
   /** Changes to another cluster if a given address leads to it, and none leads to ours. */
   private async askGiven(): Promise<void> {
-    const answers = await Promise.allSettled(this.given().map((address) => this.ask(address)));
-    const nodes = answers.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
+    const nodes = await this.identifyGiven();
     const ours = nodes.find((node) => this.isOurs(node));
     if (ours !== undefined) return this.learn(ours);
     const next = nodes.find(({ shards }) => Array.isArray(shards));

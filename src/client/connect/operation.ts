@@ -32,6 +32,9 @@ export interface Attempt {
  */
 export type Send = (connection: Connection, attempt: readonly string[]) => Promise<unknown>;
 
+/** Queues a recovery step in place of the operation that was abandoned. */
+export type SubmitStep = (step: Operation) => void;
+
 export class Operation {
   /** Its position in the order of all operations, of all shards. */
   sequence = 0;
@@ -54,6 +57,10 @@ export class Operation {
   silences = 0;
   /** The time-out of a blocking command. Null if it has none. */
   blockTime: BlockTime | null = null;
+  /** Called if it times out after it may have been executed under this number. */
+  onAbandoned: ((attempt: Attempt, submit: SubmitStep) => void) | null = null;
+  /** True if it cleans up after an abandoned operation. Later operations wait for it. */
+  isRecovery = false;
   onSettled: () => void = () => {};
   /** The reason for the last failed attempt. */
   reason: unknown = null;
@@ -70,6 +77,11 @@ export class Operation {
     /** The first key of these commands chooses the shard. */
     readonly commands: readonly CommandArguments[] = [],
   ) {}
+
+  /** The approximate size of its arguments. */
+  get bytes(): number {
+    return this.commands.flat().reduce((sum, arg) => sum + arg.length, 0);
+  }
 
   answer(answer: unknown): void {
     this.settle();

@@ -1,46 +1,55 @@
 /**
- * Finds out why a connection is silent, with a second one to the same node. That one stays open
- * while it is needed, so a worker that waits for jobs does not connect again and again.
+ * Finds out why a route's connection is silent, using the shared probe for its node. It holds on to
+ * that probe for a while, so a worker that waits for jobs doesn't connect again and again.
  */
-import type { Address } from '../driver/driver.js';
 import { bounded, timedOut } from '../waiting.js';
-import type { Connection } from './connection.js';
-import { isRefused } from './outcome.js';
+import { type Access, Connection } from './connection.js';
+import type { ClusterIdentity } from './identity.js';
 import { nameOf } from './servers.js';
+import { answerMsMax, SharedProbe } from './shared-probe.js';
 
-/** The time in ms that a node has for an answer. */
-const answerMsMax = 1000;
-/** The time in ms after its last use at which the second connection is closed. */
+/** The time in ms without any answer after which a node is probed. */
+export const probeAfterMs = 1000;
+/** The time in ms after its last use at which the probe is released. */
 const unusedMsMax = 15_000;
+/** The time in ms for which a fragile connection outlasts a network that drops all packets. */
+const fragileMsMax = 5000;
 
 export class Prober {
-  private second: Connection | null = null;
+  private shared: SharedProbe | null = null;
+  /** The spare connection that is known to lead to this client's cluster. */
+  private admitted: Connection | null = null;
   private probed: Connection | null = null;
   private unused: NodeJS.Timeout | undefined;
 
   constructor(
-    private readonly open: (address: Address, msMax: number) => Promise<Connection>,
+    private readonly access: Access & { readonly identity: ClusterIdentity },
     private readonly onSilent: (connection: Connection, reason: Error) => void,
   ) {}
 
-  /** Sets `aliveAtMs` if the node answers, and `servesAtMs` if it also answers a wanted read. */
-  async probe(connection: Connection, wantsRead: boolean): Promise<void> {
+  /**
+   * Sets `aliveAtMs` if the node answers, and `servesAtMs` if it also answers a wanted read.
+   * Closing a fragile connection fails its commands, so it isn't judged by another client's probe.
+   */
+  async probe(connection: Connection, wantsRead: boolean, isFragile: boolean): Promise<void> {
     if (this.probed !== null) return;
+    if (this.shared?.isExclusive !== isFragile) this.reset();
     this.probed = connection;
     clearTimeout(this.unused);
+    this.shared ??= SharedProbe.acquire(connection, isFragile);
+    const { shared } = this;
+    const { bytesRead } = connection;
     try {
-      const second = await this.reach(connection);
-      if (this.probed !== connection) return second.close(new Error('the probe is not needed'));
-      this.second = second;
-      connection.aliveAtMs = performance.now();
-      if (!wantsRead) return;
-      const read = second.read().then(() => true, isRefused);
-      const serves = (await bounded(read, { ms: answerMsMax })) === true;
-      if (serves) connection.servesAtMs ??= performance.now();
-      else second.close(new Error('the node answers no read'));
+      const isRecent = performance.now() - shared.aliveAtMs < probeAfterMs;
+      if (wantsRead || !isRecent) await this.ping(shared, connection);
+      if (this.probed !== connection) return;
+      await this.admit(shared.connection);
+      connection.aliveAtMs = shared.aliveAtMs;
+      if (wantsRead && (await shared.read())) connection.servesAtMs ??= performance.now();
     } catch (cause) {
       const reason = new Error(`${nameOf(connection.address)} does not answer`, { cause });
-      if (this.probed === connection) this.onSilent(connection, reason);
+      const isStillSilent = this.probed === connection && connection.bytesRead === bytesRead;
+      if (isStillSilent) this.onSilent(connection, reason);
     } finally {
       if (this.probed === connection) {
         this.probed = null;
@@ -52,23 +61,34 @@ export class Prober {
   /** Call it when the probed connection is no longer used. */
   reset(): void {
     clearTimeout(this.unused);
-    this.second?.close(new Error('the probe is not needed'));
-    this.second = null;
+    this.shared?.release();
+    this.shared = null;
+    this.admitted = null;
     this.probed = null;
   }
 
-  /** Resolves with a connection on which the node has just answered. */
-  private async reach({ address, reopenMs }: Connection): Promise<Connection> {
-    const { second } = this;
-    if (second !== null && !second.isLost) {
-      // This command needs no permission, unlike PING. An error of the node is an answer too.
-      const ping = Promise.allSettled([second.send(['HELLO'])]);
-      if ((await bounded(ping, { ms: answerMsMax })) === timedOut)
-        throw new Error('no answer in time');
-      if (!second.isLost || this.second !== second) return second;
-    }
-    const opened = await this.open(address, Math.max(answerMsMax, reopenMs));
-    opened.client.unref();
-    return opened;
+  private async ping(shared: SharedProbe, connection: Connection): Promise<void> {
+    const { makeClient, database } = this.access;
+    const { address, reopenMs, openedAtMs } = connection;
+    const msMax = Math.max(answerMsMax, reopenMs);
+    const open = async () => {
+      const opening = Connection.open({ makeClient, database }, address, msMax);
+      // node-redis can't cancel a TCP handshake, so `opening` may reject long after `msMax`.
+      const ms = Math.max(msMax, shared.isExclusive ? fragileMsMax : 0);
+      const opened = await bounded(opening, { ms });
+      if (opened === timedOut) throw new Error(`no answer within ${ms} ms`);
+      return opened;
+    };
+    if (await shared.ping(open)) return;
+    // Whatever has silenced the spare connection may have happened before this one was opened.
+    if (openedAtMs > shared.aliveAtMs && (await shared.ping(open))) return;
+    throw new Error('no answer in time');
+  }
+
+  /** The address may lead to another cluster by now, and each client has to learn that. */
+  private async admit(spare: Connection | null): Promise<void> {
+    if (spare === null || spare === this.admitted) return;
+    await this.access.identity.admit(spare.address, spare.node);
+    this.admitted = spare;
   }
 }

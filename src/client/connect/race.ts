@@ -1,37 +1,52 @@
 /** Runs several attempts, each one started when the previous one takes too long. */
 
+/** Maximum pause in ms before a failed attempt is repeated. */
+const retryMsMax = 1000;
+
 /**
- * Resolves with the first success. The next attempt starts when one has failed or takes longer than
- * `patienceMs`. Results that arrive after the first success are passed to `discard`.
+ * Resolves with the first success, and rejects once every attempt has failed. The next attempt
+ * starts when one has failed or takes longer than `staggerMs`. Failed attempts are repeated while
+ * others are still running, so one that hangs can't hold them up. Late results go to `discard`.
  */
 export function race<T>(
   attempts: readonly (() => Promise<T>)[],
-  patienceMs: number,
+  staggerMs: number,
   discard: (late: T) => void,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
-    const errors: unknown[] = [];
+    const errors = new Map<number, unknown>();
+    const retries = new Map<number, NodeJS.Timeout>();
     let started = 0;
-    let isWon = false;
-    let patience: NodeJS.Timeout | undefined;
+    let isOver = false;
+    let stagger: NodeJS.Timeout | undefined;
+    const end = (): void => {
+      isOver = true;
+      for (const timer of [stagger, ...retries.values()]) clearTimeout(timer);
+    };
     const startNext = (): void => {
-      clearTimeout(patience);
-      const next = attempts[started];
-      if (isWon || next === undefined) return;
-      started++;
-      patience = setTimeout(startNext, patienceMs);
-      next().then(won, failed);
+      clearTimeout(stagger);
+      if (started === attempts.length) return;
+      stagger = setTimeout(startNext, staggerMs);
+      run(started++, staggerMs);
+    };
+    const run = (at: number, retryMs: number): void => {
+      attempts[at]!().then(won, (error: unknown) => failed(at, retryMs, error));
     };
     const won = (value: T): void => {
-      if (isWon) return discard(value);
-      isWon = true;
-      clearTimeout(patience);
+      if (isOver) return discard(value);
+      end();
       resolve(value);
     };
-    const failed = (error: unknown): void => {
-      errors.push(error);
-      if (errors.length === attempts.length) reject(new AggregateError(errors));
-      else startNext();
+    const failed = (at: number, retryMs: number, error: unknown): void => {
+      if (isOver) return;
+      const isFirstFailure = !errors.has(at);
+      if (errors.set(at, error).size === attempts.length) {
+        end();
+        return reject(new AggregateError(errors.values()));
+      }
+      const retry = () => run(at, Math.min(2 * retryMs, retryMsMax));
+      retries.set(at, setTimeout(retry, retryMs).unref());
+      if (isFirstFailure) startNext();
     };
     startNext();
   });

@@ -56,10 +56,7 @@ export class Route {
   /** The last error, which explains why there is no connection. */
   problem: unknown = null;
   isClosed = false;
-  readonly prober = new Prober(
-    (address, msMax) => this.open(address, msMax),
-    (connection, reason) => this.abandon(connection, reason),
-  );
+  readonly prober: Prober;
   private isMoving = false;
   private isProcessKept = true;
   private readonly refresher: NodeJS.Timeout;
@@ -67,6 +64,7 @@ export class Route {
 
   constructor(private readonly parts: RouteParts) {
     this.map = parts.map;
+    this.prober = new Prober(parts, (connection, reason) => this.abandon(connection, reason));
     parts.identity.listeners.add(this);
     this.responseTimes = new ResponseTimes(parts.map, (address) => this.open(address));
     this.refresher = noRequest.runInAsyncScope(() =>
@@ -215,9 +213,10 @@ export class Route {
     void this.connect();
   }
 
-  private async open(address: Address, msMax = openMsMaxOf(this.parts)): Promise<Connection> {
+  private async open(address: Address): Promise<Connection> {
+    if (this.isClosed) throw new Error('the client was closed');
     try {
-      return await Connection.open(this.parts, address, msMax);
+      return await Connection.open(this.parts, address, openMsMaxOf(this.parts));
     } catch (error) {
       this.map.markFailed(address);
       throw error;

@@ -38,6 +38,7 @@ export class Subscriptions implements Traffic {
   readonly route: Route;
   private readonly pinger: NodeJS.Timeout;
   private pingedBy: Connection | null = null;
+  private bytesAtPing: number | null = null;
   /** The last connection on which all subscriptions were made. */
   private subscribed: Connection | null = null;
   /** Wakes the calls that wait for a connection. */
@@ -121,8 +122,13 @@ export class Subscriptions implements Traffic {
   private ping(): void {
     const { connection } = this.route;
     if (connection === null) return;
-    if (this.pingedBy === connection)
-      return connection.close(new Error('the node does not answer'));
+    const isSilent = connection.bytesRead === this.bytesAtPing;
+    this.bytesAtPing = connection.bytesRead;
+    if (this.pingedBy === connection) {
+      // The reply may be queued behind a large message.
+      if (isSilent) connection.close(new Error('the node does not answer'));
+      return;
+    }
     this.pingedBy = connection;
     connection.send(['PING']).then(
       () => {

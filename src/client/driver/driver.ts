@@ -2,6 +2,7 @@
  * What near caches and replicas need of a Redis client of any package. Arguments and replies are
  * bytes. Commands that are sent in one event loop iteration are sent in one pipeline.
  */
+import type { ByteCount } from './byte-count.js';
 
 export type Argument = string | Buffer;
 export type Command = readonly Argument[];
@@ -24,6 +25,7 @@ export interface Sender {
 export interface OwnConnection extends Sender {
   /** Closes the connection at once. Commands without an answer are rejected. */
   close(): void;
+  readonly bytesRead?: ByteCount;
 }
 
 export interface Driver extends Sender {

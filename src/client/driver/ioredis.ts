@@ -18,7 +18,7 @@ interface Commander {
 }
 
 interface Redis extends Commander {
-  readonly stream?: { unref(): void };
+  readonly stream?: { readonly bytesRead: number; unref(): void };
   /** The state of the connection, with the database that SELECT has chosen. */
   readonly condition?: { readonly select?: number };
   duplicate(overrides: object): Redis;
@@ -110,6 +110,7 @@ function singleConnection(
   return {
     connect: () => redis.connect(),
     send: sender(redis).send,
+    bytesRead: () => redis.stream?.bytesRead ?? null,
     end: () => redis.disconnect(),
   };
 }

@@ -3,6 +3,7 @@
  * `createSentinel`.
  */
 
+import { countBytes } from './byte-count.js';
 import {
   type Address,
   type Command,
@@ -183,6 +184,7 @@ function singleConnection(
   return {
     connect: () => client.connect(),
     send: (command) => client.sendCommand(command, sendOptions),
+    bytesRead: countBytes(client),
     end: () => {
       if (client.isOpen) client.destroy();
     },

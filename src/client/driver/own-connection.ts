@@ -2,6 +2,7 @@
  * A connection of the library's own: a client that is used for a single connection and discarded
  * when that ends.
  */
+import type { ByteCount } from './byte-count.js';
 import type { Command, OwnConnection, Reply } from './driver.js';
 
 /** The interface that the clients of both packages are reduced to. */
@@ -9,6 +10,7 @@ export interface SingleConnectionClient {
   connect(): Promise<unknown>;
   send(command: Command): Promise<Reply>;
   end(): void;
+  readonly bytesRead: ByteCount;
 }
 
 export class ClientConnection implements OwnConnection {
@@ -36,6 +38,10 @@ export class ClientConnection implements OwnConnection {
         .then(resolve, reject)
         .finally(end);
     });
+  }
+
+  bytesRead(): number | null {
+    return this.client?.bytesRead() ?? null;
   }
 
   close(): void {

@@ -109,6 +109,7 @@ export class Router {
 
   /** Resolves when all submitted operations are answered. */
   async settled(): Promise<void> {
+    for (const pipeline of this.pipelines.all) pipeline.limitRecovery();
     const isBusy = () => [...this.pipelines.all].some(({ isIdle }) => !isIdle);
     while (isBusy() || this.waiting.length + this.lookups > 0) await pause(retryMs);
   }

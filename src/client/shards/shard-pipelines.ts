@@ -101,6 +101,7 @@ export class ShardPipelines {
   }
 
   private async retire(pipeline: CommandPipeline): Promise<void> {
+    pipeline.limitRecovery();
     do await pipeline.settled();
     while (pipeline.operations.length > 0);
     pipeline.destroy(new TgcacheError('CLOSED', 'the shard was removed'));

@@ -88,10 +88,14 @@ it('with connectTimeout 0, a hung node does not keep a client from the others', 
   hung.pause();
   const client = await open(node, { servers: [node.url, hung.url], socket: { connectTimeout: 0 } });
   node.crash();
-  await pass(110_000);
+  await pass(10_000);
   await node.start();
-  await pass(12_000);
+  await pass(1500);
   expect(client.isReady).toBe(true);
+
+  node.wipe();
+  await node.start();
+  expect(await client.get('k')).toBeNull();
 });
 
 it('each ignored option warns by its name, once, and has no effect', async () => {

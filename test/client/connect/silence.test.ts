@@ -1,16 +1,18 @@
 // @module-tag slow
 /** Connections without answers: forgotten ones, slow commands, and commands that block. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { BlockTime } from '../../../src/client/connect/block-time.js';
+import { connect, nearCache } from '../../../src/client/index.js';
 import { forgetConnections, hostApplications } from '../../harness/scenario/applications.js';
 import {
   now,
   pass,
   type ScenarioNode,
+  scenario,
   startCluster,
   startNode,
 } from '../../harness/scenario/index.js';
-import { connectTo, outcomeOf } from '../application.js';
+import { clientKinds, clientOf, connectTo, outcomeOf } from '../application.js';
 
 async function started() {
   hostApplications();
@@ -73,6 +75,15 @@ it('a write and a short pop wait through a failover', async () => {
   expect(await Promise.all([client.incr('n'), worker.blPop('jobs', 0.5)])).toEqual([1, null]);
 });
 
+it('leaves a machine that drops all packets, even without a connection timeout', async () => {
+  hostApplications();
+  const cluster = await startCluster();
+  const client = await connect({ servers: cluster.urls, socket: { connectTimeout: 0 } });
+  onTestFinished(() => client.destroy());
+  cluster.cutClients(cluster.leader);
+  expect(await timed(client.get('k'))).toEqual([null, 2]);
+});
+
 it('an idle worker opens no further connections, and notices forgotten ones', async () => {
   const { node, client, losses } = await started();
   const job = client.blPop('jobs', 0);
@@ -87,6 +98,58 @@ it('an idle worker opens no further connections, and notices forgotten ones', as
   const [found, seconds] = await timed(job);
   expect(found).toEqual({ key: 'jobs', element: 'j' });
   expect(seconds).toBeLessThan(3);
+});
+
+it('idle workers share one probe, and all of them notice forgotten connections', async () => {
+  const { node } = await started();
+  const before = await counter(node, 'connected_clients');
+  const jobs = [];
+  for (let count = 0; count < 5; count++) {
+    jobs.push((await connectTo(node)).blPop('jobs', 0));
+    await pass(230);
+  }
+  await pass(3000);
+  expect(await counter(node, 'connected_clients')).toBe(before + 5 + 1);
+  forgetConnections();
+  await node.command('RPUSH', 'jobs', ...'abcde');
+  expect((await timed(Promise.all(jobs)))[1]).toBeLessThan(3);
+});
+
+it("a new connection survives another client's forgotten probe", async () => {
+  const { node, client } = await started();
+  await client.blPop('jobs', 2);
+  forgetConnections();
+  const reader = await connectTo(node);
+  expect(await reader.xRead({ key: 's', id: '$' }, { BLOCK: 4000 })).toBeNull();
+});
+
+it('a worker stays connected if maxclients leaves no space for a probe', async () => {
+  const { client, losses } = await started();
+  await client.configSet('maxclients', '1');
+  expect([await client.blPop('jobs', 4), losses]).toEqual([null, []]);
+});
+
+it('large commands, replies, jobs and messages cross a slow link once', async () => {
+  const { node, client, losses } = await started();
+  const [large, messages] = ['x'.repeat(400_000), [] as number[]];
+  await client.subscribe('news', ({ length }) => messages.push(length));
+  scenario().wires.bytesPerMs = 50;
+  await client.rPush('jobs', large);
+  expect(await client.lIndex('jobs', 0)).toHaveLength(large.length);
+  expect((await client.blPop('jobs', 1))?.element).toHaveLength(large.length);
+  await node.command('PUBLISH', 'news', large);
+  await pass(9000);
+  expect([messages, losses]).toEqual([[large.length], []]);
+});
+
+it.each(clientKinds)('a near cache on %s reads a large value over a slow link', async (kind) => {
+  const { node, client } = await started();
+  await client.set('large', JSON.stringify('x'.repeat(450_000)));
+  const cache = nearCache<string>(await clientOf(kind, node));
+  await cache.get('small');
+  scenario().wires.bytesPerMs = 50;
+  expect(await outcomeOf(cache.get('large'))).toHaveLength(450_000);
+  await cache.close();
 });
 
 it('the connection for probes is closed when it is no longer needed', async () => {

@@ -21,9 +21,10 @@ export interface SimSocketOptions {
   readonly remote: HostPort;
   readonly allowHalfOpen: boolean;
   /** Runs functions at the other side, in order. */
-  readonly path: { push(arrive: () => void): void };
+  readonly path: { push(arrive: () => void, bytes?: number): void };
   readonly wires: {
     readonly scheduler: Scheduler;
+    readonly bytesPerMs: number | null;
     readonly sockets: Set<SimSocket>;
     onSent(socket: SimSocket, bytes: Buffer): void;
   };
@@ -33,6 +34,8 @@ export interface SimSocketOptions {
 export const windowBytes = 1024 * 1024;
 /** Maximum number of bytes in one event `data`, as in Node.js. */
 const readBytes = 64 * 1024;
+/** With limited bandwidth, bytes arrive in pieces of this size. */
+const packetBytes = 8192;
 
 export function systemError(call: string, code: string, address = ''): Error {
   return Object.assign(new Error(`${call} ${code} ${address}`.trim()), { code, syscall: call });
@@ -48,6 +51,7 @@ export class SimSocket extends Duplex {
   peer: SimSocket | null = null;
   connecting = false;
   timeout = 0;
+  bytesRead = 0;
   /** The smaller value of the two sides applies to both directions. */
   windowBytes = windowBytes;
   /** The write that does not fit into the window yet. */
@@ -109,7 +113,11 @@ export class SimSocket extends Duplex {
       this.unreadByPeer += part.length;
       this.activeAtMs = this.scheduler.now;
       this.options.wires.onSent(this, part);
-      this.options.path.push(() => this.peer?.receive(part));
+      const size = this.options.wires.bytesPerMs === null ? part.length : packetBytes;
+      for (let at = 0; at < part.length; at += size) {
+        const packet = part.subarray(at, at + size);
+        this.options.path.push(() => this.peer?.receive(packet), packet.length);
+      }
     }
     if (unsent.bytes.length > 0) return;
     this.unsent = null;
@@ -145,6 +153,7 @@ export class SimSocket extends Duplex {
     if (this.wantsInput && this.arrived.length > 0) {
       const bytes = this.takeArrived();
       this.activeAtMs = this.scheduler.now;
+      this.bytesRead += bytes.length;
       this.peer?.wasRead(bytes.length);
       this.wantsInput = this.push(bytes);
     }

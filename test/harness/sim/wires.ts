@@ -28,7 +28,11 @@ class Path {
     readonly name: string,
   ) {}
 
-  push(arrive: () => void): void {
+  push(arrive: () => void, bytes = 0): void {
+    const { scheduler, bytesPerMs } = this.wires;
+    if (bytesPerMs !== null) {
+      this.lastDue = Math.max(this.lastDue, scheduler.now) + bytes / bytesPerMs;
+    }
     this.sent.push(arrive);
     this.travel();
   }
@@ -91,6 +95,8 @@ export class Wires {
   readonly late = new Set<Path>();
   /** Called for each write. The bytes do not change afterwards. */
   onSent: (socket: SimSocket, bytes: Buffer) => void = () => {};
+  /** The bandwidth of each connection in each direction. Null means no limit. */
+  bytesPerMs: number | null = null;
   /** Listeners and regions by HOST:PORT. */
   private readonly listeners = new Map<string, Listener>();
   private readonly regions = new Map<string, string>();

@@ -1,0 +1,142 @@
+/**
+ * Recovers the job of a pop that timed out while its outcome was unknown. The only copy of that job
+ * may be the reply that the cluster has stored under the pop's number. The job is put back if
+ * possible, and otherwise handed to the next call that asks for it.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { codeOf } from '../driver/driver.js';
+import type { BlockTime } from './block-time.js';
+import type { CommandArguments, Reading } from './connection.js';
+import { type Attempt, Operation, type Send, type SubmitStep } from './operation.js';
+import { isRefused, reasonText, shownName } from './outcome.js';
+import {
+  exactReading,
+  hasJobs,
+  type JobCommand,
+  parseJobCommand,
+  rereadsPending,
+  signatureOf,
+} from './taken-jobs.js';
+
+/** Maximum number of replies that wait for a call. Beyond it, the oldest is reported as lost. */
+const undeliveredMax = 1024;
+
+export interface Pop {
+  readonly name: string;
+  readonly args: CommandArguments;
+  readonly database: number;
+  readonly reading: Reading;
+  readonly blockTime: BlockTime | null;
+}
+
+/** A stored reply, both as bytes and in the form that its caller expects. */
+interface Found {
+  readonly exact: unknown;
+  readonly reply: unknown;
+}
+
+export class JobRecovery {
+  private undelivered: { readonly pop: Pop; readonly reply: unknown }[] = [];
+
+  /** Returns the parts of an operation that recovers its job, or receives an earlier pop's job. */
+  protect(pop: Pop, send: Send): Pick<Operation, 'send' | 'onAbandoned'> {
+    let wasSent = false;
+    return {
+      send: (connection, attempt) => {
+        // A pop that has been sent before may have taken a job of its own.
+        const reply = wasSent ? undefined : this.takeUndelivered(pop);
+        wasSent = true;
+        return reply === undefined ? send(connection, attempt) : Promise.resolve(reply);
+      },
+      onAbandoned: (attempt, submit) => this.recover(pop, attempt, submit),
+    };
+  }
+
+  close(reason: Error): void {
+    for (const { pop } of this.undelivered.splice(0)) warnOfLoss(pop, reason);
+  }
+
+  /** The steps are chained with callbacks, so that no later command is sent between them. */
+  private recover(pop: Pop, abandoned: Attempt, submit: SubmitStep): void {
+    const command = parseJobCommand(pop.name, pop.args);
+    if (command === null) return;
+    const putBack = ({ exact, reply }: Found) => {
+      if (command.undo === null) return this.keep(pop, reply);
+      const undo = command.undo(exact as never);
+      const send: Send = (connection, attempt) => connection.send([...attempt, ...undo]);
+      const failed = (error: unknown) =>
+        isDefinite(error) ? this.keep(pop, reply) : warnOfLoss(pop, error);
+      submit(newStep(pop, undo, send, () => {}, failed));
+    };
+    const lookup = newStep(
+      pop,
+      command.noOp,
+      lookUp(pop, command),
+      (found) => found !== null && putBack(found as Found),
+      (error) => isDefinite(error) || warnOfLoss(pop, error),
+    );
+    lookup.attempt = abandoned;
+    lookup.isOpen = true;
+    submit(lookup);
+  }
+
+  private keep(pop: Pop, reply: unknown): void {
+    if (this.undelivered.push({ pop, reply }) <= undeliveredMax) return;
+    warnOfLoss(this.undelivered.shift()!.pop, 'no later call has asked for it');
+  }
+
+  private takeUndelivered({ name, args, database, reading }: Pop): unknown {
+    if (this.undelivered.length === 0) return undefined;
+    this.undelivered = this.undelivered.filter(
+      ({ pop }) => pop.database !== database || !rereadsPending(args, pop.args),
+    );
+    const at = this.undelivered.findIndex(
+      ({ pop }) =>
+        pop.database === database &&
+        signatureOf(pop.name, pop.args) === signatureOf(name, args) &&
+        isDeepStrictEqual(pop.reading, reading),
+    );
+    return at < 0 ? undefined : this.undelivered.splice(at, 1)[0]!.reply;
+  }
+}
+
+/**
+ * Fetches the reply that is stored under a pop's number. If there is none, the no-op uses up the
+ * number, so a copy of the pop that is still waiting somewhere can't take a job later.
+ */
+function lookUp({ args, blockTime, reading }: Pop, { noOp }: JobCommand): Send {
+  return async (connection, attempt): Promise<Found | null> => {
+    const ask = (decoding: Reading) =>
+      connection.send([...attempt, ...noOp], decoding).catch((error: unknown) => {
+        if (!isRefused(error)) throw error;
+        // The user may be allowed to run nothing but the pop itself.
+        return connection.send([...attempt, ...(blockTime?.command ?? args)], decoding);
+      });
+    const exact = await ask(exactReading);
+    return hasJobs(exact) ? { exact, reply: await ask(reading) } : null;
+  };
+}
+
+function newStep(
+  { database }: Pop,
+  args: CommandArguments,
+  send: Send,
+  resolve: (answer: unknown) => void,
+  reject: (error: unknown) => void,
+): Operation {
+  const kind = { name: String(args[0]).toLowerCase(), repeat: 'once', mayBlock: false } as const;
+  return new Operation(kind, database, Number.POSITIVE_INFINITY, send, resolve, reject, [args]);
+}
+
+/** Returns true if a node has replied that the command failed, so that it had no effect. */
+function isDefinite(error: unknown): boolean {
+  return ![null, 'DONE'].includes(codeOf(error));
+}
+
+function warnOfLoss({ name, args }: Pop, reason: unknown): void {
+  const command = [shownName(name), ...args.slice(1)].join(' ');
+  process.emitWarning(
+    `${command} timed out and may have taken a job that could not be recovered: check the queue`,
+    { code: 'TGCACHE_UNRECOVERED_JOB', detail: reasonText(reason) },
+  );
+}

@@ -1,0 +1,86 @@
+/** Describes the commands with which workers take jobs, and how each of them can be undone. */
+import { timeoutIndexIn } from './block-time.js';
+import type { CommandArguments } from './connection.js';
+
+export interface JobCommand {
+  /** A write to the same key that changes nothing, and whose reply never looks like a job. */
+  readonly noOp: CommandArguments;
+  /** Builds the command that puts a reply's jobs back. Stream entries can't be put back. */
+  readonly undo: ((reply: never) => CommandArguments) | null;
+}
+
+/** Decodes strings and scores without loss. */
+export const exactReading = { typeMapping: { 36: Buffer, 44: String } };
+
+/** Moves a job back, unless someone else has already removed it from the destination. */
+const moveBack = `if redis.call('LPOS', KEYS[2], ARGV[1]) then
+  redis.call(ARGV[2], KEYS[1], ARGV[1])
+  redis.call('LREM', KEYS[2], ARGV[3], ARGV[1])
+end`;
+
+type Scored = readonly [member: Buffer, score: Buffer | string];
+
+const isWord = (arg: unknown, word: string) => String(arg).toLowerCase() === word;
+const toBytes = (arg: unknown) => (Buffer.isBuffer(arg) ? arg : Buffer.from(String(arg)));
+const pushTo = (side: unknown) => (isWord(side, 'left') ? 'LPUSH' : 'RPUSH');
+
+/** Returns null if the command isn't one with which a worker waits for new jobs. */
+export function parseJobCommand(name: string, args: CommandArguments): JobCommand | null {
+  const key = args[name.endsWith('mpop') ? 3 : 1]!;
+  const noOp = [name.startsWith('bz') ? 'ZPOPMIN' : 'LPOP', key, '0'];
+  switch (name) {
+    case 'blpop':
+      return { noOp, undo: (keyAndJob: Buffer[]) => ['LPUSH', ...keyAndJob] };
+    case 'brpop':
+      return { noOp, undo: (keyAndJob: Buffer[]) => ['RPUSH', ...keyAndJob] };
+    case 'blmpop': {
+      const push = pushTo(args[3 + Number(String(args[2]))]);
+      return { noOp, undo: ([from, jobs]: [Buffer, Buffer[]]) => [push, from, ...jobs.reverse()] };
+    }
+    case 'bzpopmin':
+    case 'bzpopmax':
+      return { noOp, undo: ([from, ...job]: [Buffer, ...Scored]) => addBack(from, [job]) };
+    case 'bzmpop':
+      return { noOp, undo: ([from, jobs]: [Buffer, Scored[]]) => addBack(from, jobs) };
+    case 'blmove':
+    case 'brpoplpush': {
+      const [from, to] = name === 'blmove' ? args.slice(3) : ['right', 'left'];
+      const sides = [pushTo(from), isWord(to, 'left') ? '1' : '-1'];
+      return { noOp, undo: (job: Buffer) => ['EVAL', moveBack, '2', key, args[2]!, job, ...sides] };
+    }
+    case 'xreadgroup': {
+      const streamsAt = args.findIndex((arg, at) => at > 3 && isWord(arg, 'streams'));
+      if (!args.some((arg) => isWord(arg, '>'))) return null;
+      return { noOp: ['XACK', args[streamsAt + 1]!, args[2]!, '0-0'], undo: null };
+    }
+    default:
+      return null;
+  }
+}
+
+/** A member that was added again in the meantime keeps its newer score. */
+function addBack(key: Buffer, jobs: readonly Scored[]): CommandArguments {
+  return ['ZADD', key, 'NX', ...jobs.flatMap(([member, score]) => [score, member])];
+}
+
+/** Tells a job command's reply from a timeout, and from the reply to its `noOp`. */
+export function hasJobs(reply: unknown): boolean {
+  return Array.isArray(reply) ? reply.length > 0 : reply !== null && reply !== 0;
+}
+
+/** Returns a string that is equal for commands that differ only in their timeout. */
+export function signatureOf(name: string, args: CommandArguments): string {
+  const timeoutAt = timeoutIndexIn(name, args);
+  const others = args.filter((_, at) => at > 0 && at !== timeoutAt);
+  return [name, ...others.map((arg) => toBytes(arg).toString('base64'))].join(' ');
+}
+
+/** Returns true if a command fetches the pending entries that an earlier XREADGROUP has left. */
+export function rereadsPending(args: CommandArguments, earlier: CommandArguments): boolean {
+  const isReread = isWord(args[0], 'xreadgroup') && !args.some((arg) => isWord(arg, '>'));
+  if (!isReread || !isWord(earlier[0], 'xreadgroup')) return false;
+  if (earlier.some((arg) => isWord(arg, 'noack'))) return false;
+  const stream = parseJobCommand('xreadgroup', earlier)!.noOp[1];
+  const words = args.map(String);
+  return [stream, earlier[2], earlier[3]].every((name) => words.includes(String(name)));
+}

@@ -1,0 +1,131 @@
+// @module-tag slow
+/** A pop that times out during an outage neither loses nor duplicates its job. */
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { connect } from '../../../src/client/index.js';
+import { hostApplications } from '../../harness/scenario/applications.js';
+import { type Cluster, now, pass, scenario, startCluster } from '../../harness/scenario/index.js';
+import { moveSlots, rangeOfKey, startShards } from '../../harness/scenario/shards.js';
+import { useLimits } from '../../harness/sim/profile.js';
+import { outcomeOf, takeWarnings } from '../application.js';
+
+beforeEach(hostApplications);
+
+async function start({ RESP = 3, rules = '+@all' } = {}, given?: Cluster) {
+  const cluster = given ?? (await startCluster({ nodes: 1 }));
+  const node = cluster.leader;
+  const run = (line: string) => node.command(...line.split(' '));
+  await run(`ACL SETUSER worker on >pw ~* ${rules}`);
+  const login = { username: 'worker', password: 'pw' };
+  const worker = await connect({ servers: cluster.urls, RESP: RESP as 3, ...login });
+  onTestFinished(() => worker.destroy());
+  const send = (line: string) => outcomeOf(worker.sendCommand(line.split(' ')));
+  /** Lets a pop take what `push` adds, and cuts the network before the reply arrives. */
+  const abandon = async (pop: string, push: string) => {
+    const producer = await node.connect();
+    const outcome = send(pop);
+    await pass(100);
+    scenario().wires.cut(node.region, 'test');
+    // The producer's reply is cut off too.
+    void outcomeOf(producer.call(...push.split(' ')));
+    await pass(10);
+    cluster.cutClients(node);
+    expect(await outcome).toBe('UNCERTAIN');
+  };
+  return { cluster, worker, run, send, abandon, warnings: takeWarnings() };
+}
+
+it.each([
+  ['BLPOP other q 2', 3],
+  ['BRPOP q 2', 2],
+  ['BLMPOP 2 2 other q LEFT COUNT 2', 3],
+  ['BLMPOP 2 1 q RIGHT COUNT 2', 2],
+  ['BLMOVE q active LEFT RIGHT 2', 3],
+  ['BRPOPLPUSH q q 2', 2],
+  ['BZPOPMIN q 2', 3],
+  ['BZPOPMAX q 2', 2],
+  ['BZMPOP 2 1 q MAX COUNT 2', 3],
+])('%s is undone after the outage, with RESP%i', async (pop, RESP) => {
+  const { cluster, run, abandon, warnings } = await start({ RESP });
+  const isList = !pop.startsWith('BZ');
+  await abandon(pop, isList ? 'RPUSH q a b c' : 'ZADD q 0.5 a 2 b inf c');
+  cluster.heal();
+  await pass(3000);
+  const stored = await run(isList ? 'LRANGE q 0 -1' : 'ZRANGE q 0 -1 WITHSCORES');
+  expect(String(stored)).toBe(isList ? 'a,b,c' : 'a,0.5,b,2,c,inf');
+  expect([await run('KEYS *'), warnings]).toEqual([['q'], []]);
+});
+
+it.each(['+@all', '+@all -lpop -lpush'])('a worker with %s gets each job once', async (rules) => {
+  onTestFinished(useLimits({ onceBytesMax: 200 }));
+  const { cluster, send, abandon } = await start({ rules });
+  const large = 'a'.repeat(300);
+  await abandon('BLPOP q 2', `RPUSH q ${large} b`);
+  expect(await send('BLPOP q 2')).toBe('TIMEOUT');
+  const calls = Promise.all(['INCR n', 'BLPOP q 0', 'BLPOP q 0', 'BLPOP q 1'].map(send));
+  cluster.heal();
+  expect(await calls).toEqual([1, ['q', large], ['q', 'b'], null]);
+});
+
+it('a pop that took nothing leaves later jobs alone', async () => {
+  const { cluster, run, send, abandon, warnings } = await start();
+  await abandon('BLMOVE q active LEFT LEFT 2', 'PING');
+  cluster.heal();
+  await run('RPUSH q a');
+  expect([await send('KEYS *'), warnings]).toEqual([['q'], []]);
+});
+
+it('a moved job is not put back if someone else has taken it', async () => {
+  const { cluster, run, send, abandon } = await start();
+  await abandon('BLMOVE q active LEFT LEFT 2', 'RPUSH q a');
+  const taken = run('LPOP active');
+  cluster.heal();
+  expect([await taken, await send('KEYS *')]).toEqual(['a', []]);
+});
+
+it.each([
+  ['NOACK STREAMS', '>'],
+  ['STREAMS', '>'],
+  ['STREAMS', '0'],
+])('an entry of XREADGROUP %s is delivered once if the next ID is %s', async (words, id) => {
+  const { cluster, run, send, abandon } = await start({ RESP: 2 });
+  const read = `XREADGROUP GROUP g c BLOCK 2000 ${words} s`;
+  await run('XGROUP CREATE s g $ MKSTREAM');
+  await abandon(`${read} >`, 'XADD s 1-1 job a');
+  cluster.heal();
+  expect(String(await send(`${read} ${id}`))).toBe('s,1-1,job,a');
+  expect(await send(`${read} >`)).toBeNull();
+});
+
+it('a job follows its slot to another shard', async () => {
+  const [from, to] = await startShards(2, { nodes: 1 });
+  await to.leader.command('ACL', 'SETUSER', 'worker', 'on', '>pw', '~*', '+@all');
+  const { run, send, abandon } = await start({}, from);
+  await abandon('BLPOP q 2', 'RPUSH q a b');
+  // The worker can't log in again until the slot has moved.
+  scenario().wires.reset('test', from.leader.region);
+  from.heal();
+  await run('ACL SETUSER worker resetpass');
+  await moveSlots(from, to, rangeOfKey('q'));
+  await run('ACL SETUSER worker >pw');
+  await pass(5000);
+  expect(await send('LRANGE q 0 -1')).toEqual(['a', 'b']);
+});
+
+it('close waits for the job to be put back', async () => {
+  const { cluster, worker, run, abandon } = await start();
+  await abandon('BLPOP q 2', 'RPUSH q a');
+  const closed = worker.close();
+  await pass(5000);
+  cluster.heal();
+  await closed;
+  expect(await run('LRANGE q 0 -1')).toEqual(['a']);
+});
+
+it('close gives up with a warning if the outage outlasts the command timeout', async () => {
+  const { worker, abandon, warnings } = await start();
+  await abandon('BLPOP q 2', 'RPUSH q a');
+  const beganMs = now();
+  await worker.close();
+  expect(Math.round((now() - beganMs) / 1000)).toBe(10);
+  expect(warnings).toEqual([expect.stringContaining('BLPOP q 2 timed out')]);
+});
