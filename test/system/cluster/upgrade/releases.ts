@@ -15,6 +15,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { createRequire } from 'node:module';
 import path from 'node:path';
 import { compiled } from '../../../../jepsen-lite/node-cluster.js';
 import { notInstalled } from '../../../harness/processes/tools.js';
@@ -75,6 +76,20 @@ export function releaseFolder(release: Release): string {
   return made;
 }
 
+/** Loads a release's client library. It is compiled to CommonJS, as in the published package. */
+export function loadReleasedLibrary<Library>(release: Release): Library {
+  const folder = releaseFolder(release);
+  const made = path.join(folder, 'library');
+  if (!existsSync(made)) {
+    const dir = mkdtempSync(path.join(folder, 'making-'));
+    writeFileSync(path.join(dir, 'package.json'), '{ "type": "commonjs" }');
+    extractReleased(release, 'src/client', dir);
+    transpile(dir, ['src'], { module: 'commonjs', rootDir: 'src/client' });
+    renameSync(dir, made);
+  }
+  return createRequire(import.meta.url)(path.join(made, 'dist/index.js'));
+}
+
 /** Returns the text that a file of the repository had in a release. */
 export function releasedFile(release: Release, name: string): string {
   const input = archiveOf(release, commits[release], [name]);
@@ -113,17 +128,20 @@ function compile(dir: string): void {
   for (const folder of ['client', 'testing']) {
     rmSync(path.join(dir, 'src', folder, 'package.json'), { force: true });
   }
+  transpile(dir, ['src', 'cmd'], { module: 'esnext', rootDir: '.' });
+}
+
+function transpile(dir: string, include: readonly string[], options: object): void {
   const compilerOptions = {
-    module: 'esnext',
+    ...options,
     target: 'es2022',
-    rootDir: '.',
     outDir: 'dist',
     noCheck: true,
     noResolve: true,
     isolatedModules: true,
     types: [],
   };
-  const project = { compilerOptions, include: ['src', 'cmd'] };
+  const project = { compilerOptions, include };
   writeFileSync(path.join(dir, 'tsconfig.json'), JSON.stringify(project));
   execFileSync(process.execPath, [compiler, '-p', dir], { stdio: 'inherit' });
 }

@@ -1,0 +1,79 @@
+/** The differences between releases that are intended. README.md explains how to add one. */
+
+export interface ReviewedChange {
+  /** The release that made the change, and a quotation from its changelog entry. */
+  readonly release: string;
+  readonly changelog: string;
+  /** Each pattern matches lines of the form `SITUATION, MOMENT: PROGRAM returns OLD => NEW`. */
+  readonly differences: readonly RegExp[];
+}
+
+export const reviewedChanges: readonly ReviewedChange[] = [
+  {
+    release: '0.10.0',
+    changelog: 'fails five seconds after it if no node answers',
+    differences: [
+      /outage.*client.(blPop|xRead with BLOCK) returns (null|'Error') => '(UNCERTAIN|TIMEOUT)'/,
+    ],
+  },
+  {
+    release: '0.10.0',
+    changelog: '`xRead` and `xReadGroup` without `BLOCK` have the usual time limit',
+    differences: [
+      /client.xRead returns 'Error' => null/,
+      /^full outage, \w+: client.xRead returns .* => 'TIMEOUT'/,
+    ],
+  },
+  {
+    release: '0.10.0',
+    changelog: 'and `caughtUp()`',
+    differences: [/NearCache.caughtUp returns 'TypeError' =>/],
+  },
+  {
+    release: '0.10.0',
+    changelog: '`keyvStore` deletes after `disconnect` too',
+    differences: [
+      /^shutdown.*Keyv6?.delete(Many)? returns (false|\[ false \]|'CLOSED') => (\[ )?true/,
+      /^shutdown.*Keyv6?.(delete|deleteMany|clear) stores .* => nothing/,
+    ],
+  },
+  {
+    release: '0.11.0',
+    changelog: 'Fixed lost jobs',
+    differences: [/worker.\w+ returns 0 => 1$/],
+  },
+  {
+    release: '0.11.0',
+    changelog: 'Fixed large replies and commands being cut off on a slow link',
+    differences: [/^slow link.* of a large value returns '(UNCERTAIN|TIMEOUT)' => '(OK|x+)'/],
+  },
+  {
+    release: '0.11.0',
+    changelog: 'Fixed `keyvStore` reporting existing keys as missing during an election',
+    differences: [
+      /Keyv6?.get(Many)? returns (undefined|\[ undefined, undefined \]|'UNREACHABLE') => (\[ )?'1'/,
+      /Keyv6?.has(Many)? returns (false|\[ false \]|'UNREACHABLE') => (\[ )?true/,
+      /Keyv6?.set after a miss returns (false|'UNCERTAIN') => true/,
+      /^full outage.*Keyv6?.(get|has)(Many)? returns 'UNREACHABLE' => 'TIMEOUT'/,
+      /^full outage.*Keyv6?.set after a miss returns 'UNCERTAIN' => 'TIMEOUT'/,
+    ],
+  },
+  {
+    release: '0.11.0',
+    changelog: 'ignoring `throwOnErrors`',
+    differences: [/StrictKeyv.has(Many)? returns (false|\[ false \]) => '(TIMEOUT|CLOSED)'/],
+  },
+  {
+    release: '0.11.0',
+    changelog: 'Fixed `keyvStore` deleting a key',
+    differences: [
+      /^shutdown.*Keyv6?.set(Many)? stores nothing => .*"value":"1"/,
+      /Keyv.disconnect stores nothing => .*"value":"1"/,
+    ],
+  },
+  {
+    release: '0.11.0',
+    changelog: 'Fixed two Keyv 6 instances on one store sharing their keys',
+    differences: [/Keyv6.namespace (a and none|none and a) .* => ('TypeError'|nothing)$/],
+  },
+];
