@@ -251,6 +251,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'node:assert',
     'node:async_hooks',
     'node:crypto',
+    'node:diagnostics_channel',
     'node:events',
     'node:timers/promises',
     'node:util',
