@@ -38,9 +38,11 @@ export class Compaction {
     this.records.followShrinking();
     if (!this.isOwed) return 0;
     const { nums } = this.state.header;
+    // Freeing flushed keys takes that share for now, and moving them would be wasted work.
+    const ownMs = this.state.flushed.isEmpty ? passedMs : 0;
     const earned =
       agreedLimits.compactionStepsPerEntry +
-      passedMs * agreedLimits.compactionStepsPerMs +
+      ownMs * agreedLimits.compactionStepsPerMs +
       (entryBytes / 1024) * agreedLimits.compactionStepsPerKiB;
     const steps = Math.min(nums[Num.compactionSteps]! + earned, agreedLimits.compactionStepsMax);
     this.budget.left = steps;
