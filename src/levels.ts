@@ -195,6 +195,8 @@ const table = {
   asyncFlush: 12,
   /** SCAN skips many records of other databases in one call. */
   scanSkipsOtherDatabases: 12,
+  /** `volatile-ttl` evicts by TTL, instead of being another name for `volatile-tlru`. */
+  ttlPolicy: 12,
 };
 
 /** The level of the cluster from which each feature or behaviour is on. */

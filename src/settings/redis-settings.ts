@@ -142,6 +142,10 @@ export class RedisSettings implements SettingsAccess {
     return this.own.configured;
   }
 
+  requested(name: string): string | null {
+    return this.own.requested(name);
+  }
+
   conflict(): string | null {
     return this.own.conflict();
   }

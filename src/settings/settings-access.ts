@@ -7,6 +7,8 @@ export interface SettingsAccess {
   redisValue(name: string): string | null;
   /** The values of flags, environment and file. */
   readonly configured: ReadonlyMap<string, string>;
+  /** Returns the text that this node was last given for a setting, before it was normalized. */
+  requested(name: string): string | null;
   list(): readonly string[];
   /** Sets the value. Returns an error text, or null if it is in effect. */
   set(name: string, value: string): string | null;

@@ -178,17 +178,12 @@ const yesOrNo = oneOfAliases(
   ]),
 );
 
-/**
- * Redis policies and the most similar policy here. Policies that evict only keys with a TTL are
- * mapped to `volatile-tlru`. The order of `tlru-due` is closer to volatile-ttl, but it also evicts
- * other keys.
- */
+/** The Redis policies that we don't implement, and the most similar policy for the same keys. */
 const policyAliases: ReadonlyMap<string, string> = new Map([
   ['allkeys-lfu', 'allkeys-tlru'],
   ['allkeys-random', 'allkeys-tlru'],
   ['volatile-lfu', 'volatile-tlru'],
   ['volatile-random', 'volatile-tlru'],
-  ['volatile-ttl', 'volatile-tlru'],
 ]);
 
 /**
@@ -379,7 +374,15 @@ const memoryRows: readonly Row[] = [
     name: 'maxmemory-policy',
     default: 'allkeys-tlru',
     schema: oneOfAliases(
-      ['allkeys-tlru', 'volatile-tlru', 'allkeys-lru', 'volatile-lru', 'tlru-due', 'noeviction'],
+      [
+        'allkeys-tlru',
+        'volatile-tlru',
+        'allkeys-lru',
+        'volatile-lru',
+        'volatile-ttl',
+        'tlru-due',
+        'noeviction',
+      ],
       policyAliases,
     ),
     remark: policyRemark,

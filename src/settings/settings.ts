@@ -38,6 +38,7 @@ function shown(name: string, value: string): string {
 
 export class Settings {
   private readonly values = new Map<string, string>();
+  private readonly requests = new Map<string, string>();
   /** The values of flags, environment and file, which CONFIG SET does not change. */
   readonly configured: ReadonlyMap<string, string>;
   private readonly setWhileRunning = new Set<string>();
@@ -61,6 +62,7 @@ export class Settings {
       const parsed = this.parse(setting, value);
       if ('error' in parsed) throw badConfig(from, `${name} ${parsed.error}${shown(name, value)}`);
       this.values.set(name, parsed.value);
+      this.requests.set(name, value);
     }
     this.configured = new Map(given.map(({ name }) => [name, this.values.get(name)!]));
     this.checkRelations(given);
@@ -117,6 +119,7 @@ export class Settings {
     }
     const changed = parsed.value !== this.values.get(name);
     this.values.set(name, parsed.value);
+    this.requests.set(name, value);
     this.unchecked.add(name);
     if (changed && !setting.clusterWide) this.setWhileRunning.add(name);
     if (changed) for (const run of this.watchers.get(name) ?? []) run(parsed.value);
@@ -132,6 +135,11 @@ export class Settings {
     if (this.number(name) <= most) return false;
     this.values.set(name, String(most));
     return true;
+  }
+
+  /** Returns the text that this node was last given for a setting, before it was normalized. */
+  requested(name: string): string | null {
+    return this.requests.get(name) ?? null;
   }
 
   /** Returns whether a flag, the environment or the file has the setting. */

@@ -26,7 +26,11 @@ import {
 } from './entries/batch-format.js';
 import { decodeTouches } from './entries/touches.js';
 import { Steps } from './keyspace/compaction/steps.js';
-import { lruSetting, policyInForce, policySetting } from './keyspace/eviction/policy-setting.js';
+import {
+  policyFlagsBetween,
+  policyInForce,
+  policySetting,
+} from './keyspace/eviction/policy-setting.js';
 import { Keyspace } from './keyspace/keyspace.js';
 import { KeyspaceRestorer, type RestoreMode } from './keyspace/keyspace-restorer.js';
 import { DATABASES_MAX } from './keyspace/records/databases.js';
@@ -433,8 +437,7 @@ export class StateMachine {
     this.settings.set(levelSetting, String(level));
     // An upgrade changes no running policy. But a new cluster logs its settings before its level.
     const earlier = Math.max(before, Number(this.settings.get(formedSetting)));
-    if (earlier < Level.lruPolicies && level >= Level.lruPolicies)
-      this.settings.set(lruSetting, '');
+    for (const flag of policyFlagsBetween(earlier, level)) this.settings.set(flag, '');
     this.settingsEntries++;
     this.useLevel(level);
     this.useSettings();

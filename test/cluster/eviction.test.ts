@@ -1,5 +1,5 @@
 // @module-tag slow
-/** Eviction at whole nodes: misses at followers, and the LRU policies in upgrades and shards. */
+/** Eviction at whole nodes: misses at followers, and newer policies in upgrades and shards. */
 
 import { expect, it } from 'vitest';
 import { changesToOrder } from '../../src/features/shards/sharing/ordered-changes.js';
@@ -91,6 +91,56 @@ it('below level 11 the names mean TLRU, and an upgrade changes no policy', async
   await expectPolicy(node, 'volatile-lru');
 });
 
+it('a new cluster has volatile-ttl, and only a replaced policy raises a notice', async () => {
+  const cluster = await startCluster({
+    set: { maxmemory: '9mb', 'maxmemory-policy': 'volatile-ttl' },
+  });
+  const node = cluster.leader;
+  const notices = () => node.command('INFO', 'notices');
+  await expectPolicy(node, 'volatile-ttl');
+  expect(await notices()).not.toContain('replaced-policy');
+  for (const name of ['allkeys-lfu', 'allkeys-random', 'volatile-lfu', 'volatile-random']) {
+    await setPolicy(node, name.toUpperCase());
+    expect(await notices()).toContain(`'${name}' isn't available`);
+  }
+  await expectPolicy(node, 'volatile-tlru');
+  await setPolicy(cluster.node('n2'), 'allkeys-lru');
+  expect(await notices()).not.toContain('replaced-policy');
+});
+
+it.each([
+  ['volatile-ttl', 'volatile-tlru'],
+  ['volatile-lru', 'volatile-lru'],
+])('%s means %s at level 11, and stays so after an upgrade', async (name, meant) => {
+  const cluster = await startCluster({
+    nodes: 1,
+    level: 11,
+    set: { maxmemory: '9mb', 'maxmemory-policy': name },
+  });
+  const node = cluster.leader;
+  const hasNotice = async (check: string) =>
+    String(await node.command('INFO', 'notices')).includes(check);
+  await expectPolicy(node, meant);
+  expect(await hasNotice('replaced-policy')).toBe(name !== meant);
+  await node.stop();
+  node.sim.level = newestLevel();
+  await node.start();
+  await cluster.ready();
+  await node.command('TGCACHE', 'RAISE-LEVEL');
+  await expectPolicy(node, meant);
+  expect(await hasNotice('ignored-setting')).toBe(name !== meant);
+  await setPolicy(node, 'volatile-ttl');
+  await expectPolicy(node, 'volatile-ttl');
+});
+
+it('shards that share their settings all get volatile-ttl, and all lose it', async () => {
+  const [a, b] = await startShards(2, { nodes: 1, isShared: true, set: { maxmemory: '9mb' } });
+  for (const name of ['volatile-ttl', 'volatile-tlru']) {
+    await setPolicy(b.leader, name);
+    for (const { leader } of [a, b]) await expectPolicy(leader, name);
+  }
+});
+
 it('slots move between shards with LRU and with TLRU', async () => {
   const set = { maxmemory: '9mb', 'maxmemory-policy': 'allkeys-lru' };
   const [a, b] = await startShards(2, { nodes: 1, set });
@@ -119,9 +169,12 @@ it('CONFIG SET gives LRU to a sharing shard that has reached level 11 last', asy
   }
 });
 
-it('a policy from a shard of an older release ends LRU', () => {
+it('a policy from a shard of an older release ends the newer policies', () => {
   const policy = ['maxmemory-policy', 'allkeys-tlru'] as const;
-  expect(changesToOrder([policy], [policy])).toEqual([['evicts-by-lru', '']]);
+  expect(changesToOrder([policy], [policy])).toEqual([
+    ['evicts-by-lru', ''],
+    ['evicts-by-ttl', ''],
+  ]);
   expect(changesToOrder([], [['max-ttl', '1']])).toEqual([['max-ttl', '1']]);
 });
 

@@ -184,7 +184,7 @@ describe('values', () => {
     ['allkeys-random', 'allkeys-tlru'],
     ['volatile-lfu', 'volatile-tlru'],
     ['volatile-random', 'volatile-tlru'],
-    ['Volatile-TTL', 'volatile-tlru'],
+    ['Volatile-LFU', 'volatile-tlru'],
   ])("takes Redis' policy %s as %s, and says so", (name, own) => {
     const settings = withSet(`maxmemory-policy=${name}`);
     expect(settings.get('maxmemory-policy')).toBe(own);

@@ -129,6 +129,7 @@ describe('a replica restored from snapshots', () => {
       ['volatile-tlru', '300000', '0'],
       ['allkeys-lru', '0', '700'],
       ['volatile-lru', '300000', '0'],
+      ['volatile-ttl', '300000', '0'],
       ['tlru-due', '0', '700'],
       ['noeviction', '0', '0'],
     ]),

@@ -7,7 +7,7 @@ import { Args } from '../../resp/args.js';
 import { tokenPrefix } from '../../server/acl/tokens.js';
 import { userNameOf } from '../../server/acl/user-settings.js';
 import type { Server } from '../../server/server.js';
-import { lruSetting } from '../../statemachine/api/admission.js';
+import { policyFlags } from '../../statemachine/api/admission.js';
 import { specByName } from '../../statemachine/api/commands.js';
 import { isName, jsonIn, jsonText } from '../../statemachine/api/links.js';
 import {
@@ -182,8 +182,9 @@ async function adopt(
   const tokens = acl.tokens.all
     .filter(({ user }) => !staying.has(user))
     .map(({ id }) => [tokenPrefix + id, ''] as const);
-  // A shard of an older release does not name the setting for LRU.
-  const pairs = new Map([[lruSetting, ''], ...ownUsers, ...tokens, ...settings]);
+  // A shard of an older release does not name the flags of newer policies.
+  const flags = policyFlags.map((flag) => [flag, ''] as const);
+  const pairs = new Map([...flags, ...ownUsers, ...tokens, ...settings]);
   const outcome = await sharedSettings.changeSettings([...pairs]);
   if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
 }

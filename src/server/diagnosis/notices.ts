@@ -3,6 +3,7 @@ import type { GroupReport, SharedSettings } from '../../group/group.js';
 import type { Notice } from '../../group/node-reports.js';
 import { commandLimits, effectiveValue, isFormed, sharedValue } from '../../group/shared-values.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
+import { policySetting } from '../../statemachine/api/admission.js';
 import type { Client } from '../clients/client.js';
 
 export interface NoticeParts {
@@ -33,6 +34,25 @@ function* ignoredSettings(parts: NoticeParts): Iterable<Notice> {
       remedy: `Send CONFIG SET ${name} '${configured}', or correct the flag, variable or file.`,
     };
   }
+}
+
+/** Reports a Redis policy that tgcache lacks, or that needs a higher cluster level. */
+function* replacedPolicy({ nodeId, settings, sharedSettings }: NoticeParts): Iterable<Notice> {
+  const requested = settings.requested(policySetting)?.trim().toLowerCase();
+  const known = settings.redisValue(policySetting)!;
+  const used = effectiveValue(sharedSettings, policySetting, known);
+  if (requested === undefined || requested === used) return;
+  // Someone may have chosen another policy since, at any node.
+  if (used !== sharedValue(sharedSettings, policySetting)) return;
+  yield {
+    check: 'replaced-policy',
+    nodes: [nodeId],
+    cause: `The ${policySetting} '${requested}' isn't available, so the cluster uses '${used}'.`,
+    remedy:
+      requested === known
+        ? `Raise the cluster level, and then send CONFIG SET ${policySetting} ${requested}.`
+        : `Set '${used}' or another policy at this node, with CONFIG SET and in its configuration.`,
+  };
 }
 
 function* missingLimits({ settings, sharedSettings }: NoticeParts): Iterable<Notice> {
@@ -88,6 +108,7 @@ export function findNotices(parts: NoticeParts): Notice[] {
   if (sharedSettings.settingsKnown !== 'current' || !isFormed(sharedSettings)) return [];
   return [
     ...ignoredSettings(parts),
+    ...replacedPolicy(parts),
     ...missingLimits(parts),
     ...leftoverRestore(parts),
     ...movableNodeRedis(parts),

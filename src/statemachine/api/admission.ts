@@ -5,8 +5,8 @@
 export { memoryLimitSetting, plannedMemorySetting, workLimitSetting } from '../bytes/budget.js';
 export { capacityText } from '../bytes/capacity-error.js';
 export {
-  lruSetting,
   policyAtLevel,
+  policyFlags,
   policyInForce,
   policySetting,
   settingsOfPolicy,

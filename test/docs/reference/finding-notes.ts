@@ -43,6 +43,9 @@ export const relatedFindings: Readonly<Record<string, Check>> = {
 
 export const notices = {
   'ignored-setting': 'A node was started with another value of a shared setting than is in use.',
+  'replaced-policy':
+    'A node was given a Redis [eviction policy](../operate/eviction.md) that is not available, ' +
+    'so the cluster uses TLRU instead.',
   'no-command-limits':
     'A limit is still off [after an upgrade](../operate/upgrading.md#after-the-upgrade).',
   'leftover-restore':

@@ -75,25 +75,29 @@ function memoryPart({ bytes }: EvictionQueue, { usedBytes }: Eviction): readonly
   return [{ share, tone: 'soft', dot: 's', text: `${percent(share)} of the memory` }];
 }
 
-/** With `tlru-due`, uses do not count: the key that expires first is evicted first. */
+/** With `tlru-due` and `volatile-ttl`, the key that expires first is evicted first. */
 function DueQueues({ view }: { view: Eviction }) {
   const { main, heap } = view.queues;
   return (
     <div class="queues">
-      <Queue
-        title="Keys without a TTL"
-        figure={plural(main.keys, 'key')}
-        parts={memoryPart(main, view)}
-      >
-        They are evicted when no other keys are left, the least recently used ones first.
-      </Queue>
-      <p class="queue-arrow">then</p>
+      {view.policy === 'tlru-due' && (
+        <>
+          <Queue
+            title="Keys without a TTL"
+            figure={plural(main.keys, 'key')}
+            parts={memoryPart(main, view)}
+          >
+            They are evicted when no other keys are left, the least recently used ones first.
+          </Queue>
+          <p class="queue-arrow">then</p>
+        </>
+      )}
       <Queue
         title="Keys with a TTL"
         figure={plural(heap.keys, 'key')}
         parts={memoryPart(heap, view)}
       >
-        The key that expires first is evicted first.
+        {`The key that expires first is evicted first.${withoutTtlText(view)}`}
       </Queue>
       <Out perMinute={view.lately.evictedPerMinute} />
     </div>
@@ -145,7 +149,8 @@ function newParts(share: number, newShare: number): readonly Part[] {
 }
 
 export function Queues({ view, limit }: { view: Eviction; limit: Limit }) {
-  if (view.policy === 'tlru-due') return <DueQueues view={view} />;
+  if (view.policy === 'tlru-due' || view.policy === 'volatile-ttl')
+    return <DueQueues view={view} />;
   if (view.policy.endsWith('-lru')) return <LruQueues view={view} />;
   const { main, probation } = view.queues;
   const share = limit.isMemory ? probation.bytes / view.maxmemory : probation.keys / view.maxkeys;

@@ -101,7 +101,7 @@ const judgeMsMin = 600_000;
 
 function returnedText({ lately, policy, seesLoop }: Eviction, { text }: Limit): string {
   const { evicted, returned, overMs, hits, misses } = lately;
-  if (evicted === 0 || policy === 'tlru-due') return '';
+  if (evicted === 0 || policy === 'tlru-due' || policy === 'volatile-ttl') return '';
   if (overMs < judgeMsMin) {
     const left = `${plural(evicted, 'key')} evicted in the last ${about(overMs)}`;
     return `${left}; ${returned === 0 ? 'none' : count(returned)} of them set again so far.`;

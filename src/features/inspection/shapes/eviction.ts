@@ -57,7 +57,8 @@ export interface Eviction {
     | 'volatile-tlru'
     | 'tlru-due'
     | 'allkeys-lru'
-    | 'volatile-lru';
+    | 'volatile-lru'
+    | 'volatile-ttl';
   /** 0 means no limit. */
   readonly maxmemory: number;
   readonly maxkeys: number;
@@ -68,7 +69,7 @@ export interface Eviction {
     readonly probation: EvictionQueue;
     /** Proven keys. Under LRU, all that are not new. Under `tlru-due`, keys without a TTL. */
     readonly main: EvictionQueue;
-    /** Under `tlru-due`, keys with a TTL. */
+    /** Under `tlru-due` and `volatile-ttl`, keys with a TTL. */
     readonly heap: EvictionQueue;
     /** Keys that are never evicted. Under a volatile policy these are keys without a TTL. */
     readonly none: EvictionQueue;

@@ -9,7 +9,7 @@ import { historyPrefix } from '../../../server/acl/user-history.js';
 import { userNameOf } from '../../../server/acl/user-settings.js';
 import { keyEventsSetting, sharedKeyEvents } from '../../../server/commands/key-events-setting.js';
 import type { Server } from '../../../server/server.js';
-import { lruSetting, policySetting } from '../../../statemachine/api/admission.js';
+import { policyFlags, policySetting } from '../../../statemachine/api/admission.js';
 import { otherShards, type Shard } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
 import type { OwnFacts } from '../own-facts.js';
@@ -113,7 +113,7 @@ function planFor({ store, facts }: FirstSharingParts, { name }: Shard, other: Un
   const labels = (kind: string) => {
     const all = changes
       .filter(([setting, value]) => kindOf(setting, had.has(setting), value !== '') === kind)
-      .map(([setting]) => labelOf(setting === lruSetting ? policySetting : setting));
+      .map(([setting]) => labelOf(policyFlags.includes(setting) ? policySetting : setting));
     return [...new Set(all)].sort();
   };
   return { name, added: labels('added'), replaced: labels('replaced'), removed: labels('removed') };

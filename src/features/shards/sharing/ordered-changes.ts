@@ -2,7 +2,7 @@
 import type { SettingPairs } from '../../../group/group.js';
 import type { AclOutcome, ChangeRoute } from '../../../server/acl/acl-changes.js';
 import type { Server } from '../../../server/server.js';
-import { lruSetting, policySetting } from '../../../statemachine/api/admission.js';
+import { policyFlags, policySetting } from '../../../statemachine/api/admission.js';
 import {
   hasChange,
   isSameEpoch,
@@ -28,13 +28,15 @@ type Order = Questions['order'];
 const stampOf = ({ epoch, founder, version }: Stamp): Stamp => ({ epoch, founder, version });
 
 /**
- * Returns the pairs that other shards must get. With a policy they always get the setting for LRU:
- * a shard drops it when its level rises, and one of an older release does not name it.
+ * Returns the pairs that other shards must get. With a policy they always get all of its flags:
+ * a shard drops a flag when its level rises, and one of an older release does not name it.
  */
 export function changesToOrder(present: SettingPairs, pairs: SettingPairs): SettingPairs {
   const changes = new Map(changesBetween(present, pairs));
   const wanted = new Map(pairs);
-  if (wanted.has(policySetting)) changes.set(lruSetting, wanted.get(lruSetting) ?? '');
+  if (wanted.has(policySetting)) {
+    for (const flag of policyFlags) changes.set(flag, wanted.get(flag) ?? '');
+  }
   return [...changes];
 }
 

@@ -13,7 +13,7 @@ import { tokenPrefix } from '../../../server/acl/tokens.js';
 import { historyPrefix } from '../../../server/acl/user-history.js';
 import type { Server } from '../../../server/server.js';
 import { commonSettings } from '../../../settings/shard-settings.js';
-import { lruSetting } from '../../../statemachine/api/admission.js';
+import { policyFlags } from '../../../statemachine/api/admission.js';
 import { raiseLevelSpec } from '../../../statemachine/api/commands.js';
 import { jsonText } from '../../../statemachine/api/links.js';
 import {
@@ -35,7 +35,7 @@ import type { SharingMessage, Update } from '../peers/questions.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 
 /** The settings that shards share besides the users. A new shard copies them in any case. */
-export const copiedSettings = [...commonSettings, lruSetting, passwordIsShared];
+export const copiedSettings = [...commonSettings, ...policyFlags, passwordIsShared];
 const sharedPrefixes = [userPrefix, tokenPrefix, lastRulesPrefix, historyPrefix];
 /** The shared setting that has the Sharing as JSON. */
 export const sharingSetting = 'sharing';

@@ -6,6 +6,7 @@ import { LruPolicy } from './lru.js';
 import { NoEvictionPolicy } from './no-eviction.js';
 import { TlruPolicy } from './tlru.js';
 import { DuePolicy } from './tlru-due.js';
+import { VolatileTtlPolicy } from './volatile-ttl.js';
 
 export function createPolicy(name: PolicyName, state: KeyspaceState): EvictionPolicy {
   switch (name) {
@@ -19,6 +20,8 @@ export function createPolicy(name: PolicyName, state: KeyspaceState): EvictionPo
       return new LruPolicy(state, true);
     case 'tlru-due':
       return new DuePolicy(state);
+    case 'volatile-ttl':
+      return new VolatileTtlPolicy(state);
     case 'noeviction':
       return new NoEvictionPolicy(new TlruPolicy(state, false));
   }

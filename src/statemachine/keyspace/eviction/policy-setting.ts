@@ -1,26 +1,46 @@
 /**
  * How `maxmemory-policy` is stored in the shared settings. A node of an older release stops at a
  * policy that it does not know, and shards of different releases pass their settings to each other.
- * So LRU is stored as the TLRU policy for the same keys, with a second setting that such nodes
+ * So a newer policy is stored as the TLRU policy for the same keys, plus a flag that such nodes
  * ignore.
  */
 import { firstLevel, Level } from '../../../levels.js';
 
 export const policySetting = 'maxmemory-policy';
-export const lruSetting = 'evicts-by-lru';
+
+const newerPolicies = [
+  { name: 'allkeys-lru', stored: 'allkeys-tlru', flag: 'evicts-by-lru', since: Level.lruPolicies },
+  {
+    name: 'volatile-lru',
+    stored: 'volatile-tlru',
+    flag: 'evicts-by-lru',
+    since: Level.lruPolicies,
+  },
+  { name: 'volatile-ttl', stored: 'volatile-tlru', flag: 'evicts-by-ttl', since: Level.ttlPolicy },
+];
+
+/** Returns the flags that take effect when the cluster goes from one level to the other. */
+export function policyFlagsBetween(before: number, level: number): string[] {
+  const added = newerPolicies.filter(({ since }) => before < since && since <= level);
+  return [...new Set(added.map(({ flag }) => flag))];
+}
+
+/** The shared settings that choose the policy, together with `policySetting`. */
+export const policyFlags: readonly string[] = policyFlagsBetween(
+  firstLevel,
+  Number.POSITIVE_INFINITY,
+);
 
 /** Returns the policy that a name means at this level. */
 export function policyAtLevel(name: string, level: number): string {
-  return level < Level.lruPolicies ? name.replace(/-lru$/, '-tlru') : name;
+  return newerPolicies.find((each) => each.name === name && level < each.since)?.stored ?? name;
 }
 
 /** Returns the shared settings that stand for a policy. */
 export function settingsOfPolicy(name: string): (readonly [string, string])[] {
-  const stored = policyAtLevel(name, firstLevel);
-  return [
-    [policySetting, stored],
-    [lruSetting, stored === name ? '' : 'yes'],
-  ];
+  const newer = newerPolicies.find((each) => each.name === name);
+  const flags = policyFlags.map((flag) => [flag, flag === newer?.flag ? 'yes' : ''] as const);
+  return [[policySetting, newer?.stored ?? name], ...flags];
 }
 
 /** Returns the policy that is in force, or null before the cluster has settings. */
@@ -28,7 +48,10 @@ export function policyInForce(
   settings: { clusterSetting(name: string): string | null },
   level: number,
 ): string | null {
-  const stored = settings.clusterSetting(policySetting);
-  if (stored === null || settings.clusterSetting(lruSetting) === null) return stored;
-  return policyAtLevel(stored.replace(/-tlru$/, '-lru'), level);
+  const policy = settings.clusterSetting(policySetting);
+  const newer = newerPolicies.find(
+    ({ stored, flag, since }) =>
+      stored === policy && level >= since && settings.clusterSetting(flag) !== null,
+  );
+  return newer?.name ?? policy;
 }

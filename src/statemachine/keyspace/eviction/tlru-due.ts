@@ -14,7 +14,7 @@ import type { EvictionPolicy, Previewed } from './eviction.js';
 export class DuePolicy implements EvictionPolicy {
   readonly misses = null;
 
-  constructor(private readonly state: KeyspaceState) {}
+  constructor(protected readonly state: KeyspaceState) {}
 
   inserted(slot: number): void {
     const { state } = this;

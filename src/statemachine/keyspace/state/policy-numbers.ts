@@ -8,6 +8,7 @@ export const policyNumbers = {
   'tlru-due': 3,
   'allkeys-lru': 4,
   'volatile-lru': 5,
+  'volatile-ttl': 6,
 } as const;
 
 export type PolicyName = keyof typeof policyNumbers;
@@ -24,7 +25,7 @@ export function policyName(number: number): PolicyName | null {
 
 /** Returns true if the policy evicts only keys with a TTL. */
 export function isVolatile(policy: PolicyName): boolean {
-  return policy === 'volatile-tlru' || policy === 'volatile-lru';
+  return policy === 'volatile-tlru' || policy === 'volatile-lru' || policy === 'volatile-ttl';
 }
 
 /** Returns true if the number of a key's uses decides whether the policy evicts it. */

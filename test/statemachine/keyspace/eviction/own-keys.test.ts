@@ -76,6 +76,7 @@ describe.each([
   ['tlru-due', '7'],
   ['allkeys-tlru', '11'],
   ['volatile-lru', '11'],
+  ['volatile-ttl', '12'],
 ])('under %s at level %s', (policy, level) => {
   it.each(
     firstInQuick(1, [

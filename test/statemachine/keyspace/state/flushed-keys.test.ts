@@ -130,10 +130,10 @@ it.each(seeds)('seed %i: counts stay exact during evictions and changes of setti
   const { below, line } = randomOf(seed);
   const commands = start();
   const { keyspace } = commands.machine;
-  const policies = ['allkeys-tlru', 'volatile-tlru', 'tlru-due', 'noeviction'];
+  const policies = ['allkeys-tlru', 'volatile-tlru', 'tlru-due', 'volatile-ttl', 'noeviction'];
   for (let step = 0; step < 1000; step++) {
     commands.nowMs++;
-    if (below(20) === 0) configure(commands, 'maxmemory-policy', policies[below(4)]!);
+    if (below(20) === 0) configure(commands, 'maxmemory-policy', policies[below(5)]!);
     if (below(20) === 0) configure(commands, 'keep-prefixes', `k${below(3)}`);
     if (below(10) === 0) configure(commands, 'maxkeys', 5 + below(60));
     if (below(50) === 0) keyspace.correctWall(below(20));

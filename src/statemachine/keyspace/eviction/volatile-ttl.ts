@@ -1,0 +1,50 @@
+/**
+ * The policy `volatile-ttl` evicts the key that expires first, like `tlru-due`, but never a key
+ * without a TTL.
+ */
+import { agreedLimits } from '../../../agreed-limits.js';
+import { Int } from '../memory/header.js';
+import { ABSENT, Queue } from '../records/record-table.js';
+import type { Previewed } from './eviction.js';
+import { DuePolicy } from './tlru-due.js';
+
+export class VolatileTtlPolicy extends DuePolicy {
+  override inserted(slot: number): void {
+    if (this.state.records.hasDue(slot)) super.inserted(slot);
+    else this.state.setAside(slot);
+  }
+
+  override adopt(slot: number): void {
+    if (this.state.records.hasDue(slot)) super.adopt(slot);
+    else this.state.setAside(slot);
+  }
+
+  override victim(protectedSlot: number): number {
+    const { state } = this;
+    for (let step = 0; step < agreedLimits.evictionStepsMax; step++) {
+      const slot = super.victim(protectedSlot);
+      if (slot === ABSENT) return slot;
+      // After a change of policy, the old queues hold keys that the sweep hasn't reached yet.
+      const isSweeping = state.header.ints[Int.sweepAt]! >= 0;
+      if (isSweeping && state.records.queue(slot) !== Queue.heap) return ABSENT;
+      if (state.records.hasDue(slot)) return slot;
+      state.setAside(slot);
+    }
+    return ABSENT;
+  }
+
+  override *preview(): Generator<Previewed> {
+    for (const key of super.preview()) {
+      if (key.why !== 'ends-first' || !this.state.records.hasDue(key.slot)) return;
+      yield key;
+    }
+  }
+
+  override canEvict(): boolean {
+    return this.state.header.ints[Int.keysWithTtl]! > 0;
+  }
+
+  override wantsTouch(): boolean {
+    return false;
+  }
+}
