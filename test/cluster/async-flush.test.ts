@@ -51,6 +51,7 @@ it('a restored backup lacks the flushed keys, and frees their memory', async () 
   const { cluster, pages } = await start(1, 0);
   await pages.call('FLUSHDB', 'ASYNC');
   await pages.call('SET', 'page1', 'new');
+  expect(await pages.call('INFO', 'memory')).toMatch(/lazyfree_pending_objects:[1-9]/);
   const backup = backupOf(cluster.leader.sim);
   expect(backup.keyspace.unfreedBytes).toBeGreaterThan(0);
   await restart(cluster, backup);

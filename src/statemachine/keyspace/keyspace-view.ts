@@ -82,6 +82,8 @@ export interface KeyspaceView {
 export interface StreamedView extends KeyspaceView {
   /** True once a snapshot replaces the keys. Reading a key then throws, but the counters stay. */
   readonly isReleased: boolean;
+  /** Number of flushed keys that haven't been freed yet. `size` doesn't include them. */
+  readonly unfreedKeys: number;
   /** The hash slots that this cluster serves. */
   readonly slots: ServedSlots;
   /** Length of a string, or what the items of a tree count towards maxmemory. */
