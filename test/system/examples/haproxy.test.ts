@@ -45,13 +45,14 @@ it('bears two slow checks, avoids dead nodes, and leaves one that hangs', async 
   const ports = await freePorts(4);
   const page = readFileSync(new URL('../../../docs/operate/proxies.md', import.meta.url), 'utf8');
   const [, shown = ''] = /```haproxy\n([\s\S]*?)```/.exec(page) ?? [];
-  let next = 0;
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-haproxy-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const file = path.join(dir, 'haproxy.cfg');
   writeFileSync(
     file,
-    shown.replace(/:\d{4}\b/g, () => `:${ports[next++]}`).replace(/ port \d+/g, ''),
+    shown
+      .replace(/:(?:6379|700(\d))\b/g, (_, node = 0) => `:${ports[node]}`)
+      .replace(/ port \d+/g, ''),
   );
   // Only the last of the three nodes runs.
   const checks = await startServer(ports[3]!);

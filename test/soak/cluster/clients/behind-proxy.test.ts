@@ -67,7 +67,7 @@ function startProxy(cluster: TestCluster, port: number, httpPort: number): void 
     .exec(page)![1]!
     .replace(':6379', `:${port}`)
     .replace(
-      /server (n\d) \S+/g,
+      /server (n\d) \S+:\d+/g,
       (_, id) => `server ${id} ${cluster.address(id).host}:${cluster.port(id)}`,
     )
     .replace(/ port \d+/g, ` port ${httpPort}`);
