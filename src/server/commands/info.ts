@@ -114,8 +114,28 @@ export function infoCommands(parts: InfoCommandParts): LocalSpec[] {
     syntax: '[section [section ...]]',
   } as const;
   const sections = withAdditions(parts.extensions.all.flatMap(({ info = [] }) => info));
-  const run: LocalSpec['run'] = (client, args, reply) => info(parts, sections, client, args, reply);
+  const withoutArguments = sections.map((each) =>
+    each.title === 'Memory' ? sampled(parts, each) : each,
+  );
+  const run: LocalSpec['run'] = (client, args, reply) =>
+    info(parts, args.count === 1 ? withoutArguments : sections, client, args, reply);
   return [local('info', -1, described, run)];
+}
+
+/**
+ * Measuring memory is the most expensive part of a plain INFO, which some applications send for
+ * every page. The result is reused until the data or a setting changes, or the periodic checks run.
+ */
+function sampled({ group, live }: InfoCommandParts, { title, fields }: Section): Section {
+  let sample: { readonly index: number; readonly fields: Fields } | null = null;
+  live.onRefresh(() => {
+    sample = null;
+  });
+  return section(title, (parts, client) => {
+    const index = group.appliedIndex;
+    if (sample?.index !== index) sample = { index, fields: [...fields(parts, client)] };
+    return sample.fields;
+  });
 }
 
 function withAdditions(additions: readonly InfoAddition[]): readonly Section[] {

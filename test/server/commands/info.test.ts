@@ -30,3 +30,12 @@ it('formats fields that change, appear or disappear', () => {
   expect(format({ a: 1, b: 2 })).toBe('# T\r\na:1\r\nb:2\r\n');
   expect(format({ c: 1, b: 'é' })).toBe('# T\r\nc:1\r\nb:\xc3\xa9\r\n');
 });
+
+it('shows the memory of a write, and a changed setting, immediately', async () => {
+  const client = await (await startNode()).connect();
+  expect(await client.call('INFO')).toContain('used_memory:0');
+  await client.call('SET', 'k', 'v');
+  expect(await client.call('INFO')).not.toContain('used_memory:0');
+  await client.call('CONFIG', 'SET', 'maxmemory-clients', '64mb');
+  expect(await client.call('INFO')).toContain('maxmemory_clients_human:64.00M');
+});
