@@ -59,7 +59,7 @@ const computing = inSystem(
  */
 const patient = inSystem(
   'client/package',
-  'client/postgres/{agreement,sql}',
+  'client/postgres/{agreement,install,sql,transparency,upgrade}',
   'cluster/peer-secret',
   'cluster/clients/{changes,collections,script-senders,scripts}',
   'cluster/upgrade/{compaction,links,public-names,rolling,scripts}',

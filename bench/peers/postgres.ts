@@ -72,9 +72,9 @@ export class PostgresServer {
     return ['-h', '127.0.0.1', '-p', String(this.port), '-U', 'postgres'];
   }
 
-  /** Returns a standby with the present data and the same port. It gets no later changes. */
-  async standby(): Promise<PostgresServer> {
-    const copy = new PostgresServer(this.port, ['fsync=off']);
+  /** Returns a standby with the present data. It gets no later changes. */
+  async standby(port = this.port): Promise<PostgresServer> {
+    const copy = new PostgresServer(port, ['fsync=off']);
     await copy.run('pg_basebackup', ...this.flags, '-N', '-c', 'fast', '-D', 'data');
     writeFileSync(path.join(copy.runner.dir, 'data/standby.signal'), '');
     return copy;

@@ -1,11 +1,43 @@
-/** The SQL that installs and removes everything. Each is one statement, and can be repeated. */
-import { fixedPath, lockKey, outboxTables, relayFunctions } from './outbox-sql.js';
+/**
+ * The SQL that installs, repairs, upgrades and removes everything. Each is one statement that can be
+ * repeated. It judges by the objects themselves, because tools drop and restore them selectively.
+ */
+import { inspectionFunctions } from './inspection-sql.js';
+import { relayFunctions } from './outbox-sql.js';
+import { fixedPath, literal, locks, ourSchema, outboxOwner, schemaVersion } from './sql-text.js';
+import { areTablesComplete, createTables, tableNames } from './tables-sql.js';
 import { triggerFunctions } from './triggers-sql.js';
+import { upgradeFunctions, upgradeOutbox, upgradeTriggers } from './upgrade-sql.js';
+import { watchFunctions } from './watch-sql.js';
 
-/** The comment of the schema begins with this, and ends with the version of its contents. */
+/** Release 0.10.0 recognizes the schema by a comment that begins with this. */
 const label = 'Invalidations for tgcache, version ';
-const isInstalled = `EXISTS (SELECT FROM pg_namespace WHERE nspname = 'tgcache'
-    AND starts_with(obj_description(oid, 'pg_namespace'), '${label}'))`;
+
+const createObjects = `${createTables}
+${upgradeFunctions}
+${triggerFunctions}
+${inspectionFunctions}
+${watchFunctions}
+${relayFunctions}
+
+-- Lets a role run the relay, invalidate, watch its own tables and dump ours.
+CREATE OR REPLACE FUNCTION tgcache.allow(who regrole) RETURNS void
+LANGUAGE plpgsql ${fixedPath} AS $$
+BEGIN
+  EXECUTE format('GRANT USAGE ON SCHEMA tgcache TO %1$s;
+    GRANT SELECT ON ALL TABLES IN SCHEMA tgcache TO %1$s;
+    GRANT INSERT, UPDATE, DELETE ON tgcache.outbox, tgcache.prefixes, tgcache.incarnation TO %1$s;
+    GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA tgcache TO %1$s', who);
+END $$;
+
+CREATE OR REPLACE FUNCTION tgcache.version() RETURNS integer LANGUAGE sql AS 'SELECT ${schemaVersion}';`;
+
+const functionNames = Array.from(
+  createObjects.matchAll(/^CREATE OR REPLACE FUNCTION tgcache\.(\w+)/gm),
+  ([, name]) => name!,
+);
+const allTables = tableNames.map((name) => `tgcache.${name}`).join(', ');
+const relationNames = [...tableNames, 'backlog'];
 
 /** They run with the permissions of their caller, and do nothing for a NULL. */
 const publicFunctions = [
@@ -13,56 +45,182 @@ const publicFunctions = [
   ['tgcache_invalidate_tag', 'prefix text, tag text', "'tag', $1, $2"],
   ['tgcache_clear', 'start text', "'clear', $1, NULL"],
 ] as const;
+const isPublicFunction = `proname = ANY (${literal(publicFunctions.map(([name]) => name))}::name[])`;
+
+const ourFunctions = (names: readonly string[]) =>
+  `pg_proc WHERE pronamespace = ${ourSchema} AND proname = ANY (${literal(names)}::name[])`;
+const ourRelations = (names: readonly string[]) =>
+  `pg_class WHERE relnamespace = ${ourSchema} AND relname = ANY (${literal(names)}::name[])`;
+const hasFunctions = (names: readonly string[]) =>
+  `(SELECT count(DISTINCT proname) = ${names.length} FROM ${ourFunctions(names)})`;
+const hasRelations = (names: readonly string[]) =>
+  `(SELECT count(*) = ${names.length} FROM ${ourRelations(names)})`;
+
+const hasLabel = `starts_with(obj_description(${ourSchema}, 'pg_namespace'), '${label}') IS TRUE`;
+const isOurs = `(${hasLabel} OR ${hasFunctions(['identity_of', 'settle'])}
+    OR ${hasRelations(['outbox', 'incarnation'])})`;
+const ownsSchema = `(SELECT pg_has_role(nspowner, 'USAGE') FROM pg_namespace WHERE nspname = 'tgcache')`;
+
+/**
+ * An expression for the installed version, or 0 if nothing usable is installed. Any role can run
+ * it. Restoring a dump of version 1 over a later version brings back the identity column, and
+ * leaves the newer functions behind.
+ */
+export const installedVersion = `(CASE
+    WHEN NOT (${hasRelations(tableNames)} AND ${hasFunctions(['read', 'claim', 'settle', 'watch'])})
+    THEN 0
+    WHEN EXISTS (SELECT FROM pg_attribute
+      WHERE attrelid = (SELECT oid FROM ${ourRelations(['outbox'])}) AND attidentity <> '') THEN 1
+    ELSE coalesce((SELECT max(substring(prosrc FROM '[0-9]+')::integer)
+      FROM ${ourFunctions(['version'])}), 1) END)`;
+
+/** If only the tables get a new owner, the triggers run as a role that can no longer write them. */
+const lockedOutOwners = `SELECT DISTINCT proowner::regrole FROM pg_proc
+    WHERE pronamespace = ${ourSchema} AND prosecdef
+    AND NOT has_table_privilege(proowner, (SELECT oid FROM ${ourRelations(['outbox'])}), 'INSERT')`;
+
+const createSchema = `
+IF ${ourSchema} IS NULL THEN
+  CREATE SCHEMA tgcache;
+  REVOKE ALL ON SCHEMA tgcache FROM PUBLIC;
+ELSIF NOT ${isOurs} AND EXISTS (SELECT FROM pg_depend
+  WHERE refclassid = 'pg_namespace'::regclass AND refobjid = ${ourSchema} AND deptype = 'n')
+THEN
+  RAISE duplicate_schema USING MESSAGE =
+    'schema "tgcache" already exists and contains other objects: move them, or rename the schema';
+END IF;`;
+
+/**
+ * New objects get the same owner as the existing ones, even if a superuser runs the upgrade. The
+ * functions check permissions themselves, so roles that were allowed earlier need no new grant.
+ */
+const shareObjects = `
+FOR item IN SELECT 'FUNCTION ' || oid::regprocedure AS object, proowner AS owner
+    FROM ${ourFunctions(functionNames)}
+  UNION ALL SELECT 'TABLE ' || oid::regclass, relowner FROM ${ourRelations(relationNames)}
+LOOP
+  IF starts_with(item.object, 'FUNCTION') THEN
+    EXECUTE format('GRANT EXECUTE ON %s TO PUBLIC', item.object);
+  END IF;
+  IF item.owner <> keeper AND has_schema_privilege(keeper, 'tgcache', 'CREATE') THEN
+    EXECUTE format('ALTER %s OWNER TO %s', item.object, keeper);
+  END IF;
+END LOOP;`;
 
 const createPublicFunctions = publicFunctions.map(
   ([name, parameters, values]) => `
-EXECUTE format($function$
-  CREATE FUNCTION %I.${name}(${parameters}) RETURNS void LANGUAGE plpgsql STRICT AS $$
-  BEGIN INSERT INTO tgcache.outbox (kind, name, tag) VALUES (${values}); END $$
-$function$, home);`,
+IF NOT EXISTS (SELECT FROM pg_proc WHERE proname = '${name}') THEN
+  EXECUTE format($function$
+    CREATE FUNCTION %I.${name}(${parameters}) RETURNS void LANGUAGE plpgsql STRICT AS $$
+    BEGIN INSERT INTO tgcache.outbox (kind, name, tag) VALUES (${values}); END $$
+  $function$, home);
+END IF;`,
 );
 
-export const installSql = `DO $install$
+/** The statements may run inside a migration, whose settings must stay as they were. */
+const saveSettings = `saved_timeout text := current_setting('lock_timeout');
+  saved_messages text := current_setting('client_min_messages');`;
+const restoreSettings = `PERFORM set_config('lock_timeout', saved_timeout, true),
+  set_config('client_min_messages', saved_messages, true);`;
+
+const installWith = (handler: string) => `DO $install$
 DECLARE
-  home text := CASE WHEN 'public' = ANY (current_schemas(false))
-    THEN 'public' ELSE coalesce(current_schema(), 'public') END;
+  ${saveSettings}
+  home text := coalesce((SELECT name FROM unnest(current_schemas(false) || 'public'::name)
+      WITH ORDINALITY path(name, nth) JOIN pg_namespace n ON nspname = name
+    WHERE has_schema_privilege(n.oid, 'CREATE')
+    ORDER BY name = 'public' AND name = ANY (current_schemas(false)) DESC, nth LIMIT 1), 'tgcache');
+  installed integer := 0;
+  is_complete boolean;
+  is_locked boolean := false;
+  keeper regrole;
+  item record;
 BEGIN
 IF current_setting('server_version_num')::integer < 130000 THEN
   RAISE 'tgcache needs PostgreSQL 13 or later';
 END IF;
-PERFORM pg_advisory_xact_lock(${lockKey}, 0);
-IF ${isInstalled} THEN RETURN; END IF;
-CREATE SCHEMA tgcache;
-COMMENT ON SCHEMA tgcache IS '${label}1';
-REVOKE ALL ON SCHEMA tgcache FROM PUBLIC;
-${outboxTables}
-${triggerFunctions}
-${relayFunctions}
-
--- Lets a role run the relay and invalidate.
-CREATE FUNCTION tgcache.allow(who regrole) RETURNS void LANGUAGE plpgsql ${fixedPath} AS $$
-BEGIN
-  EXECUTE format('GRANT USAGE ON SCHEMA tgcache TO %1$s;
-    GRANT SELECT ON ALL TABLES IN SCHEMA tgcache TO %1$s;
-    GRANT INSERT, UPDATE, DELETE ON tgcache.outbox, tgcache.prefixes, tgcache.incarnation TO %1$s;
-    GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA tgcache TO %1$s', who);
-END $$;
-${createPublicFunctions.join('\n')}
+-- Take a lock only if something has to change, and then look again.
+LOOP
+  installed := ${installedVersion};
+  keeper := coalesce(${outboxOwner}, (SELECT min(proowner) FROM ${ourFunctions(['settle'])}));
+  is_complete := installed = ${schemaVersion} AND ${areTablesComplete}
+    AND ${hasRelations(relationNames)} AND ${hasFunctions(functionNames)};
+  IF installed > ${schemaVersion} OR is_complete AND (${hasLabel} OR NOT ${ownsSchema})
+    AND (SELECT count(DISTINCT proname) FROM pg_proc WHERE ${isPublicFunction}) = ${publicFunctions.length}
+    AND NOT EXISTS (${lockedOutOwners})
+  THEN
+    ${restoreSettings}
+    RETURN;
+  END IF;
+  EXIT WHEN is_locked;
+  IF installed = 0 THEN
+    PERFORM pg_advisory_xact_lock(${locks.install});
+  ELSIF NOT is_complete AND NOT pg_has_role(keeper, 'USAGE') THEN
+    RAISE insufficient_privilege USING MESSAGE = format('the outbox belongs to the role %s', keeper);
+  ELSIF NOT ${areTablesComplete} AND EXISTS (SELECT FROM pg_stat_activity
+    WHERE datname = current_database() AND application_name = 'pg_restore')
+  THEN
+    RAISE object_in_use USING MESSAGE = 'pg_restore is still loading the database';
+  ELSE
+    SET LOCAL lock_timeout = '1500ms';
+    PERFORM pg_advisory_xact_lock(${locks.repair});
+  END IF;
+  is_locked := true;
+END LOOP;
+SET LOCAL client_min_messages = warning;
+IF NOT is_complete THEN
+${createSchema}
+${createObjects}
+${shareObjects}
+${upgradeTriggers}
+END IF;
+IF ${ownsSchema} THEN COMMENT ON SCHEMA tgcache IS '${label}${schemaVersion}'; END IF;
+${createPublicFunctions.join('')}
+FOR item IN ${lockedOutOwners} LOOP
+  EXECUTE format('GRANT ALL ON SCHEMA tgcache TO %1$s; GRANT INSERT ON tgcache.outbox TO %1$s;
+    GRANT SELECT ON ${allTables} TO %1$s;
+    GRANT INSERT, DELETE ON tgcache.watches TO %1$s', item.proowner);
+END LOOP;
+${upgradeOutbox}
+${restoreSettings}
+${handler}
 END $install$;
 `;
 
+/** Fails if anything is left undone, so that the caller can report why. */
+export const strictInstallSql = installWith('');
+
+/** Only warns if it can't upgrade or repair an installation that still works. */
+export const installSql = installWith(`EXCEPTION WHEN OTHERS THEN
+  IF installed = 0 THEN RAISE; END IF;
+  RAISE WARNING 'the schema tgcache was not upgraded or repaired: %', SQLERRM
+    USING HINT = 'Run this statement again as the owner of the outbox.';`);
+
 export const uninstallSql = `DO $uninstall$
 DECLARE
+  ${saveSettings}
   installed regprocedure;
 BEGIN
-  PERFORM pg_advisory_xact_lock(${lockKey}, 0);
-  IF NOT ${isInstalled} THEN RETURN; END IF;
+  PERFORM pg_advisory_xact_lock(${locks.install});
   SET LOCAL lock_timeout = '3s';
-  FOR installed IN SELECT oid FROM pg_proc WHERE prosrc LIKE '%tgcache.outbox%'
-    AND proname IN (${publicFunctions.map(([name]) => `'${name}'`).join(', ')})
+  FOR installed IN SELECT oid FROM pg_proc WHERE ${isPublicFunction} AND prosrc LIKE '%tgcache.outbox%'
   LOOP
     EXECUTE format('DROP FUNCTION %s', installed);
   END LOOP;
-  DROP SCHEMA tgcache CASCADE;
+  IF ${isOurs} THEN
+    -- Writers lock their table before the outbox, so the same order avoids a deadlock with them.
+    FOR installed IN SELECT oid FROM pg_proc WHERE pronamespace = ${ourSchema}
+      ORDER BY prorettype <> 'trigger'::regtype
+    LOOP
+      EXECUTE format('DROP FUNCTION %s CASCADE', installed);
+    END LOOP;
+    DROP TABLE IF EXISTS ${allTables} CASCADE;
+    -- An empty schema stays if this role could not create it again.
+    IF ${ownsSchema} THEN
+      COMMENT ON SCHEMA tgcache IS NULL;
+      IF has_database_privilege(current_database(), 'CREATE') THEN DROP SCHEMA tgcache CASCADE; END IF;
+    END IF;
+  END IF;
+  ${restoreSettings}
 END $uninstall$;
 `;

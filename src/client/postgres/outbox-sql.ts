@@ -1,94 +1,55 @@
 /**
- * The SQL of the outbox, and of the functions that the relay calls. A row has the id of its
- * transaction, and a cursor is a snapshot. So the rows between two cursors are found in the index,
- * in whichever order they were committed, and without visiting rows that were deleted before.
+ * The SQL functions that the relay calls. An outbox row has its transaction's id, and a cursor is a
+ * snapshot. So the index finds the rows between two cursors, in whichever order they were
+ * committed, without visiting rows that were deleted before.
  */
+import { fixedPath, locks } from './sql-text.js';
 
-/** The key of the advisory locks. They never block a transaction of the application. */
-export const lockKey = 1_952_932_705;
-export const fixedPath = 'SET search_path = pg_catalog, pg_temp';
+/** This is below the default deadlock_timeout, so the relay gives way before a migration fails. */
+const tableLockTimeout = `'500ms'`;
 /** The statistics of a queue are always outdated, so the planner gets no choice. */
-const relaySettings = `${fixedPath} SET lock_timeout = '2s' SET jit = off
+const relaySettings = `${fixedPath} SET lock_timeout = ${tableLockTimeout} SET jit = off
   SET enable_seqscan = off SET enable_bitmapscan = off SET plan_cache_mode = force_generic_plan`;
+/** A relay holds no other lock at this point, so it can wait longer. */
+const waitForOtherRelays = `SET LOCAL lock_timeout = '2s';
+  PERFORM pg_advisory_xact_lock(${locks.relay});
+  SET LOCAL lock_timeout = ${tableLockTimeout};`;
 /** A prefix belongs to its cluster for this time after the last proof. */
 const holdSeconds = 5;
 const rowsPerDeletion = 20_000;
 /** A longer key or tag becomes a clear, which bounds the size of a batch. */
 const nameCharactersMax = 2000;
+/** A larger backlog becomes a clear even if it has few distinct names, which bounds a read. */
+const scannedRowsMax = 1_000_000;
 
-export const outboxTables = `
-CREATE TABLE tgcache.outbox (
-  xid xid8 NOT NULL DEFAULT pg_current_xact_id(),
-  id bigint GENERATED ALWAYS AS IDENTITY (CACHE 100),
-  kind text NOT NULL,
-  name text NOT NULL,
-  tag text,
-  PRIMARY KEY (xid, id)
-) WITH (vacuum_truncate = false);
+const committedRows = `SELECT kind, name, tag FROM (
+      SELECT * FROM tgcache.outbox
+        WHERE xid >= pg_snapshot_xmax(since) AND xid < pg_snapshot_xmax(upto)
+      UNION ALL
+      SELECT * FROM tgcache.outbox WHERE xid = ANY (ARRAY(
+        SELECT late FROM pg_snapshot_xip(since) late WHERE pg_visible_in_snapshot(late, upto)))
+    ) committed WHERE tgcache.concerns(kind, name, own) LIMIT scan_limit + 1`;
 
-CREATE TABLE tgcache.prefixes (
-  prefix text PRIMARY KEY,
-  holder text NOT NULL,
-  relayed_at timestamptz NOT NULL,
-  identity text NOT NULL,
-  receipt text NOT NULL,
-  applied pg_snapshot NOT NULL,
-  -- All applied rows up to this one are deleted.
-  deleted_xid xid8 NOT NULL DEFAULT '0',
-  deleted_id bigint NOT NULL DEFAULT 0
-);
-
--- An unlogged table is empty after a crash, a promotion, or a recovery from a base backup.
-CREATE UNLOGGED TABLE tgcache.incarnation (id uuid PRIMARY KEY DEFAULT gen_random_uuid());
-
-CREATE FUNCTION tgcache.concerns(kind text, name text, prefix text) RETURNS boolean
-LANGUAGE sql IMMUTABLE AS $$
-  SELECT CASE kind
-    WHEN 'key' THEN starts_with(name, prefix)
-    WHEN 'tag' THEN name = prefix
-    ELSE starts_with(name, prefix) OR starts_with(prefix, name) END
-$$;
-
-CREATE VIEW tgcache.backlog AS
-  SELECT p.prefix, p.relayed_at, count(*) AS invalidations, min(o.name) AS example
-  FROM tgcache.outbox o LEFT JOIN tgcache.prefixes p ON tgcache.concerns(o.kind, o.name, p.prefix)
-  GROUP BY p.prefix, p.relayed_at;`;
+const unprefixed = 'substr(name, length(own) + 1)';
+const invalidationList = `json_agg(CASE
+      WHEN length(coalesce(tag, ${unprefixed})) <= ${nameCharactersMax}
+      THEN ARRAY[kind, coalesce(tag, ${unprefixed})]
+      ELSE ARRAY['clear', left(${unprefixed}, 200)] END)`;
 
 export const relayFunctions = `
--- The result changes whenever rows may have changed without a row in the outbox.
-CREATE FUNCTION tgcache.identity_of(own text) RETURNS text
-LANGUAGE plpgsql STABLE ${fixedPath} SET enable_seqscan = on AS $$
-DECLARE
-  watch tgcache.watches;
-  state record;
-  identity text := concat_ws(' ',
-    extract(epoch FROM pg_postmaster_start_time()),
-    (SELECT oid FROM pg_database WHERE datname = current_database()),
-    pg_relation_filenode('tgcache.outbox'),
-    (SELECT min(id::text) FROM tgcache.incarnation));
-BEGIN
-  FOR watch IN SELECT * FROM tgcache.watches w
-    WHERE tgcache.concerns('clear', w.prefix, own) ORDER BY w.name
-  LOOP
-    state := tgcache.inspect(watch);
-    IF state.fault IS NOT NULL THEN
-      RAISE 'changes of the table %.% may be missed, because %: watch it again, or unwatch it',
-        quote_ident(watch.schema_name), quote_ident(watch.table_name), state.fault;
-    END IF;
-    identity := identity || ' ' || state.version;
-  END LOOP;
-  RETURN tgcache.digest(identity);
-END $$;
-
 -- As it is STABLE, all its queries have the snapshot that it returns as the cursor.
-CREATE FUNCTION tgcache.read(
+CREATE OR REPLACE FUNCTION tgcache.read(
   own text, known_receipt text, known_cursor pg_snapshot, rows_max integer, is_for_proof boolean
-) RETURNS text LANGUAGE plpgsql STABLE ${relaySettings} AS $$
+) RETURNS text LANGUAGE plpgsql STABLE ${relaySettings}
+  SET enable_sort = off SET work_mem = '32MB' AS $$
 DECLARE
   stored tgcache.prefixes;
   since pg_snapshot;
   upto pg_snapshot := pg_current_snapshot();
   invalidations json;
+  scan_limit bigint := rows_max;
+  scanned bigint;
+  names bigint := 0;
 BEGIN
   IF pg_is_in_recovery() THEN
     RAISE 'this server is a standby: give postgres() and the loaders a pool for the primary';
@@ -101,30 +62,29 @@ BEGIN
     IF stored.identity <> tgcache.identity_of(own) THEN RETURN NULL; END IF;
   END IF;
   since := CASE WHEN stored.receipt = known_receipt THEN known_cursor ELSE stored.applied END;
-  SELECT CASE WHEN count(*) > rows_max THEN '[["clear", ""]]' ELSE json_agg(CASE
-      WHEN length(coalesce(tag, rest)) <= ${nameCharactersMax} THEN ARRAY[kind, coalesce(tag, rest)]
-      ELSE ARRAY['clear', left(rest, 200)] END) END
-    INTO invalidations
-    FROM (
-      SELECT kind, tag, substr(name, length(own) + 1) AS rest FROM (
-        SELECT * FROM tgcache.outbox
-          WHERE xid >= pg_snapshot_xmax(since) AND xid < pg_snapshot_xmax(upto)
-        UNION ALL
-        SELECT * FROM tgcache.outbox WHERE xid = ANY (ARRAY(
-          SELECT late FROM pg_snapshot_xip(since) late WHERE pg_visible_in_snapshot(late, upto)))
-      ) committed WHERE tgcache.concerns(kind, name, own) LIMIT rows_max + 1
-    ) limited;
+  SELECT count(*), ${invalidationList}
+    INTO scanned, invalidations FROM (${committedRows}) limited;
+  -- A bulk write may repeat a few names. If it has too many, a short scan usually shows that.
+  WHILE scanned > scan_limit AND names <= rows_max AND scan_limit < ${scannedRowsMax} LOOP
+    scan_limit := CASE names WHEN 0 THEN 3 * rows_max ELSE ${scannedRowsMax} END;
+    SELECT sum(repeats), count(*), ${invalidationList}
+      INTO scanned, names, invalidations FROM (
+        SELECT kind, name, tag, count(*) AS repeats FROM (${committedRows}) limited
+        GROUP BY kind, name, tag LIMIT rows_max + 1) grouped;
+  END LOOP;
+  IF scanned > scan_limit OR names > rows_max THEN invalidations := '[["clear", ""]]'; END IF;
   RETURN json_build_object(
     'receipt', stored.receipt, 'cursor', upto, 'invalidations', coalesce(invalidations, '[]'));
 END $$;
 
-CREATE FUNCTION tgcache.claim(own text, new_receipt text, own_receipts text[], new_holder text)
+CREATE OR REPLACE FUNCTION tgcache.claim(own text, new_receipt text, own_receipts text[], new_holder text)
 RETURNS text LANGUAGE plpgsql ${relaySettings} AS $$
 DECLARE
   rival tgcache.prefixes;
   upto pg_snapshot;
 BEGIN
-  PERFORM pg_advisory_xact_lock(${lockKey}, 1);
+  ${waitForOtherRelays}
+  PERFORM tgcache.check_restored();
   SELECT * INTO rival FROM tgcache.prefixes
     WHERE tgcache.concerns('clear', prefix, own) AND receipt <> ALL (own_receipts)
     AND abs(extract(epoch FROM clock_timestamp() - relayed_at)) < ${holdSeconds};
@@ -139,13 +99,13 @@ BEGIN
   DELETE FROM tgcache.prefixes WHERE tgcache.concerns('clear', prefix, own);
   INSERT INTO tgcache.prefixes VALUES (
     own, new_holder || coalesce(' from ' || host(inet_client_addr()), ''), clock_timestamp(),
-    tgcache.identity_of(own), new_receipt, pg_current_snapshot()
+    tgcache.checked_identity_of(own), new_receipt, pg_current_snapshot()
   ) RETURNING applied INTO upto;
   PERFORM set_config('synchronous_commit', 'off', true);
   RETURN upto;
 END $$;
 
-CREATE FUNCTION tgcache.settle(own text, old_receipt text, new_receipt text, upto pg_snapshot)
+CREATE OR REPLACE FUNCTION tgcache.settle(own text, old_receipt text, new_receipt text, upto pg_snapshot)
 RETURNS text LANGUAGE plpgsql ${relaySettings} AS $$
 DECLARE
   stored tgcache.prefixes;
@@ -153,7 +113,7 @@ DECLARE
   last_xid xid8;
   last_id bigint;
 BEGIN
-  PERFORM pg_advisory_xact_lock(${lockKey}, 1);
+  ${waitForOtherRelays}
   SELECT * INTO stored FROM tgcache.prefixes WHERE prefix = own AND receipt = old_receipt;
   IF NOT FOUND THEN RETURN 'refused'; END IF;
   SELECT late INTO first_late FROM pg_snapshot_xip(stored.applied) late

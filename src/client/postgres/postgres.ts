@@ -1,8 +1,13 @@
 /** The public API of `postgres`, with which a database invalidates near caches by itself. */
 import { refuseUnknown } from '../option-checks.js';
 import type { InvalidationSource, Outbox } from '../source/source.js';
-import { installSql, uninstallSql } from './install-sql.js';
-import { type PostgresClient, PostgresOutbox } from './outbox.js';
+import { Connection, type PostgresClient, queryRow } from './connection.js';
+import { PostgresCheck } from './database-check.js';
+import { installedVersion, installSql, strictInstallSql, uninstallSql } from './install-sql.js';
+import { PostgresOutbox } from './outbox.js';
+import { RequestedWatches } from './requested-watches.js';
+import { literal, schemaVersion } from './sql-text.js';
+import { searchedSchemas } from './watch-sql.js';
 
 /** A `Pool` of the package `pg`, version 8. */
 export interface PostgresPool {
@@ -30,28 +35,51 @@ export interface WatchOptions {
 
 const watchOptions = new Set(['prefix', 'keys', 'tags'] satisfies (keyof WatchOptions)[]);
 
+/** All sources for one pool share their state, so `postgres(pool)` can be called in many places. */
+const requestedByPool = new WeakMap<PostgresPool, RequestedWatches>();
+const warnedPools = new WeakSet<PostgresPool>();
+
 /** The `source` of near caches in front of PostgreSQL. Create it with `postgres()`. */
 export class PostgresSource implements InvalidationSource {
+  private readonly requested: RequestedWatches;
+
   constructor(private readonly pool: PostgresPool) {
     if (typeof (pool as Partial<PoolInsides> | undefined)?.Client !== 'function') {
       throw new TypeError('postgres() needs a Pool of the package pg: use new pg.Pool(...)');
     }
+    this.requested = requestedByPool.get(pool) ?? new RequestedWatches();
+    requestedByPool.set(pool, this.requested);
   }
 
-  /** Creates the outbox and its functions. It changes nothing if they exist. */
+  /**
+   * Creates the outbox and its functions, or upgrades and repairs them. If it can't change an
+   * existing installation, it emits a process warning and succeeds.
+   */
   async install(): Promise<void> {
-    await this.pool.query(installSql);
+    try {
+      await queryRow(this.pool, strictInstallSql);
+    } catch (error) {
+      const text = `SELECT ${installedVersion}::text AS version`;
+      const row = await queryRow<{ version: string }>(this.pool, text).catch(() => {
+        throw error;
+      });
+      const version = Number(row.version);
+      if (version === 0) throw error;
+      this.warn(version, `install() could not change it: ${(error as Error).message}`);
+    }
   }
 
   /** Removes the outbox, its functions, and the triggers of `watch`. */
   async uninstall(): Promise<void> {
-    await this.pool.query(uninstallSql);
+    await queryRow(this.pool, uninstallSql);
+    this.requested.clear();
   }
 
   /**
    * Gives a table triggers that invalidate the keys and tags of each changed row. `table` is
    * spelled as in SQL. It replaces an earlier call for the same table and prefix, and locks the
-   * table only if something has to change.
+   * table only if something has to change. If another process removes one of these templates, the
+   * caches that use this pool lose their proof until it is back.
    */
   async watch(table: string, options: WatchOptions): Promise<void> {
     checkText(table, 'watch(): the table');
@@ -62,7 +90,17 @@ export class PostgresSource implements InvalidationSource {
       if (!Array.isArray(templates)) throw new TypeError(`watch(): ${name} must be a list`);
       for (const template of templates) checkText(template, `watch(): each of the ${name}`);
     }
-    await this.pool.query('SELECT tgcache.watch($1, $2, $3, $4)', [table, prefix, keys, tags]);
+    const templates = { keys: [...keys], tags: [...tags] };
+    const row = await queryRow<{ name: string; schema: string; relation: string }>(
+      this.pool,
+      `SELECT tgcache.watch(${[table, prefix, keys, tags].map(literal)});
+      SELECT nspname::text AS schema, relname::text AS relation,
+        'tgcache_' || tgcache.digest(format('%I.%I %L', nspname, relname, ${literal(prefix)})) AS name
+      FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+      WHERE c.oid = ${literal(table)}::regclass`,
+    );
+    const { name, schema, relation } = row;
+    this.requested.add({ name, schema_name: schema, table_name: relation, prefix, templates });
   }
 
   /** Removes the triggers of `watch`. Returns false if the table was not watched for the prefix. */
@@ -70,14 +108,38 @@ export class PostgresSource implements InvalidationSource {
     checkText(table, 'unwatch(): the table');
     refuseUnknown(options, watchOptions, 'unwatch');
     checkText(options.prefix, 'unwatch(): prefix');
-    const text = 'SELECT 1 WHERE tgcache.unwatch($1, $2)';
-    return (await this.pool.query(text, [table, options.prefix])).rows.length > 0;
+    const row = await queryRow<{ removed: string; schemas: string; relation: string }>(
+      this.pool,
+      `SELECT tgcache.unwatch(${literal(table)}, ${literal(options.prefix)})::text AS removed,
+        to_json(${searchedSchemas('parts')})::text AS schemas, parts[cardinality(parts)] AS relation
+      FROM parse_ident(${literal(table)}) parts`,
+    );
+    this.requested.delete(options.prefix, JSON.parse(row.schemas), row.relation);
+    return row.removed === 'true';
   }
 
   /** Opens the outbox for the relay of a near cache. Applications do not call this. */
   openOutbox(prefix: string): Outbox {
-    const { Client, options } = this.pool as PostgresPool & PoolInsides;
-    return new PostgresOutbox(() => new Client(options), prefix);
+    const { pool, requested } = this;
+    const { Client, options } = pool as PostgresPool & PoolInsides;
+    const newClient = () => new Client(options);
+    const connection = new Connection(newClient, 'this process');
+    const onVersion = (version: number) => {
+      if (version > 0 && version < schemaVersion) this.warn(version);
+    };
+    const check = new PostgresCheck({ prefix, connection, pool, requested, onVersion });
+    return new PostgresOutbox(new Connection(newClient, 'the relay'), prefix, check);
+  }
+
+  private warn(version: number, detail?: string): void {
+    if (warnedPools.has(this.pool)) return;
+    warnedPools.add(this.pool);
+    const [code, problem] =
+      version < schemaVersion
+        ? ['TGCACHE_UPGRADE_DUE', 'is due for an upgrade, because its triggers change lastval()']
+        : ['TGCACHE_REPAIR_DUE', 'is incomplete'];
+    const advice = 'Run install() or postgresSql.install as the owner of the outbox.';
+    process.emitWarning(`The PostgreSQL schema tgcache ${problem}. ${advice}`, { code, detail });
   }
 }
 
@@ -98,7 +160,7 @@ export function postgres(pool: PostgresPool): PostgresSource {
 
 /** The statements of `install()` and `uninstall()` of `postgres()`, for migration tools. */
 export const postgresSql: {
-  /** Creates the outbox and its functions, unless they exist. */
+  /** Creates the outbox and its functions, or upgrades and repairs them. */
   readonly install: string;
   /** Removes them, and the triggers of `watch`. */
   readonly uninstall: string;

@@ -1,69 +1,13 @@
 /**
- * The SQL functions that write the triggers of a table, and check that they still work. They are in
- * the database so that migrations can call them. Names and templates reach the generated code only
- * through %I and %L of format().
+ * The SQL functions that turn templates into the code of a trigger. Names and templates reach that
+ * code only as quoted identifiers, as quoted literals, or as JSON in a one-line comment.
  */
-import { fixedPath, lockKey } from './outbox-sql.js';
-
-/** A change of triggers waits this long for its table, because writers queue behind it. */
-const changeSettings = `${fixedPath} SET lock_timeout = '3s' SET client_min_messages = warning`;
+import { fixedPath } from './sql-text.js';
+import { newRowId } from './tables-sql.js';
 
 export const triggerFunctions = `
-CREATE TABLE tgcache.watches (
-  -- The name of the function and of the row trigger.
-  name text PRIMARY KEY,
-  schema_name text NOT NULL,
-  table_name text NOT NULL,
-  prefix text NOT NULL,
-  -- The type of each column that a key or tag contains.
-  columns jsonb NOT NULL,
-  code text NOT NULL
-);
-
-CREATE FUNCTION tgcache.digest(words text) RETURNS text LANGUAGE sql STABLE ${fixedPath} AS $$
-  SELECT left(encode(sha256(convert_to(words, 'UTF8')), 'hex'), 24)
-$$;
-
--- Returns a table and its partitions. Unlike pg_partition_tree, it locks none of them.
-CREATE FUNCTION tgcache.family(root oid) RETURNS TABLE (member oid, depth integer)
-LANGUAGE sql STABLE ROWS 2 ${fixedPath} AS $$
-  WITH RECURSIVE tree(member, depth) AS (
-    SELECT root, 0
-    UNION SELECT inhrelid, depth + 1 FROM pg_inherits JOIN tree ON inhparent = member
-  ) SELECT * FROM tree
-$$;
-
--- The version changes with the triggers, columns and partitions, even if they are changed back.
-CREATE FUNCTION tgcache.inspect(watch tgcache.watches, OUT fault text, OUT version text)
-LANGUAGE plpgsql STABLE ${fixedPath} AS $$
-DECLARE
-  root oid := (SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-    WHERE nspname = watch.schema_name::name AND relname = watch.table_name::name);
-BEGIN
-  IF root IS NULL THEN
-    fault := 'it was dropped or renamed';
-    RETURN;
-  END IF;
-  SELECT format('its column %I was renamed, dropped or given another type', key) INTO fault
-    FROM jsonb_each_text(watch.columns) WHERE NOT EXISTS (SELECT FROM pg_attribute
-      WHERE attrelid = root AND attname = key::name AND format_type(atttypid, NULL) = value);
-  IF fault IS NOT NULL THEN RETURN; END IF;
-  -- A new partition inherits only the row trigger. Its file shows whether it was truncated.
-  SELECT
-    min(format('a trigger of %s is missing or not enabled ALWAYS', member::regclass)) FILTER (
-      WHERE r.tgenabled IS DISTINCT FROM 'A' OR coalesce(t.tgenabled <> 'A', depth = 0)),
-    string_agg(concat_ws(':', r.oid, r.xmin, t.oid, t.xmin,
-      (SELECT relfilenode FROM pg_class WHERE oid = member AND t.oid IS NULL),
-      (SELECT max(i.xmin::text) FROM pg_inherits i WHERE inhrelid = member)), ' ' ORDER BY member)
-    INTO fault, version FROM tgcache.family(root)
-    LEFT JOIN pg_trigger r ON r.tgrelid = member AND r.tgname = watch.name::name
-    LEFT JOIN pg_trigger t ON t.tgrelid = member AND t.tgname = (watch.name || '_truncate')::name;
-  version := concat_ws(' ', version, watch.code, (SELECT string_agg(xmin::text, ' ' ORDER BY attnum)
-    FROM pg_attribute WHERE attrelid = root AND attnum > 0));
-END $$;
-
 -- Returns the type of a column, if its text is the same in JavaScript and on every connection.
-CREATE FUNCTION tgcache.key_type(target regclass, column_name text) RETURNS text
+CREATE OR REPLACE FUNCTION tgcache.key_type(target regclass, column_name text) RETURNS text
 LANGUAGE plpgsql STABLE ${fixedPath} AS $$
 DECLARE
   field pg_attribute;
@@ -72,6 +16,10 @@ BEGIN
   SELECT * INTO field FROM pg_attribute
     WHERE attrelid = target AND attname::text = column_name AND attnum > 0;
   IF NOT FOUND THEN RAISE 'the table % has no column %', target, quote_ident(column_name); END IF;
+  IF field.attgenerated = 'v' THEN
+    RAISE 'the column % is virtual, so triggers cannot read it: %',
+      quote_ident(column_name), 'make it STORED, or use another column or a fixed tag';
+  END IF;
   SELECT * INTO base FROM pg_type WHERE oid = field.atttypid;
   WHILE base.typtype = 'd' LOOP
     SELECT * INTO base FROM pg_type WHERE oid = base.typbasetype;
@@ -86,129 +34,119 @@ BEGIN
   RETURN format_type(field.atttypid, NULL);
 END $$;
 
--- Each part of a template is a text or the name of a column.
-CREATE FUNCTION tgcache.parse(template text) RETURNS TABLE (literal text, column_name text)
-LANGUAGE plpgsql IMMUTABLE ${fixedPath} AS $$
+-- Unlike quote_ident, this also quotes the words that only PL/pgSQL reserves, such as "by".
+CREATE OR REPLACE FUNCTION tgcache.quote_name(name text) RETURNS text
+LANGUAGE sql IMMUTABLE AS $$ SELECT '"' || replace(name, '"', '""') || '"' $$;
+
+-- Splits a template into literal text and column names. A name that contains a brace is written
+-- in double quotes, and is recognized only if it is among the given columns.
+CREATE OR REPLACE FUNCTION tgcache.split_template(template text, columns text[])
+RETURNS TABLE (literal text, column_name text) LANGUAGE plpgsql IMMUTABLE ${fixedPath} AS $$
 DECLARE
   part text;
+  quoted text[] := '{}';
+  pattern text := '[{][{]|[}][}]|[{][^{}]+[}]|[^{}]+|.';
 BEGIN
   IF template IS NULL OR template = '' THEN RAISE 'a template must not be empty'; END IF;
-  FOR part IN SELECT (regexp_matches(template, '[{][{]|[}][}]|[{][^{}]+[}]|[^{}]+|.', 'g'))[1] LOOP
+  FOREACH column_name IN ARRAY columns LOOP
+    CONTINUE WHEN column_name !~ '[{}]';
+    part := '{' || tgcache.quote_name(column_name) || '}';
+    quoted := quoted || part;
+    -- This puts a backslash before each ASCII punctuation character.
+    pattern := pattern || '|' || regexp_replace(part, '[!-/:-@[-_{-~]', repeat(chr(92), 3) || '&', 'g');
+  END LOOP;
+  FOR part IN SELECT (regexp_matches(template, pattern, 'g'))[1] LOOP
     IF part IN ('{', '}') THEN
       RAISE 'the template % has a single brace: write {column}, or {{ and }} for braces',
         quote_literal(template);
     END IF;
     column_name := substring(part FROM '^[{](.+)[}]$');
+    IF part = ANY (quoted) THEN column_name := (parse_ident(column_name))[1]; END IF;
     literal := CASE WHEN part IN ('{{', '}}') THEN left(part, 1)
       WHEN column_name IS NULL THEN part END;
     RETURN NEXT;
   END LOOP;
 END $$;
 
--- Returns the code of an array with the names for the old and the new row. A name is NULL if one
--- of its columns is, as all of OLD are in an INSERT. concat() runs no cast that a user has defined.
-CREATE FUNCTION tgcache.names_code(templates text[], start text) RETURNS text
-LANGUAGE sql STABLE ${fixedPath} AS $$
-  SELECT format('ARRAY[%s]::text[]', string_agg((
-    SELECT format('CASE WHEN num_nulls(%1$s) = 0 THEN concat(%2$L, %1$s) COLLATE "default" END',
-      string_agg(coalesce(quote_literal(literal), side || quote_ident(column_name)), ', '
-        ORDER BY ordinality), start)
-    FROM tgcache.parse(template) WITH ORDINALITY), ', ' ORDER BY template, side))
-  FROM unnest(templates) template, unnest(ARRAY['OLD.', 'NEW.']) side
-$$;
-
-CREATE FUNCTION tgcache.watch(
-  target regclass, prefix text, keys text[] DEFAULT '{}', tags text[] DEFAULT '{}'
-) RETURNS void LANGUAGE plpgsql ${changeSettings} AS $$
-DECLARE
-  wanted tgcache.watches;
-  step record;
-  enabled "char";
+-- Returns the code of an array with the names for the new and the old row. The sides are the
+-- formats for reading a column of each row. A name is NULL if one of its columns is NULL, as all
+-- of OLD are in an INSERT. concat() never runs a user-defined cast.
+CREATE OR REPLACE FUNCTION tgcache.array_code(
+  templates text[], columns text[], start text, sides text[]
+) RETURNS text LANGUAGE plpgsql STABLE ${fixedPath} SET jit = off
+  SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
-  IF coalesce(prefix, '') = '' OR coalesce(cardinality(keys || tags), 0) = 0 THEN
-    RAISE 'to watch a table, give the prefix of the cache and at least one key or tag';
-  END IF;
-  SELECT nspname, relname INTO wanted.schema_name, wanted.table_name
-    FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-    WHERE c.oid = target AND relkind IN ('r', 'p') AND nspname <> 'tgcache';
-  IF NOT FOUND THEN
-    RAISE '% is no table of the application: watch the tables that hold its rows', target;
-  END IF;
-  PERFORM pg_advisory_xact_lock(${lockKey}, 0);
-  wanted.name := 'tgcache_' || tgcache.digest(format('%s %L', target, prefix));
-  wanted.prefix := prefix;
-  SELECT coalesce(jsonb_object_agg(column_name, tgcache.key_type(target, column_name)), '{}')
-    INTO wanted.columns FROM unnest(keys || tags) template, tgcache.parse(template)
-    WHERE column_name IS NOT NULL;
-  -- The block with the handler writes nothing, so it takes no id of a subtransaction.
-  wanted.code := format($code$
-    DECLARE keys text[]; tags text[];
-    BEGIN
-      IF TG_OP <> 'TRUNCATE' THEN
-        BEGIN
-          keys := %2$s;
-          tags := %3$s;
-        EXCEPTION WHEN undefined_column OR datatype_mismatch THEN keys := NULL;
-        END;
-      END IF;
-      IF keys IS NULL THEN
-        INSERT INTO tgcache.outbox (kind, name) VALUES ('clear', %1$L);
-        RETURN NULL;
-      END IF;
-      FOR nth IN 1 .. cardinality(keys) LOOP
-        CONTINUE WHEN keys[nth] IS NULL OR keys[nth] = keys[nth - 1];
-        INSERT INTO tgcache.outbox (kind, name) VALUES ('key', keys[nth]);
-      END LOOP;
-      FOR nth IN 1 .. cardinality(tags) LOOP
-        CONTINUE WHEN tags[nth] IS NULL OR tags[nth] = tags[nth - 1];
-        INSERT INTO tgcache.outbox (kind, name, tag) VALUES ('tag', %1$L, tags[nth]);
-      END LOOP;
-      RETURN NULL;
-    END$code$, prefix, tgcache.names_code(keys, prefix), tgcache.names_code(tags, ''));
-  IF NOT EXISTS (SELECT FROM tgcache.watches w WHERE w = wanted)
-    OR (tgcache.inspect(wanted)).fault IS NOT NULL
-  THEN
-    -- No open transaction may have written the table with the old code.
-    EXECUTE format('LOCK %s IN SHARE ROW EXCLUSIVE MODE', target);
-    EXECUTE format('CREATE OR REPLACE FUNCTION tgcache.%I() RETURNS trigger LANGUAGE plpgsql
-      SECURITY DEFINER ${fixedPath} AS %L', wanted.name, wanted.code);
-    EXECUTE format('REVOKE ALL ON FUNCTION tgcache.%I() FROM PUBLIC', wanted.name);
-    -- The owner needs this to add partitions.
-    EXECUTE format('GRANT EXECUTE ON FUNCTION tgcache.%I() TO %s',
-      wanted.name, (SELECT relowner::regrole FROM pg_class WHERE oid = target));
-    DELETE FROM tgcache.watches WHERE name = wanted.name;
-    INSERT INTO tgcache.watches SELECT wanted.*;
-  END IF;
-  FOR step IN SELECT member::regclass, kinds.* FROM tgcache.family(target), (VALUES
-    (wanted.name, 'INSERT OR UPDATE OR DELETE', 'ROW'),
-    (wanted.name || '_truncate', 'TRUNCATE', 'STATEMENT')
-  ) kinds(name, events, unit) ORDER BY depth LOOP
-    SELECT tgenabled INTO enabled FROM pg_trigger
-      WHERE tgrelid = step.member AND tgname = step.name::name;
-    CONTINUE WHEN enabled = 'A';
-    IF enabled IS NULL THEN
-      EXECUTE format('CREATE TRIGGER %I AFTER %s ON %s FOR EACH %s EXECUTE FUNCTION tgcache.%I()',
-        step.name, step.events, step.member, step.unit, wanted.name);
-    END IF;
-    EXECUTE format('ALTER TABLE %s ENABLE ALWAYS TRIGGER %I', step.member, step.name);
-  END LOOP;
+  RETURN (SELECT format('ARRAY[%s]::text[]', string_agg((
+    SELECT format('CASE WHEN num_nulls(%1$s) = 0 THEN concat(%2$L, %1$s) COLLATE "default" END',
+      string_agg(coalesce(quote_literal(literal), format(side, tgcache.quote_name(column_name))),
+        ', ' ORDER BY ordinality), start)
+    FROM tgcache.split_template(template, columns) WITH ORDINALITY
+  ), ', ' ORDER BY template COLLATE "C", side))
+  FROM unnest(templates) template, unnest(sides) side);
 END $$;
 
--- It takes a name, because the table may be gone. It finds that by the caller's search_path.
-CREATE FUNCTION tgcache.unwatch(target text, prefix text) RETURNS boolean
-LANGUAGE plpgsql SET lock_timeout = '3s' SET client_min_messages = warning AS $$
+-- The first line of the code lists the templates, for templates_of.
+--
+-- A connection caches the column types of the static expressions, so those fail after a migration
+-- has replaced a type. The dynamic query still works then. If a column is gone, the trigger clears
+-- the prefix. The blocks with handlers write nothing, so they don't use up subtransaction ids.
+-- Assigning the id is cheaper than the column's default, which is set up again for each INSERT.
+--
+-- Any role may execute the function, because adding a partition requires that. Attaching it to a
+-- table also requires USAGE on the schema. Read-only roles may have that, but the only tables that
+-- they can create are temporary.
+CREATE OR REPLACE FUNCTION tgcache.trigger_code(watch tgcache.watches, keys text[], tags text[])
+RETURNS text LANGUAGE plpgsql STABLE ${fixedPath} AS $$
 DECLARE
-  parts text[] := parse_ident(target);
-  schemas text[] := CASE cardinality(parts)
-    WHEN 1 THEN current_schemas(false)::text[] ELSE ARRAY[parts[cardinality(parts) - 1]] END;
-  watched text;
+  columns text[] := ARRAY(SELECT jsonb_object_keys(watch.columns));
+  static text[] := ARRAY['NEW.%s', 'OLD.%s'];
+  dynamic text[] := ARRAY['(SELECT %s FROM (SELECT ($1).*) r)', '(SELECT %s FROM (SELECT ($2).*) r)'];
+  list record;
+  assignments text;
+  queries text;
+  inserts text;
 BEGIN
-  PERFORM pg_advisory_xact_lock(${lockKey}, 0);
-  SELECT name INTO watched FROM tgcache.watches w WHERE w.prefix = unwatch.prefix
-    AND table_name = parts[cardinality(parts)] AND schema_name = ANY (schemas)
-    ORDER BY array_position(schemas, schema_name) LIMIT 1;
-  IF NOT FOUND THEN RETURN false; END IF;
-  DELETE FROM tgcache.watches WHERE name = watched;
-  EXECUTE format('DROP FUNCTION IF EXISTS tgcache.%I() CASCADE', watched);
-  RETURN true;
-END $$;`;
+  keys := ARRAY(SELECT DISTINCT unnest(keys) COLLATE "C" ORDER BY 1);
+  tags := ARRAY(SELECT DISTINCT unnest(tags) COLLATE "C" ORDER BY 1);
+  FOR list IN SELECT * FROM (VALUES
+    ('keys', keys, watch.prefix, '''key'', name, NULL'),
+    ('tags', tags, '', format('''tag'', %L, name', watch.prefix))
+  ) lists(name, templates, start, outbox_row) WHERE cardinality(templates) > 0 LOOP
+    assignments := format('%s %s := %s;',
+      assignments, list.name, tgcache.array_code(list.templates, columns, list.start, static));
+    queries := format('%s EXECUTE %L INTO %s USING NEW, OLD;', queries,
+      'SELECT ' || tgcache.array_code(list.templates, columns, list.start, dynamic), list.name);
+    inserts := format($code$%s
+    FOREACH name IN ARRAY %s LOOP
+      CONTINUE WHEN name IS NULL OR name = previous;
+      id := ${newRowId};
+      INSERT INTO tgcache.outbox (id, kind, name, tag) OVERRIDING SYSTEM VALUE VALUES (id, %s);
+      previous := name;
+    END LOOP;$code$, inserts || ' previous := NULL;', list.name, list.outbox_row);
+  END LOOP;
+  RETURN format($code$-- %s
+DECLARE keys text[]; tags text[]; id bigint; name text; previous text;
+BEGIN
+  <<changed_row>> BEGIN
+    EXIT changed_row WHEN TG_OP = 'TRUNCATE' OR %6$s;
+    BEGIN%2$s
+    EXCEPTION WHEN OTHERS THEN
+      BEGIN%3$s
+      EXCEPTION WHEN OTHERS THEN EXIT changed_row;
+      END;
+    END;%4$s
+    RETURN NULL;
+  END;
+  IF %6$s THEN RAISE 'this trigger function belongs to another table'; END IF;
+  INSERT INTO tgcache.outbox (kind, name) VALUES ('clear', %5$L);
+  RETURN NULL;
+END$code$, jsonb_build_object('keys', keys, 'tags', tags), assignments, queries, inserts,
+    watch.prefix, CASE WHEN starts_with(watch.schema_name, 'pg_temp_') THEN 'false'
+      ELSE 'starts_with(TG_TABLE_SCHEMA, ''pg_temp_'')' END);
+END $$;
+
+-- Returns an object with the lists "keys" and "tags".
+CREATE OR REPLACE FUNCTION tgcache.templates_of(code text) RETURNS jsonb LANGUAGE sql STABLE AS $$
+  SELECT CASE WHEN starts_with(code, '-- ') THEN substr(split_part(code, chr(10), 1), 4)::jsonb
+    ELSE tgcache.recover_templates(code) END
+$$;`;

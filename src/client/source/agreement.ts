@@ -5,11 +5,13 @@
 import { elapsedMs } from '../clock.js';
 import { TgcacheError } from '../errors.js';
 import type { FeedEntry } from '../feed-entries.js';
+import { Reads } from '../near/reads.js';
 import type { ShardId } from '../shards/shard-feeds.js';
 import { type Proof, Proofs } from './proofs.js';
 import { type Message, newId, Records } from './records.js';
 import { echoMsMax, Relay, type RelayParts } from './relay.js';
 import type { InvalidationSource, Outbox } from './source.js';
+import { Verifier } from './verifier.js';
 
 /** How a near cache stands to its `source`. */
 export interface SourceStats {
@@ -48,6 +50,7 @@ export class Agreement {
   private readonly proofs: Proofs;
   private readonly records: Records;
   private readonly outbox: Outbox;
+  private readonly verifier: Verifier | undefined;
   private readonly renewMs: number;
   private readonly tickMs: number;
   private readonly timer: NodeJS.Timeout;
@@ -74,8 +77,23 @@ export class Agreement {
     this.renewMs = Math.min(renewMsMax, maxLagMs / 5);
     this.tickMs = Math.min(tickMsMax, maxLagMs / 10);
     this.outbox = source.openOutbox(keyspace.prefix);
-    this.records = new Records(keyspace, Math.max(leaseMsMin, 2 * this.renewMs));
-    this.proofs = new Proofs(keyspace, (message) => this.takeMessage(message));
+    this.records = new Records(
+      keyspace,
+      new Reads(keyspace),
+      Math.max(leaseMsMin, 2 * this.renewMs),
+    );
+    this.proofs = new Proofs(
+      keyspace,
+      (message) => this.takeMessage(message),
+      (candidate) => (this.verifier ? void this.verifier.offer(candidate) : candidate.accept()),
+    );
+    const { check } = this.outbox;
+    this.verifier =
+      check &&
+      new Verifier(check, this.records, () => {
+        this.report();
+        this.proofs.wake();
+      });
     this.timer = setInterval(() => this.tick(), this.tickMs).unref();
   }
 
@@ -112,7 +130,7 @@ export class Agreement {
   /** Returns `proof`, after a short wait if the first one of a feed is still to come. */
   async expectedProof(): Promise<Proof | null> {
     const leftMs = this.startedAtMs + graceMs - elapsedMs();
-    const isKnown = () => this.proof !== null || this.failure !== null || this.isClosed;
+    const isKnown = () => this.proof !== null || this.obstacle !== null || this.isClosed;
     if (leftMs >= 5) await this.proofs.until(isKnown, leftMs, true);
     return this.proof;
   }
@@ -152,6 +170,7 @@ export class Agreement {
     clearInterval(this.timer);
     this.proofs.wake();
     this.relay?.stop();
+    this.verifier?.close();
     this.outbox.disconnect();
     if (this.relay !== null || this.isAsking) await this.records.leave('').catch(this.fail);
   }
@@ -160,17 +179,22 @@ export class Agreement {
     return elapsedMs() - this.proofs.followedAtMs < echoMsMax;
   }
 
+  /** The error of the relay, or the reason why this process refuses its proofs. */
+  private get obstacle(): Error | null {
+    return this.failure ?? this.verifier?.failure ?? null;
+  }
+
   private get cause(): string {
     const silentMs = elapsedMs() - this.lastMessage.atMs;
     if (!this.isFollowing || (this.failure === null && silentMs > this.records.leaseMs)) {
       return 'the cluster or one of its shards does not answer';
     }
-    return this.failure?.message ?? 'the relay has not finished applying the outbox';
+    return this.obstacle?.message ?? 'the relay has not finished applying the outbox';
   }
 
   private newError(): Error {
     const text = `'${this.parts.keyspace.prefix}' may lack changes of its database: ${this.cause}`;
-    return new TgcacheError('UNPROVEN', text, this.failure ?? undefined);
+    return new TgcacheError('UNPROVEN', text, this.obstacle ?? undefined);
   }
 
   private takeMessage({ kind, text }: Message): void {
@@ -181,7 +205,7 @@ export class Agreement {
     if (kind === 'left' && text !== '' && !this.failure?.message.startsWith(text)) {
       this.failure = new Error(text);
     }
-    this.report();
+    if (!this.verifier?.isBusy) this.report();
   }
 
   private tick(): void {
@@ -190,9 +214,11 @@ export class Agreement {
     const lacksRelay = lastMessage.kind === 'left' || nowMs - this.begunAtMs > this.records.leaseMs;
     const neededAtMs = Math.max(this.neededAtMs, nowMs - this.parts.maxLagMs / 2);
     const lacksProof = proofs.newest === null || proofs.provenAtMs < neededAtMs;
+    // More passes would not help while the verifier refuses them.
+    const needsPass = lacksProof && !this.verifier?.failure;
     // One request serves all processes, so a fleet sends no more of them than one process.
     const isQuiet = nowMs - lastMessage.atMs >= this.tickMs / 2 && nowMs >= this.restUntilMs;
-    this.mustAsk ||= (lacksRelay || lacksProof) && isQuiet;
+    this.mustAsk ||= (lacksRelay || needsPass) && isQuiet;
     void this.ask();
     this.relay?.keepLease().catch(this.fail);
     this.report();
@@ -244,7 +270,7 @@ export class Agreement {
     const { reported } = this;
     const { cause } = this.stats;
     const isStarting = reported.size === 0 && elapsedMs() - this.startedAtMs < this.parts.maxLagMs;
-    if (cause !== null && this.failure === null && isStarting) return;
+    if (cause !== null && this.obstacle === null && isStarting) return;
 
     if (reported.has(cause) || this.isClosed) return;
     if (cause === null || reported.has(null) || reported.size >= causesMax) reported.clear();

@@ -9,13 +9,32 @@ import type { Keyspace } from '../keyspace.js';
 import { sourceKeys } from '../library-keys.js';
 import type { ShardId } from '../shards/shard-feeds.js';
 import { bounded } from '../waiting.js';
-import { type Message, onlyShard, parseMessage, placesIn, shardsOf } from './records.js';
+import {
+  type Message,
+  onlyShard,
+  type PassOrigin,
+  parseMessage,
+  parseOrigin,
+  placesIn,
+  shardsOf,
+} from './records.js';
 
 /** For each shard, the message `proven`. Its text is the name of the proof. */
 export type Proof = ReadonlyMap<string, Message>;
 
+/** A finished pass. It counts as a proof once `accept` is called. */
+export interface Candidate {
+  readonly pass: string;
+  /** The relay queried the database after this time. */
+  readonly atMs: number;
+  /** Null if the relay runs 0.10.0. */
+  readonly origin: PassOrigin | null;
+  readonly accept: () => void;
+}
+
 interface Pass {
   atMs: number;
+  origin?: PassOrigin;
   readonly begunIn: Set<string>;
   readonly proof: Map<string, Message>;
 }
@@ -42,6 +61,7 @@ export class Proofs {
   constructor(
     private readonly keyspace: Keyspace,
     private readonly onMessage: (message: Message) => void,
+    private readonly onCandidate: (candidate: Candidate) => void,
   ) {}
 
   /** The ids of the last passes in this cluster. */
@@ -120,6 +140,7 @@ export class Proofs {
     const askedAtMs = kind === 'asked' ? this.asksSentAtMs.get(text) : undefined;
     if (askedAtMs !== undefined) this.askedAtMs.set(feed, askedAtMs);
     if (kind === 'begun') this.takeBegin(text, shard, feed);
+    if (kind === 'origin') this.takeOrigin(...parseOrigin(text));
     if (kind === 'proven') this.takeProof(message, shard);
     this.onMessage(message);
     this.wake();
@@ -133,14 +154,24 @@ export class Proofs {
     pass.atMs = Math.max(pass.atMs, ...earlier);
   }
 
+  private takeOrigin(id: string, origin: PassOrigin): void {
+    const pass = this.passes.get(id);
+    if (pass !== undefined) pass.origin = origin;
+  }
+
   private takeProof(message: Message, shard: string): void {
     const id = message.text.split('.')[0]!;
     const pass = this.passes.get(id);
     if (!pass?.begunIn.has(shard)) return;
     pass.proof.set(shard, message);
-    if (!this.hasEnded(id) || pass.atMs < this.provenAtMs) return;
-    this.provenAtMs = pass.atMs;
-    this.newest = new Map(pass.proof);
+    if (!this.hasEnded(id)) return;
+    const [{ atMs, origin = null }, { breaks }, proof] = [pass, this, new Map(pass.proof)];
+    const accept = () => {
+      if (atMs < this.provenAtMs || breaks !== this.breaks) return;
+      this.provenAtMs = atMs;
+      this.newest = proof;
+    };
+    this.onCandidate({ pass: id, atMs, origin, accept });
   }
 }
 

@@ -7,8 +7,10 @@ import { randomBytes } from 'node:crypto';
 import type { Reply } from '../driver/driver.js';
 import type { Keyspace } from '../keyspace.js';
 import { sourceKeys } from '../library-keys.js';
+import type { Reads } from '../near/reads.js';
 import { Script } from '../script.js';
 import { hashTagFor, hashTagOf } from '../shards/hash-slots.js';
+import type { Origin } from './source.js';
 
 /** Stands for the shard if all keys of the prefix are in one log. */
 export const onlyShard = '';
@@ -35,6 +37,12 @@ export interface Message {
   readonly key: string;
   readonly kind: string;
   readonly text: string;
+}
+
+/** The message `origin`, which precedes `proven`. Processes of 0.10.0 ignore it. */
+export interface PassOrigin extends Origin {
+  /** True if the pass has cleared the prefix. */
+  readonly hasCleared: boolean;
 }
 
 /** After this time in ms without a relay, the next one clears the prefix. */
@@ -89,6 +97,12 @@ takeLease()
 save()
 return 1`);
 
+const adoptScript = new Script(`${shared}
+if record.pass ~= ARGV[4] or record.database == ARGV[5] then return 0 end
+record.database, record.proofs = ARGV[5], nil
+save()
+return 1`);
+
 const endScript = new Script(`${shared}
 if record.pass ~= ARGV[4] then return 0 end
 -- A command that is sent again to a restored cluster must give its proof another name.
@@ -96,6 +110,7 @@ local name = ARGV[4] .. '.' .. now % 1000000
 record.pass, record.receipts, record.shards = nil, ARGV[5], ARGV[6]
 record.proofs = string.sub(name .. ' ' .. (record.proofs or ''), 1, ${proofCharactersMax})
 save()
+if ARGV[7] then send('origin', ARGV[7]) end
 send('proven', name)
 return 1`);
 
@@ -111,6 +126,7 @@ export class Records {
 
   constructor(
     private readonly keyspace: Keyspace,
+    private readonly reads: Pick<Reads, 'read'>,
     readonly leaseMs: number,
   ) {}
 
@@ -140,10 +156,32 @@ export class Records {
     });
   }
 
+  /**
+   * Revokes the proofs about any other database. Otherwise that database's processes could keep
+   * reading and storing values until their proofs lapse.
+   */
+  async adopt(places: readonly Place[], pass: string, database: string): Promise<void> {
+    await Promise.all(places.map((place) => this.run(adoptScript, place, pass, database)));
+  }
+
+  /** Returns the id of the last finished pass, and the one before unless it cleared the prefix. */
+  async readReceipts(): Promise<string[]> {
+    const { key } = this.leasePlace;
+    const record = (await this.reads.read([key])).value(key);
+    return JSON.parse(JSON.parse(String(record))?.receipts ?? '[]');
+  }
+
   /** Writes the proof of a pass. Returns false if that is no longer the newest one. */
-  async end(places: readonly Place[], pass: string, receipts: readonly string[]): Promise<boolean> {
-    const lists = [receipts, shardsOf(places)].map((list) => JSON.stringify(list));
-    const replies = places.map((place) => this.run(endScript, place, pass, ...lists));
+  async end(
+    places: readonly Place[],
+    pass: string,
+    receipts: readonly string[],
+    origin: PassOrigin | null,
+  ): Promise<boolean> {
+    const args = [receipts, shardsOf(places)].map((list) => JSON.stringify(list));
+    if (origin !== null)
+      args.push([pass, origin.database, origin.watches, origin.hasCleared].join(' '));
+    const replies = places.map((place) => this.run(endScript, place, pass, ...args));
     return (await Promise.all(replies)).every((reply) => Number(reply) === 1);
   }
 
@@ -189,6 +227,11 @@ export function haveReceipt(found: readonly Found[], receipt: string): boolean {
 /** Returns true if the log from which this record was read contains the proof. */
 export function hasProof(record: Buffer | null, name: string): boolean {
   return record?.includes(`${name} `) === true;
+}
+
+export function parseOrigin(text: string): [pass: string, origin: PassOrigin] {
+  const [pass = '', database = '', watches = '', hasCleared] = text.split(' ');
+  return [pass, { database, watches, hasCleared: hasCleared === 'true' }];
 }
 
 /** Parses the name of a key that got APPEND. Returns null if it is no message. */

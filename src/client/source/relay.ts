@@ -29,7 +29,7 @@ const pollMs = 100;
 const stepMsMin = 40;
 /** Maximum time in ms for which the relay waits for its own message in the feeds. */
 export const echoMsMax = 5000;
-/** A larger backlog becomes one clear. */
+/** A backlog with more distinct names becomes one clear. */
 const rowsMax = 50_000;
 const keysPerDeletion = 2000;
 /** Each clear scans all keys, so more than this number become one. */
@@ -89,7 +89,7 @@ export class Relay {
 
   /** Applies all rows and proves it. If it returns early, the next step is another pass. */
   private async pass(): Promise<void> {
-    const { keyspace, records, proofs } = this.parts;
+    const { keyspace, records, proofs, outbox } = this.parts;
     const after = proofs.breaks === this.breaks ? this.applied : null;
     this.applied = null;
     this.breaks = proofs.breaks;
@@ -107,7 +107,9 @@ export class Relay {
     const reached = continues ? batch : await this.startAgain(pass, found);
     if (reached === null) return;
     // The old receipt stays valid, because the database may never get the new one.
-    if (!(await records.end(places, pass, continues ? [pass, reached.receipt] : [pass]))) return;
+    const receipts = continues ? [pass, reached.receipt] : [pass];
+    const origin = outbox.origin ? { ...outbox.origin, hasCleared: !continues } : null;
+    if (!(await records.end(places, pass, receipts, origin))) return;
     if (!(await this.echo(() => proofs.hasEnded(pass)))) return;
     this.applied = { receipt: pass, cursor: reached.cursor };
     await this.settle(reached.receipt, this.applied);
@@ -122,7 +124,7 @@ export class Relay {
 
   /** Claims the outbox and clears the prefix. Returns null if this relay has been replaced. */
   private async startAgain(pass: string, found: readonly Found[]): Promise<Progress | null> {
-    const { records, proofs, nodes } = this.parts;
+    const { keyspace, records, proofs, nodes, outbox } = this.parts;
     // After a pause, the receipts differ only because another relay has continued.
     if (!(await records.hold())) return null;
     const passes = [...proofs.recentPasses, ...found.flatMap(({ receipts }) => receipts)];
@@ -132,6 +134,7 @@ export class Relay {
     const cluster = node === undefined ? '' : `cluster at ${nameOf(node)}, `;
     const holder = `${cluster}begun by process ${process.pid}`;
     const cursor = await this.outbox.claim({ receipt, ownReceipts, holder });
+    if (outbox.origin) await records.adopt(placesIn(keyspace), pass, outbox.origin.database);
     await this.apply([['clear', '']]);
     return { receipt, cursor };
   }

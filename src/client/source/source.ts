@@ -25,7 +25,7 @@ export interface Batch extends Progress {
 export interface ReadRequest {
   /** It replaces the stored cursor if the database still has its receipt. */
   readonly after: Progress | null;
-  /** Above this number of rows, the batch has one invalidation that clears the prefix. */
+  /** Above this number of distinct names, the batch has one invalidation that clears the prefix. */
   readonly rowsMax: number;
   /** Also checks that the database has not gone back, and that it records all changes. */
   readonly isForProof: boolean;
@@ -39,8 +39,35 @@ export interface Claim {
   readonly holder: string;
 }
 
+/** What a proof is about. The values are only compared, and contain no spaces. */
+export interface Origin {
+  /** Differs between a database and any copy of it. It may change at a restart or failover. */
+  readonly database: string;
+  /** Changes whenever a watch of the prefix does. */
+  readonly watches: string;
+}
+
+/** What a process has found in its own database. */
+export interface Finding extends Origin {
+  /** Describes a watch that this process asked for and that lacks templates, if there is one. */
+  readonly missing: string | null;
+}
+
+/** Queries this process's database, independently of the relay's calls. */
+export interface DatabaseCheck {
+  /** Counts the changes to the watches that this process has asked for. */
+  readonly revision: number;
+  run(): Promise<Finding>;
+  /** Closes the connection of a check that is still running. */
+  close(): void;
+}
+
 /** The rows of one prefix. The relay makes one call at a time, and each has a time limit. */
 export interface Outbox {
+  /** The origin of the last claim or read for a proof. A source from 0.10.0 doesn't have it. */
+  readonly origin?: Origin | null;
+  /** A source from 0.10.0 doesn't have this either, and then every proof is accepted. */
+  readonly check?: DatabaseCheck;
   /** Returns null if changes may be missing in the outbox, so that it must be claimed. */
   read(request: ReadRequest): Promise<Batch | null>;
   /** Skips all committed rows, and returns the new cursor. Rejects if there is a rival. */

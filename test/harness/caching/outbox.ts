@@ -2,6 +2,7 @@
 import type {
   Invalidation,
   InvalidationSource,
+  Origin,
   Outbox,
   Progress,
 } from '../../../src/client/source/source.js';
@@ -16,6 +17,10 @@ export class ModelOutbox {
   isDown = false;
   queries = 0;
   claims = 0;
+  /** Stands for the identity of the server and the database. */
+  database = 'production';
+  private templates: readonly string[] = [];
+  private watchChanges = 0;
   private commits = 0;
   private relayedAtMs = 0;
   private holder = '';
@@ -24,8 +29,20 @@ export class ModelOutbox {
     this.rows.push({ commit: ++this.commits, invalidation });
   }
 
-  /** Returns the source for one process. `travel` delays or fails each request and each answer. */
-  source(travel: (step: string) => Promise<unknown> = () => pass(1)): InvalidationSource {
+  watch(...templates: string[]): void {
+    this.templates = templates;
+    this.watchChanges++;
+    this.stored = null;
+  }
+
+  /**
+   * Returns the source for one process. `travel` delays or fails each request and each answer.
+   * `needed` lists the templates that the process has asked for.
+   */
+  source(
+    travel: (step: string) => Promise<unknown> = () => pass(1),
+    needed: readonly string[] = [],
+  ): InvalidationSource {
     const call = async <Result>(name: string, run: () => Result): Promise<Result> => {
       this.queries++;
       await travel(`before ${name}`);
@@ -34,9 +51,18 @@ export class ModelOutbox {
       await travel(`after ${name}`);
       return result;
     };
-    const outbox: Outbox = {
+    const findOrigin = () => ({ database: this.database, watches: String(this.watchChanges) });
+    const findMissing = () => needed.find((each) => !this.templates.includes(each)) ?? null;
+    const outbox: Outbox & { origin: Origin | null } = {
+      origin: null,
+      check: {
+        revision: needed.length,
+        run: () => call('check', () => ({ ...findOrigin(), missing: findMissing() })),
+        close: () => {},
+      },
       read: ({ after, rowsMax, isForProof }) =>
         call(isForProof ? 'read' : 'poll', () => {
+          if (isForProof) outbox.origin = findOrigin();
           if (this.stored === null) return null;
           const { receipt, cursor } = after?.receipt === this.stored.receipt ? after : this.stored;
           const rows = this.rows.filter(({ commit }) => commit > Number(cursor));
@@ -50,6 +76,7 @@ export class ModelOutbox {
           if (isOthers && now() - this.relayedAtMs < holdMs) {
             throw new Error(`the invalidations go to another cache (${this.holder})`);
           }
+          outbox.origin = findOrigin();
           this.claims++;
           this.holder = holder;
           this.store({ receipt, cursor: String(this.commits) });

@@ -37,7 +37,7 @@ it('the code and the SQL of the guide run', async () => {
   const env = { ...process.env, DATABASE_URL: urlOf(shop.database) };
   const words = ['--input-type=module', '-e', script];
   expect((await promisify(execFile)(process.execPath, words, { env })).stdout).toBe('0,5\n');
-  const statements = Array.from(guide.matchAll(/`((?:SELECT|TRUNCATE) .*?)`/g), ([, sql]) => sql!);
-  expect(statements).toHaveLength(8);
+  const statements = Array.from(guide.matchAll(/`((?:SELECT|WITH) .*?)`/g), ([, sql]) => sql!);
+  expect(statements).toHaveLength(9);
   for (const statement of ['CREATE ROLE app', ...statements]) await shop.sql(statement);
 });

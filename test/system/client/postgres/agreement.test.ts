@@ -6,7 +6,7 @@ import { postgres } from '../../../../src/client/index.js';
 import { waitFor } from '../../../harness/processes/clusters.js';
 import { needs } from '../../../harness/processes/tools.js';
 import { startRealShards } from '../../../harness/scenario/real-shards.js';
-import { caughtUp, lapse, products, Shop, sharedServer, startNode } from './shop.js';
+import { caughtUp, lapse, prefix, products, Shop, sharedServer, startNode } from './shop.js';
 
 const server = sharedServer();
 const ids = Array.from({ length: 20 }, (_, at) => at + 1);
@@ -67,6 +67,22 @@ it('a disabled trigger ends the proof, and its repair clears the prefix', async 
   await shop.source.watch('products', products);
   await caughtUp(cache);
   expect(await shop.price(cache, 1)).toBe(1);
+});
+
+it('a process has no proof while another has removed a template that it asked for', async () => {
+  const [shop, node] = [await Shop.create(server()), await startNode()];
+  const other = postgres(shop.newPool());
+  await shop.sql('CREATE TABLE dropped (); CREATE TABLE retired ()');
+  for (const table of ['dropped', 'retired'])
+    await shop.source.watch(table, { prefix, tags: ['a'] });
+  const cache = await shop.cacheAt(node, { maxLag: '1s', source: postgres(shop.pool) });
+  await shop.warm(cache, 1);
+  await other.watch('products', { prefix, tags: products.keys });
+  await lapse(cache, /asked for .*product:\{id\}.* on the table public.products/);
+  await other.watch('products', { ...products, tags: ['lists'] });
+  await shop.source.unwatch('retired', { prefix });
+  await shop.sql("DROP TABLE dropped; SELECT tgcache.unwatch('dropped', 'shop:')");
+  await shop.warm(cache, 1);
 });
 
 it('a full cache keeps its proof', async () => {

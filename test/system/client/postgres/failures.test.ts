@@ -5,6 +5,7 @@ import net from 'node:net';
 import { startLocal } from 'tgcache/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { PostgresServer } from '../../../../bench/peers/postgres.js';
+import { freePort } from '../../../../bench/peers/process.js';
 import { postgres } from '../../../../src/client/index.js';
 import { waitFor } from '../../../harness/processes/clusters.js';
 import { needs } from '../../../harness/processes/tools.js';
@@ -52,6 +53,50 @@ it('a standby gives no proof, and its promotion removes a commit that it has los
   await shop.sql('SELECT pg_promote()');
   await caughtUp(cache);
   expect(await shop.price(cache, 1)).toBe(0);
+});
+
+it.each(['TEMPLATE copy', 'physical clone'])(
+  'a %s gives no proof for the original',
+  async (kind) => {
+    const [{ server, shop }, node] = [await startShop(), await startNode()];
+    const first = await shop.cacheAt(node);
+    await shop.warm(first, 1);
+    await first.close();
+    let copy = shop.pool;
+    if (kind === 'TEMPLATE copy') {
+      await server.run(
+        'psql',
+        ...server.flags,
+        '-Xc',
+        `SELECT pg_terminate_backend(pid)
+      FROM pg_stat_activity WHERE datname = '${shop.database}'`,
+      );
+      copy = (await Shop.createEmpty(server, shop.database)).pool;
+    } else {
+      const clone = await server.standby(await freePort());
+      onTestFinished(() => clone.remove());
+      await clone.start();
+      copy = shop.newPool({ port: clone.port });
+      await copy.query('SELECT pg_promote()');
+    }
+    const staging = await shop.cacheAt(node, { source: postgres(copy) });
+    await shop.warm(staging, 1);
+    await shop.sql('UPDATE products SET price = 1');
+    const production = await shop.cacheAt(node);
+    await lapse(production, /the relay reads another database/);
+    expect(await shop.price(production, 1)).toBe(1);
+    await staging.close();
+    await shop.warm(production, 1);
+    expect(await shop.price(production, 1)).toBe(1);
+  },
+);
+
+it('a process gets a proof although its role may neither relay nor connect again', async () => {
+  const { shop, node } = await start();
+  await shop.sql('CREATE USER reader CONNECTION LIMIT 1');
+  const pool = shop.newPool({ user: 'reader', max: 1, idleTimeoutMillis: 0 });
+  await pool.query('SELECT');
+  await shop.warm(await shop.cacheAt(node, { source: postgres(pool) }), 1);
 });
 
 it('the crash of a backend changes the identity, although the server keeps running', async () => {

@@ -17,7 +17,17 @@ import type { Given } from '../../../harness/scenario/test-node.js';
 
 export const prefix = 'shop:';
 export const products = { prefix, keys: ['product:{id}'] };
+export const update = (id: number) => `UPDATE products SET price = price + 1 WHERE id = ${id}`;
+export const productsTable = `
+  CREATE TABLE products (id integer UNIQUE, price integer DEFAULT 0, brand text);
+  INSERT INTO products SELECT generate_series(1, 100)`;
 let databases = 0;
+
+/** Does what an application does at each start. */
+export async function installAndWatch(source: PostgresSource): Promise<void> {
+  await source.install();
+  await source.watch('products', products);
+}
 
 /** Starts one server for all tests of a file. */
 export function sharedServer(): () => PostgresServer {
@@ -49,16 +59,28 @@ export class Shop {
   }
 
   /** The products 1 to 100 have the price 0, and their table is watched. */
-  static async create({ port }: { readonly port: number }): Promise<Shop> {
+  static async create(server: { readonly port: number }): Promise<Shop> {
+    const shop = await Shop.createUnwatched(server);
+    await installAndWatch(shop.source);
+    return shop;
+  }
+
+  static async createUnwatched(server: { readonly port: number }): Promise<Shop> {
+    const shop = await Shop.createEmpty(server);
+    await shop.sql(productsTable);
+    return shop;
+  }
+
+  static async createEmpty(
+    { port }: { readonly port: number },
+    template = 'template1',
+  ): Promise<Shop> {
     const database = `shop${++databases}`;
     const admin = poolAt(port);
-    await admin.query(`CREATE DATABASE ${database}`).finally(() => admin.end());
-    const shop = new Shop(port, database);
-    await shop.sql(`CREATE TABLE products (id integer UNIQUE, price integer DEFAULT 0, brand text);
-      INSERT INTO products SELECT generate_series(1, 100)`);
-    await shop.source.install();
-    await shop.source.watch('products', products);
-    return shop;
+    await admin
+      .query(`CREATE DATABASE ${database} TEMPLATE ${template}`)
+      .finally(() => admin.end());
+    return new Shop(port, database);
   }
 
   newPool(options: pg.PoolConfig = {}): pg.Pool {
@@ -109,6 +131,20 @@ export class Shop {
     const rows = () => this.sql('SELECT 1 FROM tgcache.outbox LIMIT 1');
     await waitFor('an empty outbox', async () => (await rows()).length === 0 || null);
   }
+}
+
+/** Returns a function that does to the outbox what a pass does, and returns what it has read. */
+export async function follow({ source }: Pick<Shop, 'source'>, own = prefix, rowsMax = 1000) {
+  const outbox = source.openOutbox(own);
+  onTestFinished(() => outbox.disconnect());
+  const claim = () => outbox.claim({ receipt: own, ownReceipts: [own], holder: 'the test' });
+  await claim();
+  return async () => {
+    const batch = await outbox.read({ after: null, rowsMax, isForProof: true });
+    if (batch === null) return claim().then(() => 'went back');
+    while ((await outbox.settle(own, batch)) === 'more');
+    return batch.invalidations.map((each) => each.join(' ')).sort();
+  };
 }
 
 /** Waits for a new proof, also if that takes longer than `maxLag`. */

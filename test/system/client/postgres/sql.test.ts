@@ -2,25 +2,11 @@
 /** The outbox and the triggers in a real PostgreSQL, without a cluster. */
 import fc from 'fast-check';
 import pg from 'pg';
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { postgres, postgresSql } from '../../../../src/client/index.js';
-import { prefix, products, Shop, sharedServer } from './shop.js';
+import { describe, expect, it } from 'vitest';
+import { postgres } from '../../../../src/client/index.js';
+import { follow, prefix, products, Shop, sharedServer, update } from './shop.js';
 
 const server = sharedServer();
-
-/** Returns a function that does to the outbox what a pass does, and returns what it has read. */
-async function follow({ source }: Pick<Shop, 'source'>, own = prefix, rowsMax = 1000) {
-  const outbox = source.openOutbox(own);
-  onTestFinished(() => outbox.disconnect());
-  const claim = () => outbox.claim({ receipt: own, ownReceipts: [own], holder: 'the test' });
-  await claim();
-  return async () => {
-    const batch = await outbox.read({ after: null, rowsMax, isForProof: true });
-    if (batch === null) return claim().then(() => 'went back');
-    while ((await outbox.settle(own, batch)) === 'more');
-    return batch.invalidations.map((each) => each.join(' ')).sort();
-  };
-}
 
 async function start() {
   const shop = await Shop.create(server());
@@ -28,7 +14,6 @@ async function start() {
 }
 
 const backlog = (shop: Shop) => shop.sql('SELECT name FROM tgcache.outbox');
-const update = (id: number) => `UPDATE products SET price = price + 1 WHERE id = ${id}`;
 
 describe('the outbox', () => {
   it('gives each prefix its committed keys, tags and clears', async () => {
@@ -78,6 +63,26 @@ describe('the outbox', () => {
     expect(await pass()).toEqual(['clear ']);
     await shop.sql("SELECT tgcache_invalidate('shop:' || repeat('x', 100000))");
     expect(await pass()).toEqual([`clear ${'x'.repeat(200)}`]);
+  });
+
+  it('counts distinct names, so that a bulk write with a few tags clears nothing', async () => {
+    const { shop, pass } = await start();
+    const many = `SELECT count(tgcache_invalidate_tag('shop:', (n / 5)::text))
+      FROM generate_series(0, $1) n`;
+    await shop.sql(many, 4999);
+    expect(await pass()).toHaveLength(1000);
+    await shop.sql(many, 5000);
+    expect(await pass()).toEqual(['clear ']);
+  });
+
+  it('can be emptied during a dump and an open write', async () => {
+    const { shop, pass } = await start();
+    const open = await shop.begin(`LOCK tgcache.outbox IN ACCESS SHARE MODE; ${update(1)}`);
+    await shop.sql("SELECT tgcache_invalidate('retired:1')");
+    await shop.sql("WITH deleted AS (DELETE FROM tgcache.outbox) SELECT tgcache_clear('')");
+    expect([await pass(), await backlog(shop)]).toEqual([['clear '], []]);
+    await open.query('COMMIT');
+    expect(await pass()).toEqual(['key product:1']);
   });
 
   it('does not visit deleted rows again while an old transaction keeps them', async () => {
@@ -189,10 +194,15 @@ describe('the triggers', () => {
     expect(await pass()).toBe('went back');
   });
 
-  it('can be removed, also after their table', async () => {
+  it('cause one clear when their table is dropped, and can still be removed', async () => {
     const { shop, pass } = await start();
+    await shop.sql('ALTER TABLE products RENAME TO goods');
+    await expect(pass()).rejects.toThrow(/public.products .* it was renamed/);
+    await shop.sql('DROP TABLE goods');
+    expect([await pass(), await pass()]).toEqual(['went back', []]);
+    await shop.sql('CREATE TABLE products (id integer)');
+    await expect(pass()).rejects.toThrow('a trigger of public.products is missing');
     await shop.sql('DROP TABLE products');
-    await expect(pass()).rejects.toThrow(/public.products .* dropped or renamed/);
     expect(await shop.source.unwatch('products', { prefix: 'other:' })).toBe(false);
     expect(await shop.source.unwatch('products', { prefix })).toBe(true);
     expect(await pass()).toBe('went back');
@@ -213,6 +223,52 @@ describe('the triggers', () => {
     const { rows } = await shop.pool.query(`INSERT INTO t
       VALUES (9007199254740993, gen_random_uuid(), 'É "', 'S', -1) RETURNING a, b, c, d, e`);
     expect(await pass()).toEqual([`key ${Object.values(rows[0])}`]);
+  });
+
+  it('keep naming exact keys on a connection that has cached a replaced enum', async () => {
+    const { shop, pass } = await start();
+    await shop.sql("CREATE TYPE size AS ENUM ('S', 'M', 'L'); CREATE TABLE shirts (size size)");
+    await shop.source.watch('shirts', { prefix, keys: ['{size}'], tags: ['{size}'] });
+    const writer = await shop.begin("INSERT INTO shirts VALUES ('S'); COMMIT");
+    await shop.sql(`ALTER TYPE size RENAME TO former; CREATE TYPE size AS ENUM ('S', 'M');
+      ALTER TABLE shirts ALTER size TYPE size USING size::text::size; DROP TYPE former`);
+    expect(await pass()).toBe('went back');
+    for (const write of ['DELETE FROM shirts', "INSERT INTO shirts VALUES ('S')"]) {
+      await writer.query(write);
+      expect(await pass()).toEqual(['key S', 'tag S']);
+    }
+  });
+
+  it('accept stored generated columns, and refuse the virtual ones of PostgreSQL 18', async () => {
+    const { shop, pass } = await start();
+    await shop.sql('ALTER TABLE products ADD twice integer GENERATED ALWAYS AS (2 * id) STORED');
+    const watch = () => shop.source.watch('products', { prefix, keys: ['{twice}'] });
+    await watch();
+    await pass();
+    await shop.sql(update(4));
+    expect(await pass()).toEqual(['key 8']);
+    // Older servers can't create such a column, but their catalog can describe one.
+    await shop.sql(
+      Number(await shop.sql('SHOW server_version_num')) >= 180_000
+        ? 'ALTER TABLE products DROP twice, ADD twice integer GENERATED ALWAYS AS (2 * id)'
+        : "UPDATE pg_attribute SET attgenerated = 'v' WHERE attname = 'twice'",
+    );
+    await expect(pass()).rejects.toThrow('its column twice is virtual');
+    await expect(watch()).rejects.toThrow('the column twice is virtual');
+  });
+
+  it('accept reserved words and braces in column names', async () => {
+    const shop = await Shop.create(server());
+    const words = 'begin by declare execute foreach if loop strict while new keys name r'.split(
+      ' ',
+    );
+    const quoted = ['a}b', '{', '{x}."(\\é'].map(pg.escapeIdentifier);
+    const columns = [...words.map(pg.escapeIdentifier), ...quoted];
+    await shop.sql(`CREATE TABLE t (${columns.map((name, nth) => `${name} int DEFAULT ${nth}`)})`);
+    const template = [...words, ...quoted].map((name) => `{${name}}`).join();
+    await shop.source.watch('t', { prefix, keys: [template] });
+    await shop.sql('INSERT INTO t DEFAULT VALUES');
+    expect(await backlog(shop)).toEqual([`shop:${[...columns.keys()]}`]);
   });
 
   it('treat all names and templates as data', async () => {
@@ -253,61 +309,5 @@ describe('the triggers', () => {
       await expect(shop.source.watch(table, { ...products, ...options })).rejects.toThrow(message);
     }
     expect(() => postgres({ query: shop.pool.query } as never)).toThrow('needs a Pool');
-  });
-});
-
-describe('the installation', () => {
-  it('can be repeated while the tables are locked, and changes nothing', async () => {
-    const { shop, pass } = await start();
-    await shop.begin(`${update(1)}; LOCK products`);
-    await shop.source.install();
-    await shop.source.watch('products', products);
-    expect(await pass()).toEqual([]);
-  });
-
-  it('can be removed, and made by several processes at once', async () => {
-    const { shop, pass } = await start();
-    const tables = await shop.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'");
-    expect(tables).toEqual(['products']);
-    await shop.source.uninstall();
-    await shop.sql(`${postgresSql.uninstall} ${update(1)}`);
-    expect(await shop.sql("SELECT proname FROM pg_proc WHERE proname LIKE 'tgcache%'")).toEqual([]);
-    await expect(pass()).rejects.toThrow('call install()');
-    const install = () => shop.source.install().then(() => shop.source.watch('products', products));
-    await Promise.all([install(), install(), install(), shop.sql(postgresSql.install)]);
-    expect(await pass()).toBe('went back');
-  });
-
-  it('leaves a schema of the application with the same name alone', async () => {
-    const shop = await Shop.create(server());
-    await shop.source.uninstall();
-    await shop.sql('CREATE SCHEMA tgcache; CREATE TABLE tgcache.mine AS SELECT 1');
-    await expect(shop.source.install()).rejects.toThrow('schema "tgcache" already exists');
-    await shop.source.uninstall();
-    expect(await shop.sql('TABLE tgcache.mine')).toEqual([1]);
-  });
-
-  it('needs no superuser or grant for writers, and lets no other role invalidate', async () => {
-    const shop = await Shop.create(server());
-    await shop.source.uninstall();
-    await shop.sql(`CREATE USER boss; CREATE USER writer; CREATE USER app;
-      ALTER DATABASE ${shop.database} OWNER TO boss; ALTER TABLE products OWNER TO boss;
-      GRANT SELECT, UPDATE ON products TO writer`);
-    const as = (user: string) => shop.newPool({ user });
-    const [boss, writer, app] = [as('boss'), as('writer'), as('app')];
-    await postgres(boss).install();
-    await postgres(boss).watch('products', products);
-    const source = postgres(app);
-    await expect(follow({ source })).rejects.toThrow(/permission denied.*tgcache.allow/);
-    await boss.query("SELECT tgcache.allow('app')");
-    await source.install();
-    await source.watch('products', products);
-    const pass = await follow({ source });
-    await writer.query(update(1));
-    await app.query("SELECT tgcache_invalidate('shop:a')");
-    await expect(writer.query("SELECT tgcache_clear('')")).rejects.toThrow('permission denied');
-    expect(await pass()).toEqual(['key a', 'key product:1']);
-    const paths = await shop.sql('SELECT proconfig FROM pg_proc WHERE prosecdef');
-    expect(paths).toEqual([['search_path=pg_catalog, pg_temp']]);
   });
 });

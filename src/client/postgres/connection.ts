@@ -1,0 +1,106 @@
+/**
+ * A connection to PostgreSQL outside the pool, where it would queue behind loaders. Each query is
+ * one transaction that leaves no state in the session, as PgBouncer requires.
+ */
+import { elapsedMs } from '../clock.js';
+import { bounded, timedOut } from '../waiting.js';
+
+/** A pool or a client. The package `pg` returns a list of results for several statements. */
+export interface Queryable {
+  query(text: string): Promise<{ rows: unknown[] } | { rows: unknown[] }[]>;
+}
+
+/** The members of a `Client` of the package `pg` that we use. */
+export interface PostgresClient extends Queryable {
+  connect(): Promise<unknown>;
+  end(): Promise<unknown>;
+  on(event: 'error', listener: () => void): unknown;
+  unref?(): void;
+  readonly connection?: { readonly stream?: { destroy(): void } };
+}
+
+/**
+ * Runs statements in one transaction, and returns the first row of the last one. A stricter
+ * isolation level would hide what was committed while we waited for a lock, and serializable reads
+ * of the outbox would abort the application's transactions.
+ */
+export async function queryRow<Row>(target: Queryable, text: string): Promise<Row> {
+  const results = await target.query(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${text}`);
+  return [results].flat().at(-1)!.rows[0] as Row;
+}
+
+/** The server would keep waiting for a lock after we have given up on the query. */
+export const limitLockWaits = "SET LOCAL lock_timeout = '2s';";
+
+/** A query's timeout doubles each time it is reached, so that slow work still finishes. */
+const timeoutMs = { min: 2000, max: 64_000 };
+/** A connection is replaced after this time in ms, in case its address has a new server. */
+const connectionMsMax = 60_000;
+
+const notInstalled = 'call install() of the source, or run its SQL in a migration';
+const adviceByCode: ReadonlyMap<unknown, string> = new Map([
+  ['3F000', notInstalled],
+  ['42883', notInstalled],
+  ['42P01', notInstalled],
+  ['42501', "let the owner of the outbox run SELECT tgcache.allow('ROLE')"],
+]);
+
+interface Session {
+  readonly client: PostgresClient;
+  readonly opened: Promise<unknown>;
+  readonly openedAtMs: number;
+}
+
+export class Connection {
+  private session: Session | null = null;
+  private readonly timeoutsMs = new Map<string, number>();
+
+  /** `user` identifies the caller in error messages. */
+  constructor(
+    private readonly newClient: () => PostgresClient,
+    private readonly user: string,
+  ) {}
+
+  /** Runs queries with a timeout, which is shared by all calls with the same `name`. */
+  async run<Result>(name: string, work: (client: Queryable) => Promise<Result>): Promise<Result> {
+    const limitMs = this.timeoutsMs.get(name) ?? timeoutMs.min;
+    const { client, opened } = this.open();
+    const startMs = elapsedMs();
+    const answer = await bounded(opened.then(() => work(client)).catch(explain), { ms: limitMs });
+    if (answer === timedOut) {
+      this.timeoutsMs.set(name, Math.min(2 * limitMs, timeoutMs.max));
+      void this.close();
+      throw new Error(`PostgreSQL does not answer ${this.user} in time`);
+    }
+    if (elapsedMs() - startMs < timeoutMs.min / 2) this.timeoutsMs.delete(name);
+    return answer;
+  }
+
+  /** Closes the connection. The next call opens a new one. */
+  async close(): Promise<void> {
+    if (this.session === null) return;
+    const { client } = this.session;
+    this.session = null;
+    // A server that is silent would never confirm the end.
+    const destroy = () => client.connection?.stream?.destroy();
+    await bounded(client.end(), { ms: timeoutMs.min }).then(destroy, destroy);
+  }
+
+  private open(): Session {
+    const openedAtMs = elapsedMs();
+    if (openedAtMs - (this.session?.openedAtMs ?? 0) > connectionMsMax) void this.close();
+    if (this.session !== null) return this.session;
+    const client = this.newClient();
+    // A running query gets the error too. If the server stays away, the next one reports that.
+    client.on('error', () => this.session?.client === client && this.close());
+    this.session = { client, opened: client.connect(), openedAtMs };
+    client.unref?.();
+    return this.session;
+  }
+}
+
+export function explain(cause: Error & { readonly code?: string }): never {
+  // The error for a name with several addresses has no message.
+  const parts = ['PostgreSQL', cause.message || cause.code, adviceByCode.get(cause.code)];
+  throw new Error(parts.filter((part) => part !== undefined).join(': '), { cause });
+}

@@ -1,0 +1,111 @@
+/**
+ * The SQL functions that check whether the triggers still record every change. Each proof only
+ * hashes the relevant catalog rows. The watches are inspected when that hash has changed.
+ */
+import { fixedPath, tableOf } from './sql-text.js';
+
+/** Any update of a row changes its xmin, even if a later update restores its contents. */
+export function hashOfRows(seed: string): string {
+  return `sum(hashtextextended(xmin::text COLLATE "C", ${seed}))`;
+}
+
+/** `IS TRUE` makes the planner look the name up in a hash table instead of joining. */
+const isOwnTrigger = '(left(tgname, 32) IN (SELECT unnest(names))) IS TRUE';
+
+export const inspectionFunctions = `
+CREATE OR REPLACE FUNCTION tgcache.digest(words text) RETURNS text
+LANGUAGE sql STABLE ${fixedPath} AS $$
+  SELECT left(encode(sha256(convert_to(words, 'UTF8')), 'hex'), 24)
+$$;
+
+-- Returns a table and its partitions. Unlike pg_partition_tree, it locks none of them.
+CREATE OR REPLACE FUNCTION tgcache.family(root oid) RETURNS TABLE (member oid, depth integer)
+LANGUAGE sql STABLE AS $$
+  WITH RECURSIVE tree(member, depth) AS (
+    SELECT root, 0
+    UNION SELECT inhrelid, depth + 1 FROM pg_inherits JOIN tree ON inhparent = member
+  ) SELECT * FROM tree
+$$;
+
+-- Returns why one of these watches may miss changes, or NULL. A dropped table cannot change, but a
+-- renamed one can, and it still has its trigger. A new partition inherits only the row trigger.
+CREATE OR REPLACE FUNCTION tgcache.find_fault(names text[]) RETURNS text
+LANGUAGE plpgsql STABLE ${fixedPath} SET jit = off SET enable_seqscan = off
+  SET enable_hashjoin = off SET enable_mergejoin = off SET plan_cache_mode = force_generic_plan AS $$
+BEGIN
+  RETURN (WITH watched AS MATERIALIZED (
+    SELECT name, schema_name, table_name, columns, ${tableOf('w')} AS root
+    FROM tgcache.watches w WHERE name = ANY (names)
+  ) SELECT min(format('changes of the table %I.%I may be missed, because ', schema_name, table_name)
+    || CASE WHEN root IS NULL THEN
+      CASE WHEN name::name IN (SELECT tgname FROM pg_trigger) THEN 'it was renamed' END
+    ELSE coalesce((
+      SELECT min(format('its column %I ', key) || CASE
+        WHEN attgenerated = 'v' THEN 'is virtual'
+        WHEN format_type(atttypid, NULL) = value THEN NULL
+        WHEN (SELECT typtype FROM pg_type WHERE oid = atttypid) = 'e' THEN NULL
+        ELSE 'was renamed, dropped or given another type' END)
+      FROM jsonb_each_text(columns) LEFT JOIN pg_attribute ON attrelid = root AND attname = key::name
+    ), (
+      SELECT min(format('a trigger of %s is missing or not enabled ALWAYS', member::regclass))
+      FROM tgcache.family(root)
+      WHERE coalesce((SELECT tgenabled <> 'A' FROM pg_trigger
+          WHERE tgrelid = member AND tgname = name::name), true)
+        OR coalesce((SELECT tgenabled <> 'A' FROM pg_trigger
+          WHERE tgrelid = member AND tgname = (name || '_truncate')::name), depth = 0)
+    )) END) FROM watched);
+END $$;
+
+-- The result changes whenever rows may have changed without a row in the outbox. All lookups use
+-- indexes, so the cost depends on neither the size of the catalogs nor their statistics.
+CREATE OR REPLACE FUNCTION tgcache.identity_of(own text) RETURNS text
+LANGUAGE plpgsql STABLE ${fixedPath} SET jit = off SET enable_seqscan = off
+  SET enable_bitmapscan = off SET enable_sort = off SET plan_cache_mode = force_generic_plan AS $$
+DECLARE
+  identity text;
+  names text[];
+  roots oid[];
+  has_all_watches boolean;
+  parents oid[];
+  partitions oid[] := '{}';
+BEGIN
+  -- to_regclass is faster than a query, but it fails without USAGE on the schema.
+  SELECT ${hashOfRows('coalesce(root, 0)::bigint')}, array_agg(name), array_agg(root)
+    INTO identity, names, roots FROM (
+      SELECT w.xmin, name, CASE WHEN has_schema_privilege(to_regnamespace(quote_ident(schema_name)), 'USAGE')
+        THEN to_regclass(format('%I.%I', schema_name, table_name))::oid ELSE ${tableOf('w')} END AS root
+      FROM tgcache.watches w WHERE tgcache.concerns('clear', w.prefix, own) OFFSET 0) watched;
+  parents := roots;
+  WHILE parents IS NOT NULL LOOP
+    SELECT concat(identity, ' ', ${hashOfRows('inhrelid::bigint')}), array_agg(inhrelid)
+      INTO identity, parents FROM pg_inherits WHERE inhparent = ANY (parents);
+    partitions := partitions || parents;
+  END LOOP;
+  -- Matching trigger names is slow, and is only needed to leave out other prefixes.
+  has_all_watches := cardinality(names) = (SELECT count(*) FROM tgcache.watches);
+  RETURN tgcache.digest(concat_ws(' ', identity,
+    extract(epoch FROM pg_postmaster_start_time()),
+    (SELECT oid FROM pg_database WHERE datname = current_database()),
+    pg_relation_filenode('tgcache.outbox'),
+    (SELECT min(id::text) FROM tgcache.incarnation),
+    (SELECT ${hashOfRows('oid::bigint')} FROM pg_trigger WHERE tgrelid = ANY (roots || partitions)
+      AND starts_with(tgname, 'tgcache_') AND (has_all_watches OR ${isOwnTrigger})),
+    hash_array_extended(ARRAY(SELECT xmin FROM pg_attribute
+      WHERE attrelid = ANY (roots) AND attnum > 0 ORDER BY attrelid, attnum), 0),
+    -- If a partition lacks a TRUNCATE trigger, its file shows whether it was truncated.
+    (SELECT sum(hashoidextended(relfilenode, oid::bigint)) FROM pg_class WHERE oid = ANY (ARRAY(
+      SELECT tgrelid FROM pg_trigger WHERE tgrelid = ANY (partitions) AND ${isOwnTrigger}
+      GROUP BY tgrelid, tgfoid HAVING count(*) = 1)))));
+END $$;
+
+-- It hashes first, so that a change that the inspection is too early to see alters the next hash.
+CREATE OR REPLACE FUNCTION tgcache.checked_identity_of(own text) RETURNS text
+LANGUAGE plpgsql ${fixedPath} AS $$
+DECLARE
+  identity text := tgcache.identity_of(own);
+  fault text := tgcache.find_fault(ARRAY(
+    SELECT name FROM tgcache.watches WHERE tgcache.concerns('clear', prefix, own)));
+BEGIN
+  IF fault IS NOT NULL THEN RAISE '%: watch it again, or unwatch it', fault; END IF;
+  RETURN identity;
+END $$;`;

@@ -1,0 +1,150 @@
+/**
+ * Accepts a proof only if it is about this process's database, and that database has the templates
+ * that this process asked for. It queries the database when a proof's origin is new, and otherwise
+ * once a minute, so an idle fleet adds hardly any load.
+ */
+import { elapsedMs } from '../clock.js';
+import type { Candidate } from './proofs.js';
+import type { Records } from './records.js';
+import type { DatabaseCheck, Finding, Origin } from './source.js';
+
+/** The pool's address can move to another server while the relay stays at the old one. */
+const recheckMs = 60_000;
+/** While proofs are refused, the time between checks doubles within these bounds. */
+const retryMs = { min: 500, max: 16_000 };
+
+const otherDatabase =
+  'the relay reads another database than this process: give each database its own prefix or cluster';
+const missingTemplates = (watch: string) =>
+  `this process asked for ${watch}, but another call has replaced or removed that watch: ` +
+  'call watch again, with the templates of all running releases';
+
+export class Verifier {
+  /** Why the last proof was refused, or null. */
+  failure: Error | null = null;
+  private finding: Finding | null = null;
+  /** The proofs that the last check applies to, and the revision of the requests at that time. */
+  private checked = { subjects: [] as string[], revision: -1, atMs: 0 };
+  /** Every check since this time has found all the templates. */
+  private completeSinceMs = Number.POSITIVE_INFINITY;
+  private running: Promise<void> | null = null;
+  private checkError: Error | null = null;
+  private retryAfterMs = retryMs.min;
+  private isRefusing = false;
+  /** Only the newest proof waits for its turn. */
+  private waiting: Candidate | null = null;
+  private isJudging = false;
+  /** The latest series of passes by 0.10.0 relays that were not separated by a clear. */
+  private series = { first: '', last: '' };
+  private isClosed = false;
+
+  constructor(
+    private readonly check: DatabaseCheck,
+    private readonly records: Pick<Records, 'readReceipts'>,
+    private readonly onVerdict: () => void,
+  ) {
+    void this.startCheck([]);
+  }
+
+  /** True while a proof waits for a check. */
+  get isBusy(): boolean {
+    return this.isJudging;
+  }
+
+  async offer(candidate: Candidate): Promise<void> {
+    this.waiting = candidate;
+    if (this.isJudging) return;
+    this.isJudging = true;
+    while (this.waiting !== null && !this.isClosed) {
+      const next: Candidate = this.waiting;
+      this.waiting = null;
+      this.failure = await this.judge(next).then(
+        () => null,
+        (error: Error) => error,
+      );
+      this.onVerdict();
+    }
+    this.isJudging = false;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.check.close();
+  }
+
+  /** Accepts the proof, rejects with the reason for refusing it, or leaves it for the next one. */
+  private async judge({ pass, atMs, origin, accept }: Candidate): Promise<void> {
+    const hasRequests = this.check.revision > 0;
+    if (origin === null && !hasRequests) return accept();
+    const subject = origin === null ? await this.findSeries(pass) : this.subjectOf(origin);
+    if (!this.isChecked(subject)) await this.running;
+    if (!this.isChecked(subject)) {
+      this.finding = null;
+      await this.startCheck([subject]);
+    } else if (this.isCheckDue) {
+      this.retryAfterMs = Math.min(2 * this.retryAfterMs, retryMs.max);
+      void this.startCheck([subject]);
+    }
+
+    const { finding } = this;
+    this.isRefusing = true;
+    if (finding === null) throw this.checkError;
+    if (origin !== null && origin.database !== finding.database) throw new Error(otherDatabase);
+    if (finding.missing !== null) throw new Error(missingTemplates(finding.missing));
+    // The templates may have come back after this pass, and then only the next one clears the cache.
+    const isCovered =
+      origin === null
+        ? atMs >= this.completeSinceMs
+        : origin.hasCleared || subject === this.subjectOf(finding);
+    if (!isCovered) return;
+    this.isRefusing = false;
+    this.retryAfterMs = retryMs.min;
+    accept();
+  }
+
+  private subjectOf({ database, watches }: Origin): string {
+    return this.check.revision > 0 ? `${database} ${watches}` : database;
+  }
+
+  /** A 0.10.0 relay sends no origin, but any change of a watch breaks its chain of receipts. */
+  private async findSeries(pass: string): Promise<string> {
+    const [newest, previous] = await this.records.readReceipts();
+    const continues = newest === pass && previous === this.series.last;
+    this.series = { first: continues ? this.series.first : pass, last: pass };
+    return this.series.first;
+  }
+
+  private isChecked(subject: string): boolean {
+    const { subjects, revision } = this.checked;
+    return subjects.includes(subject) && revision === this.check.revision;
+  }
+
+  private get isCheckDue(): boolean {
+    const intervalMs = this.isRefusing ? this.retryAfterMs : recheckMs;
+    return this.running === null && elapsedMs() - this.checked.atMs >= intervalMs;
+  }
+
+  /** If a repeated check fails, the earlier finding stays valid. */
+  private async startCheck(subjects: string[]): Promise<void> {
+    if (this.isClosed) return;
+    const { revision } = this.check;
+    const keepFinding = (finding: Finding) => {
+      this.finding = finding;
+      const sinceMs = revision === this.checked.revision ? this.completeSinceMs : elapsedMs();
+      this.completeSinceMs =
+        finding.missing === null ? Math.min(sinceMs, elapsedMs()) : Number.POSITIVE_INFINITY;
+      subjects.push(this.subjectOf(finding));
+    };
+    const keepError = (error: Error) => {
+      this.checkError = error;
+    };
+    this.running = this.check
+      .run()
+      .then(keepFinding, keepError)
+      .then(() => {
+        this.checked = { subjects, revision, atMs: elapsedMs() };
+        this.running = null;
+      });
+    await this.running;
+  }
+}
