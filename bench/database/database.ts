@@ -168,7 +168,7 @@ async function measureUpdate({ pool, cache, read, load }: Accounts, name: string
     await read(['1']);
     return cache.peek('1') === balance || null;
   });
-  print('  new rows are near hits after', `${secondsSince(committedAtMs)} (aim 30)`);
+  print('  new rows are near hits after', `${secondsSince(committedAtMs)} (aim 5)`);
   await until('an empty outbox', async () => {
     await rest(1000);
     return (await pool.query('SELECT FROM tgcache.outbox LIMIT 1')).rowCount === 0 || null;
