@@ -45,6 +45,7 @@ const computing = inSystem(
   'client/locks/locks-random',
   'client/{near,source}/planted',
   'cluster/state',
+  'cluster/upgrade/differential/differential',
   'cluster/upgrade/{older-results,same-state}',
   'features/links/{link-failover,link-night,ring}',
   'features/shard-backups/one-moment',

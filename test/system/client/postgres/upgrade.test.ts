@@ -126,7 +126,9 @@ it('a cache reports the old SQL even if nobody calls install', async () => {
   expect(warnings()).toEqual([{ code: 'TGCACHE_UPGRADE_DUE' }]);
 });
 
-it('a process notices missing templates with the old SQL and an old relay', async () => {
+it('a process notices missing templates with the old SQL and an old relay', {
+  tags: 'release',
+}, async () => {
   const [{ shop, boss, app }, { url }] = [await start(), await startNode()];
   await startProcess(released, boss, url);
   const cache = await startProcess(current, app, url, 1000);
