@@ -15,6 +15,7 @@ import { type Access, PlainAccess } from './access.js';
 import { isExpired } from './envelope.js';
 import { GuardedAccess } from './guarded-access.js';
 import { namesForKeyv5, namesForKeyv6 } from './key-names.js';
+import { hideHasFromKeyv5 } from './keyv-5.js';
 import { acceptDirectCalls, createSetMany, directCapabilities, type SetMany } from './keyv-6.js';
 
 const nearOptions = [
@@ -173,10 +174,7 @@ export class KeyvStore extends EventEmitter {
     return Promise.all(keys.map((key) => this.get<Value>(key)));
   }
 
-  /**
-   * Returns true if the key exists. A failed read emits `error` and counts as a miss. A store
-   * without `guardFills` leaves this check to Keyv 5, so call `has` on the Keyv instance there.
-   */
+  /** Returns true if the key exists. A failed read emits `error` and counts as a miss. */
   async has(key: string): Promise<boolean> {
     const text = await this.plain.read(this.keyOf(key)).catch((error: unknown) => {
       // Keyv 6 emits the error itself, or throws it if there is no listener.
@@ -238,12 +236,9 @@ export class KeyvStore extends EventEmitter {
     return this.cache.close();
   }
 
-  /**
-   * Keyv 5 honors `throwOnErrors` in `has` only if the store lacks that method, and it uses `get`.
-   * A guarded store keeps the method, because its `get` would expect a fill.
-   */
+  /** A guarded store answers `has` itself, because its `get` would expect a fill. */
   private adaptToKeyv5(): void {
-    if (!this.isGuarded) Object.assign(this, { has: undefined, hasMany: undefined });
+    if (!this.isGuarded) hideHasFromKeyv5(this);
   }
 
   private adaptToKeyv6(): void {

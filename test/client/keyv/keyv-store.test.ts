@@ -134,6 +134,14 @@ it.each([true, false])('has honors throwOnErrors: %s in an outage', async (throw
   expect(outcomes).toEqual(throwOnErrors ? ['TIMEOUT', 'TIMEOUT'] : [false, [false]]);
 });
 
+it('answers direct calls to has and hasMany while Keyv 5 is attached', async () => {
+  const keyv = await keyvAt(await startNode());
+  await keyv.set('k', 1);
+  const wrapper = { has: (key: string) => keyv.store.has(key) };
+  expect(await wrapper.has('keyv:k')).toBe(true);
+  expect(await keyv.store.hasMany(['keyv:k', 'keyv:other'])).toEqual([true, false]);
+});
+
 const forCaches = ['guardFills', 'retryInvalidations'];
 it.each(forCaches)('with %s, leaves no stale value after disconnect', async (option) => {
   const client = await connectTo(await startNode());
