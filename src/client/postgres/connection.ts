@@ -24,9 +24,26 @@ export interface PostgresClient extends Queryable {
  * isolation level would hide what was committed while we waited for a lock, and serializable reads
  * of the outbox would abort the application's transactions.
  */
-export async function queryRow<Row>(target: Queryable, text: string): Promise<Row> {
-  const results = await target.query(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${text}`);
-  return [results].flat().at(-1)!.rows[0] as Row;
+export function queryRow<Row>(target: Queryable, text: string): Promise<Row> {
+  return rowOf(target, `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${text}`);
+}
+
+/**
+ * Like `queryRow`, for one statement on the application's pool. It sends the statement alone if it
+ * can, because applications wrap `pool.query` with code that doesn't expect a list of results.
+ */
+export async function queryPoolRow<Row>(pool: Queryable, statement: string): Promise<Row> {
+  // The timestamps differ inside the application's transaction, whose level we must not change.
+  const canLowerLevel = await rowOf<object | undefined>(
+    pool,
+    `SELECT 1 WHERE current_setting('transaction_isolation') <> 'read committed'
+      AND statement_timestamp() = transaction_timestamp()`,
+  );
+  return canLowerLevel ? queryRow(pool, statement) : rowOf(pool, statement);
+}
+
+async function rowOf<Row>(target: Queryable, text: string): Promise<Row> {
+  return [await target.query(text)].flat().at(-1)!.rows[0] as Row;
 }
 
 /** The server would keep waiting for a lock after we have given up on the query. */

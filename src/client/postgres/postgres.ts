@@ -1,7 +1,7 @@
 /** The public API of `postgres`, with which a database invalidates near caches by itself. */
 import { refuseUnknown } from '../option-checks.js';
 import type { InvalidationSource, Outbox } from '../source/source.js';
-import { Connection, type PostgresClient, queryRow } from './connection.js';
+import { Connection, type PostgresClient, queryPoolRow } from './connection.js';
 import { PostgresCheck } from './database-check.js';
 import { installedVersion, installSql, strictInstallSql, uninstallSql } from './install-sql.js';
 import { PostgresOutbox } from './outbox.js';
@@ -57,10 +57,10 @@ export class PostgresSource implements InvalidationSource {
    */
   async install(): Promise<void> {
     try {
-      await queryRow(this.pool, strictInstallSql);
+      await queryPoolRow(this.pool, strictInstallSql);
     } catch (error) {
       const text = `SELECT ${installedVersion}::text AS version`;
-      const row = await queryRow<{ version: string }>(this.pool, text).catch(() => {
+      const row = await queryPoolRow<{ version: string }>(this.pool, text).catch(() => {
         throw error;
       });
       const version = Number(row.version);
@@ -71,7 +71,7 @@ export class PostgresSource implements InvalidationSource {
 
   /** Removes the outbox, its functions, and the triggers of `watch`. */
   async uninstall(): Promise<void> {
-    await queryRow(this.pool, uninstallSql);
+    await queryPoolRow(this.pool, uninstallSql);
     this.requested.clear();
   }
 
@@ -91,10 +91,10 @@ export class PostgresSource implements InvalidationSource {
       for (const template of templates) checkText(template, `watch(): each of the ${name}`);
     }
     const templates = { keys: [...keys], tags: [...tags] };
-    const row = await queryRow<{ name: string; schema: string; relation: string }>(
+    const row = await queryPoolRow<{ name: string; schema: string; relation: string }>(
       this.pool,
-      `SELECT tgcache.watch(${[table, prefix, keys, tags].map(literal)});
-      SELECT nspname::text AS schema, relname::text AS relation,
+      `SELECT tgcache.watch(${[table, prefix, keys, tags].map(literal)}),
+        nspname::text AS schema, relname::text AS relation,
         'tgcache_' || tgcache.digest(format('%I.%I %L', nspname, relname, ${literal(prefix)})) AS name
       FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
       WHERE c.oid = ${literal(table)}::regclass`,
@@ -108,7 +108,7 @@ export class PostgresSource implements InvalidationSource {
     checkText(table, 'unwatch(): the table');
     refuseUnknown(options, watchOptions, 'unwatch');
     checkText(options.prefix, 'unwatch(): prefix');
-    const row = await queryRow<{ removed: string; schemas: string; relation: string }>(
+    const row = await queryPoolRow<{ removed: string; schemas: string; relation: string }>(
       this.pool,
       `SELECT tgcache.unwatch(${literal(table)}, ${literal(options.prefix)})::text AS removed,
         to_json(${searchedSchemas('parts')})::text AS schemas, parts[cardinality(parts)] AS relation

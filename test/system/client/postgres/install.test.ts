@@ -52,6 +52,20 @@ describe('the installation', () => {
     expect(await pass()).toBe('went back');
   });
 
+  it.each(['SELECT 1', 'BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1'])(
+    'works through a wrapper of pool.query that expects one result, after %s',
+    async (statement) => {
+      const pool = (await Shop.create(server())).newPool({ max: 1 });
+      await pool.query(statement);
+      const send = pool.query.bind(pool);
+      const query = async (text: string) => ({ rows: [...(await send(text)).rows] });
+      const source = postgres(Object.assign(pool, { query }));
+      await source.uninstall();
+      await installAndWatch(source);
+      expect(await source.unwatch('products', { prefix })).toBe(true);
+    },
+  );
+
   it('leaves a schema of the application with the same name alone', async () => {
     const shop = await Shop.create(server());
     await shop.source.uninstall();
