@@ -20,6 +20,7 @@ x-settings: &settings
   TGCACHE_MAINT_NOTIFICATIONS: "no"
   # The client port stays closed until the node can serve, so clients try another node.
   TGCACHE_LISTEN_WHEN_READY: "yes"
+  TGCACHE_SHUTDOWN_GRACE_MS: "2000"
   TGCACHE_REQUIREPASS: ${TGCACHE_REQUIREPASS:?is the password of the clients}
   TGCACHE_CLUSTER_SECRET: ${TGCACHE_CLUSTER_SECRET:?is the secret of the nodes, with 16 characters or more}
 

@@ -14,3 +14,5 @@ maxmemory: auto
 maint-notifications: no
 # The client port stays closed until the node can serve, so proxies and clients try another node.
 listen-when-ready: yes
+# Let pages that are still rendering finish when the node stops.
+shutdown-grace-ms: 2000

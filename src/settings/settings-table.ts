@@ -455,7 +455,7 @@ const replicationRows: readonly Row[] = [
   },
   {
     name: 'shutdown-grace-ms',
-    default: '2000',
+    default: '0',
     schema: time('ms', 0, 10_000),
     doc: 'How long a stopping node keeps serving connections that are under ten seconds old.',
   },

@@ -21,7 +21,6 @@ let world: HttpCluster;
 
 beforeAll(async () => {
   needs('nginx', 'haproxy', 'predis');
-  // Test clusters otherwise turn the default grace period off.
   const settings = ['maint-notifications=no', 'listen-when-ready=yes', 'shutdown-grace-ms=2000'];
   world = await startHttpCluster(settings);
 });
