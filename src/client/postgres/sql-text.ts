@@ -9,6 +9,8 @@ export const schemaVersion = 2;
 const lockKey = 1_952_932_705;
 /** The arguments of our advisory locks. Writers never wait for them. */
 export const locks = { install: `${lockKey}, 0`, relay: `${lockKey}, 1`, repair: `${lockKey}, 2` };
+/** The first argument of the lock that makes concurrent `unwatch` calls for a table take turns. */
+export const unwatchLockKey = lockKey + 1;
 
 export const fixedPath = 'SET search_path = pg_catalog, pg_temp';
 

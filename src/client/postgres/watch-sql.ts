@@ -2,7 +2,7 @@
  * The SQL functions that add and remove watches. They are in the database so that migrations can
  * call them. The caller creates the triggers, but the trigger functions belong to the outbox owner.
  */
-import { fixedPath, ourSchema, outboxOwner } from './sql-text.js';
+import { fixedPath, ourSchema, outboxOwner, unwatchLockKey } from './sql-text.js';
 
 /** A change of triggers waits this long for its table, because writers queue behind it. */
 const changeSettings = "SET lock_timeout = '3s' SET client_min_messages = warning SET jit = off";
@@ -201,6 +201,7 @@ DECLARE
   schemas text[] := ${searchedSchemas('parts')};
   watched text;
 BEGIN
+  PERFORM pg_advisory_xact_lock(${unwatchLockKey}, hashtext(concat(schemas, parts, prefix)));
   SELECT name INTO watched FROM tgcache.watches w WHERE w.prefix = unwatch.prefix
     AND table_name = parts[cardinality(parts)] AND schema_name = ANY (schemas)
     ORDER BY array_position(schemas, schema_name) LIMIT 1;

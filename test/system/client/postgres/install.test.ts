@@ -171,6 +171,12 @@ it('writes nothing into a running restore, and repairs one that has failed', asy
   await expectToWork(shop);
 });
 
+it('only one of several concurrent unwatch calls returns true', async () => {
+  const { source } = await Shop.create(server());
+  const results = await Promise.all([1, 2, 3].map(() => source.unwatch('products', products)));
+  expect(results.sort()).toEqual([false, false, true]);
+});
+
 it('unwatch removes triggers that were restored without their row', async () => {
   const { shop } = await start();
   await shop.sql('DELETE FROM tgcache.watches');
