@@ -31,7 +31,8 @@ $$;
 -- renamed one can, and it still has its trigger. A new partition inherits only the row trigger.
 CREATE OR REPLACE FUNCTION tgcache.find_fault(names text[]) RETURNS text
 LANGUAGE plpgsql STABLE ${fixedPath} SET jit = off SET enable_seqscan = off
-  SET enable_hashjoin = off SET enable_mergejoin = off SET plan_cache_mode = force_generic_plan AS $$
+  SET enable_hashjoin = off SET enable_mergejoin = off
+    SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
   RETURN (WITH watched AS MATERIALIZED (
     SELECT name, schema_name, table_name, columns, ${tableOf('w')} AS root
@@ -45,7 +46,8 @@ BEGIN
         WHEN format_type(atttypid, NULL) = value THEN NULL
         WHEN (SELECT typtype FROM pg_type WHERE oid = atttypid) = 'e' THEN NULL
         ELSE 'was renamed, dropped or given another type' END)
-      FROM jsonb_each_text(columns) LEFT JOIN pg_attribute ON attrelid = root AND attname = key::name
+      FROM jsonb_each_text(columns)
+        LEFT JOIN pg_attribute ON attrelid = root AND attname = key::name
     ), (
       SELECT min(format('a trigger of %s is missing or not enabled ALWAYS', member::regclass))
       FROM tgcache.family(root)
@@ -70,11 +72,16 @@ DECLARE
   partitions oid[] := '{}';
 BEGIN
   -- to_regclass is faster than a query, but it fails without USAGE on the schema.
-  SELECT ${hashOfRows('coalesce(root, 0)::bigint')}, array_agg(name), array_agg(root)
-    INTO identity, names, roots FROM (
-      SELECT w.xmin, name, CASE WHEN has_schema_privilege(to_regnamespace(quote_ident(schema_name)), 'USAGE')
-        THEN to_regclass(format('%I.%I', schema_name, table_name))::oid ELSE ${tableOf('w')} END AS root
-      FROM tgcache.watches w WHERE tgcache.concerns('clear', w.prefix, own) OFFSET 0) watched;
+  SELECT ${hashOfRows('coalesce(root, 0)::bigint')} FILTER (WHERE is_own),
+    array_agg(name) FILTER (WHERE is_own), array_agg(root) FILTER (WHERE is_own), bool_and(is_own)
+    INTO identity, names, roots, has_all_watches FROM (
+      SELECT w.xmin, name, is_own, CASE
+        WHEN NOT is_own THEN NULL
+        WHEN has_schema_privilege(to_regnamespace(quote_ident(schema_name)), 'USAGE')
+        THEN to_regclass(format('%I.%I', schema_name, table_name))::oid
+        ELSE ${tableOf('w')} END AS root
+      FROM tgcache.watches w, LATERAL (SELECT tgcache.concerns('clear', w.prefix, own)) _(is_own)
+      OFFSET 0) watched;
   parents := roots;
   WHILE parents IS NOT NULL LOOP
     SELECT concat(identity, ' ', ${hashOfRows('inhrelid::bigint')}), array_agg(inhrelid)
@@ -82,14 +89,13 @@ BEGIN
     partitions := partitions || parents;
   END LOOP;
   -- Matching trigger names is slow, and is only needed to leave out other prefixes.
-  has_all_watches := cardinality(names) = (SELECT count(*) FROM tgcache.watches);
   RETURN tgcache.digest(concat_ws(' ', identity,
     extract(epoch FROM pg_postmaster_start_time()),
     (SELECT oid FROM pg_database WHERE datname = current_database()),
     pg_relation_filenode('tgcache.outbox'),
     (SELECT min(id::text) FROM tgcache.incarnation),
     (SELECT ${hashOfRows('oid::bigint')} FROM pg_trigger WHERE tgrelid = ANY (roots || partitions)
-      AND starts_with(tgname, 'tgcache_') AND (has_all_watches OR ${isOwnTrigger})),
+      AND tgname BETWEEN 'tgcache_0' AND 'tgcache_g' AND (has_all_watches OR ${isOwnTrigger})),
     hash_array_extended(ARRAY(SELECT xmin FROM pg_attribute
       WHERE attrelid = ANY (roots) AND attnum > 0 ORDER BY attrelid, attnum), 0),
     -- If a partition lacks a TRUNCATE trigger, its file shows whether it was truncated.

@@ -1,6 +1,6 @@
 /**
- * The SQL that installs, repairs, upgrades and removes everything. Each is one statement that can be
- * repeated. It judges by the objects themselves, because tools drop and restore them selectively.
+ * The SQL that installs, repairs, upgrades and removes everything. Each is one repeatable
+ * statement. It looks at the objects themselves, because tools drop and restore them selectively.
  */
 import { inspectionFunctions } from './inspection-sql.js';
 import { relayFunctions } from './outbox-sql.js';
@@ -30,7 +30,8 @@ BEGIN
     GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA tgcache TO %1$s', who);
 END $$;
 
-CREATE OR REPLACE FUNCTION tgcache.version() RETURNS integer LANGUAGE sql AS 'SELECT ${schemaVersion}';`;
+CREATE OR REPLACE FUNCTION tgcache.version() RETURNS integer
+  LANGUAGE sql AS 'SELECT ${schemaVersion}';`;
 
 const functionNames = Array.from(
   createObjects.matchAll(/^CREATE OR REPLACE FUNCTION tgcache\.(\w+)/gm),
@@ -45,7 +46,8 @@ const publicFunctions = [
   ['tgcache_invalidate_tag', 'prefix text, tag text', "'tag', $1, $2"],
   ['tgcache_clear', 'start text', "'clear', $1, NULL"],
 ] as const;
-const isPublicFunction = `proname = ANY (${literal(publicFunctions.map(([name]) => name))}::name[])`;
+const publicNames = publicFunctions.map(([name]) => name);
+const isPublicFunction = `proname = ANY (${literal(publicNames)}::name[])`;
 
 const ourFunctions = (names: readonly string[]) =>
   `pg_proc WHERE pronamespace = ${ourSchema} AND proname = ANY (${literal(names)}::name[])`;
@@ -59,7 +61,8 @@ const hasRelations = (names: readonly string[]) =>
 const hasLabel = `starts_with(obj_description(${ourSchema}, 'pg_namespace'), '${label}') IS TRUE`;
 const isOurs = `(${hasLabel} OR ${hasFunctions(['identity_of', 'settle'])}
     OR ${hasRelations(['outbox', 'incarnation'])})`;
-const ownsSchema = `(SELECT pg_has_role(nspowner, 'USAGE') FROM pg_namespace WHERE nspname = 'tgcache')`;
+const ownsSchema = `(SELECT pg_has_role(nspowner, 'USAGE')
+  FROM pg_namespace WHERE nspname = 'tgcache')`;
 
 /**
  * An expression for the installed version, or 0 if nothing usable is installed. Any role can run
@@ -146,7 +149,8 @@ LOOP
   is_complete := installed = ${schemaVersion} AND ${areTablesComplete}
     AND ${hasRelations(relationNames)} AND ${hasFunctions(functionNames)};
   IF installed > ${schemaVersion} OR is_complete AND (${hasLabel} OR NOT ${ownsSchema})
-    AND (SELECT count(DISTINCT proname) FROM pg_proc WHERE ${isPublicFunction}) = ${publicFunctions.length}
+    AND (SELECT count(DISTINCT proname) FROM pg_proc WHERE ${isPublicFunction})
+      = ${publicFunctions.length}
     AND NOT EXISTS (${lockedOutOwners})
   THEN
     ${restoreSettings}
@@ -156,7 +160,8 @@ LOOP
   IF installed = 0 THEN
     PERFORM pg_advisory_xact_lock(${locks.install});
   ELSIF NOT is_complete AND NOT pg_has_role(keeper, 'USAGE') THEN
-    RAISE insufficient_privilege USING MESSAGE = format('the outbox belongs to the role %s', keeper);
+    RAISE insufficient_privilege
+      USING MESSAGE = format('the outbox belongs to the role %s', keeper);
   ELSIF NOT ${areTablesComplete} AND EXISTS (SELECT FROM pg_stat_activity
     WHERE datname = current_database() AND application_name = 'pg_restore')
   THEN
@@ -203,7 +208,8 @@ DECLARE
 BEGIN
   PERFORM pg_advisory_xact_lock(${locks.install});
   SET LOCAL lock_timeout = '3s';
-  FOR installed IN SELECT oid FROM pg_proc WHERE ${isPublicFunction} AND prosrc LIKE '%tgcache.outbox%'
+  FOR installed IN SELECT oid FROM pg_proc WHERE ${isPublicFunction}
+    AND prosrc LIKE '%tgcache.outbox%'
   LOOP
     EXECUTE format('DROP FUNCTION %s', installed);
   END LOOP;
@@ -218,7 +224,8 @@ BEGIN
     -- An empty schema stays if this role could not create it again.
     IF ${ownsSchema} THEN
       COMMENT ON SCHEMA tgcache IS NULL;
-      IF has_database_privilege(current_database(), 'CREATE') THEN DROP SCHEMA tgcache CASCADE; END IF;
+      IF has_database_privilege(current_database(), 'CREATE')
+        THEN DROP SCHEMA tgcache CASCADE; END IF;
     END IF;
   END IF;
   ${restoreSettings}

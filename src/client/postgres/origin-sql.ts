@@ -28,7 +28,7 @@ const hasTemplatesInVersion1 = `NOT EXISTS (
     tgcache.names_code(ARRAY[template], CASE key WHEN 'keys' THEN asked.prefix ELSE '' END),
     length('ARRAY[') + 1), -length(']::text[]'))) = 0)`;
 
-/** Returns a column that describes one of these watches whose table exists without its templates. */
+/** Returns a column that describes a watch whose table exists without its templates. */
 export function missingColumn(watches: readonly object[], version: number): string {
   const hasTemplates =
     version === 1 ? hasTemplatesInVersion1 : 'tgcache.templates_of(code) @> asked.templates';

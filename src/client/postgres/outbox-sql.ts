@@ -77,8 +77,9 @@ BEGIN
     'receipt', stored.receipt, 'cursor', upto, 'invalidations', coalesce(invalidations, '[]'));
 END $$;
 
-CREATE OR REPLACE FUNCTION tgcache.claim(own text, new_receipt text, own_receipts text[], new_holder text)
-RETURNS text LANGUAGE plpgsql ${relaySettings} AS $$
+CREATE OR REPLACE FUNCTION tgcache.claim(
+  own text, new_receipt text, own_receipts text[], new_holder text
+) RETURNS text LANGUAGE plpgsql ${relaySettings} AS $$
 DECLARE
   rival tgcache.prefixes;
   upto pg_snapshot;
@@ -105,8 +106,9 @@ BEGIN
   RETURN upto;
 END $$;
 
-CREATE OR REPLACE FUNCTION tgcache.settle(own text, old_receipt text, new_receipt text, upto pg_snapshot)
-RETURNS text LANGUAGE plpgsql ${relaySettings} AS $$
+CREATE OR REPLACE FUNCTION tgcache.settle(
+  own text, old_receipt text, new_receipt text, upto pg_snapshot
+) RETURNS text LANGUAGE plpgsql ${relaySettings} AS $$
 DECLARE
   stored tgcache.prefixes;
   first_late xid8;

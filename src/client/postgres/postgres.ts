@@ -95,7 +95,8 @@ export class PostgresSource implements InvalidationSource {
       this.pool,
       `SELECT tgcache.watch(${[table, prefix, keys, tags].map(literal)}),
         nspname::text AS schema, relname::text AS relation,
-        'tgcache_' || tgcache.digest(format('%I.%I %L', nspname, relname, ${literal(prefix)})) AS name
+        'tgcache_' || tgcache.digest(format('%I.%I %L', nspname, relname, ${literal(prefix)}))
+          AS name
       FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
       WHERE c.oid = ${literal(table)}::regclass`,
     );

@@ -53,7 +53,8 @@ BEGIN
     part := '{' || tgcache.quote_name(column_name) || '}';
     quoted := quoted || part;
     -- This puts a backslash before each ASCII punctuation character.
-    pattern := pattern || '|' || regexp_replace(part, '[!-/:-@[-_{-~]', repeat(chr(92), 3) || '&', 'g');
+    pattern := pattern || '|'
+      || regexp_replace(part, '[!-/:-@[-_{-~]', repeat(chr(92), 3) || '&', 'g');
   END LOOP;
   FOR part IN SELECT (regexp_matches(template, pattern, 'g'))[1] LOOP
     IF part IN ('{', '}') THEN
@@ -100,7 +101,8 @@ RETURNS text LANGUAGE plpgsql STABLE ${fixedPath} AS $$
 DECLARE
   columns text[] := ARRAY(SELECT jsonb_object_keys(watch.columns));
   static text[] := ARRAY['NEW.%s', 'OLD.%s'];
-  dynamic text[] := ARRAY['(SELECT %s FROM (SELECT ($1).*) r)', '(SELECT %s FROM (SELECT ($2).*) r)'];
+  dynamic text[] :=
+    ARRAY['(SELECT %s FROM (SELECT ($1).*) r)', '(SELECT %s FROM (SELECT ($2).*) r)'];
   list record;
   assignments text;
   queries text;

@@ -5,8 +5,9 @@
 import { fixedPath, literal } from './sql-text.js';
 import { newRowId } from './tables-sql.js';
 
-/** Matches the literals and column references in the trigger code of version 1, and some markers. */
-const tokenPattern = `(E{0,1}'([^']|'')*'|(NEW|OLD)[.]("([^"]|"")*"|[a-z0-9_]+)|num_nulls|concat|tags :=)`;
+const markers = 'num_nulls|concat|tags :=';
+/** Matches the literals, column references and markers in the trigger code of version 1. */
+const tokens = `(E{0,1}'([^']|'')*'|(NEW|OLD)[.]("([^"]|"")*"|[a-z0-9_]+)|${markers})`;
 
 export const upgradeFunctions = `
 -- Version 1 did not store templates, but each call of num_nulls in its code lists their parts.
@@ -18,7 +19,7 @@ DECLARE
   templates text[];
   keys text[];
 BEGIN
-  FOR token IN SELECT (regexp_matches(code, ${literal(tokenPattern)}, 'g'))[1] LOOP
+  FOR token IN SELECT (regexp_matches(code, ${literal(tokens)}, 'g'))[1] LOOP
     CASE
       WHEN token = 'tags :=' THEN keys := templates; templates := NULL;
       WHEN token = 'num_nulls' THEN template := '';
@@ -36,7 +37,7 @@ BEGIN
     'tags', ARRAY(SELECT DISTINCT unnest(templates) COLLATE "C" ORDER BY 1));
 END $$;`;
 
-/** A function that belongs to another role keeps working, and is replaced when that role watches. */
+/** Another role's function keeps working, and is replaced when that role watches. */
 export const upgradeTriggers = `
 PERFORM tgcache.store_watch(ROW(name, schema_name, table_name, prefix, columns,
     tgcache.trigger_code(w,

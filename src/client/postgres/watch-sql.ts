@@ -45,7 +45,8 @@ BEGIN
   wanted.name := tgcache.watch_name(target, prefix);
   wanted.prefix := prefix;
   SELECT coalesce(jsonb_object_agg(column_name, tgcache.key_type(target, column_name)), '{}')
-    INTO wanted.columns FROM unnest(keys || tags) template, tgcache.split_template(template, columns)
+    INTO wanted.columns
+      FROM unnest(keys || tags) template, tgcache.split_template(template, columns)
     WHERE column_name IS NOT NULL;
   wanted.code := tgcache.trigger_code(wanted, keys, tags);
   RETURN wanted;
@@ -88,11 +89,12 @@ BEGIN
     AND has_table_privilege(who, 'tgcache.outbox', 'DELETE')) IS NOT TRUE
   THEN
     RAISE insufficient_privilege USING MESSAGE = format(
-      'permission denied to change watches: let the owner of the outbox run SELECT tgcache.allow(%L)',
+      'permission denied to change watches: let the outbox owner run SELECT tgcache.allow(%L)',
       quote_ident(who));
   END IF;
   SELECT oid INTO other FROM pg_class WHERE NOT pg_has_role(who, relowner, 'USAGE')
-    AND oid = ANY (target::oid || ARRAY(SELECT tgrelid FROM pg_trigger WHERE tgname = watched::name));
+    AND oid = ANY (target::oid
+      || ARRAY(SELECT tgrelid FROM pg_trigger WHERE tgname = watched::name));
   IF FOUND THEN
     RAISE insufficient_privilege USING MESSAGE = format('must be owner of table %s', other);
   END IF;
@@ -116,7 +118,8 @@ END $$;
 -- Returns true if the caller can change this watch without the outbox owner's help.
 CREATE OR REPLACE FUNCTION tgcache.can_store(watched text) RETURNS boolean
 LANGUAGE sql STABLE ${fixedPath} AS $$
-  SELECT has_schema_privilege('tgcache', 'CREATE') AND has_table_privilege('tgcache.watches', 'DELETE')
+  SELECT has_schema_privilege('tgcache', 'CREATE')
+    AND has_table_privilege('tgcache.watches', 'DELETE')
     AND NOT EXISTS (SELECT FROM pg_proc WHERE proname = watched::name
       AND pronamespace = ${ourSchema} AND NOT pg_has_role(proowner, 'USAGE'))
 $$;
@@ -174,7 +177,8 @@ BEGIN
     EXECUTE format('LOCK %s IN SHARE ROW EXCLUSIVE MODE', target);
     ${storeWatch}
     PERFORM tgcache.add_triggers(target, wanted.name);
-  ELSIF NOT is_current OR EXISTS (SELECT FROM tgcache.family(target) WHERE (SELECT oid FROM pg_trigger
+  ELSIF NOT is_current OR EXISTS (SELECT FROM tgcache.family(target)
+    WHERE (SELECT oid FROM pg_trigger
     WHERE tgrelid = member AND tgname = (wanted.name || '_truncate')::name) IS NULL)
   THEN
     -- No change is missed without these improvements, so they can be left to a later call.

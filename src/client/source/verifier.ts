@@ -14,7 +14,7 @@ const recheckMs = 60_000;
 const retryMs = { min: 500, max: 16_000 };
 
 const otherDatabase =
-  'the relay reads another database than this process: give each database its own prefix or cluster';
+  'the relay reads another database than this process: give each its own prefix or cluster';
 const missingTemplates = (watch: string) =>
   `this process asked for ${watch}, but another call has replaced or removed that watch: ` +
   'call watch again, with the templates of all running releases';
@@ -91,7 +91,7 @@ export class Verifier {
     if (finding === null) throw this.checkError;
     if (origin !== null && origin.database !== finding.database) throw new Error(otherDatabase);
     if (finding.missing !== null) throw new Error(missingTemplates(finding.missing));
-    // The templates may have come back after this pass, and then only the next one clears the cache.
+    // The templates may have come back after this pass, and only the next one clears the cache.
     const isCovered =
       origin === null
         ? atMs >= this.completeSinceMs

@@ -19,15 +19,8 @@ const patient = { TGCACHE_ELECTION_TIMEOUT_MS: '5000' };
  */
 export const defaultElections = 'election-timeout-ms=1000';
 
-/** Tests rarely close their connections before a stop. Older releases don't have this setting. */
-const promptStops = ({ program }: NodeClusterOptions) =>
-  program === undefined ? { TGCACHE_SHUTDOWN_GRACE_MS: '0' } : {};
-
 export type TestCluster = NodeCluster;
 export const TestCluster = {
   start: (options: NodeClusterOptions = {}): Promise<TestCluster> =>
-    NodeCluster.start({
-      ...options,
-      env: (at) => ({ ...patient, ...promptStops(options), ...options.env?.(at) }),
-    }),
+    NodeCluster.start({ ...options, env: (at) => ({ ...patient, ...options.env?.(at) }) }),
 };

@@ -94,7 +94,8 @@ async function record(isolation: string, isWatched: boolean) {
   const shop = await Shop.createEmpty(server());
   await shop.sql(`${schema}; ${stateFunction};
     ALTER DATABASE ${shop.database} SET default_transaction_isolation = '${isolation}';
-    DO $$ BEGIN IF to_regrole('app') IS NULL THEN CREATE USER app; CREATE USER owner; END IF; END $$`);
+    DO $$ BEGIN IF to_regrole('app') IS NULL
+      THEN CREATE USER app; CREATE USER owner; END IF; END $$`);
   const source = postgres(shop.newPool());
   if (isWatched) {
     await source.install();

@@ -28,7 +28,8 @@ beforeAll(async () => {
 /** `boss` has installed the old SQL and allowed `app`. */
 async function start() {
   const shop = await Shop.createUnwatched(server());
-  await shop.sql(`DO $$ BEGIN IF to_regrole('app') IS NULL THEN CREATE USER app; CREATE USER boss; END IF; END $$;
+  await shop.sql(`DO $$ BEGIN IF to_regrole('app') IS NULL
+    THEN CREATE USER app; CREATE USER boss; END IF; END $$;
     ALTER DATABASE ${shop.database} OWNER TO boss; ALTER TABLE products OWNER TO boss;
     ALTER DEFAULT PRIVILEGES FOR ROLE boss, postgres REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC`);
   const [boss, app] = [shop.newPool({ user: 'boss' }), shop.newPool({ user: 'app' })];
