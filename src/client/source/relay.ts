@@ -47,6 +47,7 @@ export class Relay {
   /** What this relay has stored in the database last. */
   private settled: Progress | null = null;
   private hasRowsToDelete = false;
+  private directoryVersion = -1;
   private passedAtMs = Number.NEGATIVE_INFINITY;
   private leasedAtMs = elapsedMs();
 
@@ -54,10 +55,12 @@ export class Relay {
 
   /** Resolves when it is stopped or another process has taken over. Rejects at the first error. */
   async run(): Promise<void> {
-    const { proofs, renewMs } = this.parts;
+    const { keyspace, proofs, renewMs } = this.parts;
     while (!this.isStopped) {
       const startMs = elapsedMs();
-      const isDue = this.isAsked || startMs - this.passedAtMs >= renewMs;
+      // After a slot migration, the new records need a receipt before the remaining old ones move.
+      const hasMoved = keyspace.directory.version !== this.directoryVersion;
+      const isDue = this.isAsked || hasMoved || startMs - this.passedAtMs >= renewMs;
       if (isDue || this.applied === null) await this.pass();
       else await this.poll(this.applied);
       await pause(Math.max(1, startMs + stepMsMin - elapsedMs()), false);
@@ -96,6 +99,7 @@ export class Relay {
     // A feed that is starting again would miss the messages.
     if (!(await this.echo(() => Number.isFinite(proofs.followedAtMs)))) return;
     this.isAsked = false;
+    this.directoryVersion = keyspace.directory.version;
     this.passedAtMs = this.leasedAtMs = elapsedMs();
     const [pass, places] = [newId(), placesIn(keyspace)];
     const found = await records.begin(places, pass);

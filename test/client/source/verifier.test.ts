@@ -43,9 +43,7 @@ it('values never cross between two databases that share a prefix', async () => {
   expect(await fleet.read(first, 'k')).toBe(0);
 });
 
-it('a process notices when its own address moves to another server', {
-  tags: 'release',
-}, async () => {
+it('a process notices when its own address moves to another server', async () => {
   const { fleet } = await start();
   const own = new ModelOutbox();
   const cache = await fleet.add({ source: own.source() });
@@ -103,7 +101,6 @@ it.each(['current', '0.10.0'])(
 
 it.each(['current', '0.10.0'])(
   'an idle process checks once a minute with a %s relay',
-  { tags: 'release' },
   async (relay) => {
     const { fleet, outbox } = await start(relay);
     let checks = 0;
