@@ -47,7 +47,7 @@ const bugs: readonly Bug[] = [
       withArgument(1, () => false),
     ),
   ],
-  [1, 'a fence does nothing', 18, replace(RemovalHistory, 'fence', doNothing)],
+  [1, 'a fence does nothing', 65, replace(RemovalHistory, 'fence', doNothing)],
   [1, 'each load is confirmed', 1, replace(GuardedFill, 'confirm', () => async () => true)],
   [
     2,
@@ -75,11 +75,11 @@ const bugs: readonly Bug[] = [
   [3, 'queued fills are dropped', 1, replace(FillQueue, 'add', doNothing)],
   [1, 'caughtUp does not wait', 5, replace(NearStore, 'caughtUp', doNothing)],
   [1, 'failed invalidations are forgotten', 7, replace(PendingInvalidations, 'add', doNothing)],
-  [2, 'batches wait for each other', 8, replace(LoaderNode, 'canWaitFor', () => () => true)],
+  [2, 'batches wait for each other', 9, replace(LoaderNode, 'canWaitFor', () => () => true)],
   [
     2,
     'tagged writes take a round trip each',
-    17,
+    52,
     replace(
       WriteOrder,
       'run',
