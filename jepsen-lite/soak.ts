@@ -5,8 +5,9 @@
  * only jepsen-lite runs. Exit codes as those of `run`; a failed seed or test is a violation too.
  */
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
+import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { above0 } from './check-command.js';
@@ -40,8 +41,16 @@ const program = new Command('soak')
 for (const option of choiceOptions()) program.addOption(option);
 program.parse();
 
+/** Returns the tests and test helpers that pass a `full` size to byTier(). */
+function filesWithFullSize(root: string): string[] {
+  return readdirSync(path.join(root, 'test'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.ts'))
+    .map((name) => path.join(root, 'test', name))
+    .filter((file) => /byTier\(\{[^}]*\bfull\b/.test(readFileSync(file, 'utf8')));
+}
+
 /**
- * Runs test/soak, and all seeds and rounds of the other files that import test/harness/full.ts.
+ * Runs test/soak, followed by the full size of every other test that has one.
  * Returns whether all passed. Some need an idle machine, so nothing else runs meanwhile.
  */
 function runLongTests(): boolean {
@@ -49,7 +58,7 @@ function runLongTests(): boolean {
   const env = { ...process.env, TESTS: 'full' };
   const runs = [
     ['run', '--project=soak'],
-    ['related', '--run', '--project=!soak', 'test/harness/full.ts'],
+    ['related', '--run', '--project=!soak', ...filesWithFullSize(cwd)],
   ].map((args) => spawnSync('npx', ['vitest', ...args], { cwd, env, stdio: 'inherit' }));
   return runs.every(({ status }) => status === 0);
 }

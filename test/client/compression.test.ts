@@ -5,9 +5,9 @@ import { Packr } from 'msgpackr';
 import { expect, it } from 'vitest';
 import { codecs } from '../../src/client/index.js';
 import { parseStored, withTags } from '../../src/client/tagged.js';
-import { howMany } from '../harness/full.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
-const runs = { seed: 1, numRuns: howMany(300, 30_000) };
+const runs = { seed: 1, numRuns: byTier({ usual: 300, full: 30_000 }) };
 const codec = codecs.compressed(codecs.bytes, { minBytes: 0, maxBytes: 100_000 });
 const pack = (bytes: Uint8Array) => Buffer.from(codec.encode(bytes));
 const zeros = pack(Buffer.alloc(5000));

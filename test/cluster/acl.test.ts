@@ -1,8 +1,6 @@
 // @module-tag slow
 /** Users on every node: replicated, and enforced wherever a client comes, also in elections. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { howMany } from '../harness/full.js';
-import { quickOr } from '../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -13,6 +11,7 @@ import {
   type Value,
   waitFor,
 } from '../harness/scenario/index.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
 let cluster: Cluster;
 beforeEach(async () => {
@@ -70,7 +69,7 @@ describe('users', () => {
     await leader.command('SET', 'k', 'v');
     const admin = await leader.connect();
     const answers: string[] = [];
-    for (let round = 0; round < howMany(quickOr(5, 25), 200); round++) {
+    for (let round = 0; round < byTier({ quick: 5, usual: 25, full: 200 }); round++) {
       const node = followers[round % 2]!;
       expect(await admin.reply('ACL', 'SETUSER', `u${round}`, 'on', '>pw', '~*')).toBe('OK');
       const client = await node.connect();
@@ -192,7 +191,7 @@ describe('users', () => {
     const attempts = places.map(({ node, name, words }, at) =>
       attack(name, node, loggedIn[at]!, words),
     );
-    for (let round = 0; round < quickOr(1, 3); round++) {
+    for (let round = 0; round < byTier({ quick: 1, usual: 3 }); round++) {
       const leader = cluster.leader;
       const before = tries;
       leader.crash();
@@ -235,7 +234,7 @@ describe('users', () => {
 
   it('lose revoked permissions on all nodes once the change is acknowledged', async () => {
     await cluster.leader.command('SET', 'secret', 'x');
-    for (let round = 0; round < howMany(4, 8); round++) {
+    for (let round = 0; round < byTier({ usual: 4, full: 8 }); round++) {
       await setUser('bob', 'on', '>pw', '~*', '+set', '+get');
       const bobs = await Promise.all(cluster.nodes.map((node) => logIn(node, 'bob')));
       const leader = cluster.leader;

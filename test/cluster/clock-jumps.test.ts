@@ -1,7 +1,7 @@
 /** Wall clocks that jump while nodes run. */
 import { expect, it } from 'vitest';
-import { firstInQuick } from '../harness/quick.js';
 import { now, pass, startCluster } from '../harness/scenario/index.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 import { Writers } from './writers.js';
 
 const hourMs = 3_600_000;
@@ -36,7 +36,7 @@ it('absolute deadlines follow the wall clock, relative TTLs keep their length', 
   await cluster.equalDigest();
 });
 
-it.each(firstInQuick(1, ['linearizable', 'lease']))(
+it.each(byTier({ quick: 1 }, ['linearizable', 'lease']))(
   'requirement 60: no election, no effect on reads: %s',
   async (consistency) => {
     const cluster = await startCluster({ set: { 'read-consistency': consistency } });

@@ -1,6 +1,4 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { howMany } from '../harness/full.js';
-import { quickOr } from '../harness/quick.js';
 import {
   type Cluster,
   type ScenarioNode,
@@ -8,9 +6,10 @@ import {
   startNode,
   waitFor,
 } from '../harness/scenario/index.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 import { Writers } from './writers.js';
 
-const kills = howMany(quickOr(1, 3), 50);
+const kills = byTier({ quick: 1, usual: 3, full: 50 });
 
 let cluster: Cluster;
 beforeEach(async () => {

@@ -6,8 +6,6 @@
 import { createCluster } from 'redis';
 import { describe, expect, it } from 'vitest';
 import { CountingClients, ioredis, nodeRedis } from '../harness/clients/counting-clients.js';
-import { howMany } from '../harness/full.js';
-import { firstInQuick } from '../harness/quick.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -18,8 +16,9 @@ import {
 } from '../harness/scenario/index.js';
 import { scenario, testRegion } from '../harness/scenario/scenario.js';
 import type { Given } from '../harness/scenario/test-node.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
-const transfers = howMany(2, 6);
+const transfers = byTier({ usual: 2, full: 6 });
 
 let cluster: Cluster;
 
@@ -133,7 +132,7 @@ describe('clients of followers', () => {
     expect(values).toEqual(clients.acknowledged);
   });
 
-  it.each(firstInQuick(1, [false, true]))(
+  it.each(byTier({ quick: 1 }, [false, true]))(
     'a cluster client (useReplicas %s) fails no command',
     async (replicas) => {
       await start();

@@ -2,9 +2,9 @@
 /** With `read-consistency lease-all`, every node answers reads from its own memory. */
 import { describe, expect, it } from 'vitest';
 import { agreedLimits } from '../../src/agreed-limits.js';
-import { firstInQuick } from '../harness/quick.js';
 import { now, pass, startCluster } from '../harness/scenario/index.js';
 import type { TestNode } from '../harness/scenario/test-node.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
 const leases = { 'read-consistency': 'lease-all' };
 
@@ -55,7 +55,7 @@ it('a distant node answers HTTP at once, also while other keys are written', asy
 });
 
 it.each(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['SET a 2', 'GET a', '2'],
     ['RENAME b a2', 'MGET a a2', ['1', '1']],
     ['MOVE a 1', 'EXISTS a', 0],
@@ -167,7 +167,7 @@ describe('the pause of writes', () => {
     },
   );
 
-  it.each(firstInQuick(1, ['leader', 'follower']))(
+  it.each(byTier({ quick: 1 }, ['leader', 'follower']))(
     'is short when the %s is stopped',
     async (role) => {
       const ms = await pauseAfter(leases, ({ leader, followers, links }) => {
@@ -228,7 +228,7 @@ it('a node keeps the promise that release 0.4.0 has stored, once', async () => {
 
 describe.each(['leader', 'follower'] as const)('the lease of a suspended %s ends', (role) => {
   it.each(
-    firstInQuick(1, [
+    byTier({ quick: 1 }, [
       ['the uptime', 0],
       ['only the wall clock', 1],
     ]),

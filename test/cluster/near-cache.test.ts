@@ -7,8 +7,6 @@
 import type { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { TextReply as Reply } from '../../src/resp/reply.js';
-import { howMany } from '../harness/full.js';
-import { firstInQuick } from '../harness/quick.js';
 import { readTexts } from '../harness/read-texts.js';
 import {
   type Cluster,
@@ -20,6 +18,7 @@ import {
   waitFor,
 } from '../harness/scenario/index.js';
 import { useLimits } from '../harness/sim/profile.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
 let cluster: Cluster;
 
@@ -117,7 +116,7 @@ function numbers(seed: number): (below: number) => number {
 }
 
 const keys = 20;
-const versionsPerRound = howMany(200, 1500);
+const versionsPerRound = byTier({ usual: 200, full: 1500 });
 
 /** Writes versions from `first` on, some of which expire soon. */
 async function writeVersions(
@@ -247,7 +246,7 @@ describe('a near cache', () => {
     },
   );
 
-  it.each(firstInQuick(1, [1, 3]))('keeps its keys while %i nodes are idle', async (nodes) => {
+  it.each(byTier({ quick: 1 }, [1, 3]))('keeps its keys while %i nodes are idle', async (nodes) => {
     cluster = await startCluster({ nodes });
     const readers = cluster.nodes.map((node) => new NearCache(node));
     await cluster.node('n1').command('SET', 'k1', '1');

@@ -1,10 +1,10 @@
 /** TGCACHE ONCE: what was lost on its way is sent again, and done once. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { howMany } from '../harness/full.js';
 import { type Cluster, type ScenarioNode, startCluster, until } from '../harness/scenario/index.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 import { RetryingClient } from './retrying-client.js';
 
-const rounds = howMany(2, 10);
+const rounds = byTier({ usual: 2, full: 10 });
 const inFlight = 200;
 
 let cluster: Cluster;

@@ -1,9 +1,9 @@
 // @module-tag slow
 /** TTLs after a restart of all nodes. test/harness/sim/outages.ts draws the order of events. */
 import { expect, it } from 'vitest';
-import { firstInQuick } from '../harness/quick.js';
 import { now, pass, startCluster, until } from '../harness/scenario/index.js';
 import type { TestNode } from '../harness/scenario/test-node.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
 const hourMs = 3_600_000;
 const set = { 'election-timeout-ms': '1000', 'heartbeat-interval-ms': '100' };
@@ -36,7 +36,7 @@ async function outage(...offsetsMs: number[]) {
 }
 
 it.each(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     [[0, 3000, -3000]],
     [[hourMs, 0, 0]],
     [[-hourMs, 0, 0]],
@@ -57,7 +57,7 @@ it('two clocks that agree do not wait for the third', async () => {
   await expectLate(0);
 });
 
-it.each(firstInQuick(1, [hourMs, -25_000]))(
+it.each(byTier({ quick: 1 }, [hourMs, -25_000]))(
   'two clocks that differ by %i ms wait for the third',
   async (ms) => {
     const { start, hasLeader, expectLate } = await outage(0, ms, 0);
@@ -72,7 +72,7 @@ it.each(firstInQuick(1, [hourMs, -25_000]))(
 );
 
 it.each(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['ahead', hourMs, 0],
     ['behind', -15_000, 15_000],
     ['before the last entry', -hourMs, 0],
@@ -103,7 +103,7 @@ it('a correction of the wall clock in the last entry is not taken for an outage'
   expect(await lateMsAt(cluster.leader)).toBeCloseTo(0, -2);
 });
 
-it.each(firstInQuick(1, [hourMs, -hourMs]))(
+it.each(byTier({ quick: 1 }, [hourMs, -hourMs]))(
   'requirement 32: a restarted leader continues the time of the others, its clock off by %i ms',
   async (offsetMs) => {
     const cluster = await startCluster({ set });
@@ -123,7 +123,7 @@ it.each(firstInQuick(1, [hourMs, -hourMs]))(
   },
 );
 
-it.each(firstInQuick(1, [hourMs, -hourMs]))(
+it.each(byTier({ quick: 1 }, [hourMs, -hourMs]))(
   'a leader that stalls before its first timestamp ignores its clock that is off by %i ms',
   async (offsetMs) => {
     const { nodes, links, start, expectLate } = await outage(0, 0, 0);

@@ -3,10 +3,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { parseInfo } from '../../src/admin/client/info.js';
 import { TgError } from '../../src/errors.js';
-import { firstInQuick } from '../harness/quick.js';
 import { pass, startCluster, until } from '../harness/scenario/index.js';
 import { useLimits } from '../harness/sim/profile.js';
 import { SimSnapshotStore } from '../harness/sim/sim-disk.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
 const long = 'x'.repeat(8_000_000);
 
@@ -159,7 +159,7 @@ it('keeps the old keys for local reads until the new ones are loaded', {
 });
 
 it.each<[string, (chunks: Uint8Array[]) => Uint8Array[]]>(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['cut short', (chunks) => chunks.slice(0, -1)],
     ['checksum', (chunks) => [...chunks.slice(0, -1), Uint8Array.from(chunks.at(-1)!).fill(7, 16)]],
     ['order', (chunks) => [...chunks.slice(0, -2), ...chunks.slice(-2).reverse()]],
@@ -190,7 +190,7 @@ it('stops without a reply if its disk does not return the snapshot', {
   expect(follower.failure?.code).toBe('CORRUPT');
 });
 
-it.each(firstInQuick(1, ['stop', 'crash'] as const))(
+it.each(byTier({ quick: 1 }, ['stop', 'crash'] as const))(
   'starts with the snapshot after a %s in its load',
   async (end) => {
     const { cluster, follower, disks, beginLoad } = await start();

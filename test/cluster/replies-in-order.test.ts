@@ -6,10 +6,9 @@
 import type { Socket } from 'node:net';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Prng } from '../../src/statemachine/bytes/prng.js';
-import { howMany } from '../harness/full.js';
-import { quickOr } from '../harness/quick.js';
 import { type Cluster, pass, type ScenarioNode, startCluster } from '../harness/scenario/index.js';
 import { scenario } from '../harness/scenario/scenario.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
 const channel = 'news';
 const push = Buffer.from(`>3\r\n$7\r\nmessage\r\n$4\r\n${channel}\r\n$5\r\nhello\r\n`);
@@ -227,7 +226,7 @@ async function client(node: ScenarioNode, database: number, seed: number): Promi
   send([encoded(['SUBSCRIBE', channel])], [Buffer.from(subscribed)]);
   send([encoded(['SELECT', String(database)])], [Buffer.from('+OK\r\n')]);
   const sendAll = async () => {
-    for (let left = howMany(quickOr(10, 40), 400); left > 0; left--) {
+    for (let left = byTier({ quick: 10, usual: 40, full: 400 }); left > 0; left--) {
       const { sent, replies } = copy.next();
       send(sent, replies);
       // Long values take long to make: others go on meanwhile.
@@ -253,7 +252,7 @@ function publisher(node: ScenarioNode): Socket {
 it('replies are correct and in order, however slowly clients read', async () => {
   const leader = cluster.leader;
   const news = publisher(leader);
-  for (let seed = 1; seed <= howMany(1, 5); seed++) {
+  for (let seed = 1; seed <= byTier({ usual: 1, full: 5 }); seed++) {
     await leader.command('FLUSHALL');
     await Promise.all([1, 2, 3].map((database) => client(leader, database, 10 * seed + database)));
   }

@@ -3,11 +3,10 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Level } from '../../src/levels.js';
 import { encodeBackup } from '../../src/storage/backup-format.js';
-import { howMany } from '../harness/full.js';
-import { firstInQuick, quickOr } from '../harness/quick.js';
 import { type Cluster, type ClusterOptions, placeCluster } from '../harness/scenario/cluster.js';
 import { pass, type ScenarioNode, startNode, until } from '../harness/scenario/index.js';
 import { stream } from '../harness/sim/profile.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
 const restoring = { 'restore-from': 'tgcache.backup' };
 let monday: Uint8Array[];
@@ -77,7 +76,7 @@ async function expectNoService(...nodes: ScenarioNode[]): Promise<void> {
 }
 
 describe('empty nodes with restore-from', () => {
-  it.each(firstInQuick(2, [3, 1, 2, 5]))('form a cluster of %i', async (nodes) => {
+  it.each(byTier({ quick: 2 }, [3, 1, 2, 5]))('form a cluster of %i', async (nodes) => {
     const { cluster } = place({ nodes });
     await startAll(cluster);
     await expectWhole(cluster);
@@ -157,7 +156,7 @@ describe('empty nodes with restore-from', () => {
 describe('a restore continues', () => {
   const steps = Array.from({ length: 24 }, (_, at) => at + 1);
   const cases = steps.flatMap((step) => ['n1', 'n2'].map((id) => [id, step] as const));
-  const chosen = cases.filter((_, at) => at % quickOr(13, 1) === 0);
+  const chosen = cases.filter((_, at) => at % byTier({ quick: 13, usual: 1 }) === 0);
 
   it.each(chosen)('after %s has lost power at step %i of its disk', async (id, step) => {
     const { cluster } = place({ seed: step });
@@ -228,7 +227,10 @@ describe('a restore continues', () => {
     await expectWhole(cluster);
   });
 
-  const seeds = Array.from({ length: quickOr(2, howMany(30, 300)) }, (_, at) => at + 1);
+  const seeds = Array.from(
+    { length: byTier({ quick: 2, usual: 30, full: 300 }) },
+    (_, at) => at + 1,
+  );
   it.each(seeds)('through crashes, cuts and one lost disk (seed %i)', async (seed) => {
     const { cluster } = place({ seed, nodes: seed % 4 === 0 ? 5 : 3 });
     const random = stream(seed, 0);

@@ -4,13 +4,12 @@
  */
 import { expect, it } from 'vitest';
 import { check } from '../../jepsen-lite/check.js';
-import { howMany } from '../harness/full.js';
-import { quickOr } from '../harness/quick.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 import { generator } from '../raft/support.js';
 import { firstWrongReturn } from './brute-force.js';
 import { randomHistory } from './random-history.js';
 
-const histories = howMany(quickOr(600, 3000), 100_000);
+const histories = byTier({ quick: 600, usual: 3000, full: 100_000 });
 const operationsMax = 7;
 
 it(`agrees with trying every order on ${histories} histories`, () => {

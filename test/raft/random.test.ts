@@ -1,6 +1,6 @@
 /** Seeded random runs of whole clusters; a failure names the seed that reproduces it. */
 import { describe, expect, test } from 'vitest';
-import { quickOr } from '../harness/quick.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 import { Cluster } from './cluster.js';
 import { withLearner, without } from './membership.js';
 import type { SimNode } from './sim-node.js';
@@ -130,7 +130,7 @@ function runSeed(seed: number): Cluster {
 }
 
 describe('random clusters', () => {
-  for (let block = 0; block < quickOr(1, 8); block++) {
+  for (let block = 0; block < byTier({ quick: 1, usual: 8 }); block++) {
     const seeds = `seeds ${block * 50} to ${block * 50 + 49}`;
     test(`requirements 12, 24, 63: ${seeds}: safe, then live`, () => {
       let reads = 0;

@@ -1,7 +1,7 @@
 /** Whole clusters in known bad situations: figure 8, requirements 13 to 20, one-way cuts. */
 
 import { describe, expect, test } from 'vitest';
-import { howMany } from '../harness/full.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 import { Cluster } from './cluster.js';
 import {
   ack,
@@ -67,7 +67,7 @@ describe('figure 8', () => {
 
 describe('elections', () => {
   test('requirement 19: simultaneous time-outs end in one leader within 20 timeouts', () => {
-    for (let seed = 0; seed < howMany(2000, 10_000); seed++) {
+    for (let seed = 0; seed < byTier({ usual: 2000, full: 10_000 }); seed++) {
       const cluster = new Cluster({ seed, voters: 3 + 2 * (seed % 2), delayMax: 3 });
       cluster.until('leader', 20 * longestTimeout, () => cluster.leader !== null);
     }

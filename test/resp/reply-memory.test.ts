@@ -3,7 +3,7 @@ import { limits } from '../../src/limits.js';
 import { respLimits } from '../../src/resp/limits.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { ReplyMemory } from '../../src/resp/reply-memory.js';
-import { quickOr } from '../harness/quick.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
 describe('the memory for long replies', () => {
   it('gives out buffers that are long enough, and released ones again', () => {
@@ -51,7 +51,7 @@ describe('a buffer of replies that is told what was sent', () => {
     const memory = new ReplyMemory();
     const clients = [0, 1, 2].map(() => new ReplyBuffer(undefined, false, memory));
     const unsent: { bytes: Buffer; text: string }[][] = clients.map(() => []);
-    for (let round = 0; round < quickOr(100, 300); round++) {
+    for (let round = 0; round < byTier({ quick: 100, usual: 300 }); round++) {
       const at = round % clients.length;
       const [client, waiting] = [clients[at]!, unsent[at]!];
       const written = [values[(round * 7) % 5]!, values[(round * 3) % 4]!];

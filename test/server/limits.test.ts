@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { serverLimits } from '../../src/server/limits.js';
-import { howMany } from '../harness/full.js';
 import {
   type Client,
   encode,
@@ -11,6 +10,7 @@ import {
   until,
 } from '../harness/scenario/index.js';
 import { clientsOf, eventually, pendingAt, restartWith } from '../harness/scenario/situations.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
 let node: ScenarioNode;
 
@@ -26,7 +26,7 @@ describe('a client that does not read', () => {
     const value = 'v'.repeat(100_000);
     expect(await client.ask(encode('SET', 'a', value), 5)).toBe('+OK\r\n');
     client.socket.pause();
-    const count = howMany(200, 4000);
+    const count = byTier({ usual: 200, full: 4000 });
     client.send(encode('GET', 'a').repeat(count));
     const [connection] = clientsOf(node);
     await until(() => connection!.stall === 'unread');
@@ -59,7 +59,7 @@ describe('an argument over the limit', () => {
     await node.command('CONFIG', 'SET', 'proto-max-bulk-len', '1mb');
     const client = await node.connect();
     client.socket.pause();
-    const body = encode('SET', 'a', 'v'.repeat(howMany(8_000_000, 32_000_000)));
+    const body = encode('SET', 'a', 'v'.repeat(byTier({ usual: 8_000_000, full: 32_000_000 })));
     const sent = new Promise<unknown>((resolve) => {
       client.socket.once('error', resolve);
       client.socket.write(body, 'latin1', () => resolve('all'));
@@ -138,7 +138,7 @@ describe('connections', () => {
   });
 
   it('come and go by the hundred', async () => {
-    for (let round = 0; round < howMany(1, 3); round++) {
+    for (let round = 0; round < byTier({ usual: 1, full: 3 }); round++) {
       const clients = await Promise.all(Array.from({ length: 200 }, () => node.connect()));
       const replies = await Promise.all(clients.map((client) => client.ask('INCR n\r\n', 4)));
       expect(replies.every((reply) => reply.startsWith(':'))).toBe(true);

@@ -5,9 +5,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { agreedLimits } from '../../src/agreed-limits.js';
-import { howMany } from '../harness/full.js';
-import { quickOr } from '../harness/quick.js';
 import { encode, type ScenarioNode, startNode } from '../harness/scenario/index.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 import { type Parsed, Resp3Parser } from './resp3-parser.js';
 
 type Command = readonly string[];
@@ -125,7 +124,7 @@ describe('replies', () => {
         checkPlaces(own, replies);
         checkPlaces(others, theirs);
       }),
-      { seed: 14, numRuns: howMany(quickOr(10, 50), 5000) },
+      { seed: 14, numRuns: byTier({ quick: 10, usual: 50, full: 5000 }) },
     );
   });
 });

@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { limits } from '../../src/limits.js';
-import { howMany } from '../harness/full.js';
 import {
   type Client,
   type Cluster,
@@ -20,6 +19,7 @@ import {
   restartLoading,
   startMixed,
 } from '../harness/scenario/situations.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
 let node: ScenarioNode;
 let client: Client;
@@ -67,7 +67,7 @@ describe('a pipeline', () => {
   });
 
   it('of thousands of commands is answered whole', async () => {
-    const count = howMany(10_001, 20_001);
+    const count = byTier({ usual: 10_001, full: 20_001 });
     const lines = Array.from(
       { length: count },
       (_, at) => encode('INCR', 'n') + (at % 7 ? '' : encode('PING')),

@@ -7,7 +7,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { TgError } from '../../src/errors.js';
 import { Settings } from '../../src/settings/settings.js';
 import { readConfigFile, rewriteConfigFile } from '../../src/settings/settings-file.js';
-import { howMany } from '../harness/full.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
 const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-settings-'));
 afterAll(() => rmSync(dir, { recursive: true }));
@@ -100,7 +100,7 @@ describe('a password', () => {
       if (typeof found !== 'string') expect(found[1]).toBe(`requirepass=${text}`);
       else expect(found).toMatch(/^2: .*quote/);
     };
-    fc.assert(fc.property(texts, run), { seed: 1, numRuns: howMany(150, 10_000) });
+    fc.assert(fc.property(texts, run), { seed: 1, numRuns: byTier({ usual: 150, full: 10_000 }) });
   });
 });
 
@@ -223,7 +223,7 @@ describe('the form of a file', () => {
     const texts = fc.array(pieces, { maxLength: 20 }).map((parts) => Buffer.from(parts.join('')));
     const bytes = fc.uint8Array({ maxLength: 40 }).map((each) => Buffer.from(each));
     const run = (given: Buffer) => void read(given);
-    const options = { seed: 2, numRuns: howMany(150, 10_000) };
+    const options = { seed: 2, numRuns: byTier({ usual: 150, full: 10_000 }) };
     fc.assert(fc.property(fc.oneof({ weight: 4, arbitrary: texts }, bytes), run), options);
   });
 });
@@ -271,7 +271,7 @@ describe('CONFIG REWRITE', () => {
         `${password}, and some more`,
       ]);
     };
-    fc.assert(fc.property(passwords, run), { seed: 3, numRuns: howMany(15, 2000) });
+    fc.assert(fc.property(passwords, run), { seed: 3, numRuns: byTier({ usual: 15, full: 2000 }) });
   });
 });
 

@@ -18,8 +18,7 @@ import {
 import { encodeTouches } from '../../src/statemachine/entries/touches.js';
 import { openSessionSpec } from '../../src/statemachine/parts/once/open-session.js';
 import { StateMachine, StateMachineRestorer } from '../../src/statemachine/state-machine.js';
-import { howMany } from '../harness/full.js';
-import { firstInQuick } from '../harness/quick.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 import { generator } from '../raft/support.js';
 import { argsOf, specOf } from './words.js';
 
@@ -123,7 +122,7 @@ class Replicas {
 
 describe('a replica restored from snapshots', () => {
   it.each(
-    firstInQuick(2, [
+    byTier({ quick: 2 }, [
       ['allkeys-tlru', '0', '700'],
       ['allkeys-tlru', '300000', '0'],
       ['volatile-tlru', '300000', '0'],
@@ -142,7 +141,7 @@ describe('a replica restored from snapshots', () => {
       const settings = Object.entries({ ...limits, 'default-ttl': '0', 'max-ttl': '0' });
       replicas.apply(encodeLevel(replicas.stampMs, 1, newestLevel()));
       replicas.apply(encodeSettings(replicas.stampMs, 1, settings));
-      for (let step = 0; step < howMany(200, 2000); step++) {
+      for (let step = 0; step < byTier({ usual: 200, full: 2000 }); step++) {
         replicas.step();
         if (step % 60 === 0) replicas.copy = restored(replicas.copy);
       }

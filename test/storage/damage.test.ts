@@ -29,9 +29,8 @@ import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
 import { append, configuration, metaAt } from '../harness/conformance/log-store.js';
-import { howMany } from '../harness/full.js';
-import { firstInQuick, quickOr } from '../harness/quick.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 import { copyStill } from './copy-still.js';
 import { layouts } from './layouts.js';
 import { memoryDir } from './memory-dir.js';
@@ -39,7 +38,7 @@ import { afterAllVerbs, codeOf } from './unchanged.js';
 
 const real = currentLimits();
 const options = { nodeId: 'n1', durability: 'os' } as const;
-const triesPerFile = howMany(quickOr(1, 4), 200);
+const triesPerFile = byTier({ quick: 1, usual: 4, full: 200 });
 /** A damaged version byte looks like a newer format. */
 const refusals = ['CORRUPT', 'UNKNOWN_FORMAT'];
 const snapshotAt = 60;
@@ -127,120 +126,123 @@ async function outcome(dir: string): Promise<string> {
   }
 }
 
-describe.each(firstInQuick(1, layouts))('a damaged data directory with storage %s', (layout) => {
-  let dir: string;
-  let copy: string;
-  let intact: string;
-  let files: string[];
+describe.each(byTier({ quick: 1 }, layouts))(
+  'a damaged data directory with storage %s',
+  (layout) => {
+    let dir: string;
+    let copy: string;
+    let intact: string;
+    let files: string[];
 
-  beforeAll(async () => {
-    // Each try copies all files.
-    setLimits({ journalBytes: 16 * blockBytes });
-    expect(configuration.voters).toEqual(['n1']);
-    dir = mkdtempSync(path.join(memoryDir, 'tgcache-damage-'));
-    copy = mkdtempSync(path.join(memoryDir, 'tgcache-damage-'));
-    const digest = await build(dir, layout);
-    intact = `${digest} 4 n1`;
-    files = readdirSync(dir, { recursive: true, encoding: 'utf8' }).filter(
-      (name) => statSync(path.join(dir, name)).isFile() && !/LOCK|LOG/.test(name),
-    );
-  });
+    beforeAll(async () => {
+      // Each try copies all files.
+      setLimits({ journalBytes: 16 * blockBytes });
+      expect(configuration.voters).toEqual(['n1']);
+      dir = mkdtempSync(path.join(memoryDir, 'tgcache-damage-'));
+      copy = mkdtempSync(path.join(memoryDir, 'tgcache-damage-'));
+      const digest = await build(dir, layout);
+      intact = `${digest} 4 n1`;
+      files = readdirSync(dir, { recursive: true, encoding: 'utf8' }).filter(
+        (name) => statSync(path.join(dir, name)).isFile() && !/LOCK|LOG/.test(name),
+      );
+    });
 
-  afterAll(() => {
-    setLimits(real);
-    for (const made of [dir, copy]) rmSync(made, { recursive: true, force: true });
-  });
+    afterAll(() => {
+      setLimits(real);
+      for (const made of [dir, copy]) rmSync(made, { recursive: true, force: true });
+    });
 
-  async function outcomeWith(name: string, bytes: Buffer | null): Promise<string> {
-    rmSync(copy, { recursive: true, force: true });
-    cpSync(dir, copy, { recursive: true });
-    if (bytes === null) rmSync(path.join(copy, name));
-    else writeFileSync(path.join(copy, name), bytes);
-    const found = await afterAllVerbs(copy, () => outcome(copy)).catch(codeOf);
-    if (refusals.includes(found)) {
-      cpSync(path.join(dir, name), path.join(copy, name));
-      expect(await outcome(copy), `${name} is back`).toBe(intact);
+    async function outcomeWith(name: string, bytes: Buffer | null): Promise<string> {
+      rmSync(copy, { recursive: true, force: true });
+      cpSync(dir, copy, { recursive: true });
+      if (bytes === null) rmSync(path.join(copy, name));
+      else writeFileSync(path.join(copy, name), bytes);
+      const found = await afterAllVerbs(copy, () => outcome(copy)).catch(codeOf);
+      if (refusals.includes(found)) {
+        cpSync(path.join(dir, name), path.join(copy, name));
+        expect(await outcome(copy), `${name} is back`).toBe(intact);
+      }
+      return found;
     }
-    return found;
-  }
 
-  function places(length: number): number[] {
-    const step = Math.max(1, Math.floor(length / triesPerFile));
-    return Array.from({ length: Math.ceil(length / step) }, (_, at) => at * step);
-  }
+    function places(length: number): number[] {
+      const step = Math.max(1, Math.floor(length / triesPerFile));
+      return Array.from({ length: Math.ceil(length / step) }, (_, at) => at * step);
+    }
 
-  it('starts whole when nothing happened to it', async () => {
-    expect(files.length).toBeGreaterThan(8);
-    const first = files[0]!;
-    expect(await outcomeWith(first, readFileSync(path.join(dir, first)))).toBe(intact);
-  });
+    it('starts whole when nothing happened to it', async () => {
+      expect(files.length).toBeGreaterThan(8);
+      const first = files[0]!;
+      expect(await outcomeWith(first, readFileSync(path.join(dir, first)))).toBe(intact);
+    });
 
-  /** For `npm run soak`. */
-  const timeoutMs = 3_600_000;
+    /** For `npm run soak`. */
+    const timeoutMs = 3_600_000;
 
-  it(
-    'requirement 5: one byte flipped in each file',
-    async () => {
+    it(
+      'requirement 5: one byte flipped in each file',
+      async () => {
+        for (const name of files) {
+          const bytes = readFileSync(path.join(dir, name));
+          for (const at of places(bytes.length)) {
+            const changed = Buffer.from(bytes);
+            changed[at]! ^= 1 << (at % 8);
+            expect([intact, ...refusals], `${name} byte ${at}`).toContain(
+              await outcomeWith(name, changed),
+            );
+          }
+        }
+      },
+      timeoutMs,
+    );
+
+    it('requirement 5: each file cut or deleted', {
+      tags: 'release',
+      timeout: timeoutMs,
+    }, async () => {
       for (const name of files) {
         const bytes = readFileSync(path.join(dir, name));
-        for (const at of places(bytes.length)) {
-          const changed = Buffer.from(bytes);
-          changed[at]! ^= 1 << (at % 8);
-          expect([intact, ...refusals], `${name} byte ${at}`).toContain(
-            await outcomeWith(name, changed),
+        for (const length of places(bytes.length)) {
+          const cut = bytes.subarray(0, length);
+          expect([intact, ...refusals], `${name} cut to ${length}`).toContain(
+            await outcomeWith(name, cut),
           );
         }
+        expect([intact, ...refusals], `${name} deleted`).toContain(await outcomeWith(name, null));
       }
-    },
-    timeoutMs,
-  );
+    });
 
-  it('requirement 5: each file cut or deleted', {
-    tags: 'release',
-    timeout: timeoutMs,
-  }, async () => {
-    for (const name of files) {
-      const bytes = readFileSync(path.join(dir, name));
-      for (const length of places(bytes.length)) {
-        const cut = bytes.subarray(0, length);
-        expect([intact, ...refusals], `${name} cut to ${length}`).toContain(
-          await outcomeWith(name, cut),
-        );
+    it('requirement 42: a crash at each step of a snapshot and its compaction', async () => {
+      rmSync(copy, { recursive: true, force: true });
+      cpSync(dir, copy, { recursive: true });
+      const directory = await DataDirectory.open(copy, options);
+      const log = directory.logStore(1);
+      const snapshots = await directory.snapshotStore(1);
+      const { machine, log: restored } = await recover(log, snapshots, new Loading(0));
+      apply(machine, restored.entries.slice(0, 90 - restored.beforeIndex));
+      const crash = mkdtempSync(path.join(memoryDir, 'tgcache-damage-'));
+      /** What a process that is killed now leaves behind. */
+      const afterKill = async (step: string) => {
+        rmSync(crash, { recursive: true, force: true });
+        copyStill(copy, crash);
+        expect(await outcome(crash), step).toBe(intact);
+      };
+      const writer = await snapshots.stage(metaOf(machine.appliedIndex), 0, newestLevel());
+      await afterKill('staged');
+      const view = machine.openSnapshot();
+      let chunks = 0;
+      for (let chunk = view.next(); chunk !== null; chunk = view.next()) {
+        await writer.write(chunk);
+        await afterKill(`${++chunks} chunks`);
       }
-      expect([intact, ...refusals], `${name} deleted`).toContain(await outcomeWith(name, null));
-    }
-  });
-
-  it('requirement 42: a crash at each step of a snapshot and its compaction', async () => {
-    rmSync(copy, { recursive: true, force: true });
-    cpSync(dir, copy, { recursive: true });
-    const directory = await DataDirectory.open(copy, options);
-    const log = directory.logStore(1);
-    const snapshots = await directory.snapshotStore(1);
-    const { machine, log: restored } = await recover(log, snapshots, new Loading(0));
-    apply(machine, restored.entries.slice(0, 90 - restored.beforeIndex));
-    const crash = mkdtempSync(path.join(memoryDir, 'tgcache-damage-'));
-    /** What a process that is killed now leaves behind. */
-    const afterKill = async (step: string) => {
+      view.close();
+      await writer.commit();
+      await afterKill('committed');
+      await log.compact(85, metaOf(90));
+      await afterKill('compacted');
+      expect(chunks).toBeGreaterThan(2);
+      await directory.close();
       rmSync(crash, { recursive: true, force: true });
-      copyStill(copy, crash);
-      expect(await outcome(crash), step).toBe(intact);
-    };
-    const writer = await snapshots.stage(metaOf(machine.appliedIndex), 0, newestLevel());
-    await afterKill('staged');
-    const view = machine.openSnapshot();
-    let chunks = 0;
-    for (let chunk = view.next(); chunk !== null; chunk = view.next()) {
-      await writer.write(chunk);
-      await afterKill(`${++chunks} chunks`);
-    }
-    view.close();
-    await writer.commit();
-    await afterKill('committed');
-    await log.compact(85, metaOf(90));
-    await afterKill('compacted');
-    expect(chunks).toBeGreaterThan(2);
-    await directory.close();
-    rmSync(crash, { recursive: true, force: true });
-  });
-});
+    });
+  },
+);

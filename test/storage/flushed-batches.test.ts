@@ -8,8 +8,8 @@ import { blockBytes } from '../../src/storage/journal-record.js';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
 import { entryKey } from '../../src/storage/leveldb-keys.js';
 import { append, appendOnly, entryAt, range } from '../harness/conformance/log-store.js';
-import { firstInQuick } from '../harness/quick.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 import { memoryDir } from './memory-dir.js';
 import { contentsOf } from './unchanged.js';
 
@@ -72,7 +72,7 @@ const losses = Array.from({ length: 15 }, (_, bits) => [
   all.filter((_, nth) => ((bits + 1) >> nth) & 1),
 ]);
 
-it.each(firstInQuick(2, losses))('the journal replaces the lost batches %j', async (lost) => {
+it.each(byTier({ quick: 2 }, losses))('the journal replaces the lost batches %j', async (lost) => {
   await loseBeforeFlush(lost);
   expect(await start(3)).toEqual(all);
   expect(await start()).toEqual([1, 2]);

@@ -12,9 +12,8 @@ import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
 import { append, appendOnly, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
-import { howMany } from '../harness/full.js';
-import { quickOr } from '../harness/quick.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 import { generator } from '../raft/support.js';
 import { copyStill } from './copy-still.js';
 import { layouts } from './layouts.js';
@@ -62,7 +61,7 @@ const ring = {
   journalMoveBytes: 2 * blockBytes,
 };
 const real = currentLimits();
-const seeds = howMany(quickOr(2, 6), 200);
+const seeds = byTier({ quick: 2, usual: 6, full: 200 });
 const sectorBytes = 512;
 const stepsPerSeed = 40;
 

@@ -16,8 +16,8 @@ import { KeyKind, kindEnd, kindStart } from '../../src/storage/leveldb-keys.js';
 import { readSealedFile, writeSealedFile } from '../../src/storage/sealed-file.js';
 import { SnapshotFileWriter } from '../../src/storage/snapshot-file.js';
 import { append, appendOnly, entryAt, metaAt } from '../harness/conformance/log-store.js';
-import { firstInQuick } from '../harness/quick.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 import { copyStill } from './copy-still.js';
 import { memoryDir } from './memory-dir.js';
 
@@ -173,7 +173,7 @@ function copiesAtEachStep(dir: string): string[] {
 }
 
 describe.each(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['files', 'leveldb'],
     ['leveldb', 'files'],
   ] as const),

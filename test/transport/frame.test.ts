@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TgError } from '../../src/errors.js';
 import { cutFrames, FrameReader, frameHeaderBytes, frameType } from '../../src/transport/frame.js';
-import { firstInQuick } from '../harness/quick.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 import { generator } from './peer-fixtures.js';
 
 type Frame = readonly [type: number, payload: Buffer];
@@ -106,7 +106,7 @@ describe('frames', () => {
   });
 
   it.each(
-    firstInQuick(1, [
+    byTier({ quick: 1 }, [
       ['above a block', 3 << 20, 1 << 22],
       ['of a block', 1 << 20, 1 << 22],
       ['of many frames', 3 << 20, 1 << 19],

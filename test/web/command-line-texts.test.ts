@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { Argument, Doc } from '../../web/pages/commands/docs.js';
 import { parse, quote, quoted } from '../../web/pages/commands/line.js';
 import { argumentAt, syntaxOf } from '../../web/pages/commands/syntax.js';
-import { howMany } from '../harness/full.js';
+import { byTier } from '../harness/tiers/by-tier.js';
 
 const latin1 = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
 const wordsOf = (line: string) => parse(line).words.map(({ bytes }) => latin1(bytes));
@@ -27,7 +27,7 @@ describe('a line', () => {
     expect(parse(line).wrong).toMatch(/\w/);
   });
 
-  const runs = { seed: 1, numRuns: howMany(2000, 100_000) };
+  const runs = { seed: 1, numRuns: byTier({ usual: 2000, full: 100_000 }) };
   const word = fc.oneof(
     fc.uint8Array({ maxLength: 12 }),
     fc.string({ unit: 'binary', maxLength: 8 }).map((text) => new TextEncoder().encode(text)),

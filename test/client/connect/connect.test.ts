@@ -4,7 +4,6 @@
 import { RESP_TYPES, type RedisClientType, TimeoutError, WatchError } from 'redis';
 import { connect, TgcacheError, UncertainError } from 'tgcache';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { howMany } from '../../harness/full.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -14,8 +13,9 @@ import {
   until,
   waitFor,
 } from '../../harness/scenario/index.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
-const rounds = howMany(3, 30);
+const rounds = byTier({ usual: 3, full: 30 });
 const inFlight = 200;
 
 let cluster: Cluster;

@@ -6,7 +6,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { type Fault, plant } from '../../../jepsen-lite/applications/faults.js';
 import { NearCache } from '../../../src/client/near/near-cache.js';
-import { howMany } from '../../harness/full.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { RandomTrouble } from '../random-trouble.js';
 import { takeTheClock } from '../scripted-cluster.js';
 
@@ -93,7 +93,7 @@ class Run {
 }
 
 it('return no value older than promised, with any faults', async () => {
-  for (let seed = 1; seed <= howMany(15, 3000); seed++) {
+  for (let seed = 1; seed <= byTier({ usual: 15, full: 3000 }); seed++) {
     expect(await new Run(seed).findings(), `seed ${seed}`).toEqual([]);
   }
 });

@@ -5,7 +5,7 @@
  */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Replica } from '../../../src/client/replica/replica.js';
-import { howMany } from '../../harness/full.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { RandomTrouble } from '../random-trouble.js';
 import { takeTheClock } from '../scripted-cluster.js';
 
@@ -66,7 +66,7 @@ async function findings(seed: number): Promise<string[]> {
 }
 
 it('contain only states that existed, with any faults', async () => {
-  for (let seed = 1; seed <= howMany(15, 3000); seed++) {
+  for (let seed = 1; seed <= byTier({ usual: 15, full: 3000 }); seed++) {
     expect(await findings(seed), `seed ${seed}`).toEqual([]);
   }
 });

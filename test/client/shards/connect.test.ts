@@ -4,7 +4,6 @@ import { connect } from 'tgcache';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { firstKeyOf } from '../../../src/client/shards/command-keys.js';
 import { hashTagFor, slotOf } from '../../../src/client/shards/hash-slots.js';
-import { howMany } from '../../harness/full.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { type Cluster, pass, startCluster, until } from '../../harness/scenario/index.js';
 import {
@@ -17,6 +16,7 @@ import {
   slotOfKey,
   startShards,
 } from '../../harness/scenario/shards.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { Cut } from '../cut.js';
 
 beforeEach(hostApplications);
@@ -81,7 +81,7 @@ it('gets the lost answers of writes from the shard that their slot has left', as
   expect(await Promise.all([...before, ...after])).toEqual([1, [2, 3], [4], '4', 5]);
 });
 
-const seeds = Array.from({ length: howMany(1, 40) }, (_, at) => at + 1);
+const seeds = Array.from({ length: byTier({ usual: 1, full: 40 }) }, (_, at) => at + 1);
 
 it.each(seeds)('counts once while slots move and leaders die, seed %i', async (seed) => {
   const [a, b] = await startShards(2, { seed });

@@ -1,7 +1,7 @@
 /** Visits all orders of the steps of relays, commits and restores. */
 import { expect, it } from 'vitest';
 import { explore } from '../../harness/explore.js';
-import { howMany } from '../../harness/full.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { type Budget, rules, rulesModel } from './rules-model.js';
 
 const calm: Budget = {
@@ -26,7 +26,7 @@ const cases: readonly (readonly [relays: number, Partial<Budget>])[] = [
   [2, { clusterRestores: 1, passes: 3 }],
 ];
 
-it.each(cases.slice(0, howMany(5, cases.length)))(
+it.each(cases.slice(0, byTier({ usual: 5, full: cases.length })))(
   'no proof covers a stale value, with %i relays and %j',
   { tags: 'slow', timeout: 900_000 },
   (relays, budget) => {

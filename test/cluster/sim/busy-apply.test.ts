@@ -5,9 +5,9 @@
  */
 import { describe, expect, it } from 'vitest';
 import type { KeyListener } from '../../../src/statemachine/keyspace/records/key-listener.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { quietCluster } from '../../harness/sim/quiet-cluster.js';
 import type { SimNode } from '../../harness/sim/sim-node.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 /** A script with a loop, whose duration is not known in advance. */
 const source = "local done repeat done = redis.call('SET', 'long', 'x') until done return done";
@@ -44,7 +44,7 @@ async function begun(to: 'leader' | 'follower', leaderMs: number, ...followersMs
 
 describe('an entry that takes longer than an election timeout', () => {
   it.each(
-    firstInQuick(1, [
+    byTier({ quick: 1 }, [
       ['the leader applies it last', 5000, [1600, 1800]],
       ['the leader applies it first', 1600, [5000, 4000]],
       ['one follower applies it long before the others', 6000, [200, 6000]],

@@ -1,7 +1,7 @@
 /** Keys expire by the true time after a restart of all nodes. */
-import { howMany } from '../../harness/full.js';
-import { quickOr } from '../../harness/quick.js';
+
 import { restartsOfAll } from '../../harness/sim/simulators.js';
 import { testSeeds } from '../../harness/sim/test-seeds.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
-testSeeds(1, howMany(quickOr(1, 3), 1000), restartsOfAll);
+testSeeds(1, byTier({ quick: 1, usual: 3, full: 1000 }), restartsOfAll);

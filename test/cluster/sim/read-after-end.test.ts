@@ -1,10 +1,9 @@
 /** No read returns a key after its expiry, whichever nodes were unavailable at that time. */
 import { expect, it } from 'vitest';
-import { howMany } from '../../harness/full.js';
-import { quickOr } from '../../harness/quick.js';
 import { ReadsAfterEnd } from '../../harness/sim/read-after-end.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
-const seeds = howMany(quickOr(1, 3), 300);
+const seeds = byTier({ quick: 1, usual: 3, full: 300 });
 
 it(`no read returns a key that expired while nothing could be logged: ${seeds} seeds`, {
   timeout: 600_000,

@@ -1,11 +1,11 @@
 /** Runs the first seeds. test/system/cluster/sim/seeds.test.ts runs others. */
 import { expect, it } from 'vitest';
-import { howMany } from '../../harness/full.js';
 import { workloadNames } from '../../harness/sim/profile.js';
 import { testSeeds } from '../../harness/sim/test-seeds.js';
 import { simulateTrouble } from '../../harness/sim/troubles.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
-testSeeds(1, howMany(1, 500));
+testSeeds(1, byTier({ usual: 1, full: 500 }));
 
 it('each workload gets something to check', { tags: 'release' }, async () => {
   const report = await simulateTrouble(1, {

@@ -4,9 +4,9 @@ import { expect, it } from 'vitest';
 import type { Reply } from '../../../src/client/driver/driver.js';
 import { parseFeedEntries, unpack } from '../../../src/client/feed-entries.js';
 import { changeLimits } from '../../../src/features/changes/limits.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { pass, type ScenarioNode, startCluster, startNode } from '../../harness/scenario/index.js';
 import { stream } from '../../harness/sim/profile.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 type Words = readonly (string | number)[];
 
@@ -53,7 +53,7 @@ const after: readonly (readonly [isReleased: boolean, Words])[] = [
   [false, ['SET', 'other', 1]],
 ];
 
-it.each(firstInQuick(1, ['n2', 'n1']))(
+it.each(byTier({ quick: 1 }, ['n2', 'n1']))(
   'a fill waits at %s for a change under the prefix',
   async (name) => {
     const cluster = await startCluster();
@@ -121,7 +121,7 @@ it('the delayed changes of all readers have a bounded size', { tags: 'release' }
   }
 });
 
-it.each(firstInQuick(1, [1, 2, 3, 4, 5]))(
+it.each(byTier({ quick: 1 }, [1, 2, 3, 4, 5]))(
   'all readers get the same changes, with seed %i',
   async (seed) => {
     const node = await startNode({ maxkeys: '8' });

@@ -11,7 +11,7 @@ import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
 import { typeOfValue } from '../../../src/statemachine/commands/value-types.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { isTree } from '../../../src/statemachine/keyspace/trees/collection.js';
-import { howMany } from '../../harness/full.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { LogMaker } from '../../statemachine/log-maker.js';
 import { Draw } from '../../statemachine/write-samples.js';
 import { type Entry, entriesIn, isGrowing } from './feed-entry.js';
@@ -220,7 +220,7 @@ it('a reader always has a state of the log, and the newest one at each mark', {
     [3, 'k1'],
     [2, commonPrefix],
   ] as const;
-  for (const [seed, prefix] of runs.slice(0, howMany(2, 3))) {
+  for (const [seed, prefix] of runs.slice(0, byTier({ usual: 2, full: 3 }))) {
     const draw = new Draw(seed);
     const nodes = new Nodes(log, states);
     let [copy, id, begun, marks] = [new Copy(nodes, prefix), '0-0', 0, 0];

@@ -8,11 +8,10 @@ import type { Reply } from '../../../src/resp/reply.js';
 import { CommandGenerator } from '../../harness/conformance/command-generator.js';
 import type { Command } from '../../harness/conformance/resp-pipe.js';
 import { expectSameKeys } from '../../harness/conformance/same-keys.js';
-import { howMany } from '../../harness/full.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { startCluster, startNode } from '../../harness/scenario/index.js';
 import type { TestNode } from '../../harness/scenario/test-node.js';
 import { ask, logIn } from '../../harness/scenario/users.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { largeKeys, largeValues, smallChange } from '../../move/large-values.js';
 import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 
@@ -75,7 +74,7 @@ async function expectSame(node: TestNode, copy: TestNode): Promise<void> {
   expect(await pending(copy)).toEqual(await pending(node));
 }
 
-const seedsFrom = (first: number) => [first, first + 1].slice(0, howMany(1, 2));
+const seedsFrom = (first: number) => [first, first + 1].slice(0, byTier({ usual: 1, full: 2 }));
 
 it.each(seedsFrom(1))(
   'sends no large value again for small changes (seed %i)',
@@ -148,7 +147,7 @@ it.each(seedsFrom(3))(
 );
 
 it.each(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['redis8.8', '', ['xadd', 'xsetid', 'xidmprecord', 'xnack']],
     ['redis7.0', 'released', ['xadd', 'xsetid', 'xclaim']],
   ] as const),
@@ -170,7 +169,7 @@ it.each(
 });
 
 it.each(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     [/'s' lacks the messages .* IDMP$/, 'XADD s IDMP p m * f v', 'XDEL s 1-0', 'DEL s'],
     [
       /'s' lacks the state .* XNACK/,
@@ -205,7 +204,7 @@ it.each(
 });
 
 it.each(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['XTRIM stream MINID 1-50 DELREF'],
     ['XADD stream DELREF MAXLEN 50 * f v'],
     // Among different scores each server removes other members.

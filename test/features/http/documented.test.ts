@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { beforeAll, expect, it } from 'vitest';
 import type { Parameter } from '../../../src/features/http/route.js';
-import { howMany } from '../../harness/full.js';
 import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 let node: ScenarioNode;
 beforeAll(async () => {
@@ -61,7 +61,7 @@ it('holds for all paths of keys', async () => {
     if (got.status >= 400) expect(JSON.parse(got.body.toString()).error).toMatch(/\w/);
   };
   const requests = fc.asyncProperty(fc.constantFrom(...operations), fc.gen(), run);
-  await fc.assert(requests, { seed: 17, numRuns: howMany(400, 5000) });
+  await fc.assert(requests, { seed: 17, numRuns: byTier({ usual: 400, full: 5000 }) });
   for (const met of [
     'get 200',
     'get 404',

@@ -2,7 +2,6 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import type { Jobs } from '../../../src/features/inspection/shapes/jobs.js';
-import { firstInQuick } from '../../harness/quick.js';
 import {
   type Cluster,
   type ScenarioNode,
@@ -10,6 +9,7 @@ import {
   until,
   waitFor,
 } from '../../harness/scenario/index.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { getJson, runAll } from './requests.js';
 
 let cluster: Cluster;
@@ -108,7 +108,7 @@ it.each(ways)(
   },
 );
 
-it.each(firstInQuick(1, ways))(
+it.each(byTier({ quick: 1 }, ways))(
   'each answer to %s is true and certain while the leader is transferred',
   async (key, adding) => {
     expect(await expectTrueAnswers(key, adding, transferLeader)).not.toContain(504);

@@ -3,8 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { Caller } from '../../../src/features/http/caller.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { pass, type ScenarioNode, startCluster } from '../../harness/scenario/index.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { holdAnswers, untilPending } from './requests.js';
 import { waysToNode } from './through-shard.js';
 
@@ -103,18 +103,21 @@ describe.each(waysToNode)('$way', ({ start, isDirect }) => {
       expect(await send('PUT', 'several', { 'if-none-match': first }, 'a')).toBe(204);
     });
 
-    it.each(firstInQuick(1, [10, 3_000_000]))('also apply to a GET of %i bytes', async (length) => {
-      await send('PUT', 'read', {}, 'x'.repeat(length));
-      const { etag } = (await node.http('GET', '/v1/keys/read')).headers;
-      for (const method of ['GET', 'HEAD']) {
-        expect(await send(method, 'read', { 'if-match': `"a", ${etag}` })).toBe(200);
-        expect(await send(method, 'read', { 'if-match': '*' })).toBe(200);
-        expect(await send(method, 'read', { 'if-match': '"a"' })).toBe(412);
-        expect(await send(method, 'read', { 'if-match': `W/${etag}` })).toBe(412);
-        expect(await send(method, 'read', { 'if-match': '*', 'if-none-match': etag })).toBe(304);
-        expect(await send(method, 'none', { 'if-match': '*' })).toBe(404);
-      }
-    });
+    it.each(byTier({ quick: 1 }, [10, 3_000_000]))(
+      'also apply to a GET of %i bytes',
+      async (length) => {
+        await send('PUT', 'read', {}, 'x'.repeat(length));
+        const { etag } = (await node.http('GET', '/v1/keys/read')).headers;
+        for (const method of ['GET', 'HEAD']) {
+          expect(await send(method, 'read', { 'if-match': `"a", ${etag}` })).toBe(200);
+          expect(await send(method, 'read', { 'if-match': '*' })).toBe(200);
+          expect(await send(method, 'read', { 'if-match': '"a"' })).toBe(412);
+          expect(await send(method, 'read', { 'if-match': `W/${etag}` })).toBe(412);
+          expect(await send(method, 'read', { 'if-match': '*', 'if-none-match': etag })).toBe(304);
+          expect(await send(method, 'none', { 'if-match': '*' })).toBe(404);
+        }
+      },
+    );
 
     it('detect a change that happens in between', async () => {
       await send('PUT', 'raced', {}, 'a');

@@ -1,7 +1,6 @@
 /** Bodies that arrive slowly, or not at all. */
 import { beforeEach, expect, it } from 'vitest';
 import { httpLimits } from '../../../src/features/http/limits.js';
-import { firstInQuick } from '../../harness/quick.js';
 import {
   type Client,
   now,
@@ -9,6 +8,7 @@ import {
   type ScenarioNode,
   startNode,
 } from '../../harness/scenario/index.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 let node: ScenarioNode;
 let client: Client;
@@ -31,7 +31,7 @@ it('a body is accepted if each part arrives just in time', { tags: 'release' }, 
   expect(await node.command('GET', 'k')).toBe('ab');
 });
 
-it.each(firstInQuick(1, ['PUT /v1/keys/k', 'POST /', 'POST /v1/import']))(
+it.each(byTier({ quick: 1 }, ['PUT /v1/keys/k', 'POST /', 'POST /v1/import']))(
   '%s is refused when nothing more arrives',
   async (line) => {
     const sentMs = now();

@@ -1,7 +1,8 @@
 /** Lets the scenarios of HTTP run a second time, with a node of another shard in between. */
-import { firstInQuick } from '../../harness/quick.js';
+
 import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 import { startShards } from '../../harness/scenario/shards.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 /** Returns the owner of all slots. Its http() asks a shard without slots. */
 async function startBehindShard(): Promise<ScenarioNode> {
@@ -16,7 +17,7 @@ async function startBehindShard(): Promise<ScenarioNode> {
   return owner.leader;
 }
 
-export const waysToNode = firstInQuick(1, [
+export const waysToNode = byTier({ quick: 1 }, [
   { way: 'directly', isDirect: true, start: () => startNode() },
   { way: 'through another shard', isDirect: false, start: startBehindShard },
 ]);

@@ -5,7 +5,6 @@ import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { changeKeys } from '../../../src/features/inspection/jobs/key-changes.js';
 import type { Job, Jobs, KeyCount } from '../../../src/features/inspection/shapes/jobs.js';
-import { firstInQuick } from '../../harness/quick.js';
 import {
   type Cluster,
   now,
@@ -15,6 +14,7 @@ import {
   until,
   waitFor,
 } from '../../harness/scenario/index.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { generator } from '../../raft/support.js';
 import { holdAnswers } from '../http/requests.js';
 
@@ -200,7 +200,7 @@ describe('the permissions of the user who started it', () => {
   });
 
   it.each(
-    firstInQuick(1, [
+    byTier({ quick: 1 }, [
       [['-del'], "NOPERM User cleaner has no permissions to run the 'del' command"],
       [['resetkeys', '~other:*'], 'NOPERM No permissions to access a key'],
     ]),

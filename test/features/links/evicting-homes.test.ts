@@ -2,8 +2,8 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 let eu: ScenarioNode;
 let us: ScenarioNode;
@@ -87,7 +87,7 @@ it('continues a copy that outlasts the command, with the evictions meanwhile', {
   expect([await keysOf(us), statusAt(us).copies]).toEqual([['k:last'], copies]);
 });
 
-it.each(firstInQuick(1, ['a higher limit', 'INCOMPLETE']))(
+it.each(byTier({ quick: 1 }, ['a higher limit', 'INCOMPLETE']))(
   'a home that is too small needs %s',
   async (way) => {
     await us.command('CONFIG', 'SET', 'maxkeys', 2);

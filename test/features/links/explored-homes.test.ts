@@ -2,14 +2,14 @@
 /** The rules of homes hold in every order of commands and messages, and each of them is needed. */
 import { describe, expect, it } from 'vitest';
 import * as lines from '../../../src/features/links/lines.js';
-import { firstInQuick } from '../../harness/quick.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { type Bounds, exploreHomes, shapes } from './explorer/model.js';
 import type { Rules } from './explorer/world.js';
 
 const { none, pair, chain, star, ring } = shapes;
 
 it.each<[string, Bounds]>(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['no links', { start: none, orders: 2 }],
     ['a pair', { start: pair, orders: 1 }],
     ['a ring', { start: ring, orders: 1 }],

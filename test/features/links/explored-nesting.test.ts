@@ -1,8 +1,7 @@
 // @module-tag slow
 /** Overlapping prefixes keep one home in every order of commands, or a link reports the fault. */
 import { expect, it } from 'vitest';
-import { howMany } from '../../harness/full.js';
-import { quickOr } from '../../harness/quick.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { exploreNesting, type NestedBounds } from './explorer/nesting.js';
 
 const shapes = {
@@ -13,7 +12,7 @@ const shapes = {
 };
 
 it.each(Object.entries(shapes))('no fault arises or stays hidden from %s', (_, links) => {
-  const orders = howMany(quickOr(1, 2), 3);
+  const orders = byTier({ quick: 1, usual: 2, full: 3 });
   expect(exploreNesting({ links, orders: orders + 1, isPatient: true }).fault).toBeNull();
   expect(exploreNesting({ links, orders, isPatient: false }).fault).toBeNull();
 });

@@ -3,8 +3,8 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 const names = ['eu', 'us', 'ap', 'sa'] as const;
 type Name = (typeof names)[number];
@@ -124,7 +124,7 @@ it('it does not become a second home by a move that it has passed on', {
   expect(await run('sa', 'GET', 'k:1')).toBe('newest');
 });
 
-it.each(firstInQuick(1, ['us', 'eu'] as const))(
+it.each(byTier({ quick: 1 }, ['us', 'eu'] as const))(
   'one FORCE in %s ends a state without a home',
   async (home) => {
     await leaveAfterNextMove();

@@ -4,8 +4,6 @@
 import { expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import type { LinkRequest } from '../../../src/features/links/link-messages.js';
-import { howMany } from '../../harness/full.js';
-import { firstInQuick } from '../../harness/quick.js';
 import {
   pass,
   type ScenarioNode,
@@ -13,6 +11,7 @@ import {
   startNode,
   until,
 } from '../../harness/scenario/index.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { FakeHome } from './fake-home.js';
 
 const statusAt = (node: ScenarioNode) => node.use(features.links).linkClients.statuses[0]!;
@@ -32,9 +31,12 @@ async function startLinked(): Promise<readonly [eu: ScenarioNode, us: ScenarioNo
   return [eu, us];
 }
 
-const cases = Array.from({ length: howMany(2, 40) }, (_, nth) => [(nth * 7) % 45, nth % 2 === 1]);
+const cases = Array.from({ length: byTier({ usual: 2, full: 40 }) }, (_, nth) => [
+  (nth * 7) % 45,
+  nth % 2 === 1,
+]);
 
-it.each(firstInQuick(1, cases as [number, boolean][]))(
+it.each(byTier({ quick: 1 }, cases as [number, boolean][]))(
   'no acknowledged write is lost at a distance of %i ms, with copies of all keys: %s',
   async (distanceMs, copiesAll) => {
     const [eu, us] = await startLinked();
@@ -51,7 +53,7 @@ it.each(firstInQuick(1, cases as [number, boolean][]))(
         await pass(nth % 8);
       }
     });
-    for (let move = 0; move < howMany(4, 10); move++) {
+    for (let move = 0; move < byTier({ usual: 4, full: 10 }); move++) {
       const [from, to, name] = move % 2 === 0 ? [eu, us, 'us'] : [us, eu, 'eu'];
       const moved = from.command('TGCACHE', 'LINK', 'HOME', 'k:', name);
       await pass(move * distanceMs);

@@ -5,9 +5,9 @@ import * as features from '../../../src/features/features.js';
 import { LinkChanges } from '../../../src/features/links/link-changes.js';
 import { linkMetrics } from '../../../src/features/links/link-metrics.js';
 import { call } from '../../cmd/call.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 type Name = 'eu' | 'us' | 'ap';
 let nodes: Record<Name, ScenarioNode>;
@@ -153,7 +153,7 @@ describe('a part of a linked prefix', () => {
   const addPart = (to: Name, from: Name) =>
     link(to, 'ADD', from, addressOf(from), 'AS', to, 'PREFIX', 'k:a:');
 
-  it.each(firstInQuick(1, ['eu', 'us'] as const))(
+  it.each(byTier({ quick: 1 }, ['eu', 'us'] as const))(
     'loses no write if it is read from %s',
     async (source) => {
       await add('us', 'eu');

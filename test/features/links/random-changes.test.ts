@@ -8,10 +8,9 @@ import type { Redis } from 'ioredis';
 import { beforeAll, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
-import { howMany } from '../../harness/full.js';
-import { firstInQuick, quickOr } from '../../harness/quick.js';
 import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 import { eventually } from '../../harness/scenario/situations.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { containerText, documentWrites } from '../../statemachine/commands/json/json-samples.js';
 
 let home: ScenarioNode;
@@ -148,7 +147,7 @@ function disconnect(): void {
 const digest = (client: Redis) => client.call('TGCACHE', 'LINK-READ', 'DIGEST', 'k:');
 
 it.each(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['shtzxl', 20],
     ['b', 8],
     ['j', 12],
@@ -156,7 +155,7 @@ it.each(
 )('bring equal keys of the types %s', async (types, rounds) => {
   await there.flushdb();
   random.seed(5);
-  for (let round = 0; round < howMany(quickOr(5, rounds), 300); round++) {
+  for (let round = 0; round < byTier({ quick: 5, usual: rounds, full: 300 }); round++) {
     const some = Array.from({ length: 1 + below(40) }, () => command(types));
     const isWhole = below(4) === 0;
     const pipeline = isWhole ? there.multi() : there.pipeline();

@@ -1,9 +1,8 @@
 // @module-tag slow
 /** Damaged commands get a reply or an error. An exception in the node would fail the scenario. */
 import { expect, it } from 'vitest';
-import { howMany } from '../../harness/full.js';
-import { quickOr } from '../../harness/quick.js';
 import { startNode } from '../../harness/scenario/index.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { definitionOf, drawPut, drawSearch } from './plain-search.js';
 import { Dice, times } from './searches.js';
 
@@ -45,7 +44,7 @@ it('damaged queries, options and definitions harm nothing', { timeout: 300_000 }
       ...times(8, (n) => drawPut(dice, `k:${type}${n}`, type)),
     ]);
   }
-  const count = howMany(quickOr(500, 5000), 100_000);
+  const count = byTier({ quick: 500, usual: 5000, full: 100_000 });
   let errors = 0;
   for (let round = 0; round < count; round++) {
     const type = pick(['HASH', 'JSON'] as const);

@@ -2,7 +2,6 @@
 /** Indexes in a cluster: levels, waiting, expiry and memory. */
 import { expect, it, vi } from 'vitest';
 import { search } from '../../../src/features/search/feature.js';
-import { firstInQuick } from '../../harness/quick.js';
 import {
   pass,
   type ScenarioNode,
@@ -14,6 +13,7 @@ import { beginMove, endOfMove, rangeOfKey, startShards } from '../../harness/sce
 import { startMixed } from '../../harness/scenario/situations.js';
 import { ask, logIn } from '../../harness/scenario/users.js';
 import { setLimits } from '../../harness/set-limits.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { slowDown, times, useLimits } from './searches.js';
 
 const create = 'FT.CREATE i PREFIX 1 k: SCHEMA t TEXT'.split(' ');
@@ -254,7 +254,7 @@ it.each([
   expect(await count(node)).toEqual([await node.command('DBSIZE')]);
 });
 
-it.each(firstInQuick(1, ['log', 'snapshot']))(
+it.each(byTier({ quick: 1 }, ['log', 'snapshot']))(
   'FT.INFO counts a part only in the first build (%s)',
   async (from) => {
     const node = await startNode();

@@ -2,8 +2,6 @@
 /** Each reply equals a plain reading of all keys at the moment at which the search has ended. */
 import { expect, it, vi } from 'vitest';
 import { search } from '../../../src/features/search/feature.js';
-import { howMany } from '../../harness/full.js';
-import { quickOr } from '../../harness/quick.js';
 import {
   type Cluster,
   pass,
@@ -11,6 +9,7 @@ import {
   startCluster,
 } from '../../harness/scenario/index.js';
 import { setLimits } from '../../harness/set-limits.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { definitionOf, drawPut, drawSearch, type KeyType, readAll } from './plain-search.js';
 import { Dice, slowDown, times, useLimits } from './searches.js';
 
@@ -69,7 +68,7 @@ async function compare(cluster: Cluster, node: ScenarioNode, type: KeyType, dice
   return hasChanged;
 }
 
-const seeds = times(howMany(quickOr(1, 4), 60), (nth) => nth + 1);
+const seeds = times(byTier({ quick: 1, usual: 4, full: 60 }), (nth) => nth + 1);
 
 it.each(seeds)('seed %i', { timeout: 60_000 }, async (seed) => {
   useLimits({ scriptCallStepsMax: 300, searchSpareHits: 1 });
@@ -105,7 +104,7 @@ it.each(seeds)('seed %i', { timeout: 60_000 }, async (seed) => {
   for (const event of [...Object.values(events), events.flush]) {
     await event();
     for (const node of cluster.nodes) expect(await node.command('FT._LIST')).toEqual(types);
-    for (let round = 0; round < quickOr(6, 30); round++) {
+    for (let round = 0; round < byTier({ quick: 6, usual: 30 }); round++) {
       const node = round < 2 ? follower : dice.pick(cluster.nodes);
       overlaps += Number(await compare(cluster, node, dice.pick(types), dice));
     }

@@ -1,8 +1,7 @@
 /** A printed tree finds the keys for which the tree holds. So the parser loses no condition. */
 import { expect, it } from 'vitest';
-import { howMany } from '../../harness/full.js';
-import { quickOr } from '../../harness/quick.js';
 import { startNode } from '../../harness/scenario/index.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { definitionOf, drawPut, drawSearch, readAll } from './plain-search.js';
 import { Dice, times } from './searches.js';
 
@@ -12,7 +11,7 @@ it.each(['HASH', 'JSON'] as const)('drawn queries of %s', { timeout: 300_000 }, 
   const client = await node.connect();
   await client.pipeline([definitionOf(type), ...times(60, (n) => drawPut(dice, `k:${n}`, type))]);
   const keys = readAll(node, type);
-  for (let left = howMany(quickOr(250, 2000), 50_000); left > 0; left--) {
+  for (let left = byTier({ quick: 250, usual: 2000, full: 50_000 }); left > 0; left--) {
     const { args, answer } = drawSearch(dice);
     expect(await client.reply('FT.SEARCH', type, ...args), args.join(' ')).toEqual(answer(keys));
   }

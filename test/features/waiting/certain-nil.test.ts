@@ -5,7 +5,6 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { agreedLimits } from '../../../src/agreed-limits.js';
 import * as features from '../../../src/features/features.js';
 import { waitingLimits } from '../../../src/features/waiting/limits.js';
-import { firstInQuick } from '../../harness/quick.js';
 import {
   type Cluster,
   type Given,
@@ -17,6 +16,7 @@ import {
 import { blockedAt, cutOff } from '../../harness/scenario/situations.js';
 import { setLimits } from '../../harness/set-limits.js';
 import { useLimits } from '../../harness/sim/profile.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 let cluster: Cluster;
 let leader: ScenarioNode;
@@ -123,7 +123,7 @@ describe('in a cluster', () => {
       expect(await leader.command('LLEN', 'k')).toBe(1);
     });
 
-    it.each(firstInQuick(1, [0, 1]))(
+    it.each(byTier({ quick: 1 }, [0, 1]))(
       'a command with the time-out %d moves one job, not two',
       async (seconds) => {
         const reply = run(follower, move(seconds));
@@ -145,7 +145,7 @@ describe('in a cluster', () => {
     );
   });
 
-  it.each(firstInQuick(1, [move(0), read(0), 'XREAD BLOCK 0 STREAMS s $']))(
+  it.each(byTier({ quick: 1 }, [move(0), read(0), 'XREAD BLOCK 0 STREAMS s $']))(
     '%s gets no nil when its node stops',
     async (line) => {
       const worker = await follower.connect();

@@ -9,8 +9,6 @@ import {
   handOutSpec,
   noAttempt,
 } from '../../../src/statemachine/parts/handed-out/hand-out-commands.js';
-import { howMany } from '../../harness/full.js';
-import { firstInQuick } from '../../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -21,6 +19,7 @@ import {
   until,
 } from '../../harness/scenario/index.js';
 import { blockedAt, cutOff, startMixed } from '../../harness/scenario/situations.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 let cluster: Cluster;
 let leader: ScenarioNode;
@@ -99,7 +98,7 @@ describe('a client of a node that was cut off', () => {
   });
 
   it.each(
-    firstInQuick(1, [
+    byTier({ quick: 1 }, [
       [
         ['XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', '0', 'STREAMS', 's', '>'],
         ['XADD', 's', '1-0', 'a', 'job'],
@@ -186,7 +185,7 @@ describe('the clients of a lost node', () => {
   beforeEach(start);
 
   it('do not get the elements that return, one after another', async () => {
-    await workers(follower, pop, howMany(50, 5000));
+    await workers(follower, pop, byTier({ usual: 50, full: 5000 }));
     const worker = await workers(leader, pop);
     follower.pause();
     const write = vi.spyOn(leader.group, 'writeAsLeader');

@@ -1,7 +1,7 @@
 // @module-tag slow
 /** The requirements for the simulator itself. test/system/cluster/sim has the others. */
 import { describe, expect, it } from 'vitest';
-import { firstInQuick } from '../quick.js';
+import { byTier } from '../tiers/by-tier.js';
 import { bugs } from './planted/bugs.js';
 import { type Profile, profileOf, workloadNames } from './profile.js';
 import { simulate } from './simulation.js';
@@ -56,7 +56,7 @@ describe('tests of the tests', () => {
     for (const name of asked) expect(Object.keys(bugs)).toContain(name);
   });
 
-  it.each(firstInQuick(1, ['vote not synced', 'ack before fsync'] as const))(
+  it.each(byTier({ quick: 1 }, ['vote not synced', 'ack before fsync'] as const))(
     'requirements 63, 66, 67: %s: is found, and reported in one line that repeats it',
     async (name) => {
       const remove = bugs[name]();

@@ -35,7 +35,7 @@ it('the gate runs each test of the client library, with all its cases', () => {
   const shortened = [...sources]
     .filter(([file]) => file.startsWith('test/client/'))
     .filter(
-      ([file, text]) => tiersOf(file, text).includes('release') || text.includes('/quick.js'),
+      ([file, text]) => tiersOf(file, text).includes('release') || /byTier\(\{\s*quick/.test(text),
     );
   expect(shortened.map(([file]) => file)).toEqual([]);
 });

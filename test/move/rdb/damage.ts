@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect } from 'vitest';
 import { RdbError, RdbReader, type RdbRecord } from '../../../src/move/rdb/rdb-reader.js';
-import { howMany } from '../../harness/full.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 /** Reads a file in pieces and returns its records, the error, and the memory that was used. */
 export function read(file: Buffer, pieceBytes: number) {
@@ -50,6 +50,6 @@ export function expectClearErrors(files: readonly Buffer[]): void {
       if (error !== null) expect(error).toBeInstanceOf(RdbError);
       expect(grown).toBeLessThan(4 * bytes.length + 4096);
     }),
-    { seed: 42, numRuns: howMany(2000, 50_000) },
+    { seed: 42, numRuns: byTier({ usual: 2000, full: 50_000 }) },
   );
 }

@@ -16,13 +16,12 @@ import { execSpec } from '../../../src/statemachine/machine/logged-commands.js';
 import type { ReadSpec } from '../../../src/statemachine/specs/command-spec.js';
 import { keyTexts } from '../../../src/statemachine/specs/key-arguments.js';
 import type { StateMachine } from '../../../src/statemachine/state-machine.js';
-import { howMany } from '../../harness/full.js';
-import { quickOr } from '../../harness/quick.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
 import { Draw, writeSamples } from '../../statemachine/write-samples.js';
 
-const rounds = howMany(quickOr(1, 5), 20);
+const rounds = byTier({ quick: 1, usual: 5, full: 20 });
 const databases = [0, 1];
 const reads = [['pexpiretime'], ['memory|usage', 'usage'], ['hlen']] as const;
 const replies = new ReplyBuffer();

@@ -9,7 +9,7 @@ import {
   mayRepair,
 } from '../../../src/node/verify/verdict.js';
 import { explore, type Model } from '../../harness/explore.js';
-import { quickOr } from '../../harness/quick.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 interface State {
   /** Counts the events, and stands for the log index. */
@@ -141,9 +141,9 @@ function modelOf(size: number, events: number, known: Known): Model<State> {
 }
 
 it.each<[number, number, Known]>([
-  [3, quickOr(4, 7), 'sources'],
-  [3, quickOr(2, 7), 'some sources'],
-  [5, quickOr(1, 3), 'sources'],
+  [3, byTier({ quick: 4, usual: 7 }), 'sources'],
+  [3, byTier({ quick: 2, usual: 7 }), 'some sources'],
+  [5, byTier({ quick: 1, usual: 3 }), 'sources'],
 ])(
   'of %i nodes, no right one is put out and no wrong one returns, in %i events, if they know %s',
   (size, events, known) => {

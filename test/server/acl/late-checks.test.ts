@@ -1,9 +1,9 @@
 // @module-tag slow
 /** Commands that arrive before their node knows the newest users. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { firstInQuick } from '../../harness/quick.js';
 import { pass, startCluster, startNode } from '../../harness/scenario/index.js';
 import { useLimits } from '../../harness/sim/profile.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 const script = ['EVAL_RO', "return redis.call('GET', 'secret')", '0'];
 const changing = new Error('TRYAGAIN users are being changed; the command was not executed');
@@ -29,7 +29,7 @@ describe.each([
     return { first, second: [(await client.pipeline(commands)).at(-1)].flat()[0] };
   }
 
-  it.each(firstInQuick(1, ['~*', '~secret']))(
+  it.each(byTier({ quick: 1 }, ['~*', '~secret']))(
     'does not run with %s once that was taken',
     async (before) => {
       const { first, second } = await afterChange(before, '~other');

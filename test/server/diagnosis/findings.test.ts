@@ -7,9 +7,9 @@ import { linkFindings } from '../../../src/features/links/link-metrics.js';
 import { type Check, checkNames, remedies } from '../../../src/group/findings.js';
 import type { Finding, LinkStatus } from '../../../src/group/node-reports.js';
 import { runChecks } from '../../../src/server/diagnosis/checks.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { pass, startCluster, startNode } from '../../harness/scenario/index.js';
 import type { ScenarioNode } from '../../harness/scenario/scenario-node.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { sicken, writeFor } from '../../node/health/sicken.js';
 
 const findingsAt = async (node: ScenarioNode): Promise<Finding[]> =>
@@ -18,7 +18,7 @@ const checksAt = async (node: ScenarioNode) =>
   (await findingsAt(node)).map((each) => `${each.check} ${each.node}`);
 const read = (name: string) => readFileSync(new URL(`../../../${name}`, import.meta.url), 'utf8');
 
-it.each(firstInQuick(1, ['hung-disk', 'slow-disk', 'pauses'] as const))(
+it.each(byTier({ quick: 1 }, ['hung-disk', 'slow-disk', 'pauses'] as const))(
   'names the node with %s everywhere',
   async (check) => {
     const cluster = await startCluster();

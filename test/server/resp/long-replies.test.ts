@@ -4,7 +4,6 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { serverLimits } from '../../../src/server/limits.js';
 import { slotOf } from '../../../src/statemachine/api/shards.js';
 import { machineLimits } from '../../../src/statemachine/limits.js';
-import { howMany } from '../../harness/full.js';
 import {
   type Client,
   encode,
@@ -17,6 +16,7 @@ import {
 import { clientsOf, eventually, pendingAt } from '../../harness/scenario/situations.js';
 import { setLimits } from '../../harness/set-limits.js';
 import { hasStreamedReads } from '../../harness/streamed-reads.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 let node: ScenarioNode;
 
@@ -75,7 +75,7 @@ describe.each(modes)('a client that writes all before it reads, %s', (_, consist
   beforeEach(() => node.command('CONFIG', 'SET', 'read-consistency', consistency));
 
   it('may send a large value behind large replies', async () => {
-    const value = 'v'.repeat(howMany(4_000_000, 12_000_000));
+    const value = 'v'.repeat(byTier({ usual: 4_000_000, full: 12_000_000 }));
     const client = await silentClient();
     await sendAll(client, encode('SET', 'a', value));
     const get = encode('GET', 'a');
@@ -89,7 +89,7 @@ describe.each(modes)('a client that writes all before it reads, %s', (_, consist
   it('may send more than fits into what the network holds', { tags: 'release' }, async () => {
     await fill(1, 400);
     const client = await silentClient();
-    const commands = howMany(60_000, 200_000);
+    const commands = byTier({ usual: 60_000, full: 200_000 });
     await sendAll(client, encode('GET', 'key:0').repeat(commands));
     await until(() => seen(client).stall === 'unread');
     // The commands need less memory than their replies.
@@ -101,7 +101,7 @@ describe.each(modes)('a client that writes all before it reads, %s', (_, consist
   it('is answered in its order whatever comes beyond what may wait', async () => {
     const { connectionUnreadInputMax: real } = serverLimits;
     onTestFinished(() => setLimits({ connectionUnreadInputMax: real }));
-    setLimits({ connectionUnreadInputMax: howMany(real / 4, real) });
+    setLimits({ connectionUnreadInputMax: byTier({ usual: real / 4, full: real }) });
     const client = await silentClient();
     const part = 'x'.repeat(100_000);
     const commands = Math.ceil((1.2 * serverLimits.connectionUnreadInputMax) / part.length);
@@ -146,7 +146,7 @@ describe('a client that does not read', () => {
 });
 
 describe('a long reply', () => {
-  const count = howMany(40, 300);
+  const count = byTier({ usual: 40, full: 300 });
   const valueBytes = 100_000;
   const replyBytes = valueBytes + `$${valueBytes}\r\n\r\n`.length;
 
@@ -191,7 +191,7 @@ describe('a long reply', () => {
       got += data.length;
     });
     const other = await node.connect();
-    const gets = howMany(300, 3000);
+    const gets = byTier({ usual: 300, full: 3000 });
     client.send(encode('GET', 'key:0').repeat(gets));
     let between = 0;
     while (got < gets * replyBytes) {

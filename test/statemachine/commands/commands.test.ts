@@ -9,7 +9,7 @@ import {
 } from '../../../src/statemachine/commands/transaction.js';
 import { encodePulse } from '../../../src/statemachine/entries/batch-format.js';
 import { CommandGenerator } from '../../harness/conformance/command-generator.js';
-import { firstInQuick } from '../../harness/quick.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../command-machine.js';
 import { random } from '../keyspace/keyspace-helpers.js';
 import { argsOf, specOf } from '../words.js';
@@ -258,7 +258,7 @@ describe('EXEC at apply', () => {
 });
 
 describe('determinism', () => {
-  it.each(firstInQuick(1, [1, 2, 3]))(
+  it.each(byTier({ quick: 1 }, [1, 2, 3]))(
     'requirements 32, 33: seed %i: the same entries give the same state and replies',
     (seed) => {
       const one = new CommandMachine();

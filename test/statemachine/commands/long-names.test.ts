@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { equalBytes } from '../../../src/statemachine/bytes/byte-ranges.js';
 import { globMatches } from '../../../src/statemachine/bytes/glob.js';
 import { hashBytes } from '../../../src/statemachine/keyspace/records/key-hash.js';
-import { firstInQuick } from '../../harness/quick.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../command-machine.js';
 import { random } from '../keyspace/keyspace-helpers.js';
 import { transactionOf } from './exec/random-transactions.js';
@@ -63,7 +63,7 @@ const cursorIn = (reply: string) => reply.split('\r\n')[2]!;
 const countIn = (reply: string) => Number(/\r\n\*(\d+)\r\n/.exec(reply)![1]);
 
 it.each(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['SCAN', (at: string) => ['SET', at, 'v'], []],
     ['HSCAN', (at: string) => ['HSET', 'k', at, 'v'], ['k']],
     ['SSCAN', (at: string) => ['SADD', 'k', at], ['k']],

@@ -4,8 +4,7 @@ import { newestLevel } from '../../../src/levels.js';
 import { dumpOf, footerBytes } from '../../../src/statemachine/payloads/dump-format.js';
 import { neededLevel } from '../../../src/statemachine/specs/command-spec.js';
 import { newerCommands } from '../../harness/conformance/newer-command-generator.js';
-import { howMany } from '../../harness/full.js';
-import { quickOr } from '../../harness/quick.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { CommandMachine, restored } from '../command-machine.js';
 import { blocksWithout } from '../used-blocks.js';
 import { argsOf, specOf } from '../words.js';
@@ -161,7 +160,7 @@ it('damaged payloads with producers and released entries are refused, or give a 
   const value = Buffer.from(dump(machine, 'x').slice(1, -footerBytes), 'latin1');
   const draw = new Draw(88);
   const outcomes = new Set<string>();
-  for (let round = 0; round < howMany(quickOr(150, 600), 50_000); round++) {
+  for (let round = 0; round < byTier({ quick: 150, usual: 600, full: 50_000 }); round++) {
     const damaged = Buffer.from(value);
     damaged[value.length - 1 - draw.below(220)] = draw.of([0, 1, 2, 0x80, 0xff, draw.below(256)]);
     const payload = Buffer.from(dumpOf(27, [damaged])).toString('latin1');

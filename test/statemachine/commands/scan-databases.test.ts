@@ -1,11 +1,11 @@
 /** SCAN passes the keys of other databases quickly, but with bounded work per call. */
 import { expect, it } from 'vitest';
 import { encodeLevel } from '../../../src/statemachine/entries/batch-format.js';
-import { quickOr } from '../../harness/quick.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../command-machine.js';
 
 it('needs few calls to find 50 keys among those of another database, since level 12', () => {
-  const others = quickOr(30_000, 300_000);
+  const others = byTier({ quick: 30_000, usual: 300_000 });
   const commands = new CommandMachine([['level', '11']]);
   const own = Array.from({ length: 50 }, (_, at) => `own${at}`);
   for (const key of own) {

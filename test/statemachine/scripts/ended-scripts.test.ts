@@ -5,9 +5,8 @@ import { newestLevel } from '../../../src/levels.js';
 import { TransactionBuilder } from '../../../src/statemachine/commands/transaction.js';
 import { encodeLevel, encodeSettings } from '../../../src/statemachine/entries/batch-format.js';
 import { StateMachineRestorer } from '../../../src/statemachine/state-machine.js';
-import { howMany } from '../../harness/full.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { currentLimits, setLimits } from '../../harness/set-limits.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../command-machine.js';
 import { argsOf, specOf } from '../words.js';
 import { Draw, writeSamples } from '../write-samples.js';
@@ -165,7 +164,7 @@ describe('a script that is ended', () => {
   });
 
   it.each(
-    firstInQuick(1, [
+    byTier({ quick: 1 }, [
       none,
       { ...none, maxmemory: '40000' },
       { ...none, maxkeys: '40', 'maxmemory-policy': 'volatile-tlru' },
@@ -179,7 +178,7 @@ describe('a script that is ended', () => {
     const idle = started(Object.entries(settings));
     let copy = restored(machine);
     let endedCount = 0;
-    for (let round = 0; round < howMany(30, 3000); round++) {
+    for (let round = 0; round < byTier({ usual: 30, full: 3000 }); round++) {
       machine.nowMs += draw.below(300);
       // Long values are in pools for some rounds, and have buffers of their own for others.
       setLimits({ longValuesAloneBytes: round % 8 < 4 ? 0 : 2 ** 30 });

@@ -5,9 +5,8 @@
 
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { Machine } from '../../../src/statemachine/lua/machine.js';
-import { howMany } from '../../harness/full.js';
-import { firstInQuick } from '../../harness/quick.js';
 import { currentLimits, setLimits } from '../../harness/set-limits.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { CommandMachine, restored } from '../command-machine.js';
 
 const real = currentLimits();
@@ -168,12 +167,12 @@ describe('a limit is reached at the same step', () => {
   ];
 
   it.each(
-    firstInQuick(
-      1,
+    byTier(
+      { quick: 1 },
       commands.map((words, at) => [words.slice(0, 2).join(' ').slice(0, 30), at] as const),
     ),
   )('whatever ran before %s', (_, at) => {
-    setLimits({ scriptCallStepsMax: howMany(1_000_000, real.scriptCallStepsMax) });
+    setLimits({ scriptCallStepsMax: byTier({ usual: 1_000_000, full: real.scriptCallStepsMax }) });
     const machine = newMachine();
     load(machine, 'lib', library);
     const other = restored(machine);

@@ -12,7 +12,7 @@ import {
   programOf,
   times,
 } from '../../harness/costly/cases.js';
-import { quickOr } from '../../harness/quick.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { type CommandMachine, restored } from '../command-machine.js';
 import { limitedMachine } from './limited-machine.js';
 
@@ -46,9 +46,11 @@ it.each(allocations.filter((value) => !/reverse|%q|struct|'get'|publish/.test(va
   '%s counts only while it is kept',
   (value) => {
     expect(evaluate(prelude + keeping(value, 3000))).toMatch(noMemory);
-    expect(evaluate(`${prelude}for i = 1, ${quickOr(20, 300)} do local x = ${value} end`)).toBe(
-      nil,
-    );
+    expect(
+      evaluate(
+        `${prelude}for i = 1, ${byTier({ quick: 20, usual: 300 })} do local x = ${value} end`,
+      ),
+    ).toBe(nil);
   },
 );
 
@@ -67,7 +69,11 @@ it.each(['KEYS *', 'SORT list ALPHA GET #', 'SUNION set none set', 'JSON.GET jso
     at.run('RPUSH', 'list', ...numbers);
     at.run('SADD', 'set', ...numbers);
     at.run('JSON.SET', 'json', '$', `[${numbers}]`);
-    for (let garbage = 298_000; garbage > 240_000; garbage -= quickOr(20_000, 4000)) {
+    for (
+      let garbage = 298_000;
+      garbage > 240_000;
+      garbage -= byTier({ quick: 20_000, usual: 4000 })
+    ) {
       const source = `string.rep('x', ${garbage}) redis.call(unpack(ARGV))`;
       expect(at.run('EVAL', source, '0', ...text.split(' '))).toBe(nil);
     }

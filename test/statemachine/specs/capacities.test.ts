@@ -19,9 +19,9 @@ import { PAGE_META_WORDS } from '../../../src/statemachine/keyspace/memory/slab.
 import type { KeyspaceState } from '../../../src/statemachine/keyspace/state/keyspace-state.js';
 import { StreamItems } from '../../../src/statemachine/keyspace/trees/stream-items.js';
 import { dumpedLength, dumpOf } from '../../../src/statemachine/payloads/dump-format.js';
-import { howMany } from '../../harness/full.js';
 import { useLimits } from '../../harness/sim/profile.js';
 import { hasStreamedReads } from '../../harness/streamed-reads.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { CommandMachine, restored } from '../command-machine.js';
 import { LogMaker } from '../log-maker.js';
 import { digestOf } from '../replay.js';
@@ -183,7 +183,7 @@ describe('a log with every write command', { tags: 'release' }, () => {
     expect(digestOf(other)).toBe(digestOf(machine));
   });
 
-  it.each([2 ** 14 - 10, 2 ** 15 - 100].slice(0, howMany(1, 2)))(
+  it.each([2 ** 14 - 10, 2 ** 15 - 100].slice(0, byTier({ usual: 1, full: 2 })))(
     'gives the same replies from page %i on, where addresses are negative',
     { tags: 'release' },
     (firstPage) => {

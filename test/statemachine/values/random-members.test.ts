@@ -5,7 +5,7 @@ import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
 import { HeldTree } from '../../../src/statemachine/keyspace/trees/held-tree.js';
 import { Nodes } from '../../../src/statemachine/keyspace/trees/nodes.js';
 import type { ReadSpec } from '../../../src/statemachine/specs/command-spec.js';
-import { firstInQuick } from '../../harness/quick.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../command-machine.js';
 import { drain, stringsOf } from '../long-replies.js';
 import { argsOf, specOf } from '../words.js';
@@ -30,7 +30,7 @@ function readWith(betweenPieces: () => void, machine: CommandMachine, ...words: 
 
 const read = (machine: CommandMachine, ...words: string[]) => readWith(() => {}, machine, ...words);
 
-it.each(firstInQuick(1, [1001, 1250, 1251, 10_000, 19_999]))(
+it.each(byTier({ quick: 1 }, [1001, 1250, 1251, 10_000, 19_999]))(
   '%i of 20,000 are different',
   (wanted) => {
     const machine = new CommandMachine(newest);

@@ -5,8 +5,7 @@
 
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
-import { howMany } from '../../harness/full.js';
-import { firstInQuick, quickOr } from '../../harness/quick.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../command-machine.js';
 import { random } from '../keyspace/keyspace-helpers.js';
 import { blocksWithout } from '../used-blocks.js';
@@ -99,14 +98,14 @@ class Model {
 }
 
 it.each(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['a few members', 30],
     ['members that fill a leaf', 500],
     ['many members', 5000],
   ]),
 )('keys with %s change alone after COPY, and leave no memory behind', (_name, memberCount) => {
   const model = new Model(memberCount, memberCount);
-  for (let step = 1; step <= howMany(quickOr(2000, 8000), 50_000); step++) {
+  for (let step = 1; step <= byTier({ quick: 2000, usual: 8000, full: 50_000 }); step++) {
     model.step();
     if (step % 1000 === 0) model.check();
   }

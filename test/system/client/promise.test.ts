@@ -17,7 +17,7 @@ import { runPhase } from '../../../jepsen-lite/phase.js';
 import { type Rig, startRig } from '../../../jepsen-lite/rig.js';
 import type { MakeWorkload } from '../../../jepsen-lite/workload.js';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
-import { howMany } from '../../harness/full.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 let rig: Rig;
 beforeAll(async () => {
@@ -25,7 +25,7 @@ beforeAll(async () => {
   random.seed(20);
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-promise-'));
   const network = 'relays';
-  const holdMs = howMany(3000, 6000);
+  const holdMs = byTier({ usual: 3000, full: 6000 });
   rig = await startRig({
     dir,
     nodes: 3,

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { boundOf, measure } from '../../../bench/client-memory/measure.js';
 import { rows } from '../../../bench/client-memory/rows.js';
-import { howMany } from '../../harness/full.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 const dist = fileURLToPath(new URL('../../../dist', import.meta.url));
 
@@ -13,7 +13,7 @@ it.each([
   ['50-subscribers', 1],
 ])('%s with %i I/O processes', async (name, ioProcesses) => {
   const row = rows.find((each) => each.name === name)!;
-  const loadMs = howMany(2000, 20_000);
+  const loadMs = byTier({ usual: 2000, full: 20_000 });
   const result = (await measure(row, { layout: 'single', ioProcesses, factor: 1, loadMs, dist }))!;
   expect(result).toMatchObject({ endedBy: null, lost: 0, gets: { errors: 0, closed: 0 } });
   expect(result.gets.answered).toBeGreaterThan(0);

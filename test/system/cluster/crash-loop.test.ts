@@ -3,12 +3,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { RespPipe } from '../../harness/conformance/resp-pipe.js';
-import { howMany } from '../../harness/full.js';
 import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { missing, Writers } from '../../harness/processes/writers.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { generator } from '../../raft/support.js';
 
-const kills = howMany(10, 50);
+const kills = byTier({ usual: 10, full: 50 });
 /** No machine may need longer from the start of a process until it follows or leads. */
 const startMaxMs = 30_000;
 

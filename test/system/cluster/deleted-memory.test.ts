@@ -4,13 +4,13 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RespPipe } from '../../harness/conformance/resp-pipe.js';
-import { howMany } from '../../harness/full.js';
 import { TestCluster } from '../../harness/processes/clusters.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { largeChanges } from '../../statemachine/large-changes.js';
 
 const MiB = 1024 * 1024;
 const maxmemoryMb = 128;
-const roundsInAll = howMany(10, 200);
+const roundsInAll = byTier({ usual: 10, full: 200 });
 /** The short form tries only these: a slow write for each type, and the deletion of all keys. */
 const first = [
   'getex',
@@ -30,7 +30,7 @@ describe('large values that are replaced again and again', () => {
   const { sources, rounds } = largeChanges(members);
   const names = [...new Set([...first, ...Object.keys(rounds)])];
   const tried = names
-    .slice(0, howMany(first.length, names.length))
+    .slice(0, byTier({ usual: first.length, full: names.length }))
     .map((name) => [name, rounds[name]!] as const);
   let cluster: TestCluster;
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { howMany } from '../../harness/full.js';
 import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { PlainClient } from '../../harness/processes/plain-client.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 let cluster: TestCluster;
 beforeAll(async () => {
@@ -53,7 +53,7 @@ it('only the clients of an I/O process notice that it is killed, again and again
       clients.every(({ acknowledged }, at) => acknowledged > before[at]! + 20) ? true : null,
     );
   };
-  for (let kill = 0; kill < howMany(3, 8); kill++) {
+  for (let kill = 0; kill < byTier({ usual: 3, full: 8 }); kill++) {
     await progress();
     const [victim] = cluster.ioProcesses('n1') as [number];
     cluster.killIoProcess('n1', victim);

@@ -10,15 +10,15 @@ import { CommandGenerator } from '../../harness/conformance/command-generator.js
 import { RedisProcess } from '../../harness/conformance/redis-process.js';
 import { type Command, RespPipe } from '../../harness/conformance/resp-pipe.js';
 import { expectSameKeys } from '../../harness/conformance/same-keys.js';
-import { howMany } from '../../harness/full.js';
 import { freePorts, program, TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { needs } from '../../harness/processes/tools.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 
 /** Commands of each writer, and the number of leaders that are killed meanwhile. */
-const commands = howMany(300, 40_000);
-const kills = howMany(1, 10);
-const writers = howMany(2, 4);
+const commands = byTier({ usual: 300, full: 40_000 });
+const kills = byTier({ usual: 1, full: 10 });
+const writers = byTier({ usual: 2, full: 4 });
 const databases = 16;
 
 let cluster: TestCluster;

@@ -5,10 +5,10 @@ import { Relay } from '../../../jepsen-lite/relay.js';
 import { nodeLimits } from '../../../src/node/limits.js';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { transportLimits } from '../../../src/transport/limits.js';
-import { howMany } from '../../harness/full.js';
 import { freePorts, TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import type { PlainClient } from '../../harness/processes/plain-client.js';
 import { clientOf } from '../../harness/processes/writers.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 const mib = 1024 * 1024;
 const value = 'x'.repeat(100_000);
@@ -83,7 +83,7 @@ describe('a slow follower', () => {
       });
     };
     // The log is then cut far after the last entry of the follower, which so needs a snapshot.
-    await write(client, nodeLimits.logTailBytes / mib + howMany(8, 68));
+    await write(client, nodeLimits.logTailBytes / mib + byTier({ usual: 8, full: 68 }));
     await compact();
     // The link then carries some 3 MB a second.
     links.set(leader, slow, { delayMs: 300 });

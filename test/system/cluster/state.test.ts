@@ -1,6 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RaftCore } from '../../../src/raft/raft.js';
-import { howMany } from '../../harness/full.js';
 import {
   type Cluster,
   pass,
@@ -9,14 +8,15 @@ import {
   waitFor,
 } from '../../harness/scenario/index.js';
 import { useLimits } from '../../harness/sim/profile.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { generator } from '../../raft/support.js';
 
 let cluster: Cluster;
 
-const missedMb = howMany(15, 200);
+const missedMb = byTier({ usual: 15, full: 200 });
 
 describe('replicated state', () => {
-  const memoryKb = howMany(50, 200);
+  const memoryKb = byTier({ usual: 50, full: 200 });
   it('requirements 32, 57: equal with eviction, expiry, wrong clocks', async () => {
     const hour = 3_600_000;
     cluster = await startCluster({
@@ -26,7 +26,7 @@ describe('replicated state', () => {
     const random = generator(7);
     const writer = await cluster.leader.connect();
     const readers = await Promise.all(cluster.nodes.map((node) => node.connect()));
-    for (let step = 0; step < howMany(1500, 6000); step++) {
+    for (let step = 0; step < byTier({ usual: 1500, full: 6000 }); step++) {
       const key = `k${random(step % 3 === 0 ? 200 : 4000)}`;
       const kind = random(10);
       if (kind < 5) await readers[step % 3]!.call('GET', key);
@@ -68,7 +68,9 @@ describe('replicated state', () => {
   it(`requirement 44: a follower that missed ${missedMb} MB comes back by snapshot`, async () => {
     // The leader keeps less of its log than the follower misses.
     onTestFinished(useLimits({ logTailBytes: 1e6, logWindowBytesMax: 1e6 }));
-    cluster = await startCluster({ set: { 'snapshot-threshold-bytes': `${howMany(3, 32)}mb` } });
+    cluster = await startCluster({
+      set: { 'snapshot-threshold-bytes': `${byTier({ usual: 3, full: 32 })}mb` },
+    });
     const leader = cluster.leader;
     const [away] = cluster.followers as [ScenarioNode, ScenarioNode];
     away.crash();

@@ -29,10 +29,10 @@ import { CommandGenerator } from '../../harness/conformance/command-generator.js
 import { RedisProcess } from '../../harness/conformance/redis-process.js';
 import { type Command, RespPipe } from '../../harness/conformance/resp-pipe.js';
 import { expectSameKeys } from '../../harness/conformance/same-keys.js';
-import { howMany } from '../../harness/full.js';
 import { freePorts, program, type TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { startHttpCluster } from '../../harness/processes/http-cluster.js';
 import { plain } from '../../harness/scenario/users.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { largeKeys, largeValues, smallChange } from '../../move/large-values.js';
 import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 import { RunningCommand } from '../move/running-command.js';
@@ -161,7 +161,7 @@ describe('import of a running Redis', () => {
     const loads = [1, 2].map((seed) => new Load(seed));
     let importer = follow();
     await importer.prints(/Complete: /);
-    const untilMs = performance.now() + howMany(0, 300_000);
+    const untilMs = performance.now() + byTier({ usual: 0, full: 300_000 });
     do {
       await importer.end('SIGKILL');
       // Nodes under this load may have forgotten by now who has changed which keys.
@@ -194,7 +194,7 @@ describe('import of a running Redis', () => {
     expect(importer.text).toMatch(/ continues where it was/);
     // The way back: clients write to the cluster, and then the old server has everything.
     const leader = cluster.port(await cluster.leader());
-    const times = howMany(100, 5000);
+    const times = byTier({ usual: 100, full: 5000 });
     await Promise.all([3, 4].map((seed) => new Load(seed, leader, times).ended));
     const address = { host: host!, port: Number(port) };
     const commands = [['WAIT', '1', '60000']];
@@ -495,7 +495,7 @@ describe('import of a running Redis', () => {
     const loads = masters.map(({ port }, at) => new Load(5 + at, port));
     // Their last writes are held until the masters stop.
     for (const { ended } of loads) ended.catch(() => {});
-    const times = howMany(200, 20_000);
+    const times = byTier({ usual: 200, full: 20_000 });
     await expect
       .poll(() => Math.min(...loads.map(({ answered }) => answered)), { timeout: 600_000 })
       .toBeGreaterThan(times);
@@ -567,7 +567,7 @@ describe('import of a running Redis', () => {
     const importer = startImport(...words);
     await importer.prints(/does not let others replicate.*Complete: /s);
     const below = random(8);
-    for (let time = 0; time < howMany(200, 20_000); time++) {
+    for (let time = 0; time < byTier({ usual: 200, full: 20_000 }); time++) {
       await pipe.ask(others(below));
     }
     await pipe.ask([

@@ -16,15 +16,15 @@ import {
   onTestFinished,
 } from 'vitest';
 import { call } from '../../cmd/call.js';
-import { howMany } from '../../harness/full.js';
 import { freePorts, TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 import { Changes, highDatabase, type Obstacle, obstaclesOf, shortArguments } from './content.js';
 import { differences, inventoryOf } from './inventory.js';
 import { RunningCommand } from './running-command.js';
 import { Side, startMasters, startServer, type Version, versions } from './servers.js';
 
-const seeds = Array.from({ length: howMany(1, 8) }, (_, at) => at + 1);
+const seeds = Array.from({ length: byTier({ usual: 1, full: 8 }) }, (_, at) => at + 1);
 const claims = /Complete: |has every write|has all (keys|changes)|without losing/;
 
 let dir: string;

@@ -9,8 +9,8 @@ import { fileURLToPath } from 'node:url';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { compiled } from '../../../jepsen-lite/node-cluster.js';
 import { newestLevel } from '../../../src/levels.js';
-import { howMany } from '../../harness/full.js';
 import { needs, otherNode } from '../../harness/processes/tools.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { LogMaker, writesOf } from '../../statemachine/log-maker.js';
 import { scriptLog } from '../../statemachine/script-log.js';
 
@@ -83,11 +83,11 @@ describe('determinism', () => {
   it(
     'so do they over generated scripts',
     async () => {
-      const { log, digests } = scriptLog(howMany(150, 5000));
+      const { log, digests } = scriptLog(byTier({ usual: 150, full: 5000 }));
       const found = await Promise.all(places.map((place) => replayIn(place, log)));
       expect(firstDifference(digests, found), 'the first index with different digests').toBe(-1);
       expect(new Set(digests).size).toBeGreaterThan(digests.length * 0.9);
     },
-    howMany(450_000, 3_600_000),
+    byTier({ usual: 450_000, full: 3_600_000 }),
   );
 });

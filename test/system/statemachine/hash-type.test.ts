@@ -10,11 +10,11 @@ import {
   withPipes,
 } from '../../harness/conformance/reply-difference.js';
 import type { Command } from '../../harness/conformance/resp-pipe.js';
-import { howMany } from '../../harness/full.js';
 import { TestCluster } from '../../harness/processes/clusters.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 
-const sequences = howMany(30, 300);
+const sequences = byTier({ usual: 30, full: 300 });
 const wrongType = /^-WRONGTYPE/;
 const version = redisVersion();
 

@@ -3,7 +3,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
 import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
-import { howMany } from '../../harness/full.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { CommandMachine, restored } from '../../statemachine/command-machine.js';
 import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 import { drain } from '../../statemachine/long-replies.js';
@@ -122,7 +122,7 @@ describe('XTRIM', () => {
   }
 
   it('removes the same entries from whichever end it counts', () => {
-    for (let seed = 1; seed <= howMany(10, 100); seed++) {
+    for (let seed = 1; seed <= byTier({ usual: 10, full: 100 }); seed++) {
       const { draw, machine, size, ids, left } = withGaps(seed);
       const threshold = draw(size + 2);
       const isByLength = draw(2) === 0;
@@ -143,7 +143,7 @@ describe('XTRIM', () => {
   });
 
   it('forgets the references to removed entries, or keeps entries with references', () => {
-    for (let seed = 1; seed <= howMany(6, 100); seed++) {
+    for (let seed = 1; seed <= byTier({ usual: 6, full: 100 }); seed++) {
       const { draw, machine, size, ids, left } = withGaps(seed);
       machine.runSub('xgroup|create', 's', 'g', '0');
       const consumers = ['a', 'b', 'c'];

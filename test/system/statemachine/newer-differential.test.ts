@@ -7,9 +7,9 @@ import { BitCommandGenerator } from '../../harness/conformance/bit-command-gener
 import { newerCommands } from '../../harness/conformance/newer-command-generator.js';
 import { RedisProcess } from '../../harness/conformance/redis-process.js';
 import { type Command, type Reply, RespPipe } from '../../harness/conformance/resp-pipe.js';
-import { howMany } from '../../harness/full.js';
 import { Client, encode } from '../../harness/scenario/client.js';
 import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
 let node: RealNode;
 let servers: Record<'redis' | 'valkey', RedisProcess>;
@@ -50,7 +50,7 @@ it.each([
   ['valkey', 3],
 ] as const)('the same replies as %s, with RESP%i', async (name, protocol) => {
   const [theirs, ours] = [await open(servers[name], protocol), await open(node, protocol)];
-  for (let seed = 0; seed < howMany(10, 500); seed++) {
+  for (let seed = 0; seed < byTier({ usual: 10, full: 500 }); seed++) {
     const commands = newerCommands(name, 2 * seed + protocol, 300);
     expect(await answers(ours, commands)).toEqual(await answers(theirs, commands));
   }
@@ -96,7 +96,7 @@ it('commands for fields that expire have the refusals of Redis 8.8', async () =>
     'FIELDS',
   ];
   const ofValues = ['EX 900', 'PX #', 'EXAT #', 'PXAT', 'PERSIST', 'KEEPTTL', 'FNX', 'fxx', 'GT'];
-  const commands = Array.from({ length: howMany(3000, 200_000) }, () => {
+  const commands = Array.from({ length: byTier({ usual: 3000, full: 200_000 }) }, () => {
     const name = pick(names);
     const hasTime = /EXPIRE(AT)?$/.test(name);
     const options = hasTime ? ['NX', 'nx', 'XX', 'GT', 'LT', 'EX'] : ofValues;
@@ -119,7 +119,9 @@ it('ranges of bits have the refusals of Redis 8.8, whatever the key holds', asyn
   const prng = new Prng();
   const key = () => ['text', 'list', 'none'][prng.next() % 3]!;
   const generator = new BitCommandGenerator((below) => prng.next() % below, key, true);
-  const drawn = Array.from({ length: howMany(5000, 100_000) }, () => generator.next());
+  const drawn = Array.from({ length: byTier({ usual: 5000, full: 100_000 }) }, () =>
+    generator.next(),
+  );
   const commands = [
     ['FLUSHALL'],
     ['SET', 'text', 'some bits'],

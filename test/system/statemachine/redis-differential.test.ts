@@ -9,11 +9,13 @@ import { RedisProcess, redisVersion } from '../../harness/conformance/redis-proc
 import { firstDifference, report, withPipes } from '../../harness/conformance/reply-difference.js';
 import type { Command, RespPipe } from '../../harness/conformance/resp-pipe.js';
 import { streamCommands } from '../../harness/conformance/stream-command-generator.js';
-import { howMany } from '../../harness/full.js';
 import { TestCluster } from '../../harness/processes/clusters.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 
-const commandsWanted = Number(process.env.DIFFERENTIAL_COMMANDS ?? howMany(10_000, 30_000));
+const commandsWanted = Number(
+  process.env.DIFFERENTIAL_COMMANDS ?? byTier({ usual: 10_000, full: 30_000 }),
+);
 const firstSeed = Number(process.env.DIFFERENTIAL_SEED ?? 1);
 const sequenceLength = 100;
 const version = redisVersion();

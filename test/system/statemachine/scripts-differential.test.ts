@@ -6,9 +6,11 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RedisProcess, redisVersion } from '../../harness/conformance/redis-process.js';
 import { RespPipe } from '../../harness/conformance/resp-pipe.js';
 import { compareFractions, compareScripts } from '../../harness/conformance/script-comparison.js';
-import { howMany } from '../../harness/full.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 
-const scriptsWanted = Number(process.env.DIFFERENTIAL_SCRIPTS ?? howMany(400, 20_000));
+const scriptsWanted = Number(
+  process.env.DIFFERENTIAL_SCRIPTS ?? byTier({ usual: 400, full: 20_000 }),
+);
 const firstSeed = Number(process.env.DIFFERENTIAL_SEED ?? 1);
 /** With a hundred of them each. */
 const fractionScripts = Math.ceil(scriptsWanted / 20);

@@ -24,16 +24,16 @@ import { blockBytes } from '../../../src/storage/journal-record.js';
 import type { Layout } from '../../../src/storage/layout.js';
 import { writeSealedFile } from '../../../src/storage/sealed-file.js';
 import { append, appendOnly, entryAt, metaAt } from '../../harness/conformance/log-store.js';
-import { howMany } from '../../harness/full.js';
 import { currentLimits, setLimits } from '../../harness/set-limits.js';
+import { byTier } from '../../harness/tiers/by-tier.js';
 import { generator } from '../../raft/support.js';
 import { layouts } from '../../storage/layouts.js';
 import { memoryDir } from '../../storage/memory-dir.js';
 import { afterAllVerbs, codeOf } from '../../storage/unchanged.js';
 
 const options = { nodeId: 'n1', durability: 'fsync' } as const;
-const seeds = howMany(1, 8);
-const flipsPerFile = howMany(3, 50);
+const seeds = byTier({ usual: 1, full: 8 });
+const flipsPerFile = byTier({ usual: 3, full: 50 });
 const stepsPerSeed = 40;
 const leaseMs = 1500;
 /** A damaged version byte looks like a newer format. */
@@ -224,7 +224,9 @@ describe.each(layouts)('a stopped node with storage %s and a flipped bit', (layo
       records = blocks.map((at) => at + random(60));
     } else if (/MANIFEST|\.log$/.test(name)) {
       const heads = recordsOf(bytes);
-      const some = heads.filter(() => random(heads.length) < howMany(flipsPerFile, heads.length));
+      const some = heads.filter(
+        () => random(heads.length) < byTier({ usual: flipsPerFile, full: heads.length }),
+      );
       records = some.flatMap((at) => [at + 4 + random(2), at + 7 + random(20)]);
     }
     return records.filter((at) => at < bytes.length);

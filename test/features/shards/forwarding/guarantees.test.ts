@@ -2,7 +2,6 @@
 /** A forwarded request has the guarantees of a direct one. Keys: b in a, c in b, and a in c. */
 import { expect, it } from 'vitest';
 import { shardLimits } from '../../../../src/features/shards/limits.js';
-import { firstInQuick } from '../../../harness/quick.js';
 import {
   type Given,
   now,
@@ -12,6 +11,7 @@ import {
 } from '../../../harness/scenario/index.js';
 import { moveSlots, rangeOfKey, startShards } from '../../../harness/scenario/shards.js';
 import { clientsOf } from '../../../harness/scenario/situations.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { getJson, responseTo } from '../../http/requests.js';
 
 async function start(set: Given = {}, isShared = true) {
@@ -27,7 +27,7 @@ async function worker(front: ScenarioNode, path: string, keepAlive = true) {
   return { agent, answer };
 }
 
-it.each(firstInQuick(1, ['/', '/?shard=c', '/?shard=b']))(
+it.each(byTier({ quick: 1 }, ['/', '/?shard=c', '/?shard=b']))(
   'a job of %s is neither lost nor doubled',
   async (path) => {
     const { front, owner } = await start();
@@ -94,7 +94,7 @@ it('a stopping node passes on a job that cannot return', async () => {
   await stopped;
 });
 
-it.each(firstInQuick(1, [1500, 0, 700, 4500, 8000]))(
+it.each(byTier({ quick: 1 }, [1500, 0, 700, 4500, 8000]))(
   'a job comes once if its node stops, and the node of its worker pauses for %i ms',
   async (pauseMs) => {
     const { front, owner, c } = await start();

@@ -1,7 +1,6 @@
 // @module-tag slow
 /** Slots move into shards that are full. */
 import { expect, it } from 'vitest';
-import { firstInQuick } from '../../../harness/quick.js';
 import { type Cluster, pass, scenario, until } from '../../../harness/scenario/index.js';
 import {
   beginMove,
@@ -12,6 +11,7 @@ import {
   stateOf,
   statusAt,
 } from '../../../harness/scenario/shards.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const success = { state: 'success', message: '' };
 const slot = rangeOfKey('b');
@@ -69,7 +69,7 @@ it('an empty slot moves into a shard that is evicting', { tags: 'release' }, asy
   expect(await endOfMove(a)).toEqual(success);
 });
 
-it.each(firstInQuick(1, ['volatile-tlru', 'allkeys-tlru', 'tlru-due']))(
+it.each(byTier({ quick: 1 }, ['volatile-tlru', 'allkeys-tlru', 'tlru-due']))(
   'under %s, large values arrive whole or not at all',
   async (policy) => {
     const [a, b] = await pair(policy);

@@ -1,7 +1,6 @@
 /** Slots move from a new shard to one that was upgraded, and still works at a lower level. */
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
-import { firstInQuick } from '../../../harness/quick.js';
 import { type Cluster, type Given, startCluster, until } from '../../../harness/scenario/index.js';
 import {
   addShard,
@@ -11,6 +10,7 @@ import {
   rangeOfKey,
   startShards,
 } from '../../../harness/scenario/shards.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const oldLevel = 8;
 const slot = rangeOfKey('k');
@@ -49,7 +49,7 @@ it('a move raises the level of its target, unless it is refused for another reas
 });
 
 it.each(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     { upgraded: 2, raises: 'no', remedy: 'auto-raise-level is no' },
     { upgraded: 1, raises: 'yes', remedy: 'upgrade all its nodes' },
     { upgraded: 0, raises: 'yes', remedy: 'upgrade all its nodes' },

@@ -1,7 +1,6 @@
 // @module-tag slow
 /** What clients and operators see while slots move, also when shards fail. */
 import { afterEach, expect, it } from 'vitest';
-import { firstInQuick } from '../../../harness/quick.js';
 import { type Cluster, pass, scenario, until } from '../../../harness/scenario/index.js';
 import {
   beginMove,
@@ -14,6 +13,7 @@ import {
   statusAt,
 } from '../../../harness/scenario/shards.js';
 import { currentLimits, setLimits } from '../../../harness/set-limits.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const limitsBefore = currentLimits();
 afterEach(() => setLimits(limitsBefore));
@@ -119,7 +119,7 @@ const failures = Object.entries(moments).flatMap(([name, holds]) =>
   (['source', 'target'] as const).map((who) => [who, name, holds] as const),
 );
 
-it.each(firstInQuick(1, failures))(
+it.each(byTier({ quick: 1 }, failures))(
   'goes on if the leader of the %s dies at "%s"',
   async (who, _, holds) => {
     setLimits({ moveBatchBytes: 500, wholeValueBytesMax: 500 });
@@ -216,7 +216,7 @@ it('counts a key that changes during its move only once towards maxkeys', async 
   expect(await endOfMove(a)).toEqual({ state: 'success', message: '' });
 });
 
-it.each(firstInQuick(1, ['proto-max-bulk-len', 'client-query-buffer-limit']))(
+it.each(byTier({ quick: 1 }, ['proto-max-bulk-len', 'client-query-buffer-limit']))(
   'ends a move whose batches exceed %s of the target',
   async (name) => {
     const [a, b] = await pair();

@@ -7,10 +7,9 @@ import { newestLevel } from '../../../../src/levels.js';
 import { specByName } from '../../../../src/statemachine/api/commands.js';
 import { slotTable } from '../../../../src/statemachine/api/shards.js';
 import { storeMovedKeys } from '../../../../src/statemachine/parts/shards/store-moved-keys.js';
-import { howMany } from '../../../harness/full.js';
-import { quickOr } from '../../../harness/quick.js';
 import { currentLimits, setLimits } from '../../../harness/set-limits.js';
 import { tinyPages } from '../../../harness/sim/tiny-pages.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { largeKeys, largeValues, smallChange } from '../../../move/large-values.js';
 import { CommandMachine } from '../../../statemachine/command-machine.js';
 import { random } from '../../../statemachine/keyspace/keyspace-helpers.js';
@@ -150,7 +149,10 @@ function change(pick: (bound: number) => number, members: number): Words[] {
   return smallChange(pick, members).filter((words) => words.length > 1);
 }
 
-const seeds = Array.from({ length: quickOr(2, howMany(12, 300)) }, (_, seed) => seed + 1);
+const seeds = Array.from(
+  { length: byTier({ quick: 2, usual: 12, full: 300 }) },
+  (_, seed) => seed + 1,
+);
 
 it.each(seeds)('the copy equals the source after any writes (seed %i)', (seed) => {
   const [pick, members] = [random(seed), 300];
@@ -188,7 +190,7 @@ it.each(seeds)('the copy equals the source after any writes (seed %i)', (seed) =
 });
 
 it('a small change of a large value sends little, whatever its type is', () => {
-  const [pick, members] = [random(1), quickOr(1000, 5000)];
+  const [pick, members] = [random(1), byTier({ quick: 1000, usual: 5000 })];
   setLimits({ wholeValueBytesMax: 8000, stringPieceBytes: 1000 });
   const pair = new Pair();
   for (const words of [...largeValues(members), ...otherValues(members)]) run(pair.source, words);

@@ -2,7 +2,6 @@
 /** The budget of all clients, at the edges of what the manual promises. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { KiB, MiB } from '../../../../src/limits.js';
-import { firstInQuick } from '../../../harness/quick.js';
 import {
   type Client,
   encode,
@@ -14,6 +13,7 @@ import {
   until,
 } from '../../../harness/scenario/index.js';
 import { clientsOf, pendingAt } from '../../../harness/scenario/situations.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const budget = 1 * MiB;
 /** What the manual states that a connection may hold in addition. */
@@ -77,7 +77,7 @@ describe('writers', () => {
   const shortSet = encode('SET', 'a', 'v'.repeat(10_000));
 
   it.each(
-    firstInQuick(1, [
+    byTier({ quick: 1 }, [
       ['pipelines', shortSet.repeat(200), '+OK\r\n'.repeat(200), 0],
       ['commands that are longer than the budget', longSet, '+OK\r\n', longBytes],
       [
@@ -246,7 +246,7 @@ describe('slow readers', () => {
   const many = bulk(value).repeat(150);
 
   it.each(
-    firstInQuick(1, [
+    byTier({ quick: 1 }, [
       ['GET', encode('GET', 'a').repeat(150), many],
       ['MGET', encode('MGET', ...Array<string>(150).fill('a')), `*150\r\n${many}`],
       ['HGET', encode('HGET', 'h', 'f').repeat(150), many],

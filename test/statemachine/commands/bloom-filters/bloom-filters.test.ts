@@ -4,9 +4,8 @@ import { newestLevel } from '../../../../src/levels.js';
 import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { encodeSettings } from '../../../../src/statemachine/entries/batch-format.js';
 import { dumpOf, footerBytes } from '../../../../src/statemachine/payloads/dump-format.js';
-import { howMany } from '../../../harness/full.js';
-import { firstInQuick, quickOr } from '../../../harness/quick.js';
 import { currentLimits, setLimits } from '../../../harness/set-limits.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 import { drain } from '../../long-replies.js';
 import { allocatedBytes, blocksWithout } from '../../used-blocks.js';
@@ -102,7 +101,7 @@ it.each([
 });
 
 it.each(
-  firstInQuick(2, [
+  byTier({ quick: 2 }, [
     [0.01, 1, []],
     [0.01, 6, []],
     [0.01, 1, ['NONSCALING']],
@@ -111,7 +110,10 @@ it.each(
   ]),
 )('false positives stay below %d, at %d times the capacity %j', (rate, times, options) => {
   const machine = start();
-  const [capacity, others] = [howMany(2000, 100_000), howMany(20_000, 1_000_000)];
+  const [capacity, others] = [
+    byTier({ usual: 2000, full: 100_000 }),
+    byTier({ usual: 20_000, full: 1_000_000 }),
+  ];
   machine.run('BF.RESERVE', 'f', String(rate), String(capacity), ...options);
   const count = (command: string, prefix: string, total: number) => {
     let found = 0;
@@ -197,7 +199,7 @@ it('damaged payloads and chunks are refused, or give a filter that works', () =>
     return Buffer.from(dumpOf(7, [value])).toString('latin1');
   };
   const outcomes = new Set<string>();
-  for (let round = 0; round < howMany(quickOr(300, 1500), 100_000); round++) {
+  for (let round = 0; round < byTier({ quick: 300, usual: 1500, full: 100_000 }); round++) {
     const kind = round % 3;
     if (kind === 2) machine.run('COPY', 'good', 'f');
     const reply = [

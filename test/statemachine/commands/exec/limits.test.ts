@@ -10,8 +10,7 @@ import { boundedCommands } from '../../../../src/statemachine/commands/exec/boun
 import { encodeSettings } from '../../../../src/statemachine/entries/batch-format.js';
 import { noHost } from '../../../../src/statemachine/scripts/host.js';
 import type { ReadSpec } from '../../../../src/statemachine/specs/command-spec.js';
-import { howMany } from '../../../harness/full.js';
-import { quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 import { specOf } from '../../words.js';
 import { Draw } from '../../write-samples.js';
@@ -79,7 +78,7 @@ const kinds: readonly Settings[] = [
   { maxmemory: '300000', 'keep-prefixes': 'set' },
 ];
 
-it.each(times(howMany(quickOr(1, 4), 40), (nth) => nth + 1))(
+it.each(times(byTier({ quick: 1, usual: 4, full: 40 }), (nth) => nth + 1))(
   'random transactions under low limits run as without limits, or have no effect: seed %i',
   (seed) => {
     const draw = new Draw(seed);
@@ -87,7 +86,7 @@ it.each(times(howMany(quickOr(1, 4), 40), (nth) => nth + 1))(
     const [leader, unlimited] = [started(settings), started(settings)];
     const [messages, expected] = [messagesOf(leader), messagesOf(unlimited)];
     let follower = restored(leader);
-    const rounds = quickOr(40, 250);
+    const rounds = byTier({ quick: 40, usual: 250 });
     let refused = 0;
     for (let round = 0; round < rounds; round++) {
       const nowMs = leader.nowMs + draw.below(100);

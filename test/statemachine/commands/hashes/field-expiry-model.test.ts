@@ -6,9 +6,8 @@
 
 import { afterEach, expect, it } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
-import { howMany } from '../../../harness/full.js';
-import { firstInQuick } from '../../../harness/quick.js';
 import { useLimits } from '../../../harness/sim/profile.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
 import { stringsOf } from '../../long-replies.js';
@@ -124,7 +123,7 @@ class Model {
 }
 
 it.each(
-  firstInQuick(2, [
+  byTier({ quick: 2 }, [
     ['a few fields', 30, 1000],
     ['fields that fill a leaf', 700, 1000],
     ['many fields', 5000, 1000],
@@ -133,7 +132,7 @@ it.each(
 )('%s expire one by one, and leave no memory behind', (_name, fieldCount, expirePerEntryMax) => {
   restoreLimits = useLimits({ expirePerEntryMax });
   const model = new Model(fieldCount, fieldCount);
-  for (let step = 0; step < howMany(8000, 50_000); step++) model.step();
+  for (let step = 0; step < byTier({ usual: 8000, full: 50_000 }); step++) model.step();
   const { machine, keys } = model;
   const { keyspace } = machine.machine;
   while (keyspace.expiryOwed) machine.run('DBSIZE');

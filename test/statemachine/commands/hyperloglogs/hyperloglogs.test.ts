@@ -1,7 +1,7 @@
 /** HyperLogLogs that clients have damaged. The differential test compares all others with Redis. */
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
-import { quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
 
@@ -13,7 +13,7 @@ it('any string after a valid header gets a reply', () => {
   const below = random(11);
   const machine = new CommandMachine(settings);
   const replies = new Set<string>();
-  for (let round = 0; round < quickOr(300, 3000); round++) {
+  for (let round = 0; round < byTier({ quick: 300, usual: 3000 }); round++) {
     const isDense = below(20) === 0;
     const registers = charsOf(isDense ? 12_288 : below(30), below);
     const zeros = !isDense && below(2) === 0 ? '\x7f\xf0' : '';

@@ -4,8 +4,7 @@ import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { parseJson } from '../../../../src/statemachine/commands/json/parse-json.js';
 import { Regex } from '../../../../src/statemachine/commands/json/regex.js';
 import { Refusal, Work } from '../../../../src/statemachine/commands/json/work.js';
-import { howMany } from '../../../harness/full.js';
-import { quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { restored } from '../../command-machine.js';
 import { drain } from '../../long-replies.js';
 import { blocksWithout } from '../../used-blocks.js';
@@ -87,7 +86,7 @@ it('a large document follows its model, also in copies, long replies and after a
     const [name, ...words] = change(draw, root);
     expect(isError(machine.ask(`JSON.${name}`, 'k', ...words))).toBe(false);
   };
-  for (let round = 0; round < howMany(6, 200); round++) {
+  for (let round = 0; round < byTier({ usual: 6, full: 200 }); round++) {
     const before = textOf(root);
     machine.run('COPY', 'k', 'copy', 'REPLACE');
     const reply = new ReplyBuffer(() => {}, true);
@@ -126,7 +125,7 @@ it('replies do not depend on the history of a document, and a refusal changes no
   const keys = ['k0', 'k1'];
   const texts = (of: JsonMachine) => keys.map((key) => of.ask('JSON.GET', key));
   const counts = { refused: 0, changed: 0 };
-  for (let round = 0; round < howMany(2500, 200_000); round++) {
+  for (let round = 0; round < byTier({ usual: 2500, full: 200_000 }); round++) {
     if (round % 10 === 0) machine.run('JSON.SET', draw.of(keys), '$', containerText(draw));
     for (const key of keys) {
       const payload = machine.ask('DUMP', key) as string | null;
@@ -164,7 +163,7 @@ it('accepts the texts that JSON.parse() accepts, with the same values', () => {
       return undefined;
     }
   };
-  for (let round = 0; round < howMany(quickOr(600, 3000), 300_000); round++) {
+  for (let round = 0; round < byTier({ quick: 600, usual: 3000, full: 300_000 }); round++) {
     const whole = valueText(draw, 1);
     const text = round % 3 === 0 ? whole : damaged(draw, whole);
     const expected = parsed(text);
@@ -188,7 +187,7 @@ it('regular expressions match what those of JavaScript match', { tags: 'release'
     });
     return parts.join('');
   };
-  for (let round = 0; round < howMany(2000, 200_000); round++) {
+  for (let round = 0; round < byTier({ usual: 2000, full: 200_000 }); round++) {
     const [source, flags] = [pattern(2), draw.of(['', 'i', 's', 'm'])];
     const regex = Regex.compile(Buffer.from(flags ? `(?${flags})${source}` : source), new Work())!;
     const text = Array.from({ length: draw.below(7) }, () => draw.of([...'aabbÄä1 .\n'])).join('');

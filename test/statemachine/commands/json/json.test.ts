@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { dumpOf, footerBytes } from '../../../../src/statemachine/payloads/dump-format.js';
 import { moduleDump, moduleField } from '../../../../src/statemachine/payloads/module-values.js';
-import { howMany } from '../../../harness/full.js';
 import { currentLimits, type Limits, setLimits } from '../../../harness/set-limits.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { blocksWithout } from '../../used-blocks.js';
 import { argsOf, specOf } from '../../words.js';
 import { Draw } from '../../write-samples.js';
@@ -134,7 +134,7 @@ describe('payloads', () => {
   }, () => {
     const [machine, draw] = [new JsonMachine(), new Draw(5)];
     let refused = 0;
-    for (let round = 0; round < howMany(1500, 300_000); round++) {
+    for (let round = 0; round < byTier({ usual: 1500, full: 300_000 }); round++) {
       const whole = Buffer.from(draw.of([ofVersion3, ofVersion4]), 'latin1');
       const value = whole.subarray(1, -footerBytes - (round % 9 === 0 ? draw.below(20) : 0));
       value[draw.below(value.length)] = draw.below(256);

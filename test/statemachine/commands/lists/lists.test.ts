@@ -8,7 +8,7 @@ import { newestLevel } from '../../../../src/levels.js';
 import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { largerThanMemory } from '../../../../src/statemachine/specs/apply-write.js';
 import type { ReadSpec } from '../../../../src/statemachine/specs/command-spec.js';
-import { firstInQuick, quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
 import { drain, stringsOf } from '../../long-replies.js';
@@ -103,11 +103,11 @@ class Model {
   }
 }
 
-it.each(firstInQuick(1, [40, 2000]))(
+it.each(byTier({ quick: 1 }, [40, 2000]))(
   'lists are arrays, and leave no memory behind (%i)',
   (most) => {
     const model = new Model(most, most);
-    for (let step = 1; step <= quickOr(2000, 6000); step++) {
+    for (let step = 1; step <= byTier({ quick: 2000, usual: 6000 }); step++) {
       model.step();
       if (step % 500 === 0) model.check();
     }

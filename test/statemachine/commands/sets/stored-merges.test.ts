@@ -4,7 +4,7 @@
  */
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
-import { firstInQuick, quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
 import { stringsOf } from '../../long-replies.js';
@@ -123,11 +123,11 @@ class Model {
   }
 }
 
-it.each(firstInQuick(1, [1, 2]))(
+it.each(byTier({ quick: 1 }, [1, 2]))(
   'seed %i: the results have the right members, and leave no memory',
   (seed) => {
     const model = new Model(seed);
-    for (let round = 0; round < quickOr(10, 25); round++) {
+    for (let round = 0; round < byTier({ quick: 10, usual: 25 }); round++) {
       model.add('set');
       model.add('sorted');
       model.combine('set');

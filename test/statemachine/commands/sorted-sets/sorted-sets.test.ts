@@ -8,7 +8,7 @@ import { newestLevel } from '../../../../src/levels.js';
 import { textOfDouble } from '../../../../src/resp/double-text.js';
 import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { largerThanMemory } from '../../../../src/statemachine/specs/apply-write.js';
-import { firstInQuick } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
 import { drain, stringsOf } from '../../long-replies.js';
@@ -247,7 +247,7 @@ describe('a large sorted set and a few other members', () => {
   const difference = new Map([...large].filter(([member]) => !few.has(member)));
 
   it.each(
-    firstInQuick(1, [
+    byTier({ quick: 1 }, [
       ['ZUNIONSTORE d 2 z few', union((score, other) => score + other)],
       ['ZUNIONSTORE d 2 few z AGGREGATE MAX', union(Math.max)],
       ['ZUNIONSTORE d 2 few z WEIGHTS 3 1 AGGREGATE MIN', union(Math.min, 3)],

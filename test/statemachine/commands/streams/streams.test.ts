@@ -3,8 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
 import { dumpOfJson, jsonOfDump } from '../../../../src/move/json/collection-json.js';
 import { ItemTree } from '../../../../src/statemachine/keyspace/trees/item-tree.js';
-import { howMany } from '../../../harness/full.js';
-import { quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
 
@@ -256,7 +255,7 @@ it('XPENDING selects by range, time and consumer, among few entries and among ma
     machine.run('XCLAIM', 's', 'g', entry.name, '0', String(entry.id), 'JUSTID');
     entry.atMs = machine.nowMs;
   }
-  for (let round = 0; round < howMany(quickOr(10, 40), 1000); round++) {
+  for (let round = 0; round < byTier({ quick: 10, usual: 40, full: 1000 }); round++) {
     const [first, last] = [draw(2) * draw(6000), 6000 - draw(2) * draw(6000)];
     const [idleMs, count] = [10 * draw(3) * draw(120), [1, 50, 2100, 9000][draw(4)]!];
     const consumer = [[], ['a'], ['b'], ['c']][draw(4)]!;

@@ -5,7 +5,7 @@ import { agreedLimits } from '../../../../src/agreed-limits.js';
 import { fenceSpec } from '../../../../src/statemachine/parts/history/history-part.js';
 import { linkApplySpec } from '../../../../src/statemachine/parts/links/link-commands.js';
 import { neededLevel } from '../../../../src/statemachine/specs/command-spec.js';
-import { quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 import { argsOf, specOf } from '../../words.js';
 
@@ -100,7 +100,7 @@ it('a restored replica decides the same after any commands', () => {
       ]);
       expect(copy.state().equals(node.state())).toBe(true);
     }),
-    { numRuns: quickOr(10, 300) },
+    { numRuns: byTier({ quick: 10, usual: 300 }) },
   );
 });
 
@@ -211,7 +211,7 @@ it('any options either need level 10 and are a syntax error below it, or work as
       const isNew = neededLevel(specOf('set'), argsOf(...words)) === 10;
       expect(older.run(...words)).toBe(isNew ? '-ERR syntax error\r\n' : reply);
     }),
-    { numRuns: quickOr(200, 5000) },
+    { numRuns: byTier({ quick: 200, usual: 5000 }) },
   );
   expect(older.run('DELEX', 'k', 'IFUNCHANGED', '1')).toMatch(/^-ERR Invalid condition/);
   expect(older.state().includes('removal-history')).toBe(false);

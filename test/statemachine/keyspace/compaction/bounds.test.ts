@@ -9,9 +9,9 @@ import { Steps } from '../../../../src/statemachine/keyspace/compaction/steps.js
 import type { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { Int, SIZE_CLASSES } from '../../../../src/statemachine/keyspace/memory/header.js';
 import { BLOCK_BYTES_MAX } from '../../../../src/statemachine/keyspace/memory/size-classes.js';
-import { firstInQuick } from '../../../harness/quick.js';
 import { currentLimits, setLimits } from '../../../harness/set-limits.js';
 import { tinyPages } from '../../../harness/sim/tiny-pages.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { type CommandMachine, restored } from '../../command-machine.js';
 import { drain, stringsOf } from '../../long-replies.js';
 import { argsOf, specOf } from '../../words.js';
@@ -91,7 +91,7 @@ function deleteMost(machine: CommandMachine, count = 6000): void {
 }
 
 describe('19 of 20 keys go', () => {
-  it.each(firstInQuick(1, Object.keys(adds)))('%s are deleted', (type) => {
+  it.each(byTier({ quick: 1 }, Object.keys(adds)))('%s are deleted', (type) => {
     const machine = filled(type);
     const before = dumps(machine);
     deleteMost(machine);
@@ -154,7 +154,7 @@ describe('19 of 20 members of one large value go', () => {
     },
   };
 
-  it.each(firstInQuick(1, Object.keys(cases)))('%s', (type) => {
+  it.each(byTier({ quick: 1 }, Object.keys(cases)))('%s', (type) => {
     const machine = newMachine();
     cases[type]!(machine);
     expect(machine.machine.keyspace.usedBytes).toBeLessThan(2 * MiB);

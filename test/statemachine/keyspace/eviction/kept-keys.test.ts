@@ -7,8 +7,7 @@ import { ABSENT } from '../../../../src/statemachine/keyspace/keyspace-view.js';
 import type { PolicyName } from '../../../../src/statemachine/keyspace/state/policy-numbers.js';
 import { handOutSpec } from '../../../../src/statemachine/parts/handed-out/hand-out-commands.js';
 import { keepSpec } from '../../../../src/statemachine/parts/waited-names/waited-names-part.js';
-import { howMany } from '../../../harness/full.js';
-import { quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 import { argsOf } from '../../words.js';
 import { random } from '../keyspace-helpers.js';
@@ -155,7 +154,7 @@ describe.each(policies)('%s never evicts', (policy) => {
 });
 
 it('under random writes no kept key is evicted, and memory stays bounded', () => {
-  for (let seed = 1; seed <= howMany(quickOr(1, 5), 200); seed++) {
+  for (let seed = 1; seed <= byTier({ quick: 1, usual: 5, full: 200 }); seed++) {
     const next = random(seed);
     const machine = machineWith({
       maxmemory: '60000',

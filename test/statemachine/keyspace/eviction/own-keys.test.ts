@@ -4,9 +4,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { TransactionBuilder } from '../../../../src/statemachine/commands/transaction.js';
 import { encodePulse, encodeSettings } from '../../../../src/statemachine/entries/batch-format.js';
 import { handOutSpec } from '../../../../src/statemachine/parts/handed-out/hand-out-commands.js';
-import { howMany } from '../../../harness/full.js';
-import { firstInQuick, quickOr } from '../../../harness/quick.js';
 import { currentLimits, setLimits } from '../../../harness/set-limits.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 import { argsOf, specOf } from '../../words.js';
 import { random } from '../keyspace-helpers.js';
@@ -79,7 +78,7 @@ describe.each([
   ['volatile-ttl', '12'],
 ])('under %s at level %s', (policy, level) => {
   it.each(
-    firstInQuick(1, [
+    byTier({ quick: 1 }, [
       ['in the same entry', 1000],
       ['in later entries', 1e9],
     ]),
@@ -180,7 +179,7 @@ describe.each([
     const next = random(7);
     const machine = full(policy, level);
     slowly(1000);
-    for (let round = 0; round < howMany(quickOr(100, 300), 10_000); round++) {
+    for (let round = 0; round < byTier({ quick: 100, usual: 300, full: 10_000 }); round++) {
       const keys = names(`${next(20)}:`, 1 + next(next(4) === 0 ? 200 : 3));
       machine.run('mset', ...pairs(keys, share(next(next(3) === 0 ? 80 : 5) / keys.length)));
       expect(machine.machine.keyspace.usedBytes).toBeLessThan(2 * maxmemory);

@@ -9,8 +9,7 @@ import type { Previewed } from '../../../../src/statemachine/keyspace/eviction/e
 import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { hashBytes } from '../../../../src/statemachine/keyspace/records/key-hash.js';
 import type { PolicyName } from '../../../../src/statemachine/keyspace/state/policy-numbers.js';
-import { howMany } from '../../../harness/full.js';
-import { firstInQuick } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { ascii, find, keyText, put, random, snapshot } from '../keyspace-helpers.js';
 
 const FAR = 10 ** 9;
@@ -81,8 +80,8 @@ const cases = (
   ['allkeys-tlru', 'volatile-tlru', 'tlru-due', 'allkeys-lru', 'volatile-lru'] as const
 ).flatMap((policy) => (['maxmemory', 'maxkeys'] as const).map((limit) => [policy, limit] as const));
 
-describe.each(firstInQuick(1, cases))('under %s with %s', (policy, limit) => {
-  const runs = { numRuns: howMany(16, 400), seed: 5 };
+describe.each(byTier({ quick: 1 }, cases))('under %s with %s', (policy, limit) => {
+  const runs = { numRuns: byTier({ usual: 16, full: 400 }), seed: 5 };
 
   it('keys are evicted in the predicted order when a limit is lowered', { tags: 'release' }, () => {
     let seen = 0;

@@ -11,7 +11,7 @@ import {
 import { BatchWriter } from '../../../../src/statemachine/entries/batch-format.js';
 import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { KeyspaceRestorer } from '../../../../src/statemachine/keyspace/keyspace-restorer.js';
-import { firstInQuick } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../../command-machine.js';
 import { argsOf, specOf } from '../../words.js';
 import { ascii, random } from '../keyspace-helpers.js';
@@ -188,7 +188,7 @@ function contents(keyspace: Keyspace, database: number): string[] {
 }
 
 describe('random changes in sixteen databases', () => {
-  it.each(firstInQuick(1, [1, 2, 3]))(
+  it.each(byTier({ quick: 1 }, [1, 2, 3]))(
     'seed %i: has the contents of sixteen maps, also after a snapshot',
     (seed) => {
       const next = random(seed);

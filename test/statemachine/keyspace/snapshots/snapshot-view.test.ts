@@ -4,8 +4,7 @@ import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { KeyspaceRestorer } from '../../../../src/statemachine/keyspace/keyspace-restorer.js';
 import type { PolicyName } from '../../../../src/statemachine/keyspace/state/policy-numbers.js';
 import { machineLimits } from '../../../../src/statemachine/limits.js';
-import { howMany } from '../../../harness/full.js';
-import { firstInQuick, quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import {
   contents,
   find,
@@ -29,12 +28,12 @@ function lived(seed: number, steps: number, policy: PolicyName = 'allkeys-tlru')
 }
 
 describe('snapshot view', () => {
-  it.each(firstInQuick(1, POLICIES))(
+  it.each(byTier({ quick: 1 }, POLICIES))(
     'requirement 44: gives the bytes of the moment it was opened, under writes (%s)',
     (policy) => {
       const keyspace = lived(11, 4000, policy);
       const next = random(3);
-      for (let round = 0; round < howMany(quickOr(1, 2), 6); round++) {
+      for (let round = 0; round < byTier({ quick: 1, usual: 2, full: 6 }); round++) {
         const expected = snapshot(keyspace);
         const view = keyspace.openView();
         const chunks: Uint8Array[] = [];
@@ -144,7 +143,7 @@ describe('snapshot view', () => {
 });
 
 describe('restore', () => {
-  it.each(firstInQuick(1, POLICIES))(
+  it.each(byTier({ quick: 1 }, POLICIES))(
     'requirement 43: continues exactly like the original (%s)',
     (policy) => {
       const original = lived(31, 4000, policy);
@@ -153,7 +152,7 @@ describe('restore', () => {
       expect(contents(copy)).toEqual(contents(original));
       expect(sameBytes(snapshot(copy), chunks)).toBe(true);
       const [left, right] = [random(77), random(77)];
-      for (let round = 0; round < howMany(quickOr(1, 2), 5); round++) {
+      for (let round = 0; round < byTier({ quick: 1, usual: 2, full: 5 }); round++) {
         for (let at = 0; at < 1500; at++) {
           randomStep(original, left, 4000);
           randomStep(copy, right, 4000);
@@ -225,7 +224,7 @@ describe('restore', () => {
       }
       expect(['CORRUPT', 'UNKNOWN_FORMAT']).toContain(code);
     };
-    for (let round = 0; round < howMany(20, 200); round++) {
+    for (let round = 0; round < byTier({ usual: 20, full: 200 }); round++) {
       const at = next(chunks.length);
       const bytes = chunks[at]!.slice();
       const place = next(3) === 0 ? next(32) : next(bytes.length);

@@ -8,7 +8,7 @@ import {
   encodePulse,
   encodeSettings,
 } from '../../../../src/statemachine/entries/batch-format.js';
-import { quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 
 const { flushedBytesPerEntry, sweepPerEntryMax } = agreedLimits;
@@ -83,7 +83,7 @@ const lines = [
   'SCAN 0 COUNT 1000',
   'FLUSHDB ASYNC',
 ];
-const seeds = Array.from({ length: quickOr(1, 20) }, (_, at) => at + 1);
+const seeds = Array.from({ length: byTier({ quick: 1, usual: 20 }) }, (_, at) => at + 1);
 const randomOf = (seed: number) => {
   const prng = new Prng();
   prng.seed(seed);

@@ -10,9 +10,8 @@ import { encodeWallClock } from '../../../../src/statemachine/entries/batch-form
 import type { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { ABSENT } from '../../../../src/statemachine/keyspace/keyspace-view.js';
 import type { KeyspaceState } from '../../../../src/statemachine/keyspace/state/keyspace-state.js';
-import { howMany } from '../../../harness/full.js';
-import { firstInQuick, quickOr } from '../../../harness/quick.js';
 import { useLimits } from '../../../harness/sim/profile.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../../command-machine.js';
 import { random } from '../keyspace-helpers.js';
 
@@ -65,7 +64,7 @@ function nextCommand(below: Draw, wallMs: number): string[] {
 }
 
 it.each(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['allkeys-tlru', 1],
     ['volatile-tlru', 2],
     ['tlru-due', 3],
@@ -80,7 +79,7 @@ it.each(
   const settings = { level: String(newestLevel()), maxmemory: '60000', 'maxmemory-policy': policy };
   const machine = new CommandMachine(Object.entries(settings));
   const { keyspace } = machine.machine;
-  for (let step = 0; step < howMany(quickOr(1250, 2500), 20_000); step++) {
+  for (let step = 0; step < byTier({ quick: 1250, usual: 2500, full: 20_000 }); step++) {
     if (below(8) === 0) machine.nowMs += below(50);
     if (below(500) === 0) machine.replay(encodeWallClock(machine.nowMs, 1, below(2000) - 1000));
     machine.run(...nextCommand(below, machine.nowMs + keyspace.wallAheadMs));

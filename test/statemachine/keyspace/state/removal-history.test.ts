@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { ByteRange } from '../../../../src/statemachine/bytes/byte-ranges.js';
 import { RemovalHistory } from '../../../../src/statemachine/keyspace/state/removal-history.js';
-import { quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const limits = { historyEntriesMax: 3, historyRemovalsMax: 2, historyFencesMax: 1 };
 const key = new ByteRange(Buffer.from('key'));
@@ -66,7 +66,7 @@ function check(taken: readonly Step[]): boolean {
 it('refuses after each invalidation, and otherwise only beyond its limits, in all orders', () => {
   const visit = (taken: readonly Step[]): number => {
     if (!check(taken)) return 0;
-    if (taken.length === quickOr(4, 6)) return 1;
+    if (taken.length === byTier({ quick: 4, usual: 6 })) return 1;
     return steps.reduce((sum, step) => sum + visit([...taken, step]), 0);
   };
   expect(visit([])).toBeGreaterThan(1000);

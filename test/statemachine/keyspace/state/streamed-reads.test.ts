@@ -8,9 +8,8 @@ import type {
   HeldValue,
   KeyWalk,
 } from '../../../../src/statemachine/keyspace/state/streamed-reads.js';
-import { howMany } from '../../../harness/full.js';
-import { firstInQuick } from '../../../harness/quick.js';
 import { hasStreamedReads } from '../../../harness/streamed-reads.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../../command-machine.js';
 
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
@@ -82,8 +81,8 @@ describe.each([
     ],
   ],
 ] as const)('what is read later, %s', (_, settings) => {
-  const seeds = Array.from({ length: howMany(2, 20) }, (_, at) => at + 1);
-  it.each(firstInQuick(1, seeds))(
+  const seeds = Array.from({ length: byTier({ usual: 2, full: 20 }) }, (_, at) => at + 1);
+  it.each(byTier({ quick: 1 }, seeds))(
     'seed %i: contains the state at the position of the command',
     (seed) => {
       const machine = new CommandMachine(settings);

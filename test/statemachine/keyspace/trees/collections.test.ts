@@ -11,8 +11,7 @@ import { HeldTree } from '../../../../src/statemachine/keyspace/trees/held-tree.
 import { MemberItems } from '../../../../src/statemachine/keyspace/trees/member-items.js';
 import { Nodes } from '../../../../src/statemachine/keyspace/trees/nodes.js';
 import { SortedSetItems } from '../../../../src/statemachine/keyspace/trees/sorted-set-items.js';
-import { howMany } from '../../../harness/full.js';
-import { quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const bytesOf = (text: string) => Buffer.from(text, 'latin1');
 
@@ -87,7 +86,7 @@ test('a hash is a map', () => {
       }
       expect(fields.sort()).toEqual([...model.keys()].sort());
     }),
-    { seed: 1, numRuns: howMany(quickOr(10, 50), 1000) },
+    { seed: 1, numRuns: byTier({ quick: 10, usual: 50, full: 1000 }) },
   );
 });
 
@@ -126,7 +125,7 @@ test('a scan visits once what is there all the time', () => {
         expect(seen.filter((field) => !field.startsWith('other')).sort()).toEqual(stays.sort());
       },
     ),
-    { seed: 2, numRuns: howMany(quickOr(10, 50), 1000) },
+    { seed: 2, numRuns: byTier({ quick: 10, usual: 50, full: 1000 }) },
   );
 });
 
@@ -226,7 +225,7 @@ test('a sorted set sorts by score, then member', () => {
         }
       },
     ),
-    { seed: 3, numRuns: howMany(quickOr(10, 50), 1000) },
+    { seed: 3, numRuns: byTier({ quick: 10, usual: 50, full: 1000 }) },
   );
 });
 
@@ -339,7 +338,7 @@ test('a held tree is read as it was, whatever changes meanwhile, also through co
         expect(held.heldBytes).toBe(0);
       },
     ),
-    { seed: 5, numRuns: howMany(quickOr(10, 50), 1000) },
+    { seed: 5, numRuns: byTier({ quick: 10, usual: 50, full: 1000 }) },
   );
 });
 

@@ -6,8 +6,7 @@ import { Graves } from '../../../../src/statemachine/keyspace/trees/graves.js';
 import { ItemTree } from '../../../../src/statemachine/keyspace/trees/item-tree.js';
 import { Nodes } from '../../../../src/statemachine/keyspace/trees/nodes.js';
 import { TreeBuilder } from '../../../../src/statemachine/keyspace/trees/tree-builder.js';
-import { howMany } from '../../../harness/full.js';
-import { quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const text = new TextEncoder();
 
@@ -88,7 +87,7 @@ test('a sorted tree is a sorted set of byte strings', () => {
       while (!other.dismantle(1));
       expect(blocksUsed(nodes)).toBe(0);
     }),
-    { seed: 1, numRuns: howMany(quickOr(15, 75), 1000) },
+    { seed: 1, numRuns: byTier({ quick: 15, usual: 75, full: 1000 }) },
   );
 });
 
@@ -124,7 +123,7 @@ test('a tree that is built at once has all items, and can be changed like any ot
       while (!tree.dismantle(3));
       expect(blocksUsed(nodes)).toBe(0);
     }),
-    { seed: 2, numRuns: howMany(quickOr(10, 50), 1000) },
+    { seed: 2, numRuns: byTier({ quick: 10, usual: 50, full: 1000 }) },
   );
 });
 
@@ -169,7 +168,7 @@ test('a tree ordered by position is a list', () => {
       while (!tree.dismantle(2));
       expect(blocksUsed(nodes)).toBe(0);
     }),
-    { seed: 3, numRuns: howMany(quickOr(15, 75), 1000) },
+    { seed: 3, numRuns: byTier({ quick: 15, usual: 75, full: 1000 }) },
   );
 });
 
@@ -247,6 +246,6 @@ test('copies share their nodes until one of them changes', () => {
       }
       expect(blocksUsed(nodes)).toBe(0);
     }),
-    { seed: 4, numRuns: howMany(quickOr(15, 75), 1000) },
+    { seed: 4, numRuns: byTier({ quick: 15, usual: 75, full: 1000 }) },
   );
 });

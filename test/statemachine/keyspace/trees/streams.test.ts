@@ -14,12 +14,11 @@ import {
   writeId,
 } from '../../../../src/statemachine/keyspace/trees/stream-ids.js';
 import { StreamItems } from '../../../../src/statemachine/keyspace/trees/stream-items.js';
-import { howMany } from '../../../harness/full.js';
-import { quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const bytesOf = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
-const runs = howMany(quickOr(5, 20), 300);
+const runs = byTier({ quick: 5, usual: 20, full: 300 });
 
 class World {
   readonly nodes: Nodes;

@@ -11,7 +11,7 @@ import { machineLimits } from '../../../../src/statemachine/limits.js';
 import { execSpec } from '../../../../src/statemachine/machine/logged-commands.js';
 import { Sessions } from '../../../../src/statemachine/parts/once/sessions.js';
 import { StateMachine, StateMachineRestorer } from '../../../../src/statemachine/state-machine.js';
-import { quickOr } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../../command-machine.js';
 import { argsOf, specOf } from '../../words.js';
 import { Draw, sampleLibrary, writeSamples } from '../../write-samples.js';
@@ -289,7 +289,7 @@ describe('retries in any order', () => {
         }
         expect(machine.state().equals(whole.state())).toBe(true);
       }),
-      { seed: 1, numRuns: quickOr(10, 40) },
+      { seed: 1, numRuns: byTier({ quick: 10, usual: 40 }) },
     );
   });
 });

@@ -10,11 +10,10 @@ import {
   type ShardState,
   shardOf,
 } from '../../../../src/statemachine/parts/shards/shard-state.js';
-import { howMany } from '../../../harness/full.js';
-import { firstInQuick } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { exploreLosses, type LossBounds, realRules as real } from './loss-model.js';
 
-const more = howMany(0, 1);
+const more = byTier({ usual: 0, full: 1 });
 const fewerKinds: Partial<LossBounds> = more ? {} : { kinds: ['recover', 'loss'] };
 const one = { shards: 2, moves: 1, backups: 1, damages: 1 };
 const added = { ...one, shards: 1, adds: 1 };
@@ -28,7 +27,7 @@ const careless = { ...added, isCareless: true };
 const restoredAndEmpty: LossBounds = { ...one, damages: 2, kinds: ['restore', 'empty'] };
 
 it.each<[string, LossBounds]>(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['a backup from before a shard was added', { ...added, moves: 1 + more, damages: 1 + more }],
     ['two damages', { ...two, moves: 1 + more }],
     [
@@ -66,7 +65,7 @@ const misreading = (change: (news: ShardNews, census: Census) => ShardNews): Mis
 const [twoOwners, falls, dropped] = [/^two owners:/, /^a fencing token/, /^the only copy/];
 
 it.each<Row>(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['a restore from before an add', twoOwners, { ...added, kinds: ['restore'] }, anyToken],
     ['an empty restart', twoOwners, { ...one, kinds: ['empty'] }, {}],
     ['a backup from before shards', twoOwners, { ...one, kinds: ['older'] }, {}],
@@ -80,7 +79,7 @@ it.each<Row>(
 });
 
 it.each<Row>(
-  firstInQuick(3, [
+  byTier({ quick: 3 }, [
     ['shard-name is ignored', twoOwners, one, { obeysName: false }],
     ['an empty cluster cannot rejoin', /^no owner/, one, { rejoins: false }],
     ['a restored shard forgets its callers', twoOwners, added, { meet: ignores }],

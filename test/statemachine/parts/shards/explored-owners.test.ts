@@ -8,14 +8,13 @@ import {
   type ShardState,
 } from '../../../../src/statemachine/parts/shards/shard-state.js';
 import { unite } from '../../../../src/statemachine/parts/shards/slot-ranges.js';
-import { howMany } from '../../../harness/full.js';
-import { firstInQuick } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { type Bounds, exploreShards, realRules as real } from './model.js';
 
-const more = howMany(0, 1);
+const more = byTier({ usual: 0, full: 1 });
 
 it.each<[string, Bounds]>(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['a cancelled move', { shards: 2, moves: 1, leaders: 1, cancels: 1, writes: 1 }],
     ['moves there and back', { shards: 2, moves: 2 + more, leaders: 1 + more, writes: 1 }],
     ['jobs and slow commands', { shards: 2, moves: 2, leaders: more, jobs: 1, late: 1 }],

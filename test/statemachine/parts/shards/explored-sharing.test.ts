@@ -2,15 +2,14 @@
 import { expect, it } from 'vitest';
 import { withShard } from '../../../../src/statemachine/parts/shards/membership.js';
 import type { ShardState } from '../../../../src/statemachine/parts/shards/shard-state.js';
-import { howMany } from '../../../harness/full.js';
-import { firstInQuick } from '../../../harness/quick.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { exploreSharing, realRules as real, type SharingBounds } from './sharing-model.js';
 
-const more = howMany(0, 1);
+const more = byTier({ usual: 0, full: 1 });
 const two = { shards: 2, changes: 1 };
 
 it.each<[string, SharingBounds]>(
-  firstInQuick(1, [
+  byTier({ quick: 1 }, [
     ['a role that is passed on', { ...two, changes: 1 + more, appoints: 1 }],
     ['two shards that take the role at once', { ...two, shards: 2 + more, appoints: 2 }],
     ['a shard that is added', { ...two, shards: 1 + more, adds: 1, appoints: 1 }],
@@ -39,7 +38,7 @@ type Mistake = NonNullable<SharingBounds['mistake']>;
 const [missing, different] = [/^an acknowledged change is missing/, /^the shards end with diff/];
 
 it.each<readonly [what: string, fault: RegExp, bounds: SharingBounds, mistake: Mistake]>(
-  firstInQuick(2, [
+  byTier({ quick: 2 }, [
     ['OK does not wait for the other shards', missing, two, { unconfirmed: () => [] }],
     [
       'a change may be based on an old state',

@@ -7,11 +7,11 @@
 import { connect, locks } from 'tgcache';
 import { expect, it } from 'vitest';
 import { Prng } from '../../../../src/statemachine/bytes/prng.js';
-import { howMany } from '../../../harness/full.js';
 import { hostApplications } from '../../../harness/scenario/applications.js';
 import { pass, startNode, until } from '../../../harness/scenario/index.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
-it.each(Array.from({ length: howMany(1, 40) }, (_, at) => at + 1))(
+it.each(Array.from({ length: byTier({ usual: 1, full: 40 }) }, (_, at) => at + 1))(
   'one lock has one holder, and everybody gets it (seed %i)',
   async (seed) => {
     const node = await startNode();

@@ -1,7 +1,6 @@
 /** The liveness mode of the simulator, in which a minority stays sick for ever. */
 import { expect, it } from 'vitest';
 import { StepAside } from '../../../../src/node/members/step-aside.js';
-import { howMany } from '../../../harness/full.js';
 import {
   livenessProfileOf,
   simulateLiveness,
@@ -9,8 +8,9 @@ import {
 import { replace } from '../../../harness/sim/planted/plant.js';
 import { lastingFaults } from '../../../harness/sim/simulators.js';
 import { testSeeds } from '../../../harness/sim/test-seeds.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
-testSeeds(1, howMany(8, 1000), lastingFaults(false));
+testSeeds(1, byTier({ usual: 8, full: 1000 }), lastingFaults(false));
 
 it.each(['hung-disk', 'slow-disk', 'pauses'] as const)(
   'finds a leader with %s that stays',

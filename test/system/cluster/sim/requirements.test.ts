@@ -4,11 +4,11 @@
  * step, progress after the faults, equal states, and linearizable histories.
  */
 import { describe, expect, it } from 'vitest';
-import { howMany } from '../../../harness/full.js';
 import { noTotals, type Totals, withReport } from '../../../harness/sim/covered.js';
 import { busy, simulateTrouble, type Trouble } from '../../../harness/sim/troubles.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
-const seedsEach = howMany(1, 4);
+const seedsEach = byTier({ usual: 1, full: 4 });
 
 /** Runs seeds with only this kind of fault and sums up what they covered. */
 async function meet(trouble: Trouble): Promise<Totals> {

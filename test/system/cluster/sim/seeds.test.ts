@@ -1,10 +1,10 @@
 // @module-tag system
 /** Runs enough seeds to meet every kind of fault and every workload. */
 import { expect, it } from 'vitest';
-import { howMany } from '../../../harness/full.js';
 import { testSeeds } from '../../../harness/sim/test-seeds.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
-const count = howMany(60, 500);
+const count = byTier({ usual: 60, full: 500 });
 const totals = testSeeds(501, count);
 
 it('the seeds covered every kind of fault', () => {

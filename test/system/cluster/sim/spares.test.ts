@@ -1,10 +1,10 @@
 /** A spare replaces a member that stays away, while all checks of the simulator run. */
 import { expect, it } from 'vitest';
-import { howMany } from '../../../harness/full.js';
 import type { Profile } from '../../../harness/sim/profile.js';
 import { simulate } from '../../../harness/sim/simulation.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
-const seeds = Array.from({ length: howMany(1, 100) }, (_, at) => at + 1);
+const seeds = Array.from({ length: byTier({ usual: 1, full: 100 }) }, (_, at) => at + 1);
 
 /** One of the three voters is down for longer than `replace-after`. */
 function withLostMember(profile: Profile): Profile {

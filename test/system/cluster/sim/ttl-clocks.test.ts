@@ -1,9 +1,9 @@
 /** TTLs and expiry times of keys stay correct, whatever happens to the clocks. */
 import { describe, expect, it } from 'vitest';
-import { howMany } from '../../../harness/full.js';
 import { TtlClocks } from '../../../harness/sim/ttl-clocks.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
-const seeds = Array.from({ length: howMany(1, 60) }, (_, at) => at + 1);
+const seeds = Array.from({ length: byTier({ usual: 1, full: 60 }) }, (_, at) => at + 1);
 
 describe('a minute after the clocks are correct again', () => {
   it.each(seeds)('each key expires at the right time: seed %i', async (seed) => {

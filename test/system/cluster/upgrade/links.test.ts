@@ -6,8 +6,8 @@ import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 import { program } from '../../../../jepsen-lite/node-cluster.js';
 import { newestLevel } from '../../../../src/levels.js';
-import { howMany } from '../../../harness/full.js';
 import { TestCluster, waitFor } from '../../../harness/processes/clusters.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { type Release, releaseFolder } from './releases.js';
 import { VersionedCluster } from './versions.js';
 
@@ -122,7 +122,7 @@ it('the former home gets a write that 0.4.0 logs in one entry with the move', as
 });
 
 async function startRegion(name: string) {
-  const cluster = await VersionedCluster.start('0.5.0', { nodes: howMany(1, 3) });
+  const cluster = await VersionedCluster.start('0.5.0', { nodes: byTier({ usual: 1, full: 3 }) });
   const { nodes } = cluster;
   onTestFinished(() => nodes.destroy());
   let turn = 0;

@@ -5,7 +5,7 @@ import { linkSetSpec } from '../../../../src/statemachine/api/links.js';
 import { handOutSpec } from '../../../../src/statemachine/api/waiting.js';
 import { encodeLevel } from '../../../../src/statemachine/entries/batch-format.js';
 import { newerCommands } from '../../../harness/conformance/newer-command-generator.js';
-import { howMany } from '../../../harness/full.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine, restored } from '../../../statemachine/command-machine.js';
 import { scriptLog } from '../../../statemachine/script-log.js';
 import { argsOf } from '../../../statemachine/words.js';
@@ -84,7 +84,7 @@ it('scripts with newer options do the same as in release 0.4.0 at its level', as
 /** Each script writes down what it saw, so the state tells of `arg` and of fractions too. */
 it('each script does the same as in release 0.2.0', async () => {
   const folder = releaseFolder('0.2.0');
-  const { log, digests } = scriptLog(howMany(250, 3000), 3);
+  const { log, digests } = scriptLog(byTier({ usual: 250, full: 3000 }), 3);
   const machine = await machineOf(folder);
   const there = log.map((entry) => {
     apply(machine, entry);

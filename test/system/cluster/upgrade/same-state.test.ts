@@ -8,7 +8,7 @@ import { expect, it } from 'vitest';
 import { execSpec } from '../../../../src/statemachine/api/commands.js';
 import { encodeLevel, encodeSettings } from '../../../../src/statemachine/entries/batch-format.js';
 import { neededLevel } from '../../../../src/statemachine/specs/command-spec.js';
-import { howMany } from '../../../harness/full.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { CommandMachine } from '../../../statemachine/command-machine.js';
 import {
   drawCommands,
@@ -25,7 +25,7 @@ const digestEvery = 50;
 const title = 'each entry changes the state as in release %s';
 it.for(releases)(title, async ([release, level]) => {
   const folder = releaseFolder(release);
-  for (let seed = 1; seed <= howMany(2, 30); seed++) {
+  for (let seed = 1; seed <= byTier({ usual: 2, full: 30 }); seed++) {
     const maker = new LogMaker(level, seed, digestEvery);
     maker.make();
     const machine = await machineOf(folder);
@@ -41,7 +41,7 @@ it.for(releases)(title, async ([release, level]) => {
 });
 
 it('under low limits, transactions of level 9 have the results of release 0.8.0', async () => {
-  for (let seed = 1; seed <= howMany(2, 30); seed++) {
+  for (let seed = 1; seed <= byTier({ usual: 2, full: 30 }); seed++) {
     const draw = new Draw(seed);
     const ours = new CommandMachine();
     const released = new CommandMachine([], await machineOf(releaseFolder('0.8.0')));

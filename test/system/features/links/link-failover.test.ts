@@ -1,11 +1,11 @@
 /** A link between clusters of three nodes whose leaders are killed while clients write. */
 import { expect, it } from 'vitest';
-import { howMany } from '../../../harness/full.js';
 import { type Cluster, pass, startCluster, waitFor } from '../../../harness/scenario/index.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const set = { 'follower-writes': 'forward', 'snapshot-threshold-bytes': '1048576' };
 const writers = 4;
-const rounds = howMany(2, 8);
+const rounds = byTier({ usual: 2, full: 8 });
 
 /** Writes through one node after the other. Returns the last acknowledged value of each key. */
 async function write(cluster: Cluster, worker: number, isOver: () => boolean) {

@@ -4,19 +4,19 @@ import { beforeEach, expect, it } from 'vitest';
 import { CommandError } from '../../../../src/admin/command-error.js';
 import { ownSlots } from '../../../../src/statemachine/api/shards.js';
 import { Desk, keysIn, nodesOf } from '../../../features/shard-backups/backup-tools.js';
-import { howMany } from '../../../harness/full.js';
 import { hostApplications } from '../../../harness/scenario/applications.js';
 import { type Cluster, now, pass, until } from '../../../harness/scenario/index.js';
 import { scenario, testRegion } from '../../../harness/scenario/scenario.js';
 import { beginMove, startShards, stateOf } from '../../../harness/scenario/shards.js';
 import { stream } from '../../../harness/sim/profile.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
 type Random = (bound: number) => number;
 
 beforeEach(hostApplications);
 
-const backupsPerSeed = howMany(2, 5);
-const seeds = Array.from({ length: howMany(1, 20) }, (_, at) => at + 1);
+const backupsPerSeed = byTier({ usual: 2, full: 5 });
+const seeds = Array.from({ length: byTier({ usual: 1, full: 20 }) }, (_, at) => at + 1);
 
 /** Moves a part of the slots of one shard to another, unless the first has too few or is busy. */
 async function moveSome(shards: readonly Cluster[], random: Random): Promise<void> {

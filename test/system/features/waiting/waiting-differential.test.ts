@@ -10,11 +10,11 @@ import {
   waitingHistory,
   workerCount,
 } from '../../../harness/conformance/waiting-histories.js';
-import { howMany } from '../../../harness/full.js';
 import { Client, pass, startCluster } from '../../../harness/scenario/index.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const firstSeed = Number(process.env.DIFFERENTIAL_SEED ?? 1);
-const seedCount = Number(process.env.DIFFERENTIAL_SEEDS ?? howMany(8, 300));
+const seedCount = Number(process.env.DIFFERENTIAL_SEEDS ?? byTier({ usual: 8, full: 300 }));
 const seeds = Array.from({ length: seedCount }, (_, nth) => firstSeed + nth);
 const steps = 150;
 

@@ -1,9 +1,9 @@
 /** No command, script or transaction takes a full node beyond its memory-limit. */
 import { expect, it } from 'vitest';
 import { runCases } from '../../../harness/costly/full-node.js';
-import { howMany } from '../../../harness/full.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
-const cases = howMany(80, 1000);
+const cases = byTier({ usual: 80, full: 1000 });
 
 it('a full node survives costly cases, and starts again', { timeout: cases * 10_000 }, async () => {
   const { faults, refused, restarts } = await runCases({ firstSeed: 1, cases });

@@ -2,11 +2,11 @@
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { measureOverwrites, measureRefusal } from '../../../../bench/memory-limit/memory-limit.js';
-import { howMany } from '../../../harness/full.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const dist = fileURLToPath(new URL('../../../../dist', import.meta.url));
-const setup = { limit: howMany(320, 2048), kind: 'strings', dist } as const;
-const timeout = howMany(180_000, 1_800_000);
+const setup = { limit: byTier({ usual: 320, full: 2048 }), kind: 'strings', dist } as const;
+const timeout = byTier({ usual: 180_000, full: 1_800_000 });
 
 it('while a full cache is overwritten, and a follower is replaced', { timeout }, async () => {
   const { peaks, used, maxmemory, snapshots } = await measureOverwrites(setup);

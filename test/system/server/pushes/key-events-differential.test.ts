@@ -7,12 +7,14 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CommandGenerator } from '../../../harness/conformance/command-generator.js';
 import { RedisProcess, redisVersion } from '../../../harness/conformance/redis-process.js';
 import { type Command, RespPipe, readReply } from '../../../harness/conformance/resp-pipe.js';
-import { howMany } from '../../../harness/full.js';
 import { TestCluster } from '../../../harness/processes/clusters.js';
 import { Client } from '../../../harness/scenario/client.js';
+import { byTier } from '../../../harness/tiers/by-tier.js';
 import { random } from '../../../statemachine/keyspace/keyspace-helpers.js';
 
-const commandsWanted = Number(process.env.DIFFERENTIAL_COMMANDS ?? howMany(3000, 10_000));
+const commandsWanted = Number(
+  process.env.DIFFERENTIAL_COMMANDS ?? byTier({ usual: 3000, full: 10_000 }),
+);
 const firstSeed = Number(process.env.DIFFERENTIAL_SEED ?? 1);
 const flags = 'Eg$lhszntm';
 const version = redisVersion();

@@ -2,9 +2,9 @@
 import { afterEach, expect, it } from 'vitest';
 import { ReplyBuffer } from '../../../../../src/resp/reply-buffer.js';
 import type { StateView } from '../../../../../src/statemachine/state-machine.js';
-import { howMany } from '../../../../harness/full.js';
 import { currentLimits, setLimits } from '../../../../harness/set-limits.js';
 import { tinyPages } from '../../../../harness/sim/tiny-pages.js';
+import { byTier } from '../../../../harness/tiers/by-tier.js';
 import { generator } from '../../../../raft/support.js';
 import { type CommandMachine, restored } from '../../../../statemachine/command-machine.js';
 import { audit, stateOf } from '../../../../statemachine/keyspace/compaction/audit.js';
@@ -109,7 +109,7 @@ function repliesOf(seed: number, machine: CommandMachine, beside = (_step: numbe
   return replies;
 }
 
-const seeds = Array.from({ length: howMany(4, 200) }, (_, seed) => seed);
+const seeds = Array.from({ length: byTier({ usual: 4, full: 200 }) }, (_, seed) => seed);
 
 it.each(seeds)('seed %i', (seed) => {
   setLimits({ scriptCallStepsMax: 3000, streamedPieceBytes: 2000 });
