@@ -1,24 +1,24 @@
 /** `npm run bench`. Each subject has a folder, which adds its commands. */
 import { Command } from 'commander';
-import { addApplicationCommands } from './application/commands.js';
-import { addClientCommands } from './client/commands.js';
-import { addCpuSharesCommands } from './cpu-shares/commands.js';
-import { addDatabaseCommands } from './database/commands.js';
+import { addClientCommands } from './features/client/commands.js';
 import { addFeaturesCommands } from './features/commands.js';
+import { addShardsCommands } from './features/moves/commands.js';
+import { addSearchCommands } from './features/search/commands.js';
+import { addValuesCommands } from './features/values/commands.js';
 import { addFloorCommands } from './floor/commands.js';
-import { addHeadlineCommands } from './headline/commands.js';
 import { addHitsCommands } from './hits/commands.js';
+import { removeRunnersAtExit } from './lib/peers/process.js';
 import { addMemoryCommands } from './memory/commands.js';
-import { addMemoryLimit } from './memory-limit/memory-limit.js';
-import { addPageCommands } from './page/commands.js';
-import { addPausesCommands } from './pauses/commands.js';
-import { removeRunnersAtExit } from './peers/process.js';
-import { addProfileCommands } from './profile/commands.js';
-import { addRatesCommands } from './rates/commands.js';
+import { addMemoryLimit } from './memory/limit/memory-limit.js';
+import { addApplicationCommands } from './published/application/commands.js';
+import { addHeadlineCommands } from './published/headline/commands.js';
+import { addPageCommands } from './published/page/commands.js';
+import { addDatabaseCommands } from './published/postgresql/commands.js';
 import { addRecoveryCommands } from './recovery/commands.js';
-import { addSearchCommands } from './search/commands.js';
-import { addShardsCommands } from './shards/commands.js';
-import { addValuesCommands } from './values/commands.js';
+import { addProfileCommands } from './throughput/profile/commands.js';
+import { addRatesCommands } from './throughput/rates/commands.js';
+import { addCpuSharesCommands } from './throughput/shares/commands.js';
+import { addPausesCommands } from './throughput/stalls/commands.js';
 
 const program = new Command('bench').description('Benchmarks of tgcache, beside its peers');
 addRatesCommands(program);

@@ -3,13 +3,13 @@
  * etcd, and with a Node.js server that only answers from a Map, which shows the cost of HTTP.
  */
 import net from 'node:net';
-import { type LoadResult, Measurement, median, medianResult } from '../load/load-result.js';
-import { startCluster } from '../peers/cluster.js';
-import { startEtcd } from '../peers/etcd.js';
-import { freePort, type Peer, Runner, until } from '../peers/process.js';
-import { isInstalled } from '../peers/redis.js';
-import { tableHead, tableRow } from '../results/report.js';
-import { takeTurns } from '../results/turns.js';
+import { type LoadResult, Measurement, median, medianResult } from '../lib/load/load-result.js';
+import { startCluster } from '../lib/peers/cluster.js';
+import { startEtcd } from '../lib/peers/etcd.js';
+import { freePort, type Peer, Runner, until } from '../lib/peers/process.js';
+import { isInstalled } from '../lib/peers/redis.js';
+import { tableHead, tableRow } from '../lib/results/report.js';
+import { takeTurns } from '../lib/results/turns.js';
 
 const connections = 50;
 const keys = 1000;

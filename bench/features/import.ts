@@ -11,10 +11,10 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
-import { median } from '../load/load-result.js';
-import { startCluster } from '../peers/cluster.js';
-import { noPersistence, startRedis } from '../peers/redis.js';
-import { newReport, ratioLine } from '../results/report.js';
+import { median } from '../lib/load/load-result.js';
+import { startCluster } from '../lib/peers/cluster.js';
+import { noPersistence, startRedis } from '../lib/peers/redis.js';
+import { newReport, ratioLine } from '../lib/results/report.js';
 
 const program = fileURLToPath(new URL('../../cmd/tgcache-node.js', import.meta.url));
 const scanCount = 1000;

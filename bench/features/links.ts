@@ -10,14 +10,14 @@ import { Links } from '../../jepsen-lite/links.js';
 import { Relay } from '../../jepsen-lite/relay.js';
 import type { LinksReport } from '../../src/group/node-reports.js';
 import { Prng } from '../../src/statemachine/api/bytes.js';
-import { closedLoop } from '../load/closed-loop.js';
-import { fillKeys } from '../load/fill.js';
-import { type LoadResult, median, medianResult } from '../load/load-result.js';
-import { makeLoad } from '../load/loads.js';
-import { type Cluster, startCluster } from '../peers/cluster.js';
-import { freePort, until } from '../peers/process.js';
-import { newReport, ratioLine, tableHead, tableRow } from '../results/report.js';
-import { takeTurns } from '../results/turns.js';
+import { closedLoop } from '../lib/load/closed-loop.js';
+import { fillKeys } from '../lib/load/fill.js';
+import { type LoadResult, median, medianResult } from '../lib/load/load-result.js';
+import { makeLoad } from '../lib/load/loads.js';
+import { type Cluster, startCluster } from '../lib/peers/cluster.js';
+import { freePort, until } from '../lib/peers/process.js';
+import { newReport, ratioLine, tableHead, tableRow } from '../lib/results/report.js';
+import { takeTurns } from '../lib/results/turns.js';
 
 export interface LinksOptions {
   readonly rounds: number;

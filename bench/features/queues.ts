@@ -7,10 +7,10 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { setTimeout as rest } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { cpuSeconds, median } from '../load/load-result.js';
-import { infoField, startCluster } from '../peers/cluster.js';
-import { type Peer, until } from '../peers/process.js';
-import { appendfsyncAlways, isInstalled, startRedis } from '../peers/redis.js';
+import { cpuSeconds, median } from '../lib/load/load-result.js';
+import { infoField, startCluster } from '../lib/peers/cluster.js';
+import { type Peer, until } from '../lib/peers/process.js';
+import { appendfsyncAlways, isInstalled, startRedis } from '../lib/peers/redis.js';
 
 export interface QueuesOptions {
   /** Number of jobs whose way is measured. */

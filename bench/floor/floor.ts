@@ -3,15 +3,15 @@
  * write needs (floor-node.ts), and beside one redis-server that syncs each write.
  */
 import { fileURLToPath } from 'node:url';
-import { closedLoop } from '../load/closed-loop.js';
-import { fillKeys } from '../load/fill.js';
-import { LoadConnection } from '../load/load-connection.js';
-import { type LoadResult, median } from '../load/load-result.js';
-import { type LoadShape, makeLoad } from '../load/loads.js';
-import { type ClusterOptions, startCluster } from '../peers/cluster.js';
-import { freePort, type Peer, Runner, until } from '../peers/process.js';
-import { appendfsyncAlways, preferRedis8, startRedis, versionOf } from '../peers/redis.js';
-import { takeTurns } from '../results/turns.js';
+import { closedLoop } from '../lib/load/closed-loop.js';
+import { fillKeys } from '../lib/load/fill.js';
+import { LoadConnection } from '../lib/load/load-connection.js';
+import { type LoadResult, median } from '../lib/load/load-result.js';
+import { type LoadShape, makeLoad } from '../lib/load/loads.js';
+import { type ClusterOptions, startCluster } from '../lib/peers/cluster.js';
+import { freePort, type Peer, Runner, until } from '../lib/peers/process.js';
+import { appendfsyncAlways, preferRedis8, startRedis, versionOf } from '../lib/peers/redis.js';
+import { takeTurns } from '../lib/results/turns.js';
 
 export interface FloorOptions {
   readonly rounds: number;

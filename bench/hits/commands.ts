@@ -1,6 +1,6 @@
 /** The command line of the benchmarks of hit ratios. */
 import type { Command } from 'commander';
-import { writeJson } from '../results/report.js';
+import { writeJson } from '../lib/results/report.js';
 import { benchHits, type HitsOptions } from './hits.js';
 
 export function addHitsCommands(program: Command): void {

@@ -2,8 +2,8 @@
  * `npm run bench -- hits`: hit ratios against Redis' policies at equal capacity, in percentage
  * points, and the log bytes that recency costs.
  */
-import { median } from '../load/load-result.js';
-import { Progress } from '../results/progress.js';
+import { median } from '../lib/load/load-result.js';
+import { Progress } from '../lib/results/progress.js';
 import { type Cell, measureCells } from './cells.js';
 import { benchLive } from './live.js';
 import { OwnReplay } from './own-replay.js';

@@ -5,10 +5,10 @@
  * with the time that the trace stands for.
  */
 import { Redis } from 'ioredis';
-import { keyName } from '../load/loads.js';
-import { startCluster } from '../peers/cluster.js';
-import type { Peer } from '../peers/process.js';
-import { isInstalled, noPersistence, startRedis } from '../peers/redis.js';
+import { keyName } from '../lib/load/loads.js';
+import { startCluster } from '../lib/peers/cluster.js';
+import type { Peer } from '../lib/peers/process.js';
+import { isInstalled, noPersistence, startRedis } from '../lib/peers/redis.js';
 import { OwnReplay } from './own-replay.js';
 import { RedisModel, redisPolicies } from './redis-model.js';
 import { allWorkloads, capacityOf, noTtlMs, type Trace, valueBytesOf } from './workloads.js';

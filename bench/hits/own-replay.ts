@@ -17,7 +17,7 @@ import {
 } from '../../src/statemachine/entries/batch-format.js';
 import { settingsOfPolicy } from '../../src/statemachine/keyspace/eviction/policy-setting.js';
 import { StateMachine } from '../../src/statemachine/state-machine.js';
-import { keyName } from '../load/loads.js';
+import { keyName } from '../lib/load/loads.js';
 import {
   type Cache,
   type Capacity,

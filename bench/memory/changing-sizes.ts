@@ -5,9 +5,9 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { infoField, startCluster } from '../peers/cluster.js';
-import { ask, type Peer } from '../peers/process.js';
-import { isInstalled, noPersistence, startRedis } from '../peers/redis.js';
+import { infoField, startCluster } from '../lib/peers/cluster.js';
+import { ask, type Peer } from '../lib/peers/process.js';
+import { isInstalled, noPersistence, startRedis } from '../lib/peers/redis.js';
 import { mib, resident } from './memory.js';
 
 const sizes = [60, 150, 400, 900, 2200, 5000, 12_000] as const;

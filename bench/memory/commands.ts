@@ -1,10 +1,10 @@
 /** The command line of the benchmarks of memory. */
 import { type Command, Option } from 'commander';
-import { runCases } from '../cases.js';
-import { benchClientMemory, type ClientMemoryOptions } from '../client-memory/client-memory.js';
-import { rows as clientRows } from '../client-memory/rows.js';
-import { layouts } from '../client-memory/servers.js';
+import { runCases } from '../lib/cases.js';
 import { benchChangingSizes } from './changing-sizes.js';
+import { benchClientMemory, type ClientMemoryOptions } from './clients/client-memory.js';
+import { rows as clientRows } from './clients/rows.js';
+import { layouts } from './clients/servers.js';
 import { benchMemory } from './memory.js';
 
 export function addMemoryCommands(program: Command): void {

@@ -3,11 +3,11 @@
  * ways to count: all of the process, and what came on top of the empty process.
  */
 import { readFileSync } from 'node:fs';
-import { fillKeys } from '../load/fill.js';
-import type { LoadShape } from '../load/loads.js';
-import { type Cluster, infoField, startCluster } from '../peers/cluster.js';
-import { type Peer, until } from '../peers/process.js';
-import { isInstalled, noPersistence, startRedis } from '../peers/redis.js';
+import { fillKeys } from '../lib/load/fill.js';
+import type { LoadShape } from '../lib/load/loads.js';
+import { type Cluster, infoField, startCluster } from '../lib/peers/cluster.js';
+import { type Peer, until } from '../lib/peers/process.js';
+import { isInstalled, noPersistence, startRedis } from '../lib/peers/redis.js';
 
 const aim = 0.95;
 const ttlSeconds = '864000';

@@ -4,10 +4,10 @@
  * from the others.
  */
 import { loadavg } from 'node:os';
-import { median } from '../load/load-result.js';
-import { encodeCommand } from '../load/loads.js';
-import { type BenchNode, type Cluster, infoField, startCluster } from '../peers/cluster.js';
-import { ask, until } from '../peers/process.js';
+import { median } from '../lib/load/load-result.js';
+import { encodeCommand } from '../lib/load/loads.js';
+import { type BenchNode, type Cluster, infoField, startCluster } from '../lib/peers/cluster.js';
+import { ask, until } from '../lib/peers/process.js';
 import { WriteProber } from './write-prober.js';
 
 interface Fault {

@@ -4,13 +4,13 @@
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { inBatches } from '../load/fill.js';
-import { cpuSeconds, median } from '../load/load-result.js';
-import { encodeCommand, keyName } from '../load/loads.js';
-import { startCluster } from '../peers/cluster.js';
-import { ask, type Runner } from '../peers/process.js';
-import { appendfsyncAlways, preferRedis8, startServer } from '../peers/redis.js';
-import { takeTurns } from '../results/turns.js';
+import { inBatches } from '../lib/load/fill.js';
+import { cpuSeconds, median } from '../lib/load/load-result.js';
+import { encodeCommand, keyName } from '../lib/load/loads.js';
+import { startCluster } from '../lib/peers/cluster.js';
+import { ask, type Runner } from '../lib/peers/process.js';
+import { appendfsyncAlways, preferRedis8, startServer } from '../lib/peers/redis.js';
+import { takeTurns } from '../lib/results/turns.js';
 
 export interface FullCacheOptions {
   readonly megabytes: number;

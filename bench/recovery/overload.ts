@@ -6,11 +6,11 @@ import { readFileSync } from 'node:fs';
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import tls from 'node:tls';
-import { CpuQuotas } from '../cpu-shares/cpu-quota.js';
-import { type Files, temporaryCertificates } from '../peers/certificates.js';
-import { startCluster } from '../peers/cluster.js';
-import { freePort } from '../peers/process.js';
-import { appendfsyncAlways, startServer } from '../peers/redis.js';
+import { type Files, temporaryCertificates } from '../lib/peers/certificates.js';
+import { startCluster } from '../lib/peers/cluster.js';
+import { freePort } from '../lib/peers/process.js';
+import { appendfsyncAlways, startServer } from '../lib/peers/redis.js';
+import { CpuQuotas } from '../throughput/shares/cpu-quota.js';
 
 export interface OverloadOptions {
   readonly clients: number;

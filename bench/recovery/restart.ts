@@ -6,10 +6,10 @@
  * minutes. Fails where a key or a value is missing or the nodes differ.
  */
 import { loadavg } from 'node:os';
-import { countKeys, fillKeys } from '../load/fill.js';
-import { cpuSeconds } from '../load/load-result.js';
-import { type Cluster, infoField, startCluster } from '../peers/cluster.js';
-import { ask, until } from '../peers/process.js';
+import { countKeys, fillKeys } from '../lib/load/fill.js';
+import { cpuSeconds } from '../lib/load/load-result.js';
+import { type Cluster, infoField, startCluster } from '../lib/peers/cluster.js';
+import { ask, until } from '../lib/peers/process.js';
 
 const aimSeconds = 3;
 

@@ -5,11 +5,11 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { hangMs } from '../../jepsen-lite/slow-disks.js';
-import type { System } from '../headline/results.js';
-import { type Connection, type Servers, starters } from '../headline/systems.js';
-import { median } from '../load/load-result.js';
-import { until } from '../peers/process.js';
-import { isInstalled } from '../peers/redis.js';
+import { median } from '../lib/load/load-result.js';
+import { until } from '../lib/peers/process.js';
+import { isInstalled } from '../lib/peers/redis.js';
+import type { System } from '../published/headline/results.js';
+import { type Connection, type Servers, starters } from '../published/headline/systems.js';
 
 interface Sickness {
   readonly name: string;

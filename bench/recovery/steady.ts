@@ -1,8 +1,8 @@
 /** `npm run bench -- steady`: checks that neither a full load nor equal disks move the leader. */
 import type { LeaderTerm } from '../../src/group/node-reports.js';
-import { closedLoop } from '../load/closed-loop.js';
-import { makeLoad } from '../load/loads.js';
-import { infoField, startCluster } from '../peers/cluster.js';
+import { closedLoop } from '../lib/load/closed-loop.js';
+import { makeLoad } from '../lib/load/loads.js';
+import { infoField, startCluster } from '../lib/peers/cluster.js';
 
 export async function benchSteady({ minutes, diskMs }: { minutes: number; diskMs: number }) {
   const cluster = await startCluster({ name: 'tgcache', http: true, slowDisks: diskMs > 0 });

@@ -4,10 +4,14 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
-import { Application, type Instance } from '../../bench/application/replay.js';
-import { applicationParts, type Comparison, ratioTable } from '../../bench/application/results.js';
-import { generateTrace, readTrace } from '../../bench/application/trace.js';
-import { withParts } from '../../bench/results/manual.js';
+import { withParts } from '../../bench/lib/results/manual.js';
+import { Application, type Instance } from '../../bench/published/application/replay.js';
+import {
+  applicationParts,
+  type Comparison,
+  ratioTable,
+} from '../../bench/published/application/results.js';
+import { generateTrace, readTrace } from '../../bench/published/application/trace.js';
 
 const round = (meanMs: number, stale = 0, rate = 1500) => ({
   rows: 3000,

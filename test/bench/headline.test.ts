@@ -1,10 +1,10 @@
 /** What `npm run bench -- headline` writes for the results of a run. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { failoverChart } from '../../bench/headline/chart.js';
-import { everydayParts, partsOfPages } from '../../bench/headline/pages.js';
-import type { Failover, Headline } from '../../bench/headline/results.js';
-import { withParts } from '../../bench/results/manual.js';
+import { withParts } from '../../bench/lib/results/manual.js';
+import { failoverChart } from '../../bench/published/headline/chart.js';
+import { everydayParts, partsOfPages } from '../../bench/published/headline/pages.js';
+import type { Failover, Headline } from '../../bench/published/headline/results.js';
 
 const round = (opsPerSecond: number) => ({
   opsPerSecond,

@@ -1,6 +1,6 @@
 /** Which differences between two servers count as noise. */
 import { expect, it } from 'vitest';
-import { pairedRatio, ratioText } from '../../../bench/results/ratio.js';
+import { pairedRatio, ratioText } from '../../../bench/lib/results/ratio.js';
 import { generator } from '../../raft/support.js';
 
 /** Returns how many of 1,000 runs find a difference, if single turns vary by 10 %. */

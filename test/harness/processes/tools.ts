@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
-import { pgbouncer, postgresProgram } from '../../../bench/peers/postgres.js';
+import { pgbouncer, postgresProgram } from '../../../bench/lib/peers/postgres.js';
 import { compiled } from '../../../jepsen-lite/node-cluster.js';
 
 /** Debian's packages for Python belong to this interpreter, whichever is first in the PATH. */

@@ -3,7 +3,7 @@
  * nodes run without compiled code, so that a second of work needs no millions of keys.
  */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { deletesAll } from '../../../bench/pauses/long-commands.js';
+import { deletesAll } from '../../../bench/throughput/stalls/long-commands.js';
 import { type Reply, RespPipe } from '../../harness/conformance/resp-pipe.js';
 import { defaultElections, TestCluster } from '../../harness/processes/clusters.js';
 

@@ -1,8 +1,8 @@
 /** The loads of `bench -- memory --only clients` keep a real node within its bound. */
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { boundOf, measure } from '../../../bench/client-memory/measure.js';
-import { rows } from '../../../bench/client-memory/rows.js';
+import { boundOf, measure } from '../../../bench/memory/clients/measure.js';
+import { rows } from '../../../bench/memory/clients/rows.js';
 import { byTier } from '../../harness/tiers/by-tier.js';
 
 const dist = fileURLToPath(new URL('../../../dist', import.meta.url));

@@ -1,7 +1,7 @@
 // @module-tag system
 /** Near caches on real nodes follow a real PostgreSQL. */
 import { expect, it, onTestFinished } from 'vitest';
-import { startBouncer } from '../../../../bench/peers/postgres.js';
+import { startBouncer } from '../../../../bench/lib/peers/postgres.js';
 import { postgres } from '../../../../src/client/index.js';
 import { waitFor } from '../../../harness/processes/clusters.js';
 import { needs } from '../../../harness/processes/tools.js';

@@ -1,7 +1,7 @@
 /** A database with products, and near caches in front of it. All of it ends with its test. */
 import type pg from 'pg';
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
-import { PostgresServer, poolAt } from '../../../../bench/peers/postgres.js';
+import { PostgresServer, poolAt } from '../../../../bench/lib/peers/postgres.js';
 import {
   connect,
   type NearCache,

@@ -1,7 +1,7 @@
 /** Real nodes stay below their memory-limit. The soak does the same with gigabytes. */
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { measureOverwrites, measureRefusal } from '../../../../bench/memory-limit/memory-limit.js';
+import { measureOverwrites, measureRefusal } from '../../../../bench/memory/limit/memory-limit.js';
 import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const dist = fileURLToPath(new URL('../../../../dist', import.meta.url));
