@@ -18,7 +18,7 @@ const form = process.env.TESTS;
 
 /** They replace modules or their exports, which only vite can do, each in a process of its own. */
 const mocking = [
-  'test/assembly/growing-buffers.test.ts',
+  'test/runtime/growing-buffers.test.ts',
   'test/settings/replace-file.test.ts',
   'test/storage/{disk-space,files,opening,owner,write-path}.test.ts',
   'test/storage/{journal-growth,journaled-log,long-journal}.test.ts',

@@ -5,13 +5,13 @@
  */
 
 import path from 'node:path';
-import { setFlagsFromString } from 'node:v8';
 import { type Command, Option } from 'commander';
 import { CommandError } from '../src/admin/command-error.js';
 import { TgError } from '../src/errors.js';
 import { type Logger, makeLogger, pinoLevel } from '../src/log.js';
 import { formatHostPort, type HostPort, isLoopback } from '../src/net/host-port.js';
 import type { RunningNode } from '../src/node/node-host.js';
+import { tuneForLoading, tuneForServing } from '../src/runtime/v8-flags.js';
 import { machineAddresses } from '../src/settings/advertised-addresses.js';
 import { clusterSecrets } from '../src/settings/cluster-secrets.js';
 import { type NodeConfig, nodeConfig, nodeOptions } from '../src/settings/node-config.js';
@@ -30,22 +30,6 @@ const sameSignalMs = 50;
  * Maximum time for a stop. Draining has its own limits, so only a node that hangs takes this long.
  */
 const stopMsMax = 30_000;
-/**
- * How much V8 lets the heap grow before it marks all of it. V8 includes the buffers that objects
- * refer to. The heap of a node is small and its entries pass through buffers, so with the default
- * V8 would mark it seven times per second under load.
- */
-const heapGrowingPercent = 100;
-/**
- * The same until the data is loaded. Most buffers of that time stay, so marking the heap finds
- * little that can be released.
- */
-const loadingHeapGrowingPercent = 900;
-/**
- * How much bytecode V8 may inline into one function, which is twice its default. A command passes
- * through many small functions, and with the default the accesses to records remain calls.
- */
-const inlinedBytesMax = 1840;
 /**
  * Maximum time for a stop during the start, in which the node opens and closes its data directory.
  */
@@ -127,8 +111,7 @@ async function run(config: NodeConfig, configFile: string | null): Promise<void>
 
 /** Runs the node until a stop is requested. Rejects with the error if it is unsafe to continue. */
 async function serve(config: NodeConfig, logger: Logger, configFile: string | null): Promise<void> {
-  letHeapGrow(loadingHeapGrowingPercent);
-  setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${inlinedBytesMax}`);
+  tuneForLoading();
   const stop = new StopSignals(sameSignalMs, (why) =>
     logger.info(`${why}: draining, then stopping; a second signal stops at once`),
   );
@@ -139,7 +122,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   // may be low.
   await import('../src/server/server.js');
   const { startNode } = await import('../src/assembly/start-node.js');
-  const { processHeap } = await import('../src/assembly/process-memory.js');
+  const { processHeap } = await import('../src/runtime/process-heap.js');
   const starting = startNode(config, {
     heap: processHeap(logger),
     logger,
@@ -148,7 +131,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   });
   const node = await Promise.race([starting, stop.promise]);
   if (node === undefined) return stopWhileStarting(starting);
-  void node.untilLoaded().then(() => letHeapGrow(heapGrowingPercent));
+  void node.untilLoaded().then(tuneForServing);
   // The settings are logged only now, so that an error of the start is not hidden behind them.
   const settings = config.settings.describe();
   if (Object.keys(settings).length > 0)
@@ -160,10 +143,6 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   // A removed node can still answer its pending requests.
   if (fault === undefined || fault.code === 'REMOVED') await stopInTime(node);
   if (fault !== undefined) throw fault;
-}
-
-function letHeapGrow(percent: number): void {
-  setFlagsFromString(`--heap-growing-percent=${percent}`);
 }
 
 /** Certificates are as good as passwords, so ports that require them are not open. */

@@ -4,7 +4,7 @@
  */
 import { writeSync } from 'node:fs';
 import tty from 'node:tty';
-import { setFlagsFromString } from 'node:v8';
+import { letYoungSpaceGrow } from '../src/runtime/v8-flags.js';
 import { version } from '../src/version.js';
 import { ownBundle } from './bundle.js';
 
@@ -15,7 +15,7 @@ const wereTerminals = [0, 1, 2].map((fd) => tty.isatty(fd));
 // is then lost, but the process continues.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
 // Loading the code would enlarge the space for young objects. In a node, the memory plan decides.
-if (process.argv[2] === 'start') setFlagsFromString('--semi-space-growth-factor=1');
+if (process.argv[2] === 'start') letYoungSpaceGrow(false);
 const bundled = ownBundle.program;
 if (bundled !== null) ownBundle.traceToSeparateFiles();
 const program: typeof import('./program.js') = await import(bundled ?? './program.js');

@@ -101,6 +101,7 @@ const openTypes = [
   'src/raft/types',
   'src/raft/messages',
   'src/raft/effects',
+  'src/runtime/heap',
 ];
 const disk = ['node:fs', 'node:fs/promises', 'node:path', 'node:crypto'];
 const sockets = ['src/net/', 'node:net', 'node:tls'];
@@ -188,7 +189,9 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/codec/': ['src/codec/', 'src/raft/types', 'msgpackr', 'node:module', 'node:zlib', ...shared],
   'src/resp/': ['src/resp/', 'redis-parser', ...shared],
+  'src/runtime/': ['src/runtime/', 'node:', ...shared],
   'src/storage/': [
+    'src/runtime/free-buffers',
     'src/storage/',
     'src/codec/',
     'classic-level',
@@ -212,6 +215,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/settings/',
     'src/storage/',
     'src/node/node-ports',
+    'src/runtime/memory-sizes',
     'prom-client/',
     'zod',
     'porter2',
@@ -223,6 +227,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/group/',
     'src/server/',
     'src/settings/settings-access',
+    'src/runtime/memory-sizes',
     'src/resp/',
     'src/statemachine/',
     'node:crypto',
@@ -284,6 +289,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/log',
     'src/assembly/',
     'src/node/node-host',
+    'src/runtime/',
     ...shared,
     // What it prints about findings, certificates and backups, and the files of backups.
     'src/group/findings',
@@ -425,6 +431,15 @@ describe('imports', () => {
       importsOf(file).some(({ target }) => judges.test(target)),
     );
     expect(wrong.map(({ name }) => name)).toEqual([]);
+  });
+
+  it('only src/runtime sets V8 flags or calls into glibc', () => {
+    const users = inFolder('src', 'cmd').filter(({ tree }) =>
+      /setFlagsFromString|measureMemory|libc\.so/.test(tree.text),
+    );
+    expect(new Set(users.map(({ name }) => path.posix.dirname(name)))).toEqual(
+      new Set(['src/runtime']),
+    );
   });
 
   it('no files import each other in a cycle, not even for types', () => {

@@ -16,8 +16,8 @@ import { ChangeFolder } from '../storage/change-files.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import { diskSpace } from '../storage/files.js';
 import { type AssembledServer, createClientServer } from './client-server.js';
+import { detectMemory } from './detect-memory.js';
 import { makeTlsPorts, peerTransport } from './peer-transport.js';
-import { detectMemory } from './process-memory.js';
 
 const chance: Chance = { below: (bound) => randomInt(bound), bytes: (count) => randomBytes(count) };
 

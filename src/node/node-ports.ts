@@ -10,11 +10,11 @@ import type { Membership } from '../group/membership.js';
 import type { Release } from '../levels.js';
 import type { Logger } from '../log.js';
 import type { Chance, Clock, PeerHello, Transport } from '../ports.js';
+import type { Heap } from '../runtime/heap.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import type { Broadcast } from './members/broadcast.js';
 import type { Questions } from './members/questions.js';
 import type { BackupLoader } from './members/restorer.js';
-import type { Heap } from './memory/garbage.js';
 import type { DetectedMemory } from './memory/node-memory.js';
 
 export interface NodeHooks {

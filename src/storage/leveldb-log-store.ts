@@ -19,8 +19,8 @@ import type {
   SnapshotMeta,
   Term,
 } from '../raft/types.js';
+import { freeBuffers } from '../runtime/free-buffers.js';
 import type { DurableIndex } from './durable-index.js';
-import { freeBuffers } from './free-buffers.js';
 import type { IdentityFile } from './identity-file.js';
 import type { Layout } from './layout.js';
 import type { BatchOperation, LevelDb } from './leveldb-database.js';

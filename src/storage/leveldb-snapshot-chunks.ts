@@ -3,7 +3,7 @@
 import { crc32 } from '../codec/checksums.js';
 import { MiB } from '../limits.js';
 import type { GroupId } from '../raft/types.js';
-import { freeBuffers } from './free-buffers.js';
+import { freeBuffers } from '../runtime/free-buffers.js';
 import type { LevelDb } from './leveldb-database.js';
 import { chunkKey } from './leveldb-keys.js';
 import type { ChunksWritten, ChunkWriter } from './snapshot-chunks.js';

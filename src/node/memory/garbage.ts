@@ -7,6 +7,7 @@
 import type { MemoryShares } from '../../group/node-reports.js';
 import { MiB } from '../../limits.js';
 import type { Clock } from '../../ports.js';
+import type { Heap } from '../../runtime/heap.js';
 import { nodeLimits } from '../limits.js';
 import {
   BufferLimit,
@@ -17,31 +18,6 @@ import {
   shrinkBytesMin,
 } from './garbage-limits.js';
 import { allocatorBytes, usefulBytes } from './plan.js';
-
-/** The heap and the allocator of the process. */
-export interface Heap {
-  residentBytes(): number;
-  objectBytes(): number;
-  bufferBytes(): number;
-  /** Whether bufferBytes() includes resizable buffers, as from Node.js 24 on. */
-  readonly countsResizableBuffers: boolean;
-  youngSpaceBytes(): number;
-  /** The total since the start of the process. */
-  pageFaults(): number;
-  /** Returns the share of the time since the last call for which the event loop has worked. */
-  utilization(): number;
-  collectYoung(): void;
-  collect(): void;
-  /** Also returns the free pages of the heap to the system, which takes longer. */
-  collectAndShrink(): void;
-  collectInSteps(): Promise<unknown>;
-  /** Returns the pages of freed buffers to the system. */
-  trimAllocator(): void;
-  letYoungSpaceGrow(mayGrow: boolean): void;
-  /** Spares the collections that V8 would start only because buffers have grown. */
-  letBuffersGrow(mayGrow: boolean): void;
-  keepReleasedMemory(): void;
-}
 
 export interface GarbageOwner {
   shares(): MemoryShares;

@@ -2,8 +2,9 @@
 import type { MemoryShares } from '../../group/node-reports.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
+import type { Heap } from '../../runtime/heap.js';
 import type { AppliedState } from '../consensus/applied-state.js';
-import { Garbage, type Heap } from './garbage.js';
+import { Garbage } from './garbage.js';
 import type { NodeMemory } from './node-memory.js';
 import { SurplusMemory } from './surplus-memory.js';
 

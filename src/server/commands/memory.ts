@@ -3,9 +3,10 @@ import { getHeapStatistics } from 'node:v8';
 import type { GroupReport } from '../../group/group.js';
 import { doubleOf, writeFields } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { residentBytes } from '../../runtime/memory-sizes.js';
 import { keyspaceSubcommands } from '../../statemachine/api/commands.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
-import { type MemoryParts, memoryStats, residentBytes } from '../metrics/memory.js';
+import { type MemoryParts, memoryStats } from '../metrics/memory.js';
 
 /** The parts of the server that these commands use. */
 export interface MemoryCommandParts extends MemoryParts {

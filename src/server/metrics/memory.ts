@@ -1,10 +1,8 @@
-/**
- * The memory usage of this process, with the names that Redis uses. process.memoryUsage() opens a
- * file to read the resident size, so it throws if clients have used all file descriptors. That must
- * not end the node.
- */
+/** The memory usage of this process, with the names that Redis uses. */
+
 import { getHeapStatistics } from 'node:v8';
 import type { GroupReport } from '../../group/group.js';
+import { residentBytes } from '../../runtime/memory-sizes.js';
 import type { ActiveClients } from '../clients/active-clients.js';
 import type { ClientsBudget } from '../clients/memory/budget.js';
 
@@ -65,13 +63,4 @@ export function usedBytes(heap = getHeapStatistics()): number {
 /** Returns the memory that the system has assigned to the heap, and external arrays. */
 export function reservedBytes(heap = getHeapStatistics()): number {
   return heap.total_heap_size + heap.external_memory;
-}
-
-export function residentBytes(): number {
-  try {
-    return process.memoryUsage.rss();
-  } catch {
-    // The peak resident size can be read without a file.
-    return process.resourceUsage().maxRSS * 1024;
-  }
 }

@@ -10,7 +10,7 @@ import type { KeyspaceInfo, RaftNumbers } from '../../../group/group.js';
 import { LatencyHistogram } from '../../../group/latency-histogram.js';
 import type { DiskSpace } from '../../../group/node-reports.js';
 import { parseSpareNodes, spareNodesSetting } from '../../../group/spare-nodes.js';
-import { residentBytes } from '../../../server/metrics/memory.js';
+import { residentBytes } from '../../../runtime/memory-sizes.js';
 import type { Server } from '../../../server/server.js';
 import { type Exchange, sendText } from '../exchange.js';
 import type { Labels, Metric, Sample, Samples } from '../metric.js';

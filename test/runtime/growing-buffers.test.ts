@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { processHeap } from '../../src/assembly/process-memory.js';
+import { processHeap } from '../../src/runtime/process-heap.js';
 
 const { statistics, flags } = vi.hoisted(() => ({
   statistics: { heap_size_limit: 1000, external_memory: 0 },

@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it, vi } from 'vitest';
 import { compiled } from '../../jepsen-lite/node-cluster.js';
-import { allocatorTrimmer, usesGlibc } from '../../src/assembly/trim-allocator.js';
+import { allocatorTrimmer, usesGlibc } from '../../src/runtime/trim-allocator.js';
 
 it('the memory of freed buffers is returned, although others lie between them', () => {
   const program = `
-    import { processHeap } from ${JSON.stringify(compiled('src/assembly/process-memory.js'))};
+    import { processHeap } from ${JSON.stringify(compiled('src/runtime/process-heap.js'))};
     const heap = processHeap(console);
     const buffers = Array.from({ length: 1000 }, () => Buffer.alloc(100_000, 1));
     const before = heap.residentBytes();

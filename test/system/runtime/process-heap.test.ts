@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 
 it('has V8 expect freed buffers from the start, and not only after a snapshot', () => {
-  const file = new URL('../../../dist/src/assembly/process-memory.js', import.meta.url);
+  const file = new URL('../../../dist/src/runtime/process-heap.js', import.meta.url);
   const traceOf = (call: string) =>
     execFileSync(process.execPath, [
       '--trace-protector-invalidation',

@@ -1,43 +1,20 @@
-/** The memory of this process: what the machine gives it, and the controls of V8 and glibc. */
-import { totalmem } from 'node:os';
-import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
+/** Implements Heap for the real process. README.md lists what each workaround gains. */
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { measureMemory, runInNewContext } from 'node:vm';
 import { KiB, MiB } from '../limits.js';
 import type { Logger } from '../log.js';
-import type { Heap } from '../node/memory/garbage.js';
-import type { DetectedMemory } from '../node/memory/node-memory.js';
-import { residentBytes } from '../server/metrics/memory.js';
-import { localNodes } from '../settings/sources.js';
-import { freeBuffers } from '../storage/free-buffers.js';
-import { cgroupLimit } from './cgroup-memory.js';
+import { freeBuffers } from './free-buffers.js';
+import type { Heap } from './heap.js';
+import { residentBytes } from './memory-sizes.js';
 import { allocatorTrimmer } from './trim-allocator.js';
-
-/** Returns this node's part of the memory of its container, or else of the machine. */
-export function detectMemory(): DetectedMemory {
-  // Without a limit this is 0, undefined or about 2^64, depending on the version of Node.js.
-  const ofContainer = process.constrainedMemory() || Number.POSITIVE_INFINITY;
-  const partOf = (bytes: number) =>
-    Math.floor(Math.min(bytes, totalmem()) / localNodes(process.env));
-  return {
-    hardBytes: partOf(cgroupLimit() ?? ofContainer),
-    innermostBytes: partOf(ofContainer),
-    heapBytes: oldSpaceBytes(),
-  };
-}
-
-/** V8 reports its limit together with the space for young objects, which a flag does not lower. */
-function oldSpaceBytes(): number {
-  const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ');
-  const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
-  return Number(given) * MiB || getHeapStatistics().heap_size_limit;
-}
+import { buffersSwitch, exposeGc, letYoungSpaceGrow } from './v8-flags.js';
 
 /** Only a node that has the process to itself may use this. */
 export function processHeap(logger: Pick<Logger, 'warn'>): Heap {
   // When the first buffer is freed, V8 discards all optimized code that uses buffers. Otherwise
   // that would happen at the first snapshot, under load and on all nodes at once.
   freeBuffers([new Uint8Array(1)]);
-  setFlagsFromString('--expose-gc');
+  exposeGc();
   const gc: (options?: { type: 'minor' | 'major'; flavor?: 'last-resort' }) => void =
     runInNewContext('gc');
   let before = performance.eventLoopUtilization();
@@ -63,27 +40,9 @@ export function processHeap(logger: Pick<Logger, 'warn'>): Heap {
         : gc(),
     collectInSteps,
     trimAllocator: allocatorTrimmer(logger),
-    // The maximum size is fixed at the start of the process, but V8 reads this factor each time.
-    letYoungSpaceGrow: (mayGrow) =>
-      setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`),
+    letYoungSpaceGrow,
     letBuffersGrow: buffersSwitch(),
     keepReleasedMemory,
-  };
-}
-
-/**
- * The V8 of Node.js 24 marks the heap whenever buffers have grown by 64 MiB, and it counts those of
- * the keyspace. With a flag, which older versions do not know, they may grow as the heap does. That
- * ends well before twice the limit of the heap, from where the flag causes even more collections.
- */
-function buffersSwitch(): (mayGrow: boolean) => void {
-  if (!process.versions.v8.startsWith('13.')) return () => {};
-  const bytesMax = 1.5 * getHeapStatistics().heap_size_limit;
-  let isOn = false;
-  return (mayGrow) => {
-    if (isOn === (mayGrow && bufferBytes() < bytesMax)) return;
-    isOn = !isOn;
-    setFlagsFromString(`--${isOn ? '' : 'no-'}external-memory-accounted-in-global-limit`);
   };
 }
 

@@ -1,0 +1,19 @@
+/** Finds out how much memory the machine gives this process. */
+import { totalmem } from 'node:os';
+import type { DetectedMemory } from '../node/memory/node-memory.js';
+import { oldSpaceBytes } from '../runtime/memory-sizes.js';
+import { localNodes } from '../settings/sources.js';
+import { cgroupLimit } from './cgroup-memory.js';
+
+/** Returns this node's part of the memory of its container, or else of the machine. */
+export function detectMemory(): DetectedMemory {
+  // Without a limit this is 0, undefined or about 2^64, depending on the version of Node.js.
+  const ofContainer = process.constrainedMemory() || Number.POSITIVE_INFINITY;
+  const partOf = (bytes: number) =>
+    Math.floor(Math.min(bytes, totalmem()) / localNodes(process.env));
+  return {
+    hardBytes: partOf(cgroupLimit() ?? ofContainer),
+    innermostBytes: partOf(ofContainer),
+    heapBytes: oldSpaceBytes(),
+  };
+}
