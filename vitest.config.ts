@@ -79,7 +79,11 @@ const soak = ['test/soak/**/*.test.ts'];
  */
 const shared = {
   isolate: false,
-  setupFiles: ['test/harness/restore.ts', 'test/harness/scenario/hooks.ts'],
+  setupFiles: [
+    'test/harness/restore.ts',
+    'test/harness/scenario/hooks.ts',
+    'test/harness/sim/undecided-hooks.ts',
+  ],
 };
 
 /** Tiers share projects, so the command of one tier leaves out the files of the others. */

@@ -2,6 +2,7 @@
 import { SimFailure } from './failure.js';
 import { checkKey } from './linearizability.js';
 import type { Operation } from './operations.js';
+import { checkedHistories } from './undecided.js';
 
 export class History {
   readonly operations: Operation[] = [];
@@ -29,6 +30,8 @@ export class History {
       else list.push(operation);
     }
     for (const [key, operations] of byKey) this.checkKey(key, operations);
+    checkedHistories.seeds++;
+    checkedHistories.undecided += this.undecided;
   }
 
   private checkKey(key: string, all: readonly Operation[]): void {

@@ -8,7 +8,7 @@ import { simulate } from './simulation.js';
 import { judge } from './verdict.js';
 
 describe('the simulator', () => {
-  it('requirement 62: the same seed has the same trace', { tags: 'release' }, async () => {
+  it('requirement 62: the same seed has the same trace', async () => {
     const change = (profile: Profile) => ({
       ...profile,
       workloads: workloadNames,

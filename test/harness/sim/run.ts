@@ -6,6 +6,7 @@
 import { parseArgs } from 'node:util';
 import { SimFailure } from './failure.js';
 import { simulatorFor } from './simulators.js';
+import { assertMostlyDecided, checkedHistories } from './undecided.js';
 
 function explain(seed: number, without: ReadonlySet<number>, error: unknown): void {
   console.log(error instanceof Error ? error.stack : String(error));
@@ -42,6 +43,7 @@ process.on('unhandledRejection', (error) => {
 });
 try {
   console.log(JSON.stringify(await simulator.run(seed, without)));
+  assertMostlyDecided(checkedHistories);
 } catch (error) {
   explain(seed, without, error);
   process.exitCode = 1;

@@ -12,6 +12,7 @@ import { parseArgs } from 'node:util';
 import { runCampaign } from './campaign.js';
 import { describe } from './covered.js';
 import { simulatorFor } from './simulators.js';
+import { assertMostlyDecided } from './undecided.js';
 
 function positive(name: string, text: string): number {
   const value = Number(text);
@@ -60,6 +61,7 @@ async function main(): Promise<void> {
   if (json) console.log(JSON.stringify({ ...totals, failures }));
   else console.log(`${describe(totals)}, failures ${failures}`);
   if (failures > 0) process.exitCode = 1;
+  assertMostlyDecided(totals);
 }
 
 await main();
