@@ -4,13 +4,8 @@ import { fileURLToPath } from 'node:url';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { OwnReplay } from './own-replay.js';
 import { RedisModel, type RedisPolicy, redisPolicies } from './redis-model.js';
-import {
-  allWorkloads,
-  type Capacity,
-  capacityOf,
-  capacityShares,
-  type Trace,
-} from './workloads.js';
+import { type Capacity, capacityOf, capacityShares, type Trace } from './trace.js';
+import { findWorkloads } from './workloads.js';
 
 export interface Cell {
   readonly workload: string;
@@ -24,10 +19,11 @@ export interface Cell {
 export interface CellOptions {
   readonly policy: string;
   readonly requestsPerSecond: number;
+  readonly traces: string | undefined;
 }
 
-async function measure(name: string, options: CellOptions): Promise<Cell[]> {
-  const workload = (await allWorkloads()).find((each) => each.name === name)!;
+function measure(name: string, options: CellOptions): Cell[] {
+  const workload = findWorkloads(options.traces).found.find((each) => each.name === name)!;
   const trace = workload.load();
   return distinctCapacities(trace).map(([share, capacity]) => {
     const own = new OwnReplay(trace, { ...options, capacity }).run();
@@ -80,5 +76,5 @@ function inWorker(name: string, options: CellOptions): Promise<Cell[]> {
 
 if (!isMainThread && parentPort !== null) {
   const { name, options } = workerData as { name: string; options: CellOptions };
-  parentPort.postMessage(await measure(name, options));
+  parentPort.postMessage(measure(name, options));
 }

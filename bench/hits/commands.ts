@@ -8,6 +8,7 @@ export function addHitsCommands(program: Command): void {
     .command('hits')
     .description("hit ratios against Redis' policies at equal capacity")
     .option('--only <text>', 'workloads whose name holds this text')
+    .option('--traces <directory>', 'also replay the third-party traces in this directory')
     .option('--policy <name>', 'maxmemory-policy of ours', 'allkeys-tlru')
     .option(
       '--rate <n>',

@@ -9,11 +9,14 @@ import { benchLive } from './live.js';
 import { OwnReplay } from './own-replay.js';
 import { RedisModel, redisPolicies } from './redis-model.js';
 import { runSideTraffic, sideTraffic } from './side-traffic.js';
-import { allWorkloads, capacityShares, haveTraces } from './workloads.js';
+import { capacityShares } from './trace.js';
+import { findWorkloads } from './workloads.js';
 import { type Found, runWrittenFirst, writtenFirst } from './written-first.js';
 
 export interface HitsOptions {
   readonly only?: string;
+  /** The directory that contains the third-party traces. */
+  readonly traces?: string;
   readonly policy: string;
   readonly rate: string;
   /** Minutes; 0: no sample over RESP. */
@@ -29,16 +32,22 @@ const mean = (values: readonly number[]) =>
 
 export async function benchHits({
   only,
+  traces,
   policy,
   rate,
   live,
 }: HitsOptions): Promise<readonly Cell[]> {
+  const { found, missing } = findWorkloads(traces);
+  if (missing.length > 0) {
+    console.error(
+      `Skipping ${missing.join(', ')}. To include them, download them as described in ` +
+        'bench/hits/README.md and pass --traces.',
+    );
+  }
   const hasRun = [benchWrittenFirst, benchSideTraffic]
     .map((bench) => bench(only ?? '', policy, Number(rate)))
     .includes(true);
-  if (hasRun && only !== undefined && !haveTraces()) return [];
-  if (!haveTraces()) throw new Error('../shared/data/traces is not there: no trace to replay');
-  const names = (await allWorkloads()).map(({ name }) => name);
+  const names = found.map(({ name }) => name);
   const chosen = names.filter((name) => name.includes(only ?? ''));
   if (chosen.length === 0) {
     if (hasRun) return [];
@@ -49,7 +58,7 @@ export async function benchHits({
   const cells: Cell[] = [];
   const heads = ['capacity', policy, ...redisPolicies, 'points', 'log B/GET'];
   console.log(`${'hits in %'.padEnd(24)}${heads.map((head) => head.padStart(14)).join('')}`);
-  const options = { policy, requestsPerSecond: Number(rate) };
+  const options = { policy, traces, requestsPerSecond: Number(rate) };
   await measureCells(chosen, options, (measured) => {
     cells.push(...measured);
     progress.clear();
@@ -58,7 +67,7 @@ export async function benchHits({
   });
   progress.end();
   summarize(cells);
-  if (Number(live) > 0) await benchLive(Number(live));
+  if (Number(live) > 0) await benchLive(found, Number(live));
   return cells;
 }
 

@@ -11,7 +11,8 @@ import type { Peer } from '../lib/peers/process.js';
 import { isInstalled, noPersistence, startRedis } from '../lib/peers/redis.js';
 import { OwnReplay } from './own-replay.js';
 import { RedisModel, redisPolicies } from './redis-model.js';
-import { allWorkloads, capacityOf, noTtlMs, type Trace, valueBytesOf } from './workloads.js';
+import { capacityOf, noTtlMs, type Trace, valueBytesOf } from './trace.js';
+import type { Workload } from './workloads.js';
 
 /** Traces without sizes: there equal capacity is an equal number of keys. */
 const sample = ['scarab tw24', 'c2k-web07 none', 'loop half'];
@@ -28,9 +29,9 @@ interface Target {
   readonly computed: number;
 }
 
-export async function benchLive(minutes: number): Promise<void> {
+export async function benchLive(available: readonly Workload[], minutes: number): Promise<void> {
   if (!isInstalled('redis-server')) throw new Error('redis-server is not installed');
-  const workloads = (await allWorkloads()).filter(({ name }) => sample.includes(name));
+  const workloads = available.filter(({ name }) => sample.includes(name));
   await Promise.all(
     workloads.map(async ({ name, load }) => {
       const trace = load();

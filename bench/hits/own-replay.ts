@@ -26,7 +26,7 @@ import {
   replay,
   type Trace,
   valueBytesOf,
-} from './workloads.js';
+} from './trace.js';
 
 export interface OwnOptions {
   readonly capacity: Capacity;

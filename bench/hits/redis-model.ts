@@ -5,7 +5,7 @@
  * tenth of a sample is due. It makes all cells comparable without waiting out their wall time;
  * live.ts checks it against a server.
  */
-import { type Cache, type Capacity, noTtlMs, replay, type Trace } from './workloads.js';
+import { type Cache, type Capacity, noTtlMs, replay, type Trace } from './trace.js';
 
 export const redisPolicies = ['allkeys-lru', 'allkeys-lfu', 'volatile-ttl'] as const;
 export type RedisPolicy = (typeof redisPolicies)[number];

@@ -3,7 +3,7 @@
  * keys that are built with several commands and never used again.
  */
 import { type OwnOptions, OwnReplay } from './own-replay.js';
-import { noTtlMs } from './workloads.js';
+import { noTtlMs } from './trace.js';
 import { zipfPages } from './written-first.js';
 
 export interface SideTraffic {

@@ -4,7 +4,7 @@
  * is as many of them as the cache holds.
  */
 import { Prng } from '../../src/statemachine/bytes/prng.js';
-import { type Cache, type Capacity, noTtlMs, type Trace } from './workloads.js';
+import { type Cache, type Capacity, noTtlMs, type Trace } from './trace.js';
 
 export interface WrittenFirst {
   readonly name: string;

@@ -19,7 +19,7 @@ export function addApplicationCommands(program: Command): void {
     .option('--rate <n>', 'requests a second', parseCount, rate)
     .option('--rounds <n>', 'turns for each way; figures are medians', parseCount, rounds)
     .option('--requests <n>', 'length of the trace, whose first fifth fills the caches', parseCount)
-    .option('--trace <file>', 'a key on each line, or a .tlt file; by default one is generated')
+    .option('--trace <file>', 'a cache2k trace, or one key per line (default: a generated trace)')
     .option('--write', 'write these tables into the manual, and keep its other figures')
     .action(benchApplication);
 }
