@@ -2,19 +2,17 @@
 
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { check, defaultBounds } from '../../../jepsen-lite/check.js';
-import { parseHistory } from '../../../jepsen-lite/history.js';
-import { needsShared, readShared, sharedTable } from '../../harness/processes/shared-data.js';
+import { needsOutsideData } from '../../harness/outside-data.js';
 import { firstWrongReturn } from '../../jepsen-lite/brute-force.js';
+import { published, readHistory } from './porcupine-histories.js';
 
-const table = 'histories/VERDICTS.tsv';
-const published = sharedTable(table) as [string, string][];
 /** The worst needs 529: far below a second, and far above what a slip would cost. */
 const stepsMax = 20_000;
 
 describe('published verdicts', () => {
   const spent: { file: string; ms: number; steps: number }[] = [];
 
-  beforeEach((context) => needsShared(context, table));
+  beforeEach((context) => needsOutsideData(context));
 
   it('cover 55 histories', () => {
     expect(published).toHaveLength(55);
@@ -22,7 +20,7 @@ describe('published verdicts', () => {
 
   it.each(published)('%s: %s', (file, verdict) => {
     const start = performance.now();
-    const history = parseHistory(readShared(`histories/${file}`).toString());
+    const history = readHistory(file);
     const report = check(history, { ...defaultBounds, stepsMax });
     spent.push({ file, ms: Math.round(performance.now() - start), steps: report.steps });
     expect(report.verdict).toBe(verdict);
@@ -32,7 +30,7 @@ describe('published verdicts', () => {
   it('the failing prefix is linearizable without its last operation', () => {
     const wrong = published.filter(([, verdict]) => verdict === 'not linearizable');
     for (const [file] of wrong) {
-      const { init, operations } = parseHistory(readShared(`histories/${file}`).toString());
+      const { init, operations } = readHistory(file);
       const { offending, explained, key } = check({ init, operations }).failure!;
       const before = operations.filter((each) => each.key === key && each.ret < offending.ret);
       const order = explained.map(({ operation }) => operation);
@@ -50,6 +48,7 @@ describe('published verdicts', () => {
 
   afterAll(() => {
     const [slowest] = spent.sort((a, b) => b.ms - a.ms);
-    console.log(`slowest of ${spent.length}: ${JSON.stringify(slowest)}`);
+    if (slowest !== undefined)
+      console.log(`slowest of ${spent.length}: ${JSON.stringify(slowest)}`);
   });
 });

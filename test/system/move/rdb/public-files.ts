@@ -1,7 +1,6 @@
 /** Files that Redis, Valkey and other programs have saved, from their public repositories. */
-import { readShared, sharedTable } from '../../../harness/processes/shared-data.js';
-
-export const listOfFiles = 'rdb/MANIFEST.tsv';
+import { readFileSync } from 'node:fs';
+import { hasOutsideData, readOutsideFile } from '../../../harness/outside-data.js';
 
 export interface PublicFile {
   readonly name: string;
@@ -16,7 +15,11 @@ export interface PublicFile {
 }
 
 function readList(): readonly PublicFile[] {
-  const [, ...rows] = sharedTable(listOfFiles);
+  const list = readFileSync(new URL('public-files.tsv', import.meta.url), 'utf8');
+  const [, ...rows] = list
+    .trim()
+    .split('\n')
+    .map((line) => line.split('\t'));
   return rows.map((cells) => {
     const [name = '', , , , , version = '', keys, kinds = '', others = '', checksum = ''] = cells;
     const numbers = kinds === '' ? [] : kinds.split(',').map(Number);
@@ -24,8 +27,8 @@ function readList(): readonly PublicFile[] {
   });
 }
 
-export const publicFiles = readList();
+export const publicFiles = hasOutsideData ? readList() : [];
 
 export function readPublicFile({ name }: PublicFile): Buffer {
-  return readShared(`rdb/${name}`);
+  return readOutsideFile(`rdb/${name}`);
 }

@@ -11,9 +11,9 @@ import { writeRdb } from '../../../../src/move/rdb/rdb-writer.js';
 import { RedisProcess, redisVersion } from '../../../harness/conformance/redis-process.js';
 import { RespPipe } from '../../../harness/conformance/resp-pipe.js';
 import { expectSameKeys } from '../../../harness/conformance/same-keys.js';
-import { needsShared } from '../../../harness/processes/shared-data.js';
+import { needsOutsideData } from '../../../harness/outside-data.js';
 import { type RealNode, startRealNode } from '../../../harness/scenario/real-node.js';
-import { listOfFiles, type PublicFile, publicFiles, readPublicFile } from './public-files.js';
+import { type PublicFile, publicFiles, readPublicFile } from './public-files.js';
 
 const [major = 0, minor = 0] = redisVersion().split('.').map(Number);
 /** Whether redis-server has at least version 7.4, which reads all kinds of values up to 25. */
@@ -92,7 +92,7 @@ async function fieldExpiries(pipe: RespPipe): Promise<Map<string, string>> {
 }
 
 it('has files of other programs to read', (context) => {
-  needsShared(context, listOfFiles);
+  needsOutsideData(context);
   expect(publicFiles.length).toBeGreaterThan(50);
 });
 
