@@ -32,10 +32,10 @@ export const newRclone = cached('rclone/bin/rclone');
 /** Debian's Django is too old to have its own Redis backend. */
 export const djangoPython = cached('django/bin/python');
 
+const ownMajor = Number.parseInt(process.versions.node, 10);
 /** The path of a Node.js whose major version differs from the one that runs the tests. */
 export const otherNode =
-  process.env.OTHER_NODE ?? path.join(compiled('..'), 'node_modules/.cache/node-24/bin/node');
-const ownMajor = Number.parseInt(process.versions.node, 10);
+  process.env.OTHER_NODE ?? cached(`node-${ownMajor === 24 ? 20 : 24}/bin/node`);
 
 const apt = (packages: string) => `apt-get install ${packages}`;
 const laravel = (...parts: string[]) =>
@@ -44,7 +44,7 @@ const laravel = (...parts: string[]) =>
 /** For each tool: how to get it, and a command that succeeds if it is there. */
 const tools = {
   'another Node.js': [
-    `set OTHER_NODE to the path of a version other than ${ownMajor}`,
+    `run .ci/tools --node, or set OTHER_NODE to the path of a version other than ${ownMajor}`,
     ...[otherNode, '-e', `assert(parseInt(process.versions.node) !== ${ownMajor})`],
   ],
   'redis-server': [apt('redis-server'), 'redis-server', '--version'],
