@@ -46,12 +46,15 @@ const comparison: Comparison = {
 
 it('writes medians into both pages, hides no stale read, and keeps their other figures', () => {
   const parts = applicationParts(comparison);
-  expect(parts['README.md']!.application).toContain('SET | 23,456 | 20 | 4 | 8 | 0.5 |');
+  expect(parts['README.md']!.application).toContain('SET | 20 | 1 | 4 | 0.5 |');
+  expect(parts['docs/reference/benchmarks.md']!.application).toContain(
+    '| 23,456 | 20 | 0 | 4 | 8 |',
+  );
   for (const [name, own] of Object.entries(parts)) {
     const page = readFileSync(new URL(`../../${name}`, import.meta.url), 'utf8');
     const text = withParts(page, own);
     expect(text).toContain('| 0 (up to 2) |');
-    expect(text).toContain('The database is imitated');
+    expect(text).toContain('The database is simulated');
     expect(withParts(text, { application: '' })).toBe(withParts(page, { application: '' }));
   }
 });

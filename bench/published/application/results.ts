@@ -5,7 +5,7 @@ import { pairedRatio } from '../../lib/results/ratio.js';
 import { database } from './replay.js';
 
 export const wayTitles = {
-  redis: 'Redis without a disk, GET and SET',
+  redis: 'Redis, GET and SET',
   'redis-bentocache': 'Redis with BentoCache',
   tgcache: 'tgcache, GET and SET',
   library: 'tgcache, `getOrLoad`',
@@ -15,19 +15,19 @@ export const wayTitles = {
 export type WayName = keyof typeof wayTitles;
 
 const heads = {
-  rows: 'cached rows',
-  loads: 'loads',
-  stale: 'stale reads',
-  errors: 'errors',
-  meanMs: 'mean wait, ms',
-  firstMeanMs: 'the same in the first minute of new servers',
-  medianMs: 'median wait, ms',
-  rate: 'requests a second',
-  serverCores: 'cores of the servers',
-  applicationCores: 'cores of the application',
-  commands: 'commands per request',
-  logEntries: 'log entries per request',
-  wakeUps: 'feed wake-ups per request',
+  rows: 'Cached rows',
+  loads: 'Database queries',
+  stale: 'Stale reads',
+  errors: 'Errors',
+  meanMs: 'Mean latency (ms)',
+  firstMeanMs: 'Mean in the first minute (ms)',
+  medianMs: 'Median latency (ms)',
+  rate: 'Requests per second',
+  serverCores: 'Server CPU (cores)',
+  applicationCores: 'Application CPU (cores)',
+  commands: 'Commands per request',
+  logEntries: 'Log entries per request',
+  wakeUps: 'Feed wake-ups per request',
 } as const;
 type Figure = keyof typeof heads;
 export type Round = Readonly<Record<Exclude<Figure, 'firstMeanMs'>, number>>;
@@ -74,7 +74,7 @@ function figureTable({ results, firstMinutes }: Comparison, figures: readonly Fi
 /** Divides each round of a way by the same round of GET and SET, and gives the median. */
 export function ratioTable({ results }: Comparison): string {
   const measures = {
-    'mean wait': (round: Round) => round.meanMs,
+    'mean latency': (round: Round) => round.meanMs,
     // A way that misses the rate uses its cores for longer.
     "servers' CPU time": (round: Round) => round.serverCores / round.rate,
   };
@@ -96,12 +96,13 @@ export function ratioTable({ results }: Comparison): string {
 function caption({ instances, requests, trace, rate, rounds, measuredOn }: Comparison): string {
   const { usualMs, slowMs, slowShare, changeShare } = database;
   return [
-    `${instances} instances serve ${format(requests)} requests of ${trace}, offered at ` +
-      `${format(rate)} a second; one in ${1 / changeShare} changes its row.`,
-    `The database is imitated: a load takes ${usualMs} ms, and one in ${1 / slowShare} takes ` +
-      `${slowMs} ms.`,
-    'A stale read returns a row that was invalidated more than a second before. ' +
-      `${rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`} after two minutes of warm-up.`,
+    `${instances} application instances replay ${format(requests)} requests from ${trace} at ` +
+      `${format(rate)} per second, and one request in ${1 / changeShare} updates its row.`,
+    `The database is simulated: queries take ${usualMs} ms, except for one in ${1 / slowShare} ` +
+      `that takes ${slowMs} ms.`,
+    'A read counts as stale if its row was invalidated more than a second earlier.',
+    `Results are ${rounds === 1 ? 'from one round' : `medians of ${rounds} rounds`}, after two ` +
+      'minutes of warm-up.',
     measuredOn,
   ].join('\n');
 }
@@ -112,7 +113,7 @@ export function applicationParts(comparison: Comparison): Parts {
     return { application: [...texts, caption(comparison)].join('\n\n') };
   };
   return {
-    'README.md': part(['loads', 'stale', 'meanMs', 'firstMeanMs', 'serverCores']),
+    'README.md': part(['stale', 'medianMs', 'meanMs', 'serverCores']),
     [benchmarksPage]: part(
       ['rows', 'loads', 'stale', 'errors', 'meanMs', 'firstMeanMs', 'medianMs', 'rate'],
       ['serverCores', 'applicationCores', 'commands', 'logEntries', 'wakeUps'],

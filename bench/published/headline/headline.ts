@@ -32,8 +32,10 @@ export async function benchHeadline(options: HeadlineOptions): Promise<void> {
     const run = describeRun(['redis-server']);
     writeParts(everydayParts(await measureEveryday(rounds, seconds), run));
   }
-  if (only.includes('application'))
-    await benchApplication({ ...applicationDefaults, trace, write: true });
+  if (!only.includes('application')) return;
+  // The published table uses a recorded trace, which a generated one must not replace unnoticed.
+  await benchApplication({ ...applicationDefaults, trace, write: trace !== undefined });
+  if (trace === undefined) console.log('To write these tables to the manual, pass --trace.');
 }
 
 async function benchRatesAndFailovers({

@@ -1,4 +1,4 @@
-/** Puts the results into the README and docs/reference/benchmarks.md, between their markers. */
+/** Puts the results into docs/reference/benchmarks.md, between its markers. */
 
 import { coresOf, type LoadResult, median, medianResult } from '../../lib/load/load-result.js';
 import {
@@ -38,8 +38,6 @@ function clientsOf({ connections, pipeline }: RateRow): string {
 const loadName = (row: RateRow) => `${row.command}, ${clientsOf(row)}`;
 
 const ratesOf = (rounds: readonly LoadResult[]) => rounds.map(({ opsPerSecond }) => opsPerSecond);
-const withRange = (value: number, lowest: number, highest: number) =>
-  `${digits(value, 2)} (${digits(lowest, 2)}–${digits(highest, 2)})`;
 
 function shareOf({ results }: RateRow, other: Server): string {
   const theirs = results[other];
@@ -47,9 +45,11 @@ function shareOf({ results }: RateRow, other: Server): string {
   return digits(pairedRatio(ratesOf(results.tgcache!), ratesOf(theirs)).value, 2);
 }
 
-function thousandsOf(rounds: readonly LoadResult[]): string {
-  const rates = ratesOf(rounds).map((rate) => rate / 1000);
-  return withRange(median(rates), Math.min(...rates), Math.max(...rates));
+const thousands = (rate: number) => digits(rate / 1000, 2);
+
+function rangeOf(rounds: readonly LoadResult[]): string {
+  const rates = ratesOf(rounds);
+  return `${thousands(Math.min(...rates))}–${thousands(Math.max(...rates))}`;
 }
 
 function resultTable(
@@ -86,41 +86,50 @@ export function everydayParts(everyday: Everyday, run: Run): Parts {
   const rows = Object.entries(everyday).map(([name, rounds]) => [
     name,
     digits(median(rounds.map(coresOf)), 2),
-    ...getsAndSets(rounds).map(({ p50Ms, p99Ms }) => `${digits(p50Ms, 2)}; ${digits(p99Ms, 2)}`),
+    ...getsAndSets(rounds).flatMap(({ p50Ms, p99Ms }) => [digits(p50Ms, 2), digits(p99Ms, 2)]),
   ]);
-  const heads = ['', 'cores of all three', 'GET, ms: median; p99', 'SET, ms: median; p99'];
+  const heads = [
+    '',
+    'Server CPU (cores)',
+    'GET median (ms)',
+    'GET p99 (ms)',
+    'SET median (ms)',
+    'SET p99 (ms)',
+  ];
   const method = `Medians of ${Object.values(everyday)[0]!.length} alternating rounds.`;
   const parts = { everyday: `${table(heads, rows)}\n\n${method}\n${measuredOn(run)}` };
-  return { 'README.md': parts, [benchmarksPage]: parts };
+  return { [benchmarksPage]: parts };
 }
 
 function failoverTable({ failovers }: Headline): string {
   const seconds = (ms: number) => (ms / 1000).toFixed(2);
-  const time = (runs: readonly Failover[]) => {
-    const times = runs.map(({ tookMs }) => tookMs);
-    return `${seconds(median(times))} (${seconds(Math.max(...times))})`;
+  const times = (runs: readonly Failover[]) => runs.map(({ tookMs }) => tookMs);
+  const measures: Record<string, (runs: readonly Failover[]) => string> = {
+    'median failover (s)': (runs) => seconds(median(times(runs))),
+    'longest failover (s)': (runs) => seconds(Math.max(...times(runs))),
+    'median writes lost': (runs) => median(runs.map(lostIn)).toLocaleString('en'),
+    'most writes lost': (runs) => Math.max(...runs.map(lostIn)).toLocaleString('en'),
   };
-  const lost = (runs: readonly Failover[]) =>
-    runs.map((run) => lostIn(run).toLocaleString('en')).join(' / ');
   const faults = { killed: failovers.kill, 'cut off': failovers.cut };
   const rows = Object.entries(faults).flatMap(([fault, runs]) =>
-    Object.entries({ seconds: time, 'lost writes': lost }).map(([what, cell]) => [
+    Object.entries(measures).map(([what, cell]) => [
       `${fault}: ${what}`,
       ...systems.map((system) => (runs[system] ? cell(runs[system]) : none)),
     ]),
   );
-  return table(['leader', ...systems.map((system) => systemNames[system])], rows);
+  return table(['Leader', ...systems.map((system) => systemNames[system])], rows);
 }
 
 export function partsOfPages(headline: Headline): Parts {
   const { load, rounds, seconds, rates } = headline;
   const run = measuredOn(headline);
-  const turns = `Rounds for each rate: ${rounds}, of ${seconds} s each.`;
+  const turns = `Each load ran for ${rounds} rounds of ${seconds} s.`;
   return {
     [benchmarksPage]: {
-      run: `${run}\n${turns} Load average before: ${load}.`,
+      run: `${run}\n${turns} The load average at the start was ${load}.`,
       ratios: ratioTable(rates),
-      rates: resultTable(rates, thousandsOf),
+      rates: resultTable(rates, (turns) => thousands(median(ratesOf(turns)))),
+      ranges: resultTable(rates, rangeOf),
       latencies: resultTable(rates, (turns) => digits(median(turns.map(({ p99Ms }) => p99Ms)), 2)),
       failovers: failoverTable(headline),
     },

@@ -35,7 +35,6 @@ async function see(place: string, name: string, ready: (page: Page) => Promise<v
   }
 }
 
-/** A busy machine needs seconds. */
 const evil = '<img src=x onerror="document.title=1">\n\u202e';
 
 describe('in the console', () => {
@@ -93,7 +92,7 @@ describe('in the console', () => {
       await expect.poll(() => page.url()).toMatch(/#keys\?key=page/);
     });
 
-    it('looks as it should', async () => {
+    it('passes the accessibility checks', async () => {
       await see('eviction', 'eviction', async (page) => {
         await page.locator('.why-table tbody tr').first().waitFor();
       });
@@ -203,7 +202,7 @@ describe('in the console', () => {
       await expect.poll(() => last().locator('.got').textContent()).toBe('"1"');
     });
 
-    it('looks as it should', async () => {
+    it('passes the accessibility checks', async () => {
       await see('commands', 'commands', async (other) => {
         const line = other.locator('.prompt input');
         await line.fill('SCAN 0 MATCH page:1* COUNT 100');

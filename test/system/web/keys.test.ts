@@ -359,7 +359,7 @@ describe('the page Keys', () => {
     expect([(await get('some:1')).status, (await get('some:2')).status]).toEqual([200, 404]);
   });
 
-  it.each(looks)('looks as it should, $width $theme', async ({ width, theme }) => {
+  it.each(looks)('passes the accessibility checks, $width $theme', async ({ width, theme }) => {
     const ids = Array.from({ length: 20 }, (_, at) => 1030 + at);
     const pairs = ids.flatMap((id) => [`user:${id}:plan`, 'team', `session:${id}`, `token ${id}`]);
     await nodes.run(home, ['MSET', ...pairs]);
