@@ -44,5 +44,8 @@ export async function backup(file: string, options: NodesOptions): Promise<void>
   await takeBackup(nodesOf(options), outputOf(file), terminal());
   const shard = await shardNameAt(nodesOf(options));
   if (shard !== null)
-    say(`This is only the shard ${shard}. 'tgcache-node shard backup DIR' covers all of them`);
+    say(
+      `This backup covers only the shard ${shard}. Use 'tgcache-node shard backup DIR' to ` +
+        'back up all shards',
+    );
 }

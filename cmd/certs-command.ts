@@ -8,32 +8,29 @@ import { wholeNumber } from './option-values.js';
 
 const defaultDays = 365;
 const notes = `
-Run it again at any time, for example every week: it renews certificates that have less than a third
-of their time left, and nodes use the new files without a restart. Without NODE it renews what is in
-DIR. Keep ca.key to yourself: nodes and clients do not need it.
+You can run this command again at any time, such as once a week. It renews certificates that have
+less than a third of their lifetime left, and nodes load the new files without a restart. Without
+NODE, it renews the certificates in DIR. Keep ca.key private: nodes and clients don't need it.
 
-To replace the CA: run it with --new-ca, copy ca.crt to all nodes and clients, then their new
-certificates, and run it with --drop-old-ca at the end. After each copy, restart clients that read
-the files only at their start.`;
+To replace the CA, run the command with --new-ca and copy ca.crt to all nodes and clients. Then copy
+their new certificates, and finally run the command with --drop-old-ca. After each copy, restart any
+clients that only read the files at startup.`;
 
 export function addCertsCommand(program: Command): void {
   program
     .command('certs')
     .description('create and renew a CA and certificates for nodes and clients')
-    .argument('[NODE...]', 'ID=HOST[,HOST...]: id of a node, with its host names and addresses')
-    .option('--dir <DIR>', 'directory of the certificates', './tls')
+    .argument('[NODE...]', "a node's id, host names and addresses, as ID=HOST[,HOST...]")
+    .option('--dir <DIR>', 'certificate directory', './tls')
     .addOption(
-      new Option('--client <NAME>', 'a client that needs a certificate; repeatable')
+      new Option('--client <NAME>', 'also create a certificate for this client; repeatable')
         .argParser((name: string, before: readonly string[]) => [...before, name])
         .default([], 'client'),
     )
-    .option('--days <N>', 'validity of new certificates', wholeNumber(1, 3650), defaultDays)
+    .option('--days <N>', 'how long new certificates are valid', wholeNumber(1, 3650), defaultDays)
     .option('--renew', 'renew all certificates now')
-    .option(
-      '--new-ca',
-      'create another CA, and accept certificates of the old one until it is dropped',
-    )
-    .option('--drop-old-ca', 'accept only certificates of the newest CA')
+    .option('--new-ca', 'create a new CA, and keep trusting the old one until it is dropped')
+    .option('--drop-old-ca', 'stop trusting all but the newest CA')
     .addHelpText('after', notes)
     .action(async (nodes: readonly string[], options: CertsOptions) => {
       const { certs } = await import('./certs.js');

@@ -26,7 +26,10 @@ export interface CertsOptions {
 export async function certs(nodes: readonly string[], options: CertsOptions): Promise<void> {
   const { dir, client, days, renew = false, newCa, dropOldCa } = options;
   if (newCa && dropOldCa) {
-    throw new CommandError('--drop-old-ca is for later, when all nodes accept the new CA', 2);
+    throw new CommandError(
+      '--drop-old-ca is a separate step: run it once all nodes accept the new CA',
+      2,
+    );
   }
   const given = [...nodes.map(parseNode), ...client.map(parseClient)];
   const authority = newCa ? 'new' : dropOldCa ? 'only' : 'keep';

@@ -46,30 +46,32 @@ interface ClusterOptions extends LoginOptions {
 const nodeNames = 'n1, n2, ... or leader';
 
 export function addClusterCommands(program: Command): void {
-  const cluster = program.command('cluster').description('a cluster of nodes on this machine');
+  const cluster = program.command('cluster').description('run a cluster on this machine');
   addStart(cluster);
   withDir(
-    cluster.command('status').description('show nodes and problems; exit code 1 without a leader'),
+    cluster
+      .command('status')
+      .description('show nodes and problems; exit with code 1 if there is no leader'),
   )
-    .option('--connect <HOST:PORT,...>', 'query these nodes and all members that they know')
+    .option('--connect <HOST:PORT,...>', 'query these nodes and every member they know about')
     .option('--json', 'as JSON')
-    .option('--check', 'exit code 1 with any problem')
+    .option('--check', 'exit with code 1 if there is any problem')
     .action(showStatus);
   withNodes(cluster.command('verify'))
-    .description('compare the data of the nodes; exit code 1 unless all are found equal')
-    .option('--clear', 'accept the data after a dispute has ended, and delete the copies of it')
+    .description("compare the nodes' data; exit with code 1 unless it is confirmed to be identical")
+    .option('--clear', 'accept the data once a dispute is over, and delete the saved copies')
     .action((options) => verify(nodesOf(options).find(), options.clear));
   withDir(cluster.command('stop').description('stop all nodes'))
-    .option('--wipe', 'then delete the cluster and its data')
+    .option('--wipe', 'also delete the cluster and its data')
     .action(stop);
-  withDir(cluster.command('restart').description('stop and start one node, or all'))
+  withDir(cluster.command('restart').description('restart one node or all nodes'))
     .argument('[NODE]', `${nodeNames} (default: all nodes)`)
-    .option('--rolling', 'one after another, the leader last, without an outage')
+    .option('--rolling', 'avoid an outage by restarting one node at a time, the leader last')
     .action(restart);
-  withDir(cluster.command('scale').description('add or remove nodes while the cluster runs'))
-    .argument('<N>', 'how many nodes the cluster shall have', wholeNumber(1, nodesMax))
+  withDir(cluster.command('scale').description('add or remove nodes while the cluster is running'))
+    .argument('<N>', 'the new number of nodes', wholeNumber(1, nodesMax))
     .action(scale);
-  addNodeCommand(cluster, 'kill', 'kill a node at once (SIGKILL)', killNode);
+  addNodeCommand(cluster, 'kill', 'kill a node immediately (SIGKILL)', killNode);
   addNodeCommand(cluster, 'pause', 'freeze a node (SIGSTOP)', pauseNode);
   addNodeCommand(cluster, 'resume', 'resume a frozen node (SIGCONT)', resumeNode);
   // This is the released spelling of `restart NODE`.
@@ -83,28 +85,28 @@ function withDir(command: Command): Command {
 }
 
 function dirOption(command: Command): Command {
-  return command.option('--dir <DIR>', 'directory of the cluster', defaultDir);
+  return command.option('--dir <DIR>', 'cluster directory', defaultDir);
 }
 
 function addStart(cluster: Command): void {
   const start = cluster.command('start').description('start a cluster, or resume the one in DIR');
   withUser(dirOption(start))
-    .option('--nodes <N>', 'how many nodes (default: 3)', wholeNumber(1, nodesMax))
+    .option('--nodes <N>', 'number of nodes (default: 3)', wholeNumber(1, nodesMax))
     .option(
       '--shards <N>',
-      'how many shards of that size (default: none)',
+      'number of shards, each with that many nodes (default: none)',
       wholeNumber(1, localShardsMax),
     )
-    .option('--shared', 'keep users, tokens and settings equal in all shards')
+    .option('--shared', 'share users, tokens and settings across all shards')
     .option(
       '--base-port <PORT>',
       'client port of the first node (default: 7001)',
       wholeNumber(1, 65535),
     )
-    .option('--restore <FOLDER>', "start the shards of a 'shard backup' in a new DIR")
-    .option('--tls', 'use only TLS, with certificates that it creates in DIR/tls')
-    .option('--no-tls', 'use plain text again')
-    .option('--detach', 'return as soon as the cluster is ready', false)
+    .option('--restore <FOLDER>', "restore a 'shard backup' into a new DIR and start its shards")
+    .option('--tls', 'require TLS, using certificates generated in DIR/tls')
+    .option('--no-tls', 'turn TLS off again')
+    .option('--detach', 'return once the cluster is ready, and leave it running', false)
     .option('--config <FILE>', 'YAML file of settings for all nodes')
     .addOption(settingOption('a setting for all nodes; repeatable'))
     .addHelpText('after', "\n'tgcache-node start --help' lists the settings.")
@@ -154,7 +156,11 @@ async function restart(
   { rolling, ...options }: ClusterOptions & { rolling?: true },
 ): Promise<void> {
   if (node !== undefined) {
-    if (rolling) throw new CommandError('--rolling restarts all nodes: name no node with it', 2);
+    if (rolling)
+      throw new CommandError(
+        '--rolling restarts all nodes, so it cannot be combined with a node name',
+        2,
+      );
     return onNode(restartNode)(node, options);
   }
   for (const cluster of openAll(options)) {

@@ -12,7 +12,7 @@ export async function confirm(what: string, yes: boolean): Promise<void> {
     return;
   }
   if (!process.stdin.isTTY)
-    throw new CommandError(`${what}\nNothing was changed: add --yes to do it`);
+    throw new CommandError(`${what}\nNothing was changed: add --yes to confirm`);
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   // Ctrl-C and Ctrl-D reject.
   const answer = await terminal.question(`${what}\nType yes to continue: `).catch(() => '');

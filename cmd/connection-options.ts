@@ -32,9 +32,9 @@ export function withNodes(command: Command): Command {
   return withLogin(command)
     .option(
       '--connect <HOST:PORT,...>',
-      `client addresses of some nodes (default: those of the cluster in DIR, or ${usualAddress})`,
+      `client addresses of one or more nodes (default: the cluster in DIR, or ${usualAddress})`,
     )
-    .option('--dir <DIR>', 'directory of a cluster on this machine', defaultDir);
+    .option('--dir <DIR>', 'directory of a local cluster', defaultDir);
 }
 
 /** Adds all options for connections. */
@@ -44,16 +44,22 @@ export function withLogin(command: Command): Command {
 
 export function withUser(command: Command): Command {
   return command
-    .option('--user <NAME>', 'an ACL user (default: the default user)')
-    .option('--password <TEXT>', 'its password (default: TGCACHE_REQUIREPASS)');
+    .option('--user <NAME>', 'ACL user to log in as (default: the default user)')
+    .option('--password <TEXT>', 'password to log in with (default: TGCACHE_REQUIREPASS)');
 }
 
 function withTls(command: Command): Command {
   return command
     .option('--tls', 'connect with TLS')
-    .option('--cacert <FILE>', 'CA of the nodes (default: those that Node.js trusts)')
+    .option(
+      '--cacert <FILE>',
+      'CA certificate for verifying the nodes (default: the CAs that Node.js trusts)',
+    )
     .option('--cert <FILE>', 'client certificate')
-    .option('--key <FILE>', 'its private key')
-    .option('--key-pass <TEXT>', 'the password of that key (default: TGCACHE_TLS_KEY_FILE_PASS)')
-    .option('--sni <NAME>', 'name in the certificates of the nodes (default: the host)');
+    .option('--key <FILE>', 'private key for the client certificate')
+    .option(
+      '--key-pass <TEXT>',
+      'password for the private key (default: TGCACHE_TLS_KEY_FILE_PASS)',
+    )
+    .option('--sni <NAME>', "name to expect in the nodes' certificates (default: the host)");
 }

@@ -14,29 +14,30 @@ import { settingOption } from './settings-help.js';
 import { addVerbs, type Verb } from './verbs.js';
 
 const backupNotes = `
-The backup contains all keys, the users with the hashes of their passwords, and the shared settings.
-The user needs the permission to run TGCACHE BACKUP and to read all keys.
-'tgcache-node restore' makes a new cluster from it.`;
+The backup contains all keys, the users and their password hashes, and the shared settings.
+You need permission to run TGCACHE BACKUP and to read all keys.
+Use 'tgcache-node restore' to create a new cluster from the backup.`;
 
 const shardBackupNotes = `
-Writes wait in all shards for a moment, and at most a second. The user needs the permissions for
-'tgcache-node backup', and to run TGCACHE SHARD-BACKUP. 'backup check', 'restore' and
-'cluster start --restore' take the folder.`;
+Writes are paused in all shards for up to a second. You need the same permissions as for
+'tgcache-node backup', plus TGCACHE SHARD-BACKUP. You can pass the resulting directory to
+'backup check', 'restore' and 'cluster start --restore'.`;
 
 const restoreNotes = `
-The options can also stand in the environment or in the file, as for 'start'. The node is then a new
-cluster of one: start it, and let others --join it with empty directories. Nodes of the old cluster
-cannot connect to it.`;
+As with 'start', options can also come from the environment or the configuration file. The restored
+node forms a new single-node cluster. Start it, then add nodes with --join and empty data
+directories. Nodes from the old cluster cannot connect to it.`;
 
 const recoverNotes = `
-Use it only if so many nodes are lost for good that the others have no leader. Stop the node first.
-If several nodes survived, use the one with the newest log: the command shows how far a log goes
-before it asks. Delete the directories of the other former members before they start again.`;
+Use this command only if so many nodes are permanently lost that the rest cannot elect a leader.
+Stop the node first. If several nodes survived, choose the one with the newest log; the command
+shows where the log ends before asking for confirmation. Delete the other former members' data
+directories before you start them again.`;
 
 const backupVerbs: readonly Verb<NodesOptions & HistoryOptions>[] = [
   {
     name: 'create',
-    about: 'write a backup of a running cluster',
+    about: 'back up a running cluster',
     argument: ['FILE', 'the file to write; - for standard output'],
     options: [withNodes],
     notes: backupNotes,
@@ -44,14 +45,14 @@ const backupVerbs: readonly Verb<NodesOptions & HistoryOptions>[] = [
   },
   {
     name: 'check',
-    about: 'read a backup, and show what is in it',
-    argument: ['FILE', "a backup, or the folder of 'shard backup'; - for standard input"],
+    about: 'verify a backup and summarize its contents',
+    argument: ['FILE', "a backup file or a 'shard backup' directory; - for standard input"],
     options: [],
     run: async (file) => (await import('./backup.js')).check(file),
   },
   {
     name: 'extract',
-    about: 'write a backup of an earlier moment from the directory of a stopped node',
+    about: "create a point-in-time backup from a stopped node's data directory",
     argument: ['FILE', 'the file to write; - for standard output'],
     options: [
       withNodeFiles,
@@ -69,26 +70,31 @@ export function addDataCommands(program: Command): void {
     verbFor: (file, { check }: { check?: true }) =>
       file === undefined ? null : [check ? 'check' : 'create', file],
   });
-  const log = program.command('log').description('inspect the Raft log of a stopped node');
-  withNodeFiles(log.command('list').description('show its commands and keys, without values'))
-    .option('--command <PATTERN>', 'only these commands, such as flush*')
-    .option('--key <PATTERN>', 'only commands that name such a key')
-    .option('--from <INDEX>', 'begin at this entry', wholeNumber(1, Number.MAX_SAFE_INTEGER))
-    .option('--json', 'print a line of JSON for each command')
+  const log = program.command('log').description("inspect a stopped node's Raft log");
+  withNodeFiles(
+    log.command('list').description('list the logged commands and their keys, without values'),
+  )
+    .option('--command <PATTERN>', 'show only matching commands, such as flush*')
+    .option('--key <PATTERN>', 'show only commands on matching keys')
+    .option('--from <INDEX>', 'start at this entry', wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option('--json', 'print one line of JSON per command')
     .action(async (options: HistoryOptions) => (await import('./history.js')).list(options));
-  withNodeFiles(program.command('restore').description('make a new cluster from a backup'))
-    .argument('<FILE>', "a backup, or the folder of 'shard backup'; - for standard input")
-    .option('--id <ID>', 'id of the node')
-    .option('--shard <NAME>', 'which shard of such a folder (default: the shard-name of the node)')
-    .option('--yes', 'delete the data in the directory without a question')
+  withNodeFiles(program.command('restore').description('create a new cluster from a backup'))
+    .argument('<FILE>', "a backup file or a 'shard backup' directory; - for standard input")
+    .option('--id <ID>', 'node id')
+    .option(
+      '--shard <NAME>',
+      "shard to restore from a 'shard backup' directory (default: the node's shard-name)",
+    )
+    .option('--yes', 'delete existing data in the directory without asking')
     .addHelpText('after', restoreNotes)
     .action(async (file: string, options: RestoreOptions) => {
       const { restore } = await import('./restore.js');
       await restore(file, options);
     });
-  const text = 'make one surviving node a new cluster, after the majority was lost';
+  const text = 'turn a surviving node into a new cluster after losing the majority';
   withNodeFiles(program.command('recover').description(text))
-    .option('--yes', 'do it without a question')
+    .option('--yes', 'do not ask for confirmation')
     .addHelpText('after', recoverNotes)
     .action(async (options: OfflineOptions) => {
       const { recover } = await import('./recover.js');
@@ -97,8 +103,10 @@ export function addDataCommands(program: Command): void {
 }
 
 export function addShardBackup(shard: Command): void {
-  withNodesAndJson(shard.command('backup').description('back up all shards at one moment'))
-    .argument('<FOLDER>', 'a new or empty folder for the backups and their manifest')
+  withNodesAndJson(
+    shard.command('backup').description('back up all shards at the same point in time'),
+  )
+    .argument('<FOLDER>', 'a new or empty directory for the backups and their manifest')
     .addHelpText('after', shardBackupNotes)
     .action(async (folder: string, options: JsonOptions) => {
       const { backUpShards } = await import('./shard-backup.js');
@@ -108,7 +116,7 @@ export function addShardBackup(shard: Command): void {
 
 function withNodeFiles(command: Command): Command {
   return command
-    .option('--data-dir <DIR>', 'directory with the data of the node')
-    .option('--config <FILE>', 'YAML file with the options and settings of the node')
-    .addOption(settingOption('a setting of the node, such as cluster-secret; repeatable'));
+    .option('--data-dir <DIR>', "the node's data directory")
+    .option('--config <FILE>', "YAML file with the node's options and settings")
+    .addOption(settingOption('a node setting, such as cluster-secret; repeatable'));
 }

@@ -29,7 +29,7 @@ export function outputOf(file: string): Output {
 /** Throws CommandError if the file would be written to a terminal. */
 export function checkOutput(): void {
   if (!process.stdout.isTTY) return;
-  throw new CommandError('standard output is a terminal: name a file, or use a pipe', 2);
+  throw new CommandError('standard output is a terminal: specify a file, or use a pipe', 2);
 }
 
 export async function checkOutputFile(file: string): Promise<void> {
@@ -41,7 +41,7 @@ function printPiece(piece: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
     process.stdout.write(piece, (error) => {
       if (error == null) resolve();
-      else reject(new CommandError(`standard output cannot be written: ${error.message}`));
+      else reject(new CommandError(`cannot write to standard output: ${error.message}`));
     });
   });
 }

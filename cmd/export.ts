@@ -33,7 +33,8 @@ export async function exportFile(file: string, options: ExportOptions): Promise<
   for (const line of indexes) verdict.lose({ kind: 'other', name: line }, line);
   say(`Wrote ${keys} keys, as they were at log index ${index}, for ${target}`);
   const shard = await shardNameAt(nodesOf(options));
-  if (shard !== null) say(`This is only the shard ${shard}. --all-shards writes all of them`);
+  if (shard !== null)
+    say(`This export covers only the shard ${shard}. Use --all-shards to export all shards`);
   verdict.check(`${lostKeysText(verdict) || 'indexes were left out'}, as listed`, {
     isListed: true,
   });

@@ -10,7 +10,7 @@ export type HistoryOptions = OfflineOptions & LogFilter & { before?: string; jso
 
 export async function list(options: HistoryOptions): Promise<void> {
   const format = options.json ? JSON.stringify : formatRow;
-  await withHistory(await offlineConfig(options, 'the directory of a node'), async (history) => {
+  await withHistory(await offlineConfig(options, "a node's data directory"), async (history) => {
     for await (const rows of listLog(history, options, say)) {
       const text = rows.map((row) => `${format(row)}\n`).join('');
       // A reader such as head may have left.
@@ -22,7 +22,7 @@ export async function list(options: HistoryOptions): Promise<void> {
 export async function extract(file: string, options: HistoryOptions): Promise<void> {
   const before = parseBefore(options.before);
   await checkOutputFile(file);
-  await withHistory(await offlineConfig(options, 'the directory of a node'), async (history) => {
+  await withHistory(await offlineConfig(options, "a node's data directory"), async (history) => {
     const { pieces, notes } = await extractBackup(history, before);
     await outputOf(file).write(pieces);
     for (const note of notes) say(note);

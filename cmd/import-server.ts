@@ -21,7 +21,10 @@ export async function compareServer(url: string, options: ImportOptions): Promis
 
 async function orderFor(url: string, options: ImportOptions) {
   if (!isSource(url)) {
-    throw new CommandError('name the server as redis://USER:PASSWORD@HOST:PORT, or rediss://', 2);
+    throw new CommandError(
+      'specify the server as redis://USER:PASSWORD@HOST:PORT, or use rediss:// for TLS',
+      2,
+    );
   }
   const parsed = parseSource(url, options);
   const { database } = parsed;

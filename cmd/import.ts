@@ -31,8 +31,8 @@ export async function importFromFile(name: string, options: ImportOptions): Prom
 export async function checkFile(name: string, options: ImportOptions): Promise<void> {
   if (isSource(name)) {
     throw new CommandError(
-      "'import check' needs a file: save one with redis-cli --rdb dump.rdb. To compare all keys " +
-        "of the server with those of the cluster, use 'import compare'",
+      "'import check' needs a file: save one with redis-cli --rdb dump.rdb. To compare a " +
+        "running server with the cluster, use 'import compare'",
       2,
     );
   }
@@ -42,11 +42,11 @@ export async function checkFile(name: string, options: ImportOptions): Promise<v
   const verdict = new Verdict(print);
   const content = await contentOf(file, choice, say, verdict);
   if (content === null) {
-    throw new CommandError(`'import check' needs an RDB file, and ${file.name} is none`, 2);
+    throw new CommandError(`'import check' needs an RDB file, and ${file.name} is not one`, 2);
   }
   print(`The file is ${verdict.isEmpty ? 'complete and ' : ''}undamaged.`);
   printContent(content, choice.isAll);
-  verdict.check('an import would leave out what is listed', { isListed: true });
+  verdict.check('an import would skip the items listed', { isListed: true });
 }
 
 function printContent(content: RdbContent, takesFunctions: boolean): void {

@@ -12,5 +12,5 @@ export const processLimits = {
 
 assert(
   processLimits.filesKeptFromClients >= limits.peerHandshakesMax + limits.httpSpareConnections + 48,
-  'strangers at the ports for peers and HTTP must leave files to the node',
+  "unauthenticated peer and HTTP connections must not use up the node's file descriptors",
 );

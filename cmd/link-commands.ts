@@ -20,40 +20,49 @@ import { type Columns, layTable } from './table.js';
 import { print } from './terminal.js';
 
 export function addLinkCommands(program: Command): void {
-  const link = program.command('link').description('links, which copy keys from other clusters');
+  const link = program
+    .command('link')
+    .description('manage links, which copy keys from other clusters');
   withNodesAndJson(
-    link.command('list').description('show all links, and where keys are written'),
+    link.command('list').description('show all links and where keys are written'),
   ).action(list);
   withNodesAndJson(
-    link.command('add').description('copy keys from another cluster, and keep them current'),
+    link.command('add').description('copy keys from another cluster and keep them up to date'),
   )
-    .argument('<NAME=HOST:PORT,...>', 'a name for the other cluster, and client addresses of it')
-    .option('--as <NAME>', 'the name of this cluster, needed for its first link')
-    .option('--prefix <TEXT...>', 'copy the keys that begin with this text', [])
-    .option('--link-user <NAME>', 'an ACL user of the other cluster')
-    .option('--link-password <TEXT>', 'its password (default: TGCACHE_LINK_PASSWORD)')
-    .option('--link-tls', 'encrypt the connection, with the certificates of the nodes')
-    .option('--rate <SIZE>', 'maximum per second, such as 5mb; 0 for none', size(0, 1e12 - 1))
-    .option('--replace', 'replace or delete the keys that this cluster has under the prefixes')
-    .option('--drop', 'end the copying of prefixes that the link has and that are not named now')
+    .argument('<NAME=HOST:PORT,...>', 'a name for the other cluster, and its client addresses')
+    .option('--as <NAME>', 'a name for this cluster; required for its first link')
+    .option('--prefix <TEXT...>', 'copy the keys with this prefix', [])
+    .option('--link-user <NAME>', 'ACL user in the other cluster')
+    .option('--link-password <TEXT>', "that user's password (default: TGCACHE_LINK_PASSWORD)")
+    .option('--link-tls', "encrypt the connection using the nodes' certificates")
+    .option(
+      '--rate <SIZE>',
+      'maximum bytes per second, such as 5mb; 0 for no limit',
+      size(0, 1e12 - 1),
+    )
+    .option('--replace', "replace or delete this cluster's existing keys under the prefixes")
+    .option('--drop', "stop copying any of the link's prefixes that this command does not list")
     .action(add);
-  addChange(link, 'pause', 'receive no changes until the link is resumed');
-  addChange(link, 'resume', 'continue where the link was paused');
+  addChange(link, 'pause', 'stop receiving changes until the link is resumed');
+  addChange(link, 'resume', 'resume a paused link where it left off');
   addChange(link, 'copy', 'copy all keys again');
-  addChange(link, 'remove', 'end the link; the copied keys stay');
+  addChange(link, 'remove', 'remove a link, but keep the copied keys');
   addHome(link);
-  const text = 'compare copied keys with those of the other cluster';
-  withPrefix(link.command('compare').description(text), 'name of the link').action(
+  const text = "compare the copied keys with the other cluster's keys";
+  withPrefix(link.command('compare').description(text), 'link name').action(
     (name: string, options: PrefixOptions, command: Command) =>
       compare(name, secondArgument(command) ?? options.prefix!, options),
   );
 }
 
 function addHome(link: Command): void {
-  const text = 'make a cluster the home of keys, where they are written';
+  const text = 'make a cluster the home of a prefix, where its keys are written';
   withPrefix(link.command('home').description(text), 'the new home')
-    .option('--force', 'take over from a home that is lost, with what was copied from it')
-    .option('--incomplete', 'also if the new home lacks keys that it has evicted or not copied yet')
+    .option('--force', 'take over from a lost home, using the keys copied so far')
+    .option(
+      '--incomplete',
+      'proceed even if the new home has evicted some keys or not copied them yet',
+    )
     .action((first: string, options: PrefixOptions & HomeOptions, command: Command) => {
       const second = secondArgument(command);
       // The released spelling is `link home PREFIX NAME`.
@@ -68,7 +77,7 @@ interface PrefixOptions extends JsonOptions {
 
 /** The released spellings have two arguments and no --prefix, so they cannot be mistaken. */
 function withPrefix(command: Command, aboutName: string): Command {
-  command.argument('<NAME>', aboutName).option('--prefix <TEXT>', 'required: prefix of the keys');
+  command.argument('<NAME>', aboutName).option('--prefix <TEXT>', 'required: the key prefix');
   return withNodesAndJson(command).allowExcessArguments();
 }
 
@@ -86,7 +95,7 @@ function secondArgument(command: Command): string | undefined {
 
 function addChange(link: Command, name: LinkChange, text: string): void {
   withNodesAndJson(link.command(name).description(text))
-    .argument('<NAME>', 'name of the link')
+    .argument('<NAME>', 'link name')
     .action((link: string, options: JsonOptions) =>
       printDone(options, changeLink(nodesOf(options), name, link)),
     );
@@ -166,5 +175,8 @@ async function compare(name: string, prefix: string, options: JsonOptions): Prom
   if (options.json) print(JSON.stringify({ equal: isEqual, ...comparison }));
   else
     print(`${here.keys} keys here, ${there.keys} in '${name}': ${isEqual ? 'equal' : 'different'}`);
-  if (!isEqual) throw new CommandError('the keys differ; while they change, compare again');
+  if (!isEqual)
+    throw new CommandError(
+      'the keys differ; if they were changing during the comparison, run it again',
+    );
 }

@@ -12,26 +12,31 @@ import { type Columns, layTable } from './table.js';
 import { print } from './terminal.js';
 
 export function addMemberCommands(program: Command): void {
-  const member = program.command('member').description('the members of a running cluster');
+  const member = program.command('member').description('manage the members of a running cluster');
   withNodesAndJson(member.command('list').description('show all members')).action(list);
-  withNodesAndJson(member.command('add').description('add a node; it votes once it has caught up'))
+  withNodesAndJson(
+    member.command('add').description('add a node, which becomes a voter once it has caught up'),
+  )
     .argument(
       '<ID=HOST:PEERPORT>',
-      'its id and peer port; the node can be started before or after this command',
+      "the node's id and peer address; you can start it before or after this command",
     )
     .addOption(
-      new Option('--learner', 'keep it without a vote until it is promoted').conflicts('spare'),
+      new Option(
+        '--learner',
+        'add it as a learner, which does not vote until it is promoted',
+      ).conflicts('spare'),
     )
-    .option('--spare', 'keep it without a vote until it replaces a lost member')
+    .option('--spare', 'add it as a spare, which does not vote until it replaces a lost member')
     .action((given: string, options: JsonOptions & { learner?: true; spare?: true }) => {
       const { id, peerAddress } = parseMember({ name: 'member', value: given, from: 'member add' });
       const kind = options.spare ? ['SPARE'] : options.learner ? ['LEARNER'] : [];
       return change(options, ['MEMBER', 'ADD', id, peerAddress, ...kind]);
     });
-  addChange(member, 'promote', 'PROMOTE', 'give a learner a vote');
-  addChange(member, 'remove', 'REMOVE', 'remove a node; it then stops by itself');
+  addChange(member, 'promote', 'PROMOTE', 'promote a learner to a voter');
+  addChange(member, 'remove', 'REMOVE', 'remove a node, which then shuts down');
   withNodesAndJson(
-    member.command('transfer-leader').description('transfer the leadership to another node'),
+    member.command('transfer-leader').description('transfer leadership to another node'),
   )
     .argument('[ID]', 'the new leader (default: the follower with the newest log)')
     .action((id: string | undefined, options: JsonOptions) =>
@@ -41,7 +46,7 @@ export function addMemberCommands(program: Command): void {
 
 function addChange(member: Command, name: string, word: string, text: string): void {
   withNodesAndJson(member.command(name).description(text))
-    .argument('<ID>', 'id of the node')
+    .argument('<ID>', 'node id')
     .action((id: string, options: JsonOptions) => change(options, ['MEMBER', word, id]));
 }
 

@@ -15,24 +15,24 @@ import { size } from './option-values.js';
 import { addVerbs, type Verb } from './verbs.js';
 
 const fileNotes = `
-Keys that exist already are kept. The exit code is 1 if any key was kept or could not be imported.
-An import that was interrupted can be repeated with --replace.`;
+Existing keys are not overwritten. The exit code is 1 if any key already existed or could not be
+imported. If an import is interrupted, run it again with --replace.`;
 
 const followNotes = `
-All keys are copied, and then every change, until Ctrl-C or until the server hands over by the
-command that is printed. To continue, run the same command again.`;
+The import copies all keys and then follows every change, until you press Ctrl-C or switch over
+with the command that it prints. To resume an import, run the same command again.`;
 
 const exportNotes = `
-The file contains all keys and functions at one moment. Later versions read it too, and Valkey also
-reads files for redis7.0. To load it, name it as the dbfilename of redis-server, and start that
-without an append-only file. The command needs as much memory as a node, and the same permissions as
-'tgcache-node backup'.`;
+The file is a point-in-time copy of all keys and functions. Later server versions can read it too,
+and Valkey can read files written for redis7.0. To load it, set it as redis-server's dbfilename and
+start the server without an append-only file. This command needs as much memory as a node, and the
+same permissions as 'tgcache-node backup'.`;
 
 const serveNotes = `
-A server gets all keys after REPLICAOF, and then every change. WAIT 1 0 at this port returns 1 when
-it has everything.`;
+After REPLICAOF, the server receives all keys and then every change. WAIT 1 0 on this port returns
+1 once the server has caught up.`;
 
-const moduleChoices = '+json or +bloom adds a module, and -json or -bloom takes it away';
+const moduleChoices = '+json or +bloom adds a module, and -json or -bloom removes it';
 const targetChoices = `${versionNames.join(', ')}; ${moduleChoices}`;
 const url = 'the server, as redis://USER:PASSWORD@HOST:PORT; rediss:// for TLS';
 
@@ -44,65 +44,87 @@ function targetName(text: string): TargetName {
 /** Parses the value of --db. */
 function databaseMove(text: string, before: readonly DatabaseMove[]): readonly DatabaseMove[] {
   const [, from, to = from] = /^(\d+)(?::(\d+))?$/.exec(text) ?? [];
-  if (from === undefined) throw new InvalidArgumentError('It must be a number, or two as in 2:0.');
+  if (from === undefined)
+    throw new InvalidArgumentError('It must be a number, or a pair of numbers such as 2:0.');
   return [...before, [Number(from), Number(to)]];
 }
 
 const withChoice = (command: Command) =>
   command
     .optionsGroup('Which keys:')
-    .option('--match <PATTERN>', 'only keys that match, as in KEYS')
+    .option('--match <PATTERN>', 'only keys that match this KEYS-style pattern')
     .option('--db <FROM[:TO]>', 'only this database; repeatable', databaseMove, []);
 
 const withCopying = (command: Command) =>
   command
     .optionsGroup('How to copy:')
-    .option('--replace', 'replace keys that exist already')
-    .option('--rate <SIZE>', 'maximum per second, such as 5mb', size(1, 2 ** 40))
-    .option('--yes', 'import also if settings of the cluster change or evict the keys');
+    .option('--replace', 'overwrite existing keys')
+    .option('--rate <SIZE>', 'maximum bytes per second, such as 5mb', size(1, 2 ** 40))
+    .option('--yes', "import even if the cluster's settings would change or evict the keys");
 
 const withSource = (command: Command) =>
   command
-    .optionsGroup('TLS of the server:')
-    .option('--source-cacert <FILE>', 'its CA (default: those that Node.js trusts)')
+    .optionsGroup('TLS for the source server:')
+    .option(
+      '--source-cacert <FILE>',
+      'CA certificate for verifying the server (default: the CAs that Node.js trusts)',
+    )
     .option('--source-cert <FILE>', 'client certificate')
-    .option('--source-key <FILE>', 'its private key')
-    .option('--source-sni <NAME>', 'name in its certificate (default: the host)');
+    .option('--source-key <FILE>', 'private key for the client certificate')
+    .option(
+      '--source-sni <NAME>',
+      "name to expect in the server's certificate (default: the host)",
+    );
 
 const withCluster = (command: Command) => withNodes(command.optionsGroup('The cluster:'));
 
 const withAllShards = (command: Command) =>
-  command.option('--all-shards', 'write the keys of all shards, as they are at one moment');
+  command.option('--all-shards', 'export all shards at the same point in time');
 
 const withFollowing = (command: Command) =>
   command
-    .option('--state <FILE>', 'keeps the progress, to continue (default: in the current folder)')
-    .option('--no-psync', 'follow the events of a server that does not let others replicate')
+    .option(
+      '--state <FILE>',
+      'progress file for resuming the import (default: in the current directory)',
+    )
+    .option(
+      '--no-psync',
+      'follow keyspace notifications, for servers that do not allow replication',
+    )
     .optionsGroup('The switch:')
-    .option('--listen <HOST:PORT>', 'where the server finds its new master')
-    .option('--listen-password <TEXT>', 'what it sends there as masterauth (default: a new one)')
-    .option('--accept-loss', 'print the switch also if the cluster lacks something');
+    .option(
+      '--listen <HOST:PORT>',
+      'address at which the server reaches its new master during the switch',
+    )
+    .option(
+      '--listen-password <TEXT>',
+      'password that the server sends there as masterauth (default: generated)',
+    )
+    .option('--accept-loss', 'print the switch commands even if the cluster is missing data');
 
 const withTarget = (usual: string) => (command: Command) =>
   command.option(
     '--for <VERSION>',
-    `the oldest server that reads the keys: ${targetChoices} (default: ${usual})`,
+    `the oldest server version that must read the keys: ${targetChoices} (default: ${usual})`,
     targetName,
   );
 
 const withServing = (command: Command) =>
   command
-    .option('--listen-password <TEXT>', 'what it sends as masterauth (default: as for the nodes)')
+    .option(
+      '--listen-password <TEXT>',
+      "password that the server sends as masterauth (default: the nodes' password)",
+    )
     .option(
       '--backlog <SIZE>',
-      'newest changes that are kept for it (default: 256m)',
+      'size of the buffer of recent changes (default: 256m)',
       size(16e6, 100e9, 1e6),
     );
 
 const importVerbs: readonly Verb<ImportOptions>[] = [
   {
     name: 'file',
-    about: 'copy the keys of a file: RDB of Redis or Valkey, JSON or CSV',
+    about: 'import keys from a JSON, CSV or RDB file (Redis or Valkey)',
     argument: ['FILE', 'the file; - for standard input'],
     options: [withChoice, withCopying, withCluster],
     notes: fileNotes,
@@ -110,14 +132,14 @@ const importVerbs: readonly Verb<ImportOptions>[] = [
   },
   {
     name: 'check',
-    about: 'show what is in an RDB file, and what would be left out',
+    about: 'summarize an RDB file, and show what an import would skip',
     argument: ['FILE', 'the file; - for standard input'],
     options: [withChoice],
     run: async (file, options) => (await import('./import.js')).checkFile(file, options),
   },
   {
     name: 'follow',
-    about: 'copy the keys and changes of a running server, until its clients switch',
+    about: "copy a running server's keys, and follow its changes until clients switch over",
     argument: ['URL', url],
     options: [withChoice, withCopying, withFollowing, withSource, withCluster],
     notes: followNotes,
@@ -143,9 +165,9 @@ const exportVerbs: readonly Verb<ExportOptions>[] = [
   },
   {
     name: 'serve',
-    about: 'let a running server replicate from a port',
+    about: 'let a running server replicate from the cluster',
     argument: ['HOST:PORT', 'the address to listen on'],
-    options: [withTarget('what the server says'), withServing, withCluster],
+    options: [withTarget('the version that the server reports'), withServing, withCluster],
     notes: serveNotes,
     run: async (address, options) => (await import('./export.js')).serveKeys(address, options),
   },
@@ -154,7 +176,7 @@ const exportVerbs: readonly Verb<ExportOptions>[] = [
 export function addMoveCommands(program: Command): void {
   const importing = program
     .command('import')
-    .description('copy the keys of a file, or of a running Redis or Valkey');
+    .description('import keys from a file or from a running Redis or Valkey server');
   addVerbs(importing, importVerbs, {
     options: [new Option('--check'), new Option('--compare')],
     verbFor: (argument, { check, compare }: { check?: true; compare?: true }) => {
@@ -163,13 +185,13 @@ export function addMoveCommands(program: Command): void {
       return [compare ? 'compare' : isSource(argument) ? 'follow' : 'file', argument];
     },
   });
-  const exporting = program.command('export').description('copy all keys to Redis or Valkey');
+  const exporting = program.command('export').description('export all keys to Redis or Valkey');
   addVerbs(exporting, exportVerbs, {
     options: [new Option('--listen <HOST:PORT>')],
     verbFor: (file, { listen }: { listen?: string }) => {
       if (listen === undefined) return file === undefined ? null : ['file', file];
       if (file === undefined) return ['serve', listen];
-      throw new CommandError('name either a file or a port to --listen on', 2);
+      throw new CommandError('specify either a file or a port to --listen on', 2);
     },
   });
 }

@@ -30,16 +30,17 @@ export function commandErrorOf(error: TgError, config: NodeConfig): CommandError
     case 'UNKNOWN_FORMAT':
       // Damage can turn any known version into an unknown one.
       return say(
-        'Another version wrote this: start that version on this node. If none other ever ran ' +
-          `here, this is damage. ${afterDamage({ ...config, dataDir })}`,
+        'Another version wrote this: start that version on this node. If no other version ' +
+          `has ever run here, the data is damaged. ${afterDamage({ ...config, dataDir })}`,
       );
     case 'INVARIANT':
       if (isFailedAllocation(error.cause))
-        return say('The system has refused memory: give the node more, then start it again.');
+        return say('The system ran out of memory: give the node more, then start it again.');
       if (error instanceof EntryError) {
         return say(
-          `This is a bug: keep the log and ${dataDir} for the report. If the other nodes serve, ` +
-            `replace this one. If all stop at this entry, ${adviceForEntry(error.index, dataDir)}.`,
+          `This is a bug: keep the log and ${dataDir} for the report. If the other nodes ` +
+            'are still serving, replace this one. If they all stop at this entry, ' +
+            `${adviceForEntry(error.index, dataDir)}.`,
         );
       }
       return say(`This is a bug: keep the log and ${dataDir} for the report, then start it again.`);
@@ -51,7 +52,7 @@ export function commandErrorOf(error: TgError, config: NodeConfig): CommandError
     case 'UNFINISHED':
       return new CommandError(oneLine(error.message));
     case 'DIRECTORY_LOCKED':
-      return new CommandError(`${oneLine(error.message)}: one node per directory`);
+      return new CommandError(`${oneLine(error.message)}: each node needs its own directory`);
     default:
       return new CommandError(oneLine(error.message), 2);
   }
@@ -68,14 +69,15 @@ function afterDamage({ id, dataDir, initialCluster, join }: NodeConfig): string 
   const knowsOthers = join.length > 0 || initialCluster.some((member) => member.id !== id);
   if (!knowsOthers) {
     return (
-      `Check the disk. Keep ${dataDir}: no other member is named here, so it may be the only ` +
-      'copy of the data. A member of a larger cluster comes back with a new --data-dir and --join.'
+      `Check the disk. Keep ${dataDir}: no other member is configured here, so it may be ` +
+      'the only copy of the data. If this node belongs to a larger cluster, start it with a ' +
+      'new --data-dir and --join.'
     );
   }
   return (
-    "Check the disk. Only when 'tgcache-node member list --connect HOST:PORT' at another member " +
-    `shows a leader, delete ${dataDir} and start again: the node comes back with all data as a ` +
-    'learner. Otherwise keep it: it may be the last copy.'
+    "Check the disk. Run 'tgcache-node member list --connect HOST:PORT' against another " +
+    `member. Only if it shows a leader, delete ${dataDir} and start again: the node rejoins ` +
+    'as a learner and receives all data. Otherwise keep it: it may be the last copy.'
   );
 }
 
@@ -85,19 +87,28 @@ function afterDamage({ id, dataDir, initialCluster, join }: NodeConfig): string 
 function adviceFor(trouble: DiskTrouble | null, dataDir: string): string {
   switch (trouble) {
     case 'full':
-      return `The data is sound, but no space is left for ${dataDir}: free some space`;
+      return `The data is intact, but no space is left for ${dataDir}: free some space`;
     case 'read-only':
-      return `Mount the disk of ${dataDir} for writing; the system log may say why it is read-only`;
+      return (
+        `Remount the disk that holds ${dataDir} as writable; the system log may say why ` +
+        'it is read-only'
+      );
     case 'no-rights':
       return `Make the user that runs the node the owner of ${dataDir} and its contents`;
     case 'no-files':
-      return 'Raise the limit of open files (ulimit -n)';
+      return 'Raise the open file limit (ulimit -n)';
     case 'no-locks':
-      return `The file system of ${dataDir} has no file locks: enable them, or use a local disk`;
+      return (
+        `The file system that holds ${dataDir} does not support file locks: enable them, ` +
+        'or use a local disk'
+      );
     case 'device':
-      return `The disk of ${dataDir} is failing: check the system log and repair or replace it`;
+      return (
+        `The disk that holds ${dataDir} is failing: check the system log, and repair or ` +
+        'replace the disk'
+      );
     case null:
-      return `Check the disk of ${dataDir}`;
+      return `Check the disk that holds ${dataDir}`;
   }
 }
 

@@ -26,9 +26,9 @@ export async function runProgram(words: readonly string[], version: string): Pro
 }
 
 const firstSteps = `
-To begin:
-  tgcache-node cluster start   three nodes on this machine
-  tgcache-node start --help    what one node needs, and all settings`;
+To get started:
+  tgcache-node cluster start   run three nodes on this machine
+  tgcache-node start --help    list a node's options and all settings`;
 
 /** Suggests --set for settings that are written as options, as redis-server accepts them. */
 function settingHint(error: string): string {

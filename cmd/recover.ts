@@ -14,7 +14,7 @@ import { nextSteps } from './restore.js';
 import { say } from './terminal.js';
 
 export async function recover(options: OfflineOptions): Promise<void> {
-  const config = await offlineConfig(options, 'the directory of a node');
+  const config = await offlineConfig(options, "a node's data directory");
   const survivor = await openSurvivor(config);
   try {
     const others = survivor.members.filter(({ id }) => id !== config.id);
@@ -39,8 +39,9 @@ async function refuseLiving(survivor: OpenSurvivor, config: NodeConfig): Promise
   const living = await survivor.living(await loneTransport(config));
   if (living.length === 0) return;
   throw new CommandError(
-    `nothing was changed, because other members may still run: ${living.join('; ')}. If enough ` +
-      'of them can come back for a majority, start them instead. Otherwise stop them first',
+    `nothing was changed, because other members may still be running: ${living.join('; ')}. ` +
+      'If enough of them can come back to form a majority, start them instead. Otherwise stop ' +
+      'them first',
   );
 }
 

@@ -39,8 +39,8 @@ export async function restore(name: string, options: RestoreOptions): Promise<vo
   const { dataDir } = config;
   if (await hasDataToLose(dataDir)) {
     const owner = await nodeIn(dataDir);
-    const whose = owner === null ? 'data of a node' : `the data of node ${owner}`;
-    await confirm(`${dataDir} contains ${whose}. A restore deletes it.`, options.yes === true);
+    const whose = owner === null ? "a node's data" : `the data of node ${owner}`;
+    await confirm(`${dataDir} contains ${whose}. Restoring will delete it.`, options.yes === true);
   }
   // Nothing is deleted before the whole backup was read and checked.
   const input = inputOf(part === null ? file : path.join(file, part.entry.file));

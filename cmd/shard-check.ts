@@ -29,9 +29,10 @@ export function addCheckCommand(command: Command): void {
       const count = report.findings.filter((finding) => !isRemark(finding)).length;
       const problems = [
         count > 0 && `${count} of the findings would stop working with shards`,
-        report.isCut && 'there are more findings or clients than a node keeps, so some are missing',
+        report.isCut &&
+          'there were more findings or clients than a node can record, so some are missing',
         report.missedNodes.length > 0 &&
-          `these nodes were not watched all the time: ${report.missedNodes.join(', ')}`,
+          `these nodes could not be watched for the whole period: ${report.missedNodes.join(', ')}`,
       ].filter((problem) => problem !== false);
       if (problems.length > 0) throw new CommandError(problems.join('\n  '));
       if (!options.json) print('Nothing was found that would stop working with shards');

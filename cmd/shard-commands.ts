@@ -33,33 +33,35 @@ import { print, say } from './terminal.js';
 
 type MoveOptions = JsonOptions & { readonly evict?: true };
 
-const evictHelp = 'let a full target evict keys by its policy to make space';
+const evictHelp = 'let a full target shard make space by evicting keys under its policy';
 
 export function addShardCommands(program: Command): void {
   const shard = program
     .command('shard')
-    .description('shards, which divide the keys among clusters');
+    .description('manage shards, which divide the keys among clusters');
   const verb = (name: string, text: string) =>
     withNodesAndJson(shard.command(name).description(text));
   verb(
     'status',
-    'show all shards; exit code 1 if one is down, two claim a slot, or users differ',
+    'show all shards; exit with code 1 if one is down, two claim a slot, or users differ',
   ).action(status);
-  addCheckCommand(verb('check', 'watch a cluster, and list what would stop working with shards'));
-  verb('enable', 'make a cluster the first shard, which has all slots')
+  addCheckCommand(
+    verb('check', "watch a cluster's traffic and list what would stop working with shards"),
+  );
+  verb('enable', 'turn a cluster into the first shard, which owns all slots')
     .argument('[NAME]', 'a name for the shard (default: its shard-name, or s1)')
-    .option('--shared', 'keep users, tokens and settings equal in all shards')
+    .option('--shared', 'share users, tokens and settings across all shards')
     .action(enable);
-  verb('add', 'add an empty cluster, which gets the users and functions of the shards')
-    .argument('<NAME=ADDRESSES>', 'an optional name, and HOST:PORT,... or URLs with a login')
+  verb('add', 'add an empty cluster as a shard, and copy the users and functions to it')
+    .argument('<NAME=ADDRESSES>', 'an optional name, then HOST:PORT,... or URLs with credentials')
     .action(add);
-  verb('rebalance', 'move slots until all shards have an equal load')
-    .option('--dry-run', 'only show the moves')
+  verb('rebalance', 'migrate slots until the load is spread evenly across the shards')
+    .option('--dry-run', 'show the planned migrations without starting them')
     .option('--evict', evictHelp)
     .action(rebalance);
-  verb('move', 'move slots with their keys to a shard')
+  verb('move', 'migrate slots and their keys to a shard')
     .argument('<SLOTS>', 'slots and ranges, such as 0-999,2000')
-    .requiredOption('--to <NAME>', 'required: the shard that gets them')
+    .requiredOption('--to <NAME>', 'required: the target shard')
     .option('--evict', evictHelp)
     .action(async (slots: string, options: MoveOptions & { to: string }) => {
       const moves = await moveSlots(
@@ -71,9 +73,11 @@ export function addShardCommands(program: Command): void {
       );
       report(options, { moves }, `The shard ${options.to} has the slots`);
     });
-  verb('cancel', 'end all moves; slots that have arrived stay there').action(cancel);
-  verb('remove', 'move all slots of a shard to the others, and remove it')
-    .argument('<NAME>', 'name of the shard')
+  verb('cancel', 'cancel all migrations; slots that have already moved stay where they are').action(
+    cancel,
+  );
+  verb('remove', "migrate a shard's slots to the other shards, then remove it")
+    .argument('<NAME>', 'shard name')
     .option('--evict', evictHelp)
     .action(async (name: string, options: MoveOptions) => {
       const moves = await removeShard(anyShardOf(options), name, say, options.evict);
@@ -81,19 +85,24 @@ export function addShardCommands(program: Command): void {
     });
   addShardEqualize(shard);
   addShardBackup(shard);
-  verb('repair', 'let restored or emptied shards serve again, or give up a lost one')
+  verb('repair', 'bring restored or emptied shards back into service, or give up on a lost one')
     .option('--lost <NAME...>', 'a shard that will never run again; its keys are lost', [])
-    .option('--via <HOST:PORT...>', 'a node of each further shard that has new addresses', [])
+    .option(
+      '--via <HOST:PORT...>',
+      'one node from each other shard whose addresses have changed',
+      [],
+    )
     .option('--token <N>', 'the highest fencing token in use; restored shards continue above it')
-    .option('--dry-run', 'only show what each shard would get, keep and drop')
+    .option('--dry-run', 'show what each shard would get, keep and drop, without changing anything')
     .action(repair);
   addSharingCommands(verb);
-  verb('disable', 'make the only, a removed or a restored shard an ordinary cluster').action(
-    async (options: JsonOptions) => {
-      await shardOrder(nodesOf(options), 'DISABLE');
-      report(options, {}, 'This cluster is no longer a shard');
-    },
-  );
+  verb(
+    'disable',
+    'turn the last shard, or a removed or restored one, into an ordinary cluster',
+  ).action(async (options: JsonOptions) => {
+    await shardOrder(nodesOf(options), 'DISABLE');
+    report(options, {}, 'This cluster is no longer a shard');
+  });
 }
 
 function report(options: JsonOptions, result: object, text: string): void {

@@ -12,11 +12,11 @@ interface EqualizeOptions extends JsonOptions {
 }
 
 export function addShardEqualize(shard: Command): void {
-  const text = 'give all shards the functions and settings of one';
+  const text = "copy one shard's functions and settings to all the others";
   withNodesAndJson(shard.command('equalize').description(text))
-    .requiredOption('--from <NAME>', 'required: the shard that stays as it is')
-    .option('--dry-run', 'only show what would change')
-    .option('--yes', 'replace and delete libraries without a question')
+    .requiredOption('--from <NAME>', 'required: the shard to copy from')
+    .option('--dry-run', 'show what would change without changing it')
+    .option('--yes', 'replace and delete function libraries without asking')
     .action(run);
 }
 

@@ -10,9 +10,12 @@ import { anyShardOf, type JsonOptions } from './connection-options.js';
 import { print, say } from './terminal.js';
 
 export function addSharingCommands(verb: (name: string, text: string) => Command): void {
-  verb('share', 'give all shards the users, tokens and settings of one, and keep them equal')
-    .requiredOption('--from <NAME>', 'required: the shard whose users replace those of the others')
-    .option('--dry-run', 'only show what would change')
+  verb('share', "copy one shard's users, tokens and settings to the others, and keep them in sync")
+    .requiredOption(
+      '--from <NAME>',
+      "required: the shard whose users replace the other shards' users",
+    )
+    .option('--dry-run', 'show what would change without changing it')
     .action(async (options: JsonOptions & { from: string; dryRun?: true }) => {
       const { from, dryRun, json } = options;
       const plan = await shareUsers(anyShardOf(options), from, json ? say : print, dryRun);
@@ -20,18 +23,18 @@ export function addSharingCommands(verb: (name: string, text: string) => Command
       else if (plan.wasShared) print('The shards share their users already');
       else print(dryRun ? 'Nothing was changed' : `All shards share the users of ${from}`);
     });
-  verb('appoint', 'let a shard order the changes of shared users')
-    .argument('<NAME>', 'name of the shard')
+  verb('appoint', 'choose the shard that orders changes to shared users')
+    .argument('<NAME>', 'shard name')
     .action(async (name: string, options: JsonOptions) => {
       const missing = await appointShard(anyShardOf(options), name);
       report(options, { missing }, `The shard ${name} orders the changes of users`);
     });
   for (const [order, text, result] of [
-    ['BLOCK', 'lock a shared user out, also while the ordering shard is down', 'is blocked'],
-    ['UNBLOCK', 'lift the block of a user', 'is not blocked'],
+    ['BLOCK', 'lock out a shared user, even while the ordering shard is down', 'is blocked'],
+    ['UNBLOCK', 'unblock a user', 'is not blocked'],
   ] as const) {
     verb(order.toLowerCase(), text)
-      .argument('<USER>', 'name of the user')
+      .argument('<USER>', 'user name')
       .action(async (user: string, options: JsonOptions) => {
         const outcome = await changeBlock(anyShardOf(options), order, user);
         const reached = outcome.missing.length > 0 ? 'the shards that answer' : 'all shards';

@@ -36,15 +36,15 @@ const stopMsMax = 30_000;
 const startMsMax = 5000;
 
 const startNotes = `
-Each option and setting can also stand in the environment (--data-dir: TGCACHE_DATA_DIR)
-or in the file. Flags win over the environment, the environment over the file.
+Every option and setting can also come from the environment (TGCACHE_DATA_DIR for --data-dir) or
+the configuration file. Flags override the environment, which overrides the file.
 
-Required are --id and --data-dir, and at the first start one of
-  --initial-cluster n1=127.0.0.1:17001   n1 alone, with the default ports, is a new cluster
-  --initial-cluster n1=...,n2=...,n3=... these nodes form a new cluster; use the same value on each
-  --join HOST:PEERPORT                   this node joins a running cluster
-  --join HOST:PEERPORT --spare           the same, as a spare that replaces a lost member
-  --join HOST:PEERPORT --learner         the same, without a vote, for reads in a distant region
+--id and --data-dir are required. The first time a node starts, it also needs one of these:
+  --initial-cluster n1=127.0.0.1:17001   create a single-node cluster on the default ports
+  --initial-cluster n1=...,n2=...,n3=... create a cluster; use the same value on every node
+  --join HOST:PEERPORT                   join a running cluster
+  --join HOST:PEERPORT --spare           join as a spare that can replace a lost member
+  --join HOST:PEERPORT --learner         join without a vote, to serve reads in a remote region
 'tgcache-node cluster start' runs three nodes on this machine without these options.`;
 
 export function addStartCommand(program: Command): void {
@@ -54,7 +54,7 @@ export function addStartCommand(program: Command): void {
     start.addOption(new Option(`--${option.name}${value}`, option.doc));
   }
   start
-    .option('--config <FILE>', 'YAML file of settings and of the options above')
+    .option('--config <FILE>', 'YAML file with settings and any of the options above')
     .addOption(settingOption('any setting; repeatable'))
     .addHelpText('after', ({ command }) => `${settingsHelp(command)}\n${startNotes}`)
     .action((options: Options) =>
@@ -205,7 +205,9 @@ async function stopWhileStarting(starting: Promise<RunningNode>): Promise<void> 
 }
 
 async function stopInTime(node: RunningNode): Promise<void> {
-  const late = new CommandError(`could not stop in ${stopMsMax / 1000} s; the process was ended`);
+  const late = new CommandError(
+    `could not stop in ${stopMsMax / 1000} s; the process was terminated`,
+  );
   const outcome = await Promise.race([node.stop().then(() => null), afterMs(stopMsMax)]);
   if (outcome === undefined) throw late;
 }

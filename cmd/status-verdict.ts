@@ -51,7 +51,5 @@ export function judgeStatus(clusters: readonly Summary[], isStrict = false): voi
   }
   const { length } = clusters.flatMap(({ findings }) => findings);
   if (!isStrict || length === 0) return;
-  throw new CommandError(
-    `the check has found ${length === 1 ? 'a problem' : `${length} problems`}`,
-  );
+  throw new CommandError(`the check found ${length === 1 ? 'a problem' : `${length} problems`}`);
 }

@@ -118,7 +118,7 @@ async function replaceLostDirectories({ cluster }: FaultTargets): Promise<void> 
   await waitFor('the nodes to start', async () => {
     for (const id of cluster.ids) {
       if (cluster.isRunning(id)) continue;
-      if (cluster.log(id).trimEnd().endsWith('comes back with all data as a learner.')) {
+      if (cluster.log(id).trimEnd().endsWith('rejoins as a learner and receives all data.')) {
         cluster.wipe(id);
       }
       cluster.restart(id);

@@ -42,7 +42,8 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const json: AnyCodec = {
   encode: (value) => {
     const text = JSON.stringify(value);
-    if (text === undefined) throw new TypeError(`JSON has no ${typeof value}`);
+    if (text === undefined)
+      throw new TypeError(`JSON has no ${typeof value} type, so this value cannot be stored`);
     return Buffer.from(text);
   },
   decode: (bytes) => JSON.parse(utf8.decode(bytes)),

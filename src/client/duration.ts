@@ -24,7 +24,7 @@ export function milliseconds(duration: Duration, name: string): number {
   if (!Number.isFinite(ms) || ms <= 0) {
     const given = JSON.stringify(duration) ?? String(duration);
     throw new RangeError(
-      `${name} must be a number of milliseconds or a text such as '10m' or '1h 30m': ${given}`,
+      `${name} must be a number of milliseconds or a string such as '10m' or '1h 30m': ${given}`,
     );
   }
   return Math.max(1, Math.round(ms));

@@ -333,8 +333,7 @@ export class FeedReader {
       return null;
     }
     // Redis has no key with the name of the stream.
-    if (reply === null)
-      throw new TgcacheError('UNSUPPORTED', 'this server is not a node of tgcache');
+    if (reply === null) throw new TgcacheError('UNSUPPORTED', 'this server is not a tgcache node');
     const received = parseFeedEntries(reply);
     const last = received.at(-1);
     if (last === undefined) throw new Error('the server sent an empty answer without a mark');
@@ -378,7 +377,7 @@ export class FeedReader {
     if (reply !== timedOut) return reply;
     this.wasSilent = true;
     connection.close();
-    throw new TgcacheError('UNREACHABLE', 'the node does not answer');
+    throw new TgcacheError('UNREACHABLE', 'the node is not responding');
   }
 
   /**

@@ -91,8 +91,8 @@ export class Keyspace {
     const { prefix } = this;
     if (!prefix.includes('{') || hashTagOf(Buffer.from(prefix)) !== null) return null;
     const text =
-      `the prefix '${prefix}' does not work with shards, because its first '{' begins no hash ` +
-      "tag: remove the brace, or use a tag such as '{app}'";
+      `the prefix '${prefix}' does not work with shards, because its first '{' does not ` +
+      "start a hash tag: remove the brace, or use a tag such as '{app}'";
     return new TgcacheError('UNSUPPORTED', text, cause);
   }
 

@@ -20,7 +20,7 @@ export function discard(client: { destroy(): void }): void {
 }
 
 export function loadNodeRedis(): typeof redis {
-  const needed = 'connect() needs version 5.8 or later of the package redis: npm install redis@6';
+  const needed = 'connect() needs version 5.8 or later of the redis package: npm install redis@6';
   let loaded: typeof redis;
   try {
     loaded = require('redis') as typeof redis;

@@ -139,7 +139,7 @@ export class WriteOrder {
     const beganMs = performance.now();
     const isUnanswered = (await Promise.all(before)).includes(true);
     if (!isUnanswered || performance.now() - beganMs < this.timeoutMs) return;
-    const text = 'the write was not executed: an earlier one of its key got no answer in time';
+    const text = 'the write was not executed: an earlier write to the same key timed out';
     throw new TgcacheError('TIMEOUT', text);
   }
 }

@@ -68,8 +68,8 @@ function reachedAt({ machine }: OwnAddresses, listen: string): readonly string[]
 function noteOf(own: OwnAddresses, listen: HostPort, found: HostPort, who: string): Note {
   const choice = reachedAt(own, listen.host);
   const said =
-    `${who}s get the address ${formatHostPort(found)}, ` +
-    `because ${formatHostPort(listen)} is no address to connect to`;
+    `${who}s get the address ${formatHostPort(found)}, because they cannot connect to ` +
+    `${formatHostPort(listen)}`;
   if (choice.length === 1) return { level: 'info', text: said };
   const why =
     choice.length === 0

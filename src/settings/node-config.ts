@@ -70,12 +70,12 @@ export const nodeOptions = [
   {
     name: 'id',
     value: 'ID',
-    doc: 'required: the lasting name of this member; 1-64 of A-Z a-z 0-9 . _ -',
+    doc: "required: this member's permanent name; 1-64 characters from A-Z a-z 0-9 . _ -",
   },
   {
     name: 'data-dir',
     value: 'DIR',
-    doc: 'required: directory for the data; one node per directory',
+    doc: 'required: the data directory; each node needs its own',
   },
   {
     name: 'client-listen',
@@ -95,22 +95,22 @@ export const nodeOptions = [
   {
     name: 'client-advertise',
     value: 'HOST:PORT',
-    doc: 'address that clients get (default: the listen address)',
+    doc: 'address advertised to clients (default: the listen address)',
   },
   {
     name: 'client-tls-advertise',
     value: 'HOST:PORT',
-    doc: 'address that clients with TLS get (default: client-advertise with tls-port)',
+    doc: 'address advertised to TLS clients (default: client-advertise with tls-port)',
   },
   {
     name: 'peer-advertise',
     value: 'HOST:PORT',
-    doc: 'address that other nodes get (default: the listen address)',
+    doc: 'address advertised to other nodes (default: the listen address)',
   },
   {
     name: 'http-advertise',
     value: 'HOST:PORT',
-    doc: 'address that HTTP clients get (default: the listen address)',
+    doc: 'address advertised to HTTP clients (default: the listen address)',
   },
   {
     name: 'initial-cluster',
@@ -127,27 +127,27 @@ export const nodeOptions = [
   {
     name: 'spare',
     value: 'yes|no',
-    doc: 'with --join: hold the data without a vote, and replace a member that is lost',
+    doc: 'with --join: keep a copy of the data without voting, ready to replace a lost member',
     isFlag: true,
     mayBeEmpty: true,
   },
   {
     name: 'learner',
     value: 'yes|no',
-    doc: 'with --join: hold the data without a vote, for reads in a distant region',
+    doc: 'with --join: keep a copy of the data without voting, to serve reads in a remote region',
     isFlag: true,
     mayBeEmpty: true,
   },
   {
     name: 'zone',
     value: 'NAME',
-    doc: 'rack, zone or region of the node',
+    doc: "the node's rack, zone or region",
     mayBeEmpty: true,
   },
   {
     name: 'location',
     value: 'LAT,LON',
-    doc: 'location of the node, in degrees',
+    doc: "the node's latitude and longitude, in degrees",
     mayBeEmpty: true,
   },
 ] as const;
@@ -203,7 +203,7 @@ function required(given: Given | undefined, flag: string): Given {
 
 function checkId({ value, from }: Given): void {
   if (!/^[A-Za-z0-9._-]{1,64}$/.test(value)) {
-    throw badConfig(from, `id must be 1-64 of A-Z a-z 0-9 . _ -, not '${value}'`);
+    throw badConfig(from, `id must be 1-64 characters from A-Z a-z 0-9 . _ -, not '${value}'`);
   }
 }
 
@@ -274,8 +274,8 @@ function tlsAddresses(
 function portNotes(client: HostPort, peer: HostPort, named: HostPort | null): readonly Note[] {
   if (named?.port !== client.port) return [];
   const text =
-    `initial-cluster names port ${client.port} for this node, where clients connect: ` +
-    `peers connect to port ${peer.port}`;
+    `initial-cluster lists this node's client port, ${client.port}: use its peer port, ` +
+    `${peer.port}`;
   return [{ level: 'warn', text }];
 }
 
@@ -322,13 +322,13 @@ function parseCluster(given: Given | undefined, ownId: string): readonly Initial
   const members = listOf(given.value).map((value) => parseMember({ ...given, value }));
   const distinct = (values: readonly string[]) => new Set(values).size === values.length;
   if (!distinct(members.map(({ id }) => id))) {
-    throw badConfig(given.from, 'initial-cluster names a node twice');
+    throw badConfig(given.from, 'initial-cluster lists a node twice');
   }
   if (!distinct(members.map(({ peerAddress }) => peerAddress))) {
-    throw badConfig(given.from, 'initial-cluster names an address twice');
+    throw badConfig(given.from, 'initial-cluster lists an address twice');
   }
   if (!members.some(({ id }) => id === ownId)) {
-    throw badConfig(given.from, `initial-cluster does not name this node, ${ownId}`);
+    throw badConfig(given.from, `initial-cluster does not include this node, ${ownId}`);
   }
   return Object.freeze(members);
 }
@@ -344,7 +344,7 @@ export function parseMember(given: Given): InitialMember {
   const at = part.indexOf('=');
   const id = part.slice(0, at);
   const peerAddress = part.slice(at + 1);
-  const rule = `${given.name} must hold ID=HOST:PEERPORT`;
+  const rule = `${given.name} must be in the form ID=HOST:PEERPORT`;
   if (at < 1) throw badConfig(given.from, `${rule}, not '${part}'`);
   if (readHostPort(peerAddress) === null) throw badAddress(given, rule, peerAddress);
   checkId({ ...given, value: id });
@@ -356,7 +356,7 @@ function parseJoin(given: Given | undefined): readonly string[] {
   const seeds = listOf(given.value);
   const wrong = seeds.find((address) => readHostPort(address) === null);
   if (wrong === undefined) return Object.freeze(seeds);
-  throw badAddress({ ...given, value: wrong }, 'join must hold HOST:PEERPORT');
+  throw badAddress({ ...given, value: wrong }, 'join must be in the form HOST:PEERPORT');
 }
 
 function withoutVote(
@@ -379,13 +379,16 @@ function isChosen(given: Given | undefined, isFirstMember: boolean): boolean {
     throw badConfig(from, `${name} must be yes or no, not '${value}'`);
   }
   if (!isFirstMember) return true;
-  throw badConfig(from, `a first member cannot be a ${name}: use join, not initial-cluster`);
+  throw badConfig(from, `an initial member cannot be a ${name}: use join, not initial-cluster`);
 }
 
 function parseZone(given: Given | undefined): string | null {
   if (given === undefined || given.value === '') return null;
   if (/^[\w.:/-]{1,64}$/.test(given.value)) return given.value;
-  throw badConfig(given.from, `zone must be 1-64 of A-Z a-z 0-9 . _ : / -, not '${given.value}'`);
+  throw badConfig(
+    given.from,
+    `zone must be 1-64 characters from A-Z a-z 0-9 . _ : / -, not '${given.value}'`,
+  );
 }
 
 function parseLocation(given: Given | undefined): string | null {

@@ -96,7 +96,7 @@ class Source {
     const name = nameOf(pair);
     checkName(name, from);
     const isOpen = fault.message.startsWith('Missing closing');
-    const what = isOpen ? 'lacks its closing quote' : 'is not plain text for YAML: quote it';
+    const what = isOpen ? 'is missing its closing quote' : 'is not a plain YAML string: quote it';
     throw badConfig(from, `the value of ${name} ${what}`);
   }
 
@@ -208,14 +208,14 @@ function ambiguityOf(name: string, value: Scalar, text: string): string | null {
   const isMarked = anchor !== undefined || !tag.endsWith(':str');
   if (isMarked && (isFree || source === '')) return foreignMark;
   if (isSecret(name) && source === '' && !type?.startsWith('QUOTE')) {
-    return 'is empty: quote it ("") if no password is wanted';
+    return 'is empty: quote it ("") if you don\'t want a password';
   }
   if (isNull(value) && source !== '' && (isFree || !mayBeEmpty(name))) {
-    return `has the value ${source}, which means nothing in YAML: quote it`;
+    return `has the value ${source}, which YAML reads as null: quote it`;
   }
   const [start, end] = range ?? [0, 0];
   if (isSecret(name) && type === yaml().Scalar.PLAIN && /^[ \t]+#/.test(text.slice(end))) {
-    return 'ends before the #, where a comment begins in YAML: quote it';
+    return 'is cut off at the #, which starts a YAML comment: quote it';
   }
   const linesMax = type === yaml().Scalar.BLOCK_FOLDED ? 2 : 1;
   const isFolded = text.slice(start, end).trimEnd().split('\n').length > linesMax;

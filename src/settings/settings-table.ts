@@ -338,7 +338,9 @@ const memoryRows: readonly Row[] = [
       (text) => text === '0' || Number(text) >= limits.memoryLimitBytesMin,
       { message: `must be 0 or at least ${limits.memoryLimitBytesMin / MiB}mb` },
     ),
-    doc: 'Memory of this node with its I/O processes; 0 means that of the container or machine.',
+    doc:
+      "Memory limit for this node and its I/O processes; 0 uses the container's or " +
+      "machine's memory.",
   },
   {
     name: 'maxmemory',
@@ -346,21 +348,27 @@ const memoryRows: readonly Row[] = [
     schema: bytesOrAuto,
     remark: memoryRemark,
     clusterWide: true,
-    doc: 'Bytes of keys and values above which keys are evicted; auto: what fits; 0: no limit.',
+    doc:
+      'Size of keys and values above which keys are evicted; auto uses what fits in memory, ' +
+      'and 0 means no limit.',
   },
   {
     name: 'command-memory-limit',
     default: 'auto',
     schema: bytesOrAuto,
     clusterWide: true,
-    doc: 'Memory that one script or command may take while it runs; auto: what fits; 0: no limit.',
+    doc:
+      'Memory that one script or command may use while it runs; auto uses what fits, and 0 ' +
+      'means no limit.',
   },
   {
     name: 'command-work-limit',
     default: '150000000',
     schema: whole(0, 2 ** 48),
     clusterWide: true,
-    doc: 'Steps of one script or command, each about one visited member; 0 means no limit.',
+    doc:
+      'Maximum steps per script or command, where a step is about one member visited; 0 ' +
+      'means no limit.',
   },
   {
     name: 'maxkeys',
@@ -410,14 +418,14 @@ const memoryRows: readonly Row[] = [
     default: '0',
     schema: time('s', 0, secondsMax),
     clusterWide: true,
-    doc: 'TTL in seconds of keys that are written without one, unless protected; 0 means none.',
+    doc: 'TTL in seconds for unprotected keys that are written without one; 0 means none.',
   },
   {
     name: 'max-ttl',
     default: '0',
     schema: time('s', 0, secondsMax),
     clusterWide: true,
-    doc: 'Maximum TTL in seconds of keys that are not protected; 0 means no limit.',
+    doc: 'Maximum TTL in seconds for unprotected keys; 0 means no limit.',
   },
 ];
 
@@ -426,32 +434,36 @@ const replicationRows: readonly Row[] = [
     name: 'read-consistency',
     default: 'linearizable',
     schema: oneOf('linearizable', 'lease', 'lease-all', 'local'),
-    doc: 'How reads are answered: confirmed by a majority, under leases, or from local data.',
+    doc: 'How reads are served: confirmed by a majority, under a lease, or from local data.',
   },
   {
     name: 'replica-reads',
     default: 'linearizable',
     schema: oneOf('linearizable', 'local'),
-    doc: 'Reads after READONLY at a follower: like all other reads, or from local data.',
+    doc: 'How a follower serves reads after READONLY: like any other read, or from local data.',
   },
   {
     name: 'follower-writes',
     default: 'auto',
     schema: oneOf('auto', 'redirect', 'forward'),
-    doc: 'Writes at a follower: answer MOVED (redirect), forward them, or choose by client (auto).',
+    doc:
+      'How a follower handles writes: reply with MOVED (redirect), forward them, or decide ' +
+      'per client (auto).',
   },
   {
     name: 'maint-notifications',
     default: 'yes',
     schema: yesOrNo,
-    doc: 'Whether clients that ask for it are moved to the leader with MOVING; no behind a proxy.',
+    doc: 'Whether to send clients that opt in to the leader with MOVING; set to no behind a proxy.',
   },
   {
     name: 'listen-when-ready',
     default: 'no',
     schema: yesOrNo,
     fixed: true,
-    doc: 'Keep the client port closed until a starting node can serve; yes behind a proxy.',
+    doc:
+      'Whether to keep the client port closed until the node is ready to serve; set to yes ' +
+      'behind a proxy.',
   },
   {
     name: 'shutdown-grace-ms',
@@ -463,26 +475,30 @@ const replicationRows: readonly Row[] = [
     name: 'sentinel-master-name',
     default: 'tgcache',
     schema: z.string().regex(/^[!-~]{1,128}$/, 'must have 1 to 128 ASCII characters and no space'),
-    doc: 'Name by which Sentinel clients ask for the leader, the same on all nodes.',
+    doc: 'Name that Sentinel clients use to look up the leader; use the same name on all nodes.',
   },
   {
     name: 'leader-zone',
     default: '',
     schema: z.string().regex(/^[\w.:/-]{0,64}$/, 'must be a zone, as nodes have with --zone'),
-    doc: 'Zone whose nodes lead when they can, such as that with most writers.',
+    doc: 'Preferred zone for the leader, such as the zone with the most writers.',
   },
   {
     name: 'cluster-enabled',
     default: 'yes',
     schema: oneOf('yes', 'no'),
     clusterWide: true,
-    doc: 'With no, each node looks like one plain Redis master, and never answers MOVED.',
+    doc:
+      'If set to no, each node looks like a standalone Redis master and never replies with ' +
+      'MOVED.',
   },
   {
     name: 'cluster-masters',
     default: 'leader',
     schema: oneOf('leader', 'all'),
-    doc: 'Nodes that clients see as masters: the leader, or all (with follower-writes forward).',
+    doc:
+      'Which nodes clients see as masters: the leader, or all (requires follower-writes ' +
+      'forward).',
   },
   {
     name: 'shard-name',
@@ -490,41 +506,49 @@ const replicationRows: readonly Row[] = [
     schema: z
       .string()
       .regex(/^[\w.-]{0,64}$/, "must have at most 64 letters, digits, '_', '.' or '-'"),
-    doc: 'The shard of this node. It then serves no keys until its cluster knows its slots.',
+    doc:
+      "The shard that this node belongs to. If set, the node doesn't serve keys until its " +
+      'cluster knows its slots.',
   },
   {
     name: 'durability',
     default: 'fsync',
     schema: oneOf('fsync', 'os'),
     fixed: true,
-    doc: 'fsync: synced to disk before the answer. os: written without fsync.',
+    doc:
+      'Whether writes are synced to disk before the reply (fsync) or left to the operating ' +
+      'system (os).',
   },
   {
     name: 'storage',
     default: 'leveldb',
     schema: oneOf('leveldb', 'files'),
     fixed: true,
-    doc: 'Where log and snapshots are stored. Unless it is set, a directory keeps its layout.',
+    doc:
+      'Storage layout for the log and snapshots. If unset, an existing data directory keeps ' +
+      'its layout.',
   },
   {
     name: 'election-timeout-ms',
     default: '1000',
     schema: time('ms', 50, 60_000),
     fixed: true,
-    doc: 'Time without heartbeats before an election; more than twice the heartbeat interval.',
+    doc:
+      'Time without a heartbeat before an election starts; must be more than twice the ' +
+      'heartbeat interval.',
   },
   {
     name: 'heartbeat-interval-ms',
     default: '100',
     schema: time('ms', 5, 10_000),
     fixed: true,
-    doc: 'Interval between heartbeats of the leader.',
+    doc: "Interval between the leader's heartbeats.",
   },
   {
     name: 'snapshot-threshold-bytes',
     default: String(64 * MiB),
     schema: bytes(64 * KiB, 1024 * GiB),
-    doc: 'Bytes of log after which a snapshot is written. With much data it takes more.',
+    doc: 'Log size that triggers a snapshot. The threshold is higher for large data sets.',
   },
   {
     name: 'max-staleness-ms',
@@ -537,7 +561,7 @@ const replicationRows: readonly Row[] = [
     default: '21600',
     schema: time('s', 0, secondsMax),
     clusterWide: true,
-    doc: 'Seconds between two checks of the data of all nodes; 0 means only on request.',
+    doc: 'Seconds between consistency checks across all nodes; 0 means only on request.',
   },
   {
     name: 'replace-after',
@@ -550,7 +574,9 @@ const replicationRows: readonly Row[] = [
     name: 'auto-raise-level',
     default: 'yes',
     schema: yesOrNo,
-    doc: 'With no on all nodes, only TGCACHE RAISE-LEVEL ends an upgrade and the way back.',
+    doc:
+      'If set to no on all nodes, an upgrade can be rolled back until you run TGCACHE ' +
+      'RAISE-LEVEL.',
   },
 ];
 
@@ -561,13 +587,13 @@ const clientRows: readonly Row[] = [
     schema: z.string().max(512, { message: 'must be at most 512 characters' }),
     secret: 'from-logs',
     remark: secretRemark('clients need no password'),
-    doc: 'Password of the default user; empty means none.',
+    doc: 'Password for the default user; empty means none.',
   },
   {
     name: 'protected-mode',
     default: 'yes',
     schema: yesOrNo,
-    doc: 'Accept only clients of this machine while there is no password.',
+    doc: 'Whether to accept only local clients while no password is set.',
   },
   {
     name: 'acllog-max-len',
@@ -586,7 +612,9 @@ const clientRows: readonly Row[] = [
     default: '0',
     schema: whole(0, 16),
     fixed: true,
-    doc: 'Processes that serve the connections of Redis clients; 0 means that the node does.',
+    doc:
+      'Number of processes that handle Redis client connections; 0 means that the node ' +
+      'handles them itself.',
   },
   {
     name: 'timeout',
@@ -619,16 +647,16 @@ const clientRows: readonly Row[] = [
     default: `normal 0 0 0 slave ${256 * MiB} ${64 * MiB} 60 pubsub ${32 * MiB} ${8 * MiB} 60`,
     schema: outputLimits,
     merge: mergeOutputLimits,
-    doc: 'Maximum unread output of a client, by class: hard limit, soft limit, seconds.',
+    doc: "Limits on a client's unread output, per class: hard limit, soft limit and seconds.",
   },
   {
     name: 'maxmemory-clients',
     default: '25%',
     schema: bytesOrPercentage,
     doc:
-      'Memory for the commands, replies and messages of all clients of a node; 0 means no limit. ' +
-      'A percentage of maxmemory gives at least 32 MiB, and 1 GiB if there is no maxmemory, ' +
-      'as far as memory-limit allows.',
+      "Total memory per node for clients' commands, replies and messages; 0 means no limit. " +
+      'A percentage of maxmemory gives at least 32 MiB, or 1 GiB without maxmemory, if ' +
+      'memory-limit allows.',
   },
   {
     name: 'tracking-table-max-keys',
@@ -648,19 +676,23 @@ const clientRows: readonly Row[] = [
     name: 'notify-keyspace-events',
     default: '',
     schema: eventClasses,
-    doc: 'Keyspace notifications to publish, with the letters of Redis; empty means none.',
+    doc: 'Keyspace notifications to publish, using the same letters as Redis; empty means none.',
   },
   {
     name: 'lost-pops',
     default: 'return',
     schema: oneOf('return', 'return-on-reset', 'drop'),
-    doc: 'Whether an element of BLPOP returns if its reply is not sent, or also after a reset.',
+    doc:
+      'Whether an element popped by BLPOP is put back if its reply was never sent, or also ' +
+      'after a connection reset.',
   },
   {
     name: 'pubsub-counts',
     default: 'cluster',
     schema: oneOf('cluster', 'node'),
-    doc: 'Whether PUBSUB counts the subscribers of all nodes, or as in Redis Cluster of this node.',
+    doc:
+      'Whether PUBSUB counts subscribers on all nodes, or only on this node as Redis ' +
+      'Cluster does.',
   },
   {
     name: 'http-allow-origin',
@@ -682,7 +714,7 @@ const serverRows: readonly Row[] = [
     secret: 'from-clients',
     remark: secretRemark('any node is accepted as a peer'),
     fixed: true,
-    doc: 'Secret that peers must know, the same on all nodes; empty means none.',
+    doc: 'Secret that peers authenticate with; use the same one on all nodes. Empty means none.',
   },
   {
     name: 'second-cluster-secret',
@@ -693,33 +725,35 @@ const serverRows: readonly Row[] = [
     secret: 'from-clients',
     remark: (given) => (given === '' ? null : secretRemark('')(given)),
     fixed: true,
-    doc: 'Another secret that peers may use while cluster-secret is changed; none: no secret.',
+    doc:
+      'A second secret to accept while you rotate cluster-secret; none accepts peers ' +
+      'without a secret.',
   },
   {
     name: 'backup-dir',
     default: '',
     schema: z.string(),
     fixed: true,
-    doc: 'Directory in which this node writes backups regularly; empty means none.',
+    doc: "Directory for this node's scheduled backups; empty turns them off.",
   },
   {
     name: 'restore-from',
     default: '',
     schema: z.string(),
     fixed: true,
-    doc: 'Backup file, or folder of a backup of shards, from which empty nodes form their cluster.',
+    doc: 'Backup file or shard backup directory from which empty nodes form their cluster.',
   },
   {
     name: 'undo-window',
     default: '3600',
     schema: time('s', 0, secondsMax),
-    doc: 'Seconds for which the data from before a flush stays on the disk; 0 keeps no copy.',
+    doc: "Seconds to keep the data from before a flush on disk; 0 doesn't keep a copy.",
   },
   {
     name: 'backup-interval',
     default: '86400',
     schema: time('s', 1, secondsMax),
-    doc: 'Seconds between two backups in backup-dir.',
+    doc: 'Seconds between scheduled backups to backup-dir.',
   },
   {
     name: 'backup-keep',
@@ -731,7 +765,7 @@ const serverRows: readonly Row[] = [
     name: 'slowlog-log-slower-than',
     default: '10000',
     schema: time('us', -1, secondsMax),
-    doc: 'Microseconds from which a command counts as slow; -1 means never.',
+    doc: 'Threshold in microseconds for logging a command as slow; -1 means never.',
   },
   {
     name: 'slowlog-max-len',
@@ -743,13 +777,15 @@ const serverRows: readonly Row[] = [
     name: 'queue-stuck-ms',
     default: '30000',
     schema: time('ms', 100, 86_400_000),
-    doc: 'Time without a worker after which the console and the metrics call a queue stuck.',
+    doc:
+      'How long a queue can go without a worker before the console and metrics report it as ' +
+      'stuck.',
   },
   {
     name: 'latency-monitor-threshold',
     default: '0',
     schema: time('ms', 0, secondsMax),
-    doc: 'Milliseconds from which LATENCY records a command; 0 means off.',
+    doc: 'Threshold in milliseconds for LATENCY to record a command; 0 means off.',
   },
   {
     name: 'latency-tracking',
@@ -806,28 +842,28 @@ const tlsRows: readonly Row[] = [
     default: '0',
     schema: whole(0, 65_535),
     fixed: true,
-    doc: 'Port for Redis clients with TLS; the port of client-listen means only TLS; 0 means none.',
+    doc: 'TLS port for Redis clients; 0 means none. Use the client-listen port to accept only TLS.',
   },
   {
     name: 'tls-cert-file',
     default: '',
     schema: z.string(),
     isFile: true,
-    doc: 'Certificate of this node and those of its issuers, in PEM format.',
+    doc: "This node's certificate chain, in PEM format.",
   },
   {
     name: 'tls-key-file',
     default: '',
     schema: z.string(),
     isFile: true,
-    doc: 'Private key of the certificate, in PEM format.',
+    doc: 'Private key for tls-cert-file, in PEM format.',
   },
   {
     name: 'tls-key-file-pass',
     default: '',
     schema: z.string(),
     secret: 'from-logs',
-    doc: 'Password of the private key; empty means none.',
+    doc: 'Password for tls-key-file; empty means none.',
   },
   {
     name: 'tls-client-cert-file',
@@ -841,34 +877,36 @@ const tlsRows: readonly Row[] = [
     default: '',
     schema: z.string(),
     isFile: true,
-    doc: 'Private key of tls-client-cert-file.',
+    doc: 'Private key for tls-client-cert-file.',
   },
   {
     name: 'tls-client-key-file-pass',
     default: '',
     schema: z.string(),
     secret: 'from-logs',
-    doc: 'Password of that private key; empty means none.',
+    doc: 'Password for tls-client-key-file; empty means none.',
   },
   {
     name: 'tls-ca-cert-file',
     default: '',
     schema: z.string(),
     isFile: true,
-    doc: 'Certificates of the authorities (CA) whose certificates this node accepts.',
+    doc: 'CA certificates that this node trusts.',
   },
   {
     name: 'tls-ca-cert-dir',
     default: '',
     schema: z.string(),
     isFile: true,
-    doc: 'Folder with further files of such certificates.',
+    doc: 'Directory with additional CA certificates.',
   },
   {
     name: 'tls-auth-clients',
     default: 'yes',
     schema: clientCertificates,
-    doc: 'Whether Redis clients with TLS need a certificate; optional: a given one is checked.',
+    doc:
+      'Whether Redis clients need a certificate for TLS; optional verifies one if it is ' +
+      'presented.',
   },
   {
     name: 'tls-auth-clients-user',
@@ -880,39 +918,43 @@ const tlsRows: readonly Row[] = [
         ['uri', 'URI'],
       ]),
     ),
-    doc: 'Part of a client certificate that names its ACL user: CN, or URI for that in the SAN.',
+    doc:
+      'Client certificate field that identifies the ACL user: CN, or URI for the URI in the ' +
+      'SAN.',
   },
   {
     name: 'tls-replication',
     default: 'no',
     schema: oneOf('no', 'optional', 'yes'),
     fixed: true,
-    doc: 'Whether nodes use TLS between them; optional: if the other node can; yes: always.',
+    doc: 'Whether to use TLS between nodes; yes requires it, and optional uses it if the peer can.',
   },
   {
     name: 'tls-peer-names',
     default: '',
     schema: z.string(),
     fixed: true,
-    doc: 'Names in the certificate of a node, {id} is its id; empty means tgcache://node/{id}.',
+    doc:
+      "Names to expect in a node's certificate, where {id} is its id; empty means " +
+      'tgcache://node/{id}.',
   },
   {
     name: 'tls-protocols',
     default: tlsVersions.join(' '),
     schema: tlsProtocols,
-    doc: 'Accepted versions of TLS.',
+    doc: 'TLS versions to accept.',
   },
   {
     name: 'tls-ciphers',
     default: '',
     schema: z.string(),
-    doc: 'Ciphers for TLS 1.2, as in OpenSSL; empty means those of Node.js.',
+    doc: 'TLS 1.2 ciphers in OpenSSL format; empty uses the Node.js defaults.',
   },
   {
     name: 'tls-ciphersuites',
     default: '',
     schema: z.string(),
-    doc: 'Ciphers for TLS 1.3, as in OpenSSL; empty means those of Node.js.',
+    doc: 'TLS 1.3 cipher suites in OpenSSL format; empty uses the Node.js defaults.',
   },
   {
     name: 'tls-cluster',

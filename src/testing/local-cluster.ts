@@ -135,7 +135,7 @@ export class LocalCluster implements AsyncDisposable {
     const wanted = name === 'leader' ? await this.leader() : name;
     const found = this.members.find(({ config }) => config.name === wanted);
     if (found !== undefined) return found;
-    throw new Error(`there is no node '${name}': use leader or one of  ${this.nodes.join(', ')}`);
+    throw new Error(`there is no node '${name}': use leader or one of ${this.nodes.join(', ')}`);
   }
 
   private async until<T>(what: string, check: () => Promise<T | null>): Promise<T> {

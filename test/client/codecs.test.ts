@@ -106,7 +106,7 @@ it('durations are milliseconds or text', () => {
   ]);
   for (const wrong of ['', '10', 'm', '10 minutes', '-1s', 0, -5, Number.NaN, '1s x']) {
     expect(() => milliseconds(wrong, 'ttl')).toThrow(
-      'ttl must be a number of milliseconds or a text',
+      'ttl must be a number of milliseconds or a string',
     );
   }
 });

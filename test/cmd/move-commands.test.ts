@@ -27,11 +27,11 @@ it('checks a file with the verb, and with the released option in any place', asy
 it.each([
   [['import', 'file', 'x', '--state', 'y'], /'import file' has no option --state/],
   [['import', 'file', 'redis://host'], /use 'import follow'/],
-  [['import', 'compare', 'host:6379'], /name the server as redis:/],
+  [['import', 'compare', 'host:6379'], /specify the server as redis:/],
   [['import', '127.0.0.1:6379'], /import follow redis:\/\/127.0.0.1:6379/],
   [['import', 'me:secret@host:6379'], /^(?!.*secret).*redis:\/\//],
   [['import', 'redis+sentinel://:secret@host'], /^(?!.*secret).*not supported/],
-  [['import', 'redis://host/x'], /number of a database/],
+  [['import', 'redis://host/x'], /a database number/],
   [['export', 'serve', '1', '--backlog', '3kb'], /a size from 16.0 MB/],
   [['export', 'x', '--listen', '1'], /either a file or a port/],
 ])('explains %j', async (words, message) => {

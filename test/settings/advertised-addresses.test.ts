@@ -32,7 +32,7 @@ describe('a node that listens at all addresses', () => {
     const { notes, httpAdvertise } = configOf(everywhere, ['10.0.0.1']);
     expect(httpAdvertise).toEqual({ host: '10.0.0.1', port: 8001 });
     expect(notes[0]?.text).toBe(
-      'clients get the address 10.0.0.1:7001, because 0.0.0.0:7001 is no address to connect to',
+      'clients get the address 10.0.0.1:7001, because they cannot connect to 0.0.0.0:7001',
     );
   });
 

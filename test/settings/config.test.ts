@@ -459,7 +459,7 @@ describe('a node', () => {
     expect(refusal(() => nodeConfig([...same, ...basics]))).toContain('need different ports');
     const { notes } = nodeConfig([flag('initial-cluster', 'n1=h:7001,n2=h:7002'), ...basics]);
     expect(notes.map(({ text }) => text)).toEqual([
-      expect.stringMatching(/where clients connect: peers connect to port 17001$/),
+      expect.stringMatching(/client port, 7001: use its peer port, 17001$/),
     ]);
   });
 

@@ -84,7 +84,7 @@ describe('a password', () => {
   });
 
   it('names the line of a quote that is not closed', () => {
-    expect(around('"abc')).toBe('2: the value of requirepass lacks its closing quote');
+    expect(around('"abc')).toBe('2: the value of requirepass is missing its closing quote');
   });
 
   it('any text is read as it stands there, or refused without telling it', {
@@ -129,8 +129,8 @@ describe('other settings', () => {
     ['loglevel: !debug', 'loglevel begins with a character that has a special meaning'],
     ['notify-keyspace-events: &KEA', 'notify-keyspace-events begins with a character'],
     ['maxmemory: *all', 'maxmemory begins with a character'],
-    ['maxmemory: null', 'maxmemory has the value null, which means nothing in YAML: quote it'],
-    ['id: null', 'id has the value null, which means nothing in YAML: quote it'],
+    ['maxmemory: null', 'maxmemory has the value null, which YAML reads as null: quote it'],
+    ['id: null', 'id has the value null, which YAML reads as null: quote it'],
     ['data-dir: !x /var', 'data-dir begins with a character'],
     ['timeout:\n  a: 1', 'timeout must be a single value'],
     ['timeout: 1\ntimeout: 2', 'Map keys must be unique'],

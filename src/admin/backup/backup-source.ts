@@ -30,7 +30,7 @@ export async function openBackupSource(
   given: readonly HostPort[],
   login: Login,
 ): Promise<BackupSource> {
-  let failure: Error = new CommandError('no node was named');
+  let failure: Error = new CommandError('no node was specified');
   for (const address of await rankedNodes(given, login, followersFirst)) {
     try {
       return await begin(address, login);
@@ -40,7 +40,7 @@ export async function openBackupSource(
       if (isUserRefused(failure)) break;
     }
   }
-  throw new CommandError(`no backup could be begun: ${errorForPeople(failure.message)}`);
+  throw new CommandError(`could not start a backup: ${errorForPeople(failure.message)}`);
 }
 
 async function begin(address: HostPort, login: Login): Promise<BackupSource> {

@@ -95,7 +95,7 @@ function readAuthority(dir: string): AuthorityFiles | null {
   if (certificates.length === 0 || privateKey === null) {
     const missing = certificates.length === 0 ? files.certificate : files.privateKey;
     throw new CommandError(
-      `${missing} is missing or empty, so no certificates can be issued: bring it back, or ` +
+      `${missing} is missing or empty, so no certificates can be issued: restore it, or ` +
         'choose another directory for a new CA',
     );
   }
@@ -105,8 +105,8 @@ function readAuthority(dir: string): AuthorityFiles | null {
   );
   if (certificate === undefined || attempt(() => canSignWith(privateKey)) !== true) {
     throw new CommandError(
-      `${files.privateKey} is no P-256 key of a certificate in ${files.certificate}: ` +
-        'choose another directory, or use the tools of that CA',
+      `${files.privateKey} is not a P-256 key for a certificate in ${files.certificate}: ` +
+        "choose another directory, or use that CA's own tools",
     );
   }
   const former = certificates.filter((each) => each !== certificate);
@@ -184,7 +184,7 @@ function allSubjects(given: readonly Subject[], known: readonly IssuedCertificat
   for (const { name, kind } of given) {
     const other = known.find((each) => each.name === name);
     if (other === undefined || other.kind === kind) continue;
-    throw new CommandError(`${name} is the name of a ${other.kind} already: choose another one`, 2);
+    throw new CommandError(`${name} is already the name of a ${other.kind}: choose another one`, 2);
   }
   const others = known.filter(({ name }) => !given.some((each) => each.name === name));
   const all: Subject[] = [
@@ -192,7 +192,7 @@ function allSubjects(given: readonly Subject[], known: readonly IssuedCertificat
     ...others.map(({ kind, name, hosts }) => ({ kind, name, hosts })),
   ];
   if (!all.some(({ kind }) => kind === 'node')) {
-    throw new CommandError('name the nodes, such as n1=cache1.example.com,10.0.0.1', 2);
+    throw new CommandError('specify the nodes, such as n1=cache1.example.com,10.0.0.1', 2);
   }
   if (!all.some(({ kind }) => kind === 'client')) {
     all.push({ kind: 'client', name: defaultClient, hosts: [] });
@@ -205,8 +205,8 @@ function refuseOthers(dir: string, name: string): void {
   for (const file of Object.values(credentialFiles(dir, name))) {
     if (readIfAny(file) === null) continue;
     throw new CommandError(
-      `${file} was not created by this command and is kept: move it away, or choose another ` +
-        'directory',
+      `${file} was not created by this command and will not be overwritten: move it, or ` +
+        'choose another directory',
     );
   }
 }

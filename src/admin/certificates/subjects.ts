@@ -19,19 +19,22 @@ export function parseNode(text: string): Subject {
       2,
     );
   }
-  checkName(name, 'the id of a node');
+  checkName(name, 'a node id');
   return { kind: 'node', name, hosts };
 }
 
 export function parseClient(name: string): Subject {
-  checkName(name, 'the name of a client');
+  checkName(name, 'a client name');
   return { kind: 'client', name, hosts: [] };
 }
 
 /** Names are also names of files. */
 function checkName(name: string, what: string): void {
   if (/^[\w-][\w.-]{0,63}$/.test(name) && name !== authorityName) return;
-  throw new CommandError(`${what} must be 1-64 of A-Z a-z 0-9 . _ -, and not ${authorityName}`, 2);
+  throw new CommandError(
+    `${what} must be 1-64 characters from A-Z a-z 0-9 . _ -, and cannot be ${authorityName}`,
+    2,
+  );
 }
 
 /** Accepts IP addresses and host names, which may begin with `*.` for all names of a domain. */

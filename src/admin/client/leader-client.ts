@@ -98,5 +98,7 @@ function hintFor(error: Error, isGuess: boolean): string {
   if (error instanceof Unreachable && error.message.endsWith('closed')) {
     return '; check that this is the client port';
   }
-  return error instanceof Unreachable && isGuess ? '; use --connect HOST:PORT to name a node' : '';
+  return error instanceof Unreachable && isGuess
+    ? '; use --connect HOST:PORT to specify a node'
+    : '';
 }

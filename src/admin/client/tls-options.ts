@@ -67,7 +67,7 @@ const hints: readonly (readonly [RegExp, string])[] = [
   [/WRONG_VERSION_NUMBER/, 'connect without --tls'],
   [/ALERT_.*CERTIFICATE|ALERT_UNKNOWN_CA/, 'use --cert and --key'],
   [/^(UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_)/, 'use --cacert'],
-  [/^ERR_TLS_CERT_ALTNAME/, 'name the expected one with --sni'],
+  [/^ERR_TLS_CERT_ALTNAME/, 'specify the expected name with --sni'],
 ];
 
 /** A connection failed because of TLS, so the same node will refuse the next one too. */

@@ -107,7 +107,7 @@ async function firstContact(nodes: NodeFinder, name: string): Promise<AddedLink>
   for (;;) {
     const { links, pending = [] } = await listLinks(nodes);
     const row = links.find((link) => link.name === name);
-    if (row === undefined) throw new CommandError(`the link '${name}' was removed meanwhile`);
+    if (row === undefined) throw new CommandError(`the link '${name}' was removed in the meantime`);
     if (row.state !== 'waits' || performance.now() > untilMs) {
       return { ...row, pending: pending.filter((prefix) => row.prefixes.includes(prefix)) };
     }

@@ -74,7 +74,9 @@ export function readClusterFile(dir: string): ClusterFile | null {
   try {
     return Object.freeze(schema.parse(JSON.parse(text)));
   } catch (error) {
-    throw new CommandError(`${file} is damaged or of another version`, 1, { cause: error });
+    throw new CommandError(`${file} is damaged or was written by another version`, 1, {
+      cause: error,
+    });
   }
 }
 

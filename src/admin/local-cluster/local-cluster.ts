@@ -147,7 +147,7 @@ export class LocalCluster {
       const given = gatherSettings(this.file.set, this.file.config);
       return new Settings(given.filter(({ name }) => name === 'requirepass')).get('requirepass');
     } catch (error) {
-      this.say(`could not read the password of the nodes: ${(error as Error).message}`);
+      this.say(`could not read the nodes' password: ${(error as Error).message}`);
       return '';
     }
   }
@@ -205,7 +205,7 @@ export class LocalCluster {
   private async leaderId(): Promise<string> {
     const leader = leaderOf(await this.status());
     if (leader === null)
-      throw new CommandError('there is no leader now: name a node, or try again');
+      throw new CommandError('there is no leader now: specify a node, or try again');
     return leader.node;
   }
 

@@ -57,14 +57,14 @@ export async function prepareShards(
   if (count === undefined) return null;
   if (readClusterFile(root) !== null || count !== (before?.names.length ?? count)) {
     throw new CommandError(
-      `${root} contains another cluster: start it without --shards, or choose another --dir; ` +
-        "'shard enable' and 'shard add' give it more shards",
+      `${root} contains another cluster: start it without --shards, or choose another ` +
+        "--dir. To add shards to it, use 'shard enable' and 'shard add'",
       2,
     );
   }
   if (options.set.some(isShardName)) {
     throw new CommandError(
-      'each of these shards gets its own shard-name: leave that setting out',
+      'each shard gets its own shard-name automatically: remove that setting',
       2,
     );
   }
@@ -76,7 +76,7 @@ export async function prepareShards(
     const dir = path.join(root, name);
     const isNew = readClusterFile(dir) === null;
     if (isNew && before?.isFormed) continue;
-    if (!isNew && before === null) throw new CommandError(`${dir} contains a cluster already`, 2);
+    if (!isNew && before === null) throw new CommandError(`${dir} already contains a cluster`, 2);
     const first = options.basePort ?? (isNew ? defaultBasePort : undefined);
     const basePort = first && first + at * portsPerShard;
     if (options.tls === true) shareCertificates(dir);

@@ -73,9 +73,9 @@ function checkPlace({ dir, shards, shared }: ShardsOptions, names: readonly stri
     );
   }
   if ((shards ?? names.length) !== names.length) {
-    throw new CommandError(`the backup has ${names.length} shards: leave --shards out`, 2);
+    throw new CommandError(`the backup has ${names.length} shards: omit --shards`, 2);
   }
-  if (shared) throw new CommandError('the backup decides what is shared: leave --shared out', 2);
+  if (shared) throw new CommandError('the backup determines what is shared: omit --shared', 2);
   if (names.length > localShardsMax) {
     throw new CommandError(`the backup has more than ${localShardsMax} shards: use 'restore'`, 2);
   }
@@ -87,7 +87,7 @@ async function refuseOldData(dir: string, clusters: readonly LocalCluster[]): Pr
     for (const cluster of clusters) cluster.discard();
     rmSync(shardsFileIn(dir));
     throw new CommandError(
-      `${dataDir} contains data of a node: delete it, or choose another --dir`,
+      `${dataDir} contains a node's data: delete it, or choose another --dir`,
       2,
     );
   }

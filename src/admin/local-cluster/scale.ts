@@ -79,8 +79,8 @@ async function addPlace(cluster: LocalCluster): Promise<NodePlace> {
   const highest = file.basePort + nodes - 1 + peerPortOffset;
   if (nodes > nodesMax || highest > 65535) {
     throw new CommandError(
-      `the cluster has had ${file.nodes} nodes, and its ids and ports are used up: ` +
-        'start a new one with another --dir',
+      `the cluster has used up its ids and ports after ${file.nodes} nodes: start a new one ` +
+        'with another --dir',
     );
   }
   const next: ClusterFile = { ...file, nodes };

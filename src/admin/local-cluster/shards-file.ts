@@ -25,7 +25,9 @@ export function readShardsFile(dir: string): ShardsFile | null {
   try {
     return schema.parse(JSON.parse(text));
   } catch (error) {
-    throw new CommandError(`${file} is damaged or of another version`, 1, { cause: error });
+    throw new CommandError(`${file} is damaged or was written by another version`, 1, {
+      cause: error,
+    });
   }
 }
 
@@ -38,8 +40,8 @@ export function refuseShards(dir: string): void {
   const names = readShardsFile(dir)?.names;
   if (names === undefined) return;
   throw new CommandError(
-    `this command works on one shard: name one of ${names.join(', ')}, as in ` +
-      `--dir ${quoted(path.join(dir, names[0]!))}`,
+    `this command works on one shard: choose one of ${names.join(', ')}, as in --dir ` +
+      `${quoted(path.join(dir, names[0]!))}`,
     2,
   );
 }

@@ -31,7 +31,7 @@ export function parseBefore(given = ''): Before {
   const time = text.replace(/(T\d\d:\d\d)(?!:)/, '$1:00').replace(/ ?([+-]\d\d):?(\d\d)$/, '$1:$2');
   const isTime = z.iso.datetime({ offset: true }).safeParse(time).success;
   if (isTime) return { by: 'unixMs', value: Date.parse(time) };
-  throw refuse('give the index of an entry, or a time with its zone, such as 2026-01-31T14:05:00Z');
+  throw refuse('specify an entry index, or a time with a time zone, such as 2026-01-31T14:05:00Z');
 }
 
 /** @throws TgError BAD_CONFIG if the directory does not have that moment, EntryError */
@@ -61,11 +61,11 @@ export async function extractBackup(history: History, { by, value }: Before): Pr
   const end = `entry ${index} of ${timeText(unixMs)}`;
   if (!isReached && (by !== 'index' || value > index + 1)) {
     throw refuse(
-      `the log of this node ends with ${end}, and other nodes may have later ones. ` +
-        `For all of it, use --before ${index + 1}`,
+      `this node's log ends with ${end}, and other nodes may have later entries. To extract ` +
+        `the whole log, use --before ${index + 1}`,
     );
   }
-  if (!machine.settingsInitialised) throw refuse('the cluster had not begun at that moment');
+  if (!machine.settingsInitialised) throw refuse('the cluster did not exist yet at that point');
   const notes = [`The backup has ${machine.keyspace.size} keys, and ends with ${end}`];
   if (index > commit) {
     notes.push(
@@ -96,7 +96,10 @@ function describeReach(spans: readonly UndoSpan[], base: LogMoment): string {
       : `${after(from)} to ${through.index} (${timeText(through.unixMs)})`,
   );
   const ranges = [...kept, `${after(base)} on`].join(', and ');
-  return `the log no longer reaches that moment. This node has those ${ranges}. Try another node`;
+  return (
+    `the log no longer goes back that far. This node has the entries ${ranges}. Try ` +
+    'another node'
+  );
 }
 
 async function* chunksOf(machine: StateMachine): AsyncGenerator<Uint8Array> {

@@ -14,7 +14,7 @@ export function outWarning(machine: StateMachine, directory: CheckedDirectory): 
   const last = parseVerification(machine.clusterSetting(verificationSetting), directory.clusterId);
   if (!isNodeOut(last, directory.incarnation, directory.trust.wrongIndex)) return null;
   return (
-    'Warning: a check found that the data of this node differed from that of the majority, so ' +
-    'values may be wrong. Use the directory or a backup of another node if you have one'
+    "Warning: a consistency check found that this node's data differed from the majority's, " +
+    "so values may be wrong. Use another node's directory or backup if you have one"
   );
 }

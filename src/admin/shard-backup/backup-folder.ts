@@ -25,13 +25,16 @@ export function backupAt(name: string): string {
 export async function prepareFolder(dir: string): Promise<boolean> {
   if (!existsSync(dir)) {
     await mkdir(dir, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
-      const why = error.code === 'ENOENT' ? 'the folder above it does not exist' : error.message;
+      const why = error.code === 'ENOENT' ? 'its parent directory does not exist' : error.message;
       throw new CommandError(`${dir} cannot be created: ${why}`, 2);
     });
     return true;
   }
   if (isFolder(dir) && (await readdir(dir)).length === 0) return false;
-  throw new CommandError(`${dir} exists and is no empty folder: choose another name`, 2);
+  throw new CommandError(
+    `${dir} already exists and is not an empty directory: choose another name`,
+    2,
+  );
 }
 
 export function outputFolder(dir: string, outputOf: (file: string) => Output): OutputFolder {
@@ -45,7 +48,7 @@ export function outputFolder(dir: string, outputOf: (file: string) => Output): O
 /** Another command may have found the same directory empty, and have been faster. */
 async function whileClaimed<Result>(dir: string, write: () => Promise<Result>) {
   const mark = path.join(dir, `${manifestName}.lock`);
-  const taken = new CommandError(`something else writes to ${dir}: choose another name`);
+  const taken = new CommandError(`something else is writing to ${dir}: choose another name`);
   await writeFile(mark, '', { flag: 'wx' }).catch((error: NodeJS.ErrnoException) => {
     throw error.code === 'EEXIST' ? taken : writeFailed(mark, error);
   });
@@ -59,17 +62,17 @@ async function whileClaimed<Result>(dir: string, write: () => Promise<Result>) {
 
 /** Also checks that the files of `shard`, or of all shards, are there. */
 export async function readManifest(dir: string, shard?: string): Promise<Manifest> {
-  if (!isFolder(dir)) throw new CommandError(`${dir} is no folder of 'shard backup'`, 2);
+  if (!isFolder(dir)) throw new CommandError(`${dir} is not a 'shard backup' directory`, 2);
   const name = path.join(dir, manifestName);
   if (!existsSync(name)) {
-    throw new CommandError(`${dir} is no complete backup of shards: it has no ${manifestName}`);
+    throw new CommandError(`${dir} is not a complete shard backup: ${manifestName} is missing`);
   }
   const manifest = parseManifest(name, await readFile(name, 'utf8'));
   const missing = manifest.shards
     .filter(({ name, file }) => (shard ?? name) === name && !existsSync(path.join(dir, file)))
     .map(({ file }) => file);
   if (missing.length === 0) return manifest;
-  throw new CommandError(`${dir} is not complete: it lacks ${missing.join(', ')}`);
+  throw new CommandError(`${dir} is incomplete: it is missing ${missing.join(', ')}`);
 }
 
 /**

@@ -45,7 +45,9 @@ export function parseManifest(name: string, text: string): Manifest {
     // Editors and tools on Windows may add a byte order mark.
     manifest = manifestShape.parse(JSON.parse(text.replace(/^\uFEFF/, '')));
   } catch (error) {
-    throw new CommandError(`${name} is damaged or of a later version`, 1, { cause: error });
+    throw new CommandError(`${name} is damaged or was written by a later version`, 1, {
+      cause: error,
+    });
   }
   const { shards } = manifest;
   const isUnique = (field: 'name' | 'id' | 'file') =>

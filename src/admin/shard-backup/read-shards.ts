@@ -120,7 +120,9 @@ async function prepare(links: readonly ShardLink[], say: Operator['say']): Promi
     if (busy.length === 0) return;
     const nowMs = performance.now();
     if (nowMs - sinceMs > preparingMsMax) {
-      throw new CommandError(`the snapshots of ${busy.join(', ')} do not end: check their disks`);
+      throw new CommandError(
+        `the snapshots of ${busy.join(', ')} are not finishing: check their disks`,
+      );
     }
     if (nowMs - reportedAtMs < reportEveryMs) continue;
     reportedAtMs = nowMs;
@@ -141,12 +143,15 @@ async function fixMoment(links: readonly ShardLink[]): Promise<Moment> {
   const ids = links.map(({ shard }) => shard.id);
   const shards = links.map(({ shard: { id, name }, source }, nth): FixedShard => {
     const fixed: { id: string; slots: SlotRanges; knows: string[] } = JSON.parse(replies[nth]!);
-    if (fixed.id !== id) throw new Interrupted(`another shard runs at the address of ${name}`);
+    if (fixed.id !== id)
+      throw new Interrupted(`a different shard is running at the address of ${name}`);
     if (fixed.knows.every((other) => ids.includes(other))) {
       return { id, name, slots: fixed.slots, source };
     }
-    throw new Interrupted(`the shard ${name} knows a shard that is being added or removed`);
+    throw new Interrupted(`the shard ${name} reports that a shard is being added or removed`);
   });
   if (ownsEachSlotOnce(shards)) return { atMs, heldMs, shards };
-  throw new Interrupted("not each slot has exactly one owner: see 'tgcache-node shard status'");
+  throw new Interrupted(
+    "some slots do not have exactly one owner: see 'tgcache-node shard status'",
+  );
 }

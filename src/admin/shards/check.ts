@@ -22,7 +22,7 @@ export async function checkForShards(
   await renew().catch((error: Error) => {
     if (!error.message.startsWith('unknown subcommand')) throw error;
     throw new CommandError(
-      'this node runs a version without this check: upgrade the cluster first',
+      "this node's version does not support this check: upgrade the cluster first",
     );
   });
   say(`Watching the cluster for ${seconds} s. Ctrl-C ends that early`);

@@ -67,7 +67,7 @@ export async function equalize(
       const pairs = settings.flatMap(({ name, to }) => (name === fixedSetting ? [] : [name, to]));
       if (pairs.length > 0) await ask('CONFIG', 'SET', ...pairs);
     }).catch((error: Error) => {
-      throw new CommandError(`${error.message}; not all shards are equal yet: repeat the command`);
+      throw new CommandError(`${error.message}; some shards still differ: repeat the command`);
     });
   }
   const left = adjustments.filter(({ settings }) =>
@@ -75,8 +75,8 @@ export async function equalize(
   );
   if (left.length === 0) return adjustments;
   throw new CommandError(
-    `'${fixedSetting}' still differs in ${left.map(({ shard }) => shard).join(', ')}, because it ` +
-      'cannot change after a cluster was created. All else is equal now',
+    `'${fixedSetting}' still differs in ${left.map(({ shard }) => shard).join(', ')}, ` +
+      'because it cannot change after a cluster is created. Everything else now matches',
   );
 }
 

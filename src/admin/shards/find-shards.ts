@@ -62,7 +62,7 @@ export async function findShards(
     if (returning.has(id) || inviter.report?.isRestored !== false) continue;
     const first = outsider === null ? 'start it' : `start its nodes with shard-name ${name}`;
     throw new CommandError(
-      `${error}: ${first}, name its new address with --via, or give up its keys with ` +
+      `${error}: ${first}, specify its new address with --via, or give up its keys with ` +
         `--lost ${name}`,
     );
   }
@@ -107,17 +107,19 @@ async function outsiderAt(login: NodeFinder, shard: ShardRow) {
 
 function noName(nodes: NodeFinder): CommandError {
   return new CommandError(
-    `this cluster is no shard (${formatHostPort(nodes.find().addresses[0]!)}): if it is to take ` +
-      'the place of one, start its nodes with shard-name',
+    `this cluster is no shard (${formatHostPort(nodes.find().addresses[0]!)}): to have it ` +
+      'replace one, start its nodes with shard-name',
   );
 }
 
 function noPlaceFor(name: string, running: readonly ShardRow[]): CommandError {
   if (running.some((shard) => shard.name === name)) {
-    return new CommandError(`the shard ${name} still runs in another cluster: stop that for good`);
+    return new CommandError(
+      `the shard ${name} still runs in another cluster: shut that cluster down permanently`,
+    );
   }
   return new CommandError(
-    `no shard was found that knows ${name}: name one with --via HOST:PORT; if there is none, use ` +
-      `'tgcache-node shard ${running.length > 0 ? 'add' : 'enable'}'`,
+    `could not find a shard that knows ${name}: specify one with --via HOST:PORT; if there ` +
+      `is none, use 'tgcache-node shard ${running.length > 0 ? 'add' : 'enable'}'`,
   );
 }

@@ -32,14 +32,14 @@ export function checkFit(
     const kept = sizeOf('protectedBytes', [...arriving, { from: name, to: name, slots }]);
     if (kept > maxmemory) {
       throw new CommandError(
-        `${refusal}, and then have ${sizeText(kept)} that not even --evict may evict; ` +
-          `raise its maxmemory of ${sizeText(maxmemory)}`,
+        `${refusal}, and would then hold ${sizeText(kept)} that cannot be evicted even with ` +
+          `--evict; raise its maxmemory of ${sizeText(maxmemory)}`,
       );
     }
     if (mayEvict) return [`To make space, the shard ${name} evicts about ${excess}`];
     throw new CommandError(
-      `${refusal}, and has space for ${sizeText(freeBytes)}; raise its maxmemory, or let it ` +
-        `evict about ${excess} with --evict`,
+      `${refusal}, but only has space for ${sizeText(freeBytes)}; raise its maxmemory, or ` +
+        `let it evict about ${excess} with --evict`,
     );
   });
 }

@@ -56,15 +56,18 @@ export async function addShard(nodes: NodeFinder, servers: string, name?: string
   const isOurs = status.shards.some(({ id }) => id === before.self) && !shard.isRemoved;
   if (!isOurs || shard.name !== (name ?? shard.name)) {
     const hint = shard.isRemoved ? ": run 'tgcache-node shard disable' there first" : '';
-    throw new CommandError(`that cluster is the shard ${shard.name} already${hint}`);
+    throw new CommandError(`that cluster is already the shard ${shard.name}${hint}`);
   }
   await statusWhen(added, ({ shards }) => {
     const late = shards.find(
       ({ id, report }) => ![id, ...(report?.knows ?? [])].includes(shard.id),
     );
-    if (late) return `${shard.name} was added, but the shard ${late.name} does not know it yet`;
+    if (late)
+      return `${shard.name} was added, but the shard ${late.name} does not know about it yet`;
     const awaitsUsers = shards.some(({ id, report }) => id === shard.id && report?.awaitsUsers);
-    return awaitsUsers ? `${shard.name} was added, but has not got the shared users yet` : null;
+    return awaitsUsers
+      ? `${shard.name} was added, but has not received the shared users yet`
+      : null;
   });
   return shard.name;
 }

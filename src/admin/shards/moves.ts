@@ -164,7 +164,7 @@ async function begin(nodes: NodeFinder, move: Wanted, mayEvict: boolean): Promis
     );
   } catch (error) {
     if (mayEvict && isUnknownOrder(error as Error)) {
-      throw new CommandError(`the shard ${move.from} does not know --evict: upgrade it first`);
+      throw new CommandError(`the shard ${move.from} does not support --evict: upgrade it first`);
     }
     // The repetition of an order whose answer was lost is refused.
     if ((await unplanned()).slots.length === 0) return;
@@ -206,7 +206,7 @@ export async function cancelMoves(nodes: NodeFinder): Promise<MoveRow[]> {
   }
   const status = await statusWhen(nodes, (found) => {
     const [open] = runningMoves(found.shards);
-    if (open !== undefined) return `a move has not ended yet: ${progressText(open)}`;
+    if (open !== undefined) return `a slot migration is still running: ${progressText(open)}`;
     const silent = troubleOf(found.shards.filter(({ report }) => report === null));
     return silent && `${silent}. Only the moves from the other shards are cancelled`;
   });

@@ -29,8 +29,8 @@ export async function outsiderOrder(
     }
   }
   throw new CommandError(
-    'the new cluster refuses the login: start it with the requirepass of the shards, and with ' +
-      '--user name it as redis://:PASSWORD@HOST:PORT',
+    'the new cluster refuses the login: start it with the same requirepass as the shards. ' +
+      'If you use --user, specify the new cluster as redis://:PASSWORD@HOST:PORT',
   );
 }
 

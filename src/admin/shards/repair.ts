@@ -62,7 +62,7 @@ export async function repairShards(
   });
   const plan = await checkedPlan(nodes, found, options);
   if (dryRun) {
-    if (plan === null) throw new CommandError('the shards do not know --dry-run: upgrade them');
+    if (plan === null) throw new CommandError('the shards do not support --dry-run: upgrade them');
     return onResult(plan);
   }
   const all = [...found.running];
@@ -91,7 +91,7 @@ export async function repairShards(
       const { emptySlots, droppedSlots, waitsFor } = JSON.parse(reply);
       result.emptySlots = unite(result.emptySlots, emptySlots);
       result.droppedSlots = unite(result.droppedSlots, droppedSlots);
-      if (waitsFor !== null) waiting = `the shard ${result.name} waits: ${waitsFor}`;
+      if (waitsFor !== null) waiting = `the shard ${result.name} is waiting: ${waitsFor}`;
       else {
         const planned = plan?.find(({ id }) => id === result.id)?.keptSlots ?? [];
         result.keptSlots = subtract(planned, result.droppedSlots);
@@ -121,7 +121,7 @@ const takesPart = ({ isRemoved, report }: ShardRow) => !isRemoved || report?.isR
 function epochOption(token: string | undefined): string[] {
   if (token === undefined) return [];
   if (!/^\d+$/.test(token) || BigInt(token) >= 2n ** 64n) {
-    throw new CommandError(`'${token}' is no fencing token, which is a whole number of 64 bits`, 2);
+    throw new CommandError(`'${token}' is not a fencing token: specify a 64-bit integer`, 2);
   }
   return ['EPOCH', String((BigInt(token) >> indexBits) + 1n)];
 }

@@ -105,7 +105,7 @@ export function troubleOf(shards: readonly ShardRow[]): string | null {
   const shard = shards.find(({ report }) => report === null || report.isRestored);
   if (shard === undefined) return sameNameIn(shards);
   const why = shard.error ?? "it was restored, and needs 'tgcache-node shard repair'";
-  return `the shard ${shard.name} does not serve: ${why}`;
+  return `the shard ${shard.name} is not serving: ${why}`;
 }
 
 /** Moves name their shards, so none is planned until one of the two has renamed itself. */

@@ -15,7 +15,7 @@ function parseRange(text: string): SlotRange {
   const [, from, to = from] = /^(\d+)(?:-(\d+))?$/.exec(text.trim()) ?? [];
   const [first, last] = [Number(from), Number(to)];
   if (first <= last && last < HASH_SLOTS) return [first, last];
-  throw new CommandError(`'${text}' is no slot or range of slots within 0-${HASH_SLOTS - 1}`, 2);
+  throw new CommandError(`'${text}' is not a slot or a slot range within 0-${HASH_SLOTS - 1}`, 2);
 }
 
 export function slotsText(slots: SlotRanges, rangesMax = slots.length): string {

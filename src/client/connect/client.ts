@@ -99,7 +99,7 @@ export async function checkNodeRedisHooks(newClient: NewClient): Promise<void> {
   if (seen.join() === 'STRLEN a,STRLEN b,multi STRLEN c,pipeline STRLEN d') return;
   throw new TgcacheError(
     'UNSUPPORTED',
-    'connect() does not support this version of the package redis: update tgcache',
+    'connect() does not support this version of the redis package: update tgcache',
   );
 }
 
@@ -150,7 +150,7 @@ class SafeClient {
       Promise.reject(
         new TgcacheError(
           'UNSUPPORTED',
-          `clients of connect() do not support ${what}: use a client of node-redis`,
+          `clients created by connect() do not support ${what}: use a plain node-redis client`,
         ),
       );
     const close = () => this.close();
@@ -252,7 +252,7 @@ class SafeClient {
     const { newSubscriptions, router } = this.opened();
     if (method === 'sSubscribe' && router.directory.isSharded) {
       const text =
-        'with shards, connect() has no sSubscribe(): use subscribe(), or createCluster()';
+        'connect() does not support sSubscribe() with shards: use subscribe() or createCluster()';
       throw new TgcacheError('UNSUPPORTED', text);
     }
     if (this.subscriptions === null && /unsubscribe$/i.test(method)) return;

@@ -69,7 +69,7 @@ export class ClusterIdentity {
   async admit(address: Address, node: NodeIdentity): Promise<void> {
     const isGiven = this.given().some((each) => nameOf(each) === nameOf(address));
     const refusal = (why: string) => new TgcacheError('UNREACHABLE', `${nameOf(address)} ${why}`);
-    if (!node.isTgcache && this.hasSeenTgcache && !isGiven) throw refusal('is no node of tgcache');
+    if (!node.isTgcache && this.hasSeenTgcache && !isGiven) throw refusal('is not a tgcache node');
     this.hasSeenTgcache ||= node.isTgcache;
     // During an upgrade, nodes that cannot name their cluster are needed too.
     if (node.shards === undefined) return;

@@ -82,7 +82,7 @@ export class JobRecovery {
 
   private keep(pop: Pop, reply: unknown): void {
     if (this.undelivered.push({ pop, reply }) <= undeliveredMax) return;
-    warnOfLoss(this.undelivered.shift()!.pop, 'no later call has asked for it');
+    warnOfLoss(this.undelivered.shift()!.pop, 'no later call asked for it');
   }
 
   private takeUndelivered({ name, args, database, reading }: Pop): unknown {

@@ -3,7 +3,7 @@ import type { redis } from '../node-redis.js';
 import { warnOfOption } from '../warnings.js';
 
 const usesServers = 'it connects to the nodes in servers';
-const movesItself = 'it moves to another node by itself';
+const movesItself = 'it fails over to another node automatically';
 const hasNearCache = 'use nearCache()';
 
 /** The options that have no effect, each with the reason. */

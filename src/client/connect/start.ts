@@ -14,8 +14,8 @@ const silentWaitMsMax = 1000;
 const retryMs = 1000;
 
 const notExactlyOnce =
-  'these nodes do not support exactly-once writes (TGCACHE SESSION): update them, ' +
-  'or connect with exactlyOnce: false';
+  'these nodes do not support exactly-once writes (TGCACHE SESSION): upgrade them, or ' +
+  'connect with exactlyOnce: false';
 
 /** Resolves when a node has answered. */
 export async function start(router: Router, exactlyOnce: boolean): Promise<CommandKinds> {

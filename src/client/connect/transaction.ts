@@ -30,7 +30,7 @@ export function transaction(parts: TransactionParts): Send {
       const answer = wasSent ? await earlierAnswer(connection, attempt, parts) : null;
       if (answer !== null) return answer;
       if (watchedOn !== null) throw watchError('The connection changed after WATCH');
-      const reason = 'the answer was lost, and not all of it can be sent again';
+      const reason = 'the reply was lost, and some of the commands cannot be resent';
       throw new UncertainError('EXEC', reason, null);
     }
     const wasOpen = mayBeDone;

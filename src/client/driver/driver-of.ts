@@ -64,9 +64,9 @@ function withKeyPrefix(driver: Driver, isUsed: boolean | undefined): Driver {
   if (prefix === undefined || isUsed === false) return driver;
   if (isUsed === undefined) {
     warnOfOption(
-      `caches, replicas, locks and rate limits ignore the keyPrefix '${prefix}' of their client: ` +
-        'give them useClientPrefix: true in all processes at once, or useClientPrefix: false ' +
-        'to keep their present keys',
+      `caches, replicas, locks and rate limits ignore the keyPrefix '${prefix}' of their ` +
+        'client: set useClientPrefix: true in all processes at the same time, or ' +
+        'useClientPrefix: false to keep using the existing keys',
     );
     return driver;
   }

@@ -76,7 +76,7 @@ export class PlainAccess implements Access {
       return { result };
     });
     if (answer !== null) return answer.result;
-    const effect = code === 'UNCERTAIN' ? ', so the key may or may not be written' : '';
+    const effect = code === 'UNCERTAIN' ? ', so the key may or may not have been written' : '';
     throw new TgcacheError(code, `the cluster is unreachable${effect}`);
   }
 }

@@ -104,7 +104,9 @@ export class KeyvStore extends EventEmitter {
     this.isGuarded = guardFills;
     this.canDropValues = guardFills || others.retryInvalidations === true;
     if (prefix === '') {
-      throw new TypeError('keyvStore(): prefix must not be empty, or clear() deletes other keys');
+      throw new TypeError(
+        'keyvStore(): prefix must not be empty, because clear() would delete unrelated keys',
+      );
     }
     this.newCache = () => {
       const cache = nearCache(client, { ...others, prefix, codec });

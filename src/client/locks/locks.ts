@@ -176,7 +176,7 @@ export class Locks implements AsyncDisposable {
     const lock = await (isLimited ? bounded(taken, { ms: waitMs + lastAnswerMs }) : taken);
     if (lock === null) throw new TgcacheError('LOCKED', `another process holds the lock ${name}`);
     if (lock !== timedOut) return lock;
-    throw new TgcacheError('TIMEOUT', `the lock ${name} was not taken: no answer in time`);
+    throw new TgcacheError('TIMEOUT', `timed out while acquiring the lock ${name}`);
   }
 
   private async takeInTurn(

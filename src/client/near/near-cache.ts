@@ -426,7 +426,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     ]);
     await this.store.close(bounded(lastWork, { ms: closeMsMax, keepsProcess: true }));
     if (this.pending.size === 0) return;
-    const text = 'the cache was closed with failed invalidations, so old values may come back';
+    const text = 'the cache was closed with failed invalidations, so stale values may reappear';
     this.reportError(new TgcacheError('CLOSED', `${text}: clear its prefix`));
   }
 
@@ -535,7 +535,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     this.checkOpen();
     if (this.store.agreement === null) return;
     throw new TypeError(
-      `${caller}() does not work in a cache with a source: write the database, and use getOrLoad()`,
+      `${caller}() does not work in a cache with a source: write to the database, and read ` +
+        'with getOrLoad()',
     );
   }
 

@@ -165,7 +165,7 @@ export function parseCacheOptions<T>(options: NearCacheOptions<T>): CacheSetting
   checkCodec(codec);
   if (checkBoolean(retryInvalidations, 'retryInvalidations') && prefix === '') {
     throw new TypeError(
-      'retryInvalidations needs a prefix, because it may have to clear all keys of the cache',
+      "retryInvalidations needs a prefix, because it may have to clear all of the cache's keys",
     );
   }
   if (typeof whenDisconnected !== 'object') {

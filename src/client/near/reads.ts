@@ -43,7 +43,7 @@ export class Reads {
       return await batch.answer;
     } catch (error) {
       if (isUnknownCommand(error)) {
-        const text = 'this server is not a node of tgcache, or of a release that is too old';
+        const text = 'this server is not a tgcache node, or its version is too old';
         throw new TgcacheError('UNSUPPORTED', text, error);
       }
       // The user may lack the permission only for a key of another caller, so these are read alone.

@@ -54,12 +54,12 @@ const timeoutMs = { min: 2000, max: 64_000 };
 /** A connection is replaced after this time in ms, in case its address has a new server. */
 const connectionMsMax = 60_000;
 
-const notInstalled = 'call install() of the source, or run its SQL in a migration';
+const notInstalled = 'call install() on the source, or run its SQL in a migration';
 const adviceByCode: ReadonlyMap<unknown, string> = new Map([
   ['3F000', notInstalled],
   ['42883', notInstalled],
   ['42P01', notInstalled],
-  ['42501', "let the owner of the outbox run SELECT tgcache.allow('ROLE')"],
+  ['42501', "have the outbox's owner run SELECT tgcache.allow('ROLE')"],
 ]);
 
 interface Session {

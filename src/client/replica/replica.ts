@@ -259,7 +259,8 @@ export class Replica<T>
 
   private take(received: readonly FeedEntry[]): void {
     if (received.at(-1)?.shard == null) return this.state.take(received);
-    const text = 'a replica follows one log, and shards have several: use nearCache()';
+    const text =
+      'replicas do not support shards, because a replica follows a single log: use nearCache()';
     const error = new TgcacheError('UNSUPPORTED', text);
     this.reader.close();
     this.state.fail(error);

@@ -122,7 +122,7 @@ export class ReplicaState<T> {
     if (!this.wasWhole) {
       throw new TgcacheError(
         'NOT_READY',
-        'the replica is not complete yet: await its `ready` first',
+        'the replica has not finished loading: await its `ready` promise first',
       );
     }
     return this.copy;

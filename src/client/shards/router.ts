@@ -89,7 +89,7 @@ export class Router {
       const reply = await run(command, null);
       await directory.known();
       if (!directory.wasAnswered) {
-        const reason = 'a node has executed it, but has not said whether there are other shards';
+        const reason = 'a node executed it, but did not report whether there are other shards';
         throw new UncertainError(String(command[0]).toLowerCase(), reason, null);
       }
       if (!directory.isSharded) return reply;

@@ -89,7 +89,7 @@ export class ShardDirectory {
   async expectShards(): Promise<void> {
     for (let count = 0; !this.isSharded; count++) {
       if (count === tries.max) {
-        const text = 'this cluster has shards, which cannot be listed: its user needs +cluster';
+        const text = 'this cluster has shards, but they cannot be listed: the user needs +cluster';
         throw new TgcacheError('UNSUPPORTED', text, this.problem);
       }
       if (count > 0) await pause(tries.pauseMs);

@@ -137,7 +137,7 @@ export class ShardPipelines {
     }
     const found = await this.askOnNewConnections(asked);
     if (found !== null) return found;
-    if (plain === null) throw new TgcacheError('UNREACHABLE', 'no shard answers');
+    if (plain === null) throw new TgcacheError('UNREACHABLE', 'none of the shards is responding');
     // The last shard has become an ordinary cluster.
     this.home = plain;
     return [];

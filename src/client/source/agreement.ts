@@ -187,13 +187,14 @@ export class Agreement {
   private get cause(): string {
     const silentMs = elapsedMs() - this.lastMessage.atMs;
     if (!this.isFollowing || (this.failure === null && silentMs > this.records.leaseMs)) {
-      return 'the cluster or one of its shards does not answer';
+      return 'the cluster or one of its shards is not responding';
     }
     return this.obstacle?.message ?? 'the relay has not finished applying the outbox';
   }
 
   private newError(): Error {
-    const text = `'${this.parts.keyspace.prefix}' may lack changes of its database: ${this.cause}`;
+    const { prefix } = this.parts.keyspace;
+    const text = `'${prefix}' may be missing changes from its database: ${this.cause}`;
     return new TgcacheError('UNPROVEN', text, this.obstacle ?? undefined);
   }
 

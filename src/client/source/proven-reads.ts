@@ -8,7 +8,10 @@ import type { Agreement } from './agreement.js';
 import { hasProof, onlyShard } from './records.js';
 
 /** A read without a proof rejects with this error. The near cache turns it into a miss. */
-export const unproven = new TgcacheError('UNPROVEN', 'the cache may lack changes of its database');
+export const unproven = new TgcacheError(
+  'UNPROVEN',
+  'the cache may be missing changes from its database',
+);
 
 export class ProvenReads {
   constructor(

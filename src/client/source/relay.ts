@@ -160,7 +160,7 @@ export class Relay {
     const isBroken = () => proofs.breaks !== this.breaks || keyspace.directory.version !== version;
     if (await proofs.until(() => isBroken() || hasArrived(), echoMsMax, false)) return !isBroken();
     void keyspace.directory.refresh();
-    throw new TgcacheError('UNREACHABLE', 'the relay receives no changes from the cluster');
+    throw new TgcacheError('UNREACHABLE', 'the relay is not receiving changes from the cluster');
   }
 
   private async apply(invalidations: readonly Invalidation[]): Promise<void> {

@@ -14,7 +14,8 @@ const recheckMs = 60_000;
 const retryMs = { min: 500, max: 16_000 };
 
 const otherDatabase =
-  'the relay reads another database than this process: give each its own prefix or cluster';
+  'the relay and this process use different databases: give each database its own prefix or ' +
+  'cluster';
 const missingTemplates = (watch: string) =>
   `this process asked for ${watch}, but another call has replaced or removed that watch: ` +
   'call watch again, with the templates of all running releases';

@@ -66,7 +66,7 @@ export class ClusterChanges implements KeysAndChanges {
 
   /** Throws CommandError if the followers lack keys. */
   checkVerdict(): void {
-    this.commands?.verdict.check('the server lacks what could not be sent:');
+    this.commands?.verdict.check('the server is missing data that could not be sent:');
   }
 
   /** Throws CommandError if the changes cannot be read, for example for lack of a permission. */
@@ -186,7 +186,7 @@ export class ClusterChanges implements KeysAndChanges {
         const { session, batch } = await this.open(this.last?.position ?? '$');
         if (this.last === null) {
           this.sent = new SentStates();
-          this.restart('changes were lost meanwhile, or databases were swapped');
+          this.restart('changes were lost in the meantime, or databases were swapped');
         }
         this.take(batch);
         if (isReported) say('The cluster can be read again');
@@ -231,7 +231,7 @@ export class ClusterChanges implements KeysAndChanges {
       held.bytes += editBytes + bytesOf([edit.key, edit.value]);
     }
     if (held.bytes <= this.sink!.bytesMax) return;
-    held.failure = 'more than the backlog was written meanwhile: raise --backlog';
+    held.failure = 'the backlog overflowed in the meantime: raise --backlog';
     this.write(held.edits.splice(0));
   }
 

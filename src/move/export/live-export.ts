@@ -31,7 +31,8 @@ export async function exportLive(
   const address = listenAddress(options.listen);
   if ((await shardNameAt(options.nodes)) !== null) {
     throw new CommandError(
-      "a server cannot replicate a shard, whose keys may move away: use 'export file' for each",
+      "a server cannot replicate a shard, because its keys may migrate: use 'export file' " +
+        'for each shard',
     );
   }
   const changes = new ClusterChanges(options);

@@ -21,7 +21,7 @@ export interface ExportOrder {
   readonly target: TargetName;
 }
 
-export const laterVersionAdvice = 'If the server can read them, name its version with --for.';
+export const laterVersionAdvice = 'If the server can read them, specify its version with --for.';
 const partsAdvice =
   'Redis 8.8 keeps all of a stream, with --for redis8.8. For other servers, let consumers claim ' +
   'the released entries, and wait until IDMP has forgotten its messages.';

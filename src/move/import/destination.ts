@@ -50,7 +50,9 @@ export class Destination {
     if ((await shardNameAt(nodes)) === null) return new Destination(nodes, []);
     const { shards } = await statusWhen(nodes, (status) => troubleOf(status.shards));
     if (runningMoves(shards).length > 0) {
-      throw new CommandError('slots are being moved between shards: wait until that has ended');
+      throw new CommandError(
+        'slots are being moved between shards: wait for the migration to finish',
+      );
     }
     const rows = shards.filter(({ isRemoved }) => !isRemoved);
     return new Destination(nodesOfShards(nodes, ...rows), rows);
@@ -77,7 +79,8 @@ export class Destination {
   readonly checkUnchanged = async (): Promise<void> => {
     if (await this.isUnchanged()) return;
     throw new CommandError(
-      'the shards have changed meanwhile. When no slots move any more, run the same command again',
+      'the shards have changed in the meantime. Once all slot migrations have finished, run ' +
+        'the same command again',
     );
   };
 

@@ -25,7 +25,7 @@ const keysAtOnce = 3000;
 /** Longest value that a node accepts. */
 const valueBytesMax = 512 * 1024 * 1024;
 const evictionAdvice =
-  'Keys were evicted: raise maxmemory and maxkeys, and repeat it with --replace.';
+  'Keys were evicted: raise maxmemory and maxkeys, and import again with --replace.';
 
 /** Throws CommandError unless the cluster has all that was chosen from the file. */
 export async function importKeys(file: Input, options: ImportOrder): Promise<void> {
@@ -150,10 +150,10 @@ async function send(
     if (isSure && sender.settled === 0) {
       throw new CommandError(`${place}${message}; no keys were imported`);
     }
-    const first = isOfFile ? 'mend the file and ' : '';
+    const first = isOfFile ? 'fix the file and ' : '';
     throw new CommandError(
-      `${place}${message}; ${sender.settled} keys were imported before. To continue, ${first}run ` +
-        'the same command again with --replace',
+      `${place}${message}; ${sender.settled} keys were imported before the error. To ` +
+        `continue, ${first}run the same command again with --replace`,
     );
   }
 }

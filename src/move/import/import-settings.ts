@@ -65,7 +65,7 @@ function keysIn(info: ReadonlyMap<string, string>): number {
 
 function* ttlChanges(defaultTtl: number, maxTtl: number, content: RdbContent | null) {
   if (defaultTtl > 0 && content?.lasting !== 0) {
-    yield `default-ttl is ${defaultTtl}: keys without an expiry would get this one, in seconds.`;
+    yield `default-ttl is ${defaultTtl}: keys without a TTL would expire after that many seconds.`;
   }
   const endMs = Date.now() + maxTtl * 1000;
   const isLonger = content === null || content.lasting > 0 || content.lastDueMs > endMs;

@@ -16,11 +16,12 @@ export function checkInputFile(name: string): void {
     throw new CommandError(`${name} has an append-only file: ${appendOnlyAdvice}${older}`);
   }
   const example = rdb === undefined ? '' : `, such as ${rdb} in it`;
-  throw new CommandError(`${name} is a folder: name a file of RDB, JSON or CSV${example}`);
+  throw new CommandError(`${name} is a directory: specify an RDB, JSON or CSV file${example}`);
 }
 
 function whyMissing(name: string): string {
-  const asUrl = 'name a running server as redis://USER:PASSWORD@HOST:PORT, or with rediss://';
+  const asUrl =
+    'specify a running server as redis://USER:PASSWORD@HOST:PORT, or use rediss:// for TLS';
   // These may contain a password.
   if (name.includes('://')) return `this kind of URL is not supported: ${asUrl}`;
   if (/@.*:\d+(\/\d*)?$/.test(name)) return `there is no such file: ${asUrl}`;

@@ -172,7 +172,7 @@ export class Audit {
     this.options.verdict.lose(
       { kind: 'other', name: 'slots' },
       'slots of the source have moved to other masters, so their keys may lack changes',
-      `When no slots move any more, ${again} Add --replace if it asks for that.`,
+      `Once all slot migrations have finished, ${again} Add --replace if it asks for that.`,
     );
   }
 

@@ -35,7 +35,7 @@ export async function differentSettings(
         : 'the cluster';
       for (const value of theirs) {
         if (value === null || own === null) {
-          lines.add(`Compare ${name} of both sides yourself: CONFIG GET does not show it.`);
+          lines.add(`Compare ${name} on both sides yourself: CONFIG GET does not show it.`);
         } else if (effectOf(value) !== effectOf(own)) {
           lines.add(
             `Warning: ${name} is '${value}' at the source and '${own}' in ${where}: ${risk}. ` +

@@ -239,8 +239,8 @@ export class Follower {
         if (this.isStopped) await new Promise(() => {});
         if (this.fullCopies >= moveLimits.importFullCopiesMax) {
           throw new CommandError(
-            `${source.name} has failed ${this.fullCopies} times to send all keys: ${message}. ` +
-              'Its log says why. With --no-psync the keys are read one by one instead',
+            `${source.name} has failed ${this.fullCopies} times to send all keys: ` +
+              `${message}. Check its log, or use --no-psync to read the keys one by one`,
           );
         }
         onTrouble(`the connection to ${source.name} is lost: ${message}`);

@@ -5,7 +5,7 @@ import { type Libraries, librariesIn, librariesOf, listLibraries } from '../sour
 import { type SourceReader, withRights } from '../source/source-reader.js';
 import type { Verdict } from '../verdict/verdict.js';
 
-const advice = 'Change or delete these libraries of functions at the source.';
+const advice = 'Change or delete these function libraries at the source.';
 const bytes = (text: string) => Buffer.from(text, 'latin1');
 
 export class FunctionCopier {
@@ -29,7 +29,7 @@ export class FunctionCopier {
     const failure = libraries instanceof Error ? libraries : await this.take(source, libraries);
     if (failure === null) return this.verdict.mend(thing);
     const line = `the functions of ${source} cannot be copied: ${withRights(failure.message)}`;
-    this.verdict.lose(thing, line, 'Allow FUNCTION at both sides, and start the import again.');
+    this.verdict.lose(thing, line, 'Allow FUNCTION on both sides, and start the import again.');
   }
 
   private async take(source: string, libraries: Libraries): Promise<Error | null> {

@@ -188,8 +188,9 @@ export class KeyCopier {
       const missing = await source.missing(database, names);
       if (missing.length > 0 && !mayBeEmpty && (await source.isEmpty())) {
         throw new CommandError(
-          'the source has no keys, as after a restart without its files. The cluster keeps its ' +
-            'own. If it should have none, send it FLUSHALL, and run the same command again',
+          'the source has no keys, perhaps because it restarted without its files. The ' +
+            "cluster's keys were kept. To delete them too, send FLUSHALL to the cluster and " +
+            'run the same command again',
         );
       }
       await this.copy(database, missing);

@@ -40,8 +40,7 @@ const finishMs = 30_000;
 /** The old server holds its writes while the verdict is checked, for at most this time. */
 const approveMs = 10_000;
 
-const acceptAdvice =
-  'To switch in spite of that, press Ctrl-C, and run the same command with --accept-loss.';
+const acceptAdvice = 'To switch anyway, press Ctrl-C and run the same command with --accept-loss.';
 
 export interface LiveImportOrder extends ImportOrder {
   /** Where the source finds its new master at the switch, and what it sends there as masterauth. */
@@ -189,9 +188,9 @@ class LiveImport {
     const hasOthers = isKnown || (await this.hasKeys(scope));
     if (hasOthers && !isKnown && options.replace !== true) {
       throw new CommandError(
-        'the cluster has keys already, or newer ones since the import ended. With --replace it ' +
-          'becomes a copy of the source: newer values are lost, and keys that the source does ' +
-          'not have are deleted',
+        'the cluster already has keys, or has been written to since the import stopped. Use ' +
+          '--replace to make it a copy of the source: newer values are lost, and keys that ' +
+          'the source does not have are deleted',
       );
     }
     await this.checkClients();
@@ -232,9 +231,10 @@ class LiveImport {
     const behind = this.parts.map((part) => this.stateOf(part)).join('\n');
     const what = change.key === null ? 'all keys' : `'${shownKey(change.key)}'`;
     throw new CommandError(
-      `clients write to the cluster (${change.event} of ${what}), so the import has ended: it ` +
-        `would replace what they write. Until then:\n${behind}\nIf your clients have switched, ` +
-        'stop the old server. If not, let them use only that, and import again with --replace',
+      `clients are writing to the cluster (${change.event} of ${what}), so the import has ` +
+        `stopped to avoid overwriting their data. Until then:\n${behind}\nIf your clients ` +
+        'have switched, stop the old server. If not, point them all at the old server and ' +
+        'import again with --replace',
     );
   }
 
@@ -428,7 +428,7 @@ class LiveImport {
       progress.seen(this.foreign!.since);
       progress.end();
     }
-    this.verdict.check('stopped, and the cluster is no complete copy:');
+    this.verdict.check('stopped, and the cluster is not a complete copy:');
     this.say(`Stopped. The cluster has all changes up to now, but gets no later ones. ${next}`);
   }
 
@@ -450,6 +450,6 @@ class LiveImport {
       this.say(`${name} gets no more changes. 'export serve' can send them again.`);
       this.master!.checkVerdict();
     }
-    this.verdict.check(`the cluster lacks what only ${name} has:`);
+    this.verdict.check(`the cluster is missing data that only ${name} has:`);
   }
 }

@@ -34,7 +34,7 @@ export class OnlyImport {
     for (let tries = 1; await this.isTaken(writer); tries++) {
       if (tries === triesMax) {
         throw new CommandError(
-          'another import copies the same keys into this cluster: end it first',
+          'another import is copying the same keys into this cluster: stop it first',
         );
       }
       await sleep(pauseMs);

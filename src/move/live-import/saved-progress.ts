@@ -56,7 +56,9 @@ export class SavedProgress {
     }
     const { data } = schema.safeParse(parseJson(text));
     if (data === undefined) {
-      throw new CommandError(`${this.file} is no progress of an import: name another with --state`);
+      throw new CommandError(
+        `${this.file} is not an import progress file: specify another file with --state`,
+      );
     }
     return data.what === this.what ? data : null;
   }
@@ -95,7 +97,9 @@ export class SavedProgress {
 
   private unusable(error: unknown): CommandError {
     const { message } = error as Error;
-    return new CommandError(`the progress cannot be stored: ${message}. Name a file with --state`);
+    return new CommandError(
+      `cannot save the import's progress: ${message}. Specify a file with --state`,
+    );
   }
 }
 

@@ -44,7 +44,7 @@ export class IndexCopier {
     }
     const why = withRights(created.message);
     const line = `the source has search indexes that cannot be copied: ${why}`;
-    this.verdict.lose(thing, line, `Allow @search at both sides. ${advice}`);
+    this.verdict.lose(thing, line, `Allow @search on both sides. ${advice}`);
     return [];
   }
 

@@ -27,9 +27,9 @@ export class SourceHistory {
     const hasRestarted = last !== null && process !== last;
     if (hasRestarted && known !== null && !(await this.includes(known))) {
       throw new CommandError(
-        `${this.name} has restarted, and may lack changes that the cluster has. The cluster ` +
-          'keeps its keys. To replace them with those of the source, run the same command with ' +
-          '--replace',
+        `${this.name} has restarted, and may be missing changes that the cluster has. The ` +
+          "cluster's keys were kept. To replace them with the source's keys, run the same " +
+          'command with --replace',
       );
     }
     this.progress.source = process;

@@ -63,6 +63,6 @@ export class Spool {
 function unusable(name: string, error: unknown): CommandError {
   return new CommandError(
     `the copy of the source cannot be stored in ${name}: ${(error as Error).message}. ` +
-      'Choose a folder with enough space by --state FOLDER/import.json',
+      'Choose a directory with enough space, using --state DIR/import.json',
   );
 }

@@ -124,7 +124,7 @@ export class UserCopier {
 }
 
 function unseen(why: string): Loss {
-  return { line: `the users cannot be copied: ${why}`, advice: 'Allow ACL LIST at both sides.' };
+  return { line: `the users cannot be copied: ${why}`, advice: 'Allow ACL LIST on both sides.' };
 }
 
 function usersIn(list: Reply): Users {

@@ -24,7 +24,7 @@ export async function findSources(
 ): Promise<Sources> {
   if (new Set(options.db.map(([, to]) => to)).size < options.db.length) {
     throw new CommandError(
-      'the keys of two databases of a running server cannot go into the same one: import a file',
+      'two databases from a running server cannot be merged into one: import a file instead',
       2,
     );
   }
@@ -32,8 +32,8 @@ export async function findSources(
   const server = await SourceServer.ask(reader);
   if (server.isTgcache && purpose === 'import') {
     throw new CommandError(
-      `${source.name} is a node of tgcache. To copy its keys to another cluster, use ` +
-        "'export FILE' and 'import FILE'",
+      `${source.name} is a tgcache node. To copy its keys to another cluster, use 'export ` +
+        "FILE' and 'import FILE'",
     );
   }
   const sources = server.isCluster ? await mastersOf(reader, source) : [source];

@@ -85,7 +85,7 @@ export class ReplicaLink {
     } else if (word === '+FULLRESYNC' && Number(start) >= 0) {
       this.position = { id: newId!, offset: Number(start), database: 0 };
       this.file = 'expected';
-    } else throw new NoReplication(`the answer to PSYNC is not known: ${reply}`);
+    } else throw new NoReplication(`unexpected reply to PSYNC: ${reply}`);
   }
 
   /** Sends a command and returns its reply. Before PSYNC a source accepts only one at a time. */
@@ -125,7 +125,7 @@ export class ReplicaLink {
     const [, length, mark] = /^\$(?:(\d+)|EOF:(.{40}))$/.exec(head) ?? [];
     if (mark !== undefined) yield* this.untilMark(Buffer.from(mark, 'latin1'));
     else if (length !== undefined) yield* this.bytes(Number(length));
-    else throw new Error(`the source sent no copy of its keys: ${head}`);
+    else throw new Error(`the source did not send a copy of its keys: ${head}`);
     this.file = 'none';
   }
 
@@ -160,7 +160,7 @@ export class ReplicaLink {
       while (parser.next()) changes().take(parser.args, received - parser.buffered);
       // Another connection would get the same bytes again.
       if (parser.failed) {
-        const advice = 'Delete the file of the progress, and import again with --replace';
+        const advice = 'Delete the progress file, and import again with --replace';
         throw new NoReplication(`its stream of changes is damaged: ${parser.error}. ${advice}`);
       }
     }

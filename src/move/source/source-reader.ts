@@ -268,5 +268,5 @@ export function withRights(message: string): string {
 }
 
 function refusal({ message }: Error): CommandError {
-  return new CommandError(`the source refuses to be read: ${withRights(message)}`);
+  return new CommandError(`the source refused a read: ${withRights(message)}`);
 }

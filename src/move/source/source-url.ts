@@ -35,10 +35,10 @@ export function isSource(text: string): boolean {
 
 /** Parses redis://USER:PASSWORD@HOST:PORT/DATABASE. Throws CommandError. */
 export function parseSource(text: string, options: SourceOptions): SourceUrl {
-  const { url, user, password } = parseRedisUrl(text, 'the URL of the server');
+  const { url, user, password } = parseRedisUrl(text, 'the server URL');
   const database = /^\/?(\d*)\/?$/.exec(url.pathname)?.[1];
   if (database === undefined) {
-    throw new CommandError('the path in the URL of the server must be the number of a database', 2);
+    throw new CommandError('the path in the server URL must be a database number', 2);
   }
   const { sourceCacert: cacert, sourceCert: cert, sourceKey: key, sourceSni: sni } = options;
   const isEncrypted = url.protocol.endsWith('ss:') || url.protocol === 'valkeys:';
@@ -83,8 +83,9 @@ async function refuseSentinel(session: RespSession, { name }: Source): Promise<v
     return `\n  ${field('name')}: redis://${address}`;
   });
   throw new CommandError(
-    `${name} is a Sentinel, which has no keys. Send SENTINEL REMOVE NAME to each Sentinel, so ` +
-      `that none takes the import for a replica, and name the master instead${lines.join('')}`,
+    `${name} is a Sentinel, which has no keys. Send SENTINEL REMOVE NAME to each Sentinel ` +
+      "so that they don't mistake the import for a replica, and specify the master " +
+      `instead${lines.join('')}`,
     2,
   );
 }

@@ -139,7 +139,9 @@ export class Verdict {
       return more === 0 ? shown : [...shown, `and ${more} more`];
     });
     const hasUnnamed = this.allGroups().some(({ unnamed }) => unnamed > 0);
-    const recount = hasUnnamed ? ['So many keys are counted again only by a new copy of all.'] : [];
+    const recount = hasUnnamed
+      ? ['With this many keys, only a new full copy updates this count.']
+      : [];
     return [...lines, ...this.advice(), ...recount].map((line) => `  ${line}`);
   }
 

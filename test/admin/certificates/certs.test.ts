@@ -136,12 +136,12 @@ describe('certificates', () => {
     );
     const client = { kind: 'client', name: 'n1', hosts: [] } as const;
     await expect(update({ subjects: [client] })).rejects.toThrow(
-      'n1 is the name of a node already',
+      'n1 is already the name of a node',
     );
     rmSync(path.join(dir, 'ca.key'));
     await expect(update()).rejects.toThrow(/ca.key is missing or empty/);
     writeFileSync(path.join(dir, 'ca.key'), read('n1.key'));
-    await expect(update()).rejects.toThrow(/ca.key is no P-256 key of a certificate/);
+    await expect(update()).rejects.toThrow(/ca.key is not a P-256 key for a certificate/);
   });
 });
 
@@ -160,12 +160,12 @@ describe('the command', () => {
   });
 
   it.each([
-    [[], 'name the nodes, such as n1='],
+    [[], 'specify the nodes, such as n1='],
     [['n1'], "NODE must be ID=HOST[,HOST...], such as n1=cache1.example.com,10.0.0.1, not 'n1'"],
     [['n1=10.0.0.1:7001'], "'10.0.0.1:7001' is neither a host name nor an address"],
     [['ca=a'], 'and not ca'],
-    [['n1=a', '--client', '../x'], 'the name of a client must be'],
-    [['n1=a', '--new-ca', '--drop-old-ca'], '--drop-old-ca is for later'],
+    [['n1=a', '--client', '../x'], 'a client name must be'],
+    [['n1=a', '--new-ca', '--drop-old-ca'], '--drop-old-ca is a separate step'],
     [['n1=a', '--days', '0'], 'It must be a whole number'],
   ])('refuses %j with exit code 2 and without files', async (words, text) => {
     const { code, error } = await certs(...words);

@@ -69,7 +69,7 @@ it.each([
     earliest - 1,
     [...node.disk.memory.undo.files.keys()][0]!.through.index + 1,
   ]) {
-    await expect(extract(node, gone)).rejects.toThrow('no longer reaches');
+    await expect(extract(node, gone)).rejects.toThrow('no longer goes back');
   }
 });
 
@@ -117,7 +117,7 @@ it('a snapshot is written although the copy has no space', async () => {
   const { index } = await makeMistake(node);
   node.disk.memory.undo.free = 0;
   await snapshot(node);
-  await expect(extract(node, index)).rejects.toThrow('no longer reaches');
+  await expect(extract(node, index)).rejects.toThrow('no longer goes back');
   expect(JSON.stringify(node.log)).toContain('too little free space');
 });
 
@@ -161,7 +161,7 @@ it('a backup from a node that is out has a warning, until the node is repaired',
   await until(() => node.group.status.reads === 'wrong-data');
   cluster.isolate(node);
   await pass(10);
-  expect(await notes()).toContain('Warning: a check found');
+  expect(await notes()).toContain('Warning: a consistency check found');
   cluster.heal();
   await until(() => !node.group.health.own.isStuck);
   expect(await notes()).not.toContain('Warning');
@@ -186,7 +186,7 @@ it('a time finds the moment at a follower, also before the first snapshot', asyn
   const [flush, ...others] = await list(node, { command: 'flush*' });
   expect([(await extract(node, flush!.time)).keys, others]).toEqual([10, []]);
   for (const later of ['2999-01-01T00:00Z', 1e6]) {
-    await expect(extract(node, later)).rejects.toThrow('other nodes may have later ones');
+    await expect(extract(node, later)).rejects.toThrow('other nodes may have later entries');
   }
 });
 
@@ -237,7 +237,7 @@ it('--before takes an index or a time with its zone, and refuses all else', () =
     expect(parseBefore(text)).toEqual({ by: 'unixMs', value: Date.UTC(2026, 0, 31, 14, 5) });
   }
   for (const text of ['', '0', '-1', '1e3', '14:05', '2026-01-31T14:05:00', '2026-02-30T00:00Z']) {
-    expect(() => parseBefore(text)).toThrow('with its zone');
+    expect(() => parseBefore(text)).toThrow('with a time zone');
   }
   const good = '2026-01-31T14:05:00+01:00';
   for (const [at, text] of fc.sample(fc.tuple(fc.nat(25), fc.string({ maxLength: 2 })), {

@@ -21,10 +21,10 @@ it('only one of the commands that have found a folder empty writes to it', async
   const fail = () => Promise.reject(new Error('the disk is full'));
   await expect(whileClaimed(fail)).rejects.toThrow('the disk is full');
   await whileClaimed(async () => {
-    await expect(whileClaimed(write('meanwhile'))).rejects.toThrow('something else writes');
+    await expect(whileClaimed(write('meanwhile'))).rejects.toThrow('something else is writing');
     await write('first')();
   });
-  await expect(whileClaimed(write('later'))).rejects.toThrow('something else writes');
+  await expect(whileClaimed(write('later'))).rejects.toThrow('something else is writing');
   expect(readdirSync(dir)).toEqual(['first']);
 });
 

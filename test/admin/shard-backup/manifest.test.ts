@@ -22,7 +22,7 @@ it.each([
   ['a slot with two owners', textOf([shard('a', 1, 100), b]), 'each slot and each shard once'],
   ['one file for two shards', textOf([a, { ...b, file: a.file }]), 'each shard once'],
   ['a file in another folder', textOf([a, { ...b, file: '../b.backup' }]), 'is damaged'],
-  ['a later format', textOf([a, b], 2), 'of a later version'],
+  ['a later format', textOf([a, b], 2), 'written by a later version'],
 ])('refuses %s', (_, text, error) => {
   expect(() => parseManifest('m', text)).toThrow(error);
 });

@@ -68,5 +68,5 @@ it.each([1000, 1e9])('empties a shard with a slot of %i bytes into the emptiest'
 });
 
 it.each(['', '5-4', '16384', '1-2-3', '-1', '1,'])('refuses the slots "%s"', (text) => {
-  expect(() => parseSlots(text)).toThrow('is no slot or range of slots within 0-16383');
+  expect(() => parseSlots(text)).toThrow('is not a slot or a slot range within 0-16383');
 });

@@ -44,5 +44,5 @@ it('says how much is evicted, and refuses what may not be', () => {
   expect(checkFit(shards(0.5), moves, true)).toEqual([
     'To make space, the shard a evicts about 8.0 MB',
   ]);
-  expect(() => checkFit(shards(0.51), moves, true)).toThrow('not even --evict may evict');
+  expect(() => checkFit(shards(0.51), moves, true)).toThrow('cannot be evicted even with --evict');
 });

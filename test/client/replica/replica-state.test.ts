@@ -34,7 +34,7 @@ it('contains all keys from before its creation, although others continue to writ
   for (let at = 0; at < 20; at++) cluster.put(`n:${at}`, at);
   cluster.put('other', 1);
   const copy = made();
-  expect(() => copy.get('1')).toThrow('await its `ready` first');
+  expect(() => copy.get('1')).toThrow('await its `ready` promise first');
   // Some of these are told before the keys themselves, some behind them.
   const changing = (async () => {
     for (let at = 0; at < 20; at++) {

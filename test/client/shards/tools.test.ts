@@ -177,7 +177,7 @@ describe.each(['connect', 'ioredis'])('with a client of %s', (kind) => {
     await agreed([a, b]);
     await moveSlots(a, b, [0, 9000]);
     await expectRemaining(2);
-    expect(() => copy.get('x')).toThrow('shards have several');
+    expect(() => copy.get('x')).toThrow('replicas do not support shards');
     await expect(closing(replica(client)).ready).rejects.toMatchObject({ code: 'UNSUPPORTED' });
   });
 });

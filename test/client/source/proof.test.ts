@@ -52,7 +52,7 @@ it('all kinds of reads miss from maxLag on, and hit again with the next proof', 
   outbox.isDown = false;
   await proven(cache);
   expect([cache.peek('near'), await cache.get('far')]).toEqual([0, 0]);
-  const message = "'p:' may lack changes of its database: the database is down";
+  const message = "'p:' may be missing changes from its database: the database is down";
   expect(events).toEqual([message, 'UNPROVEN', 'proven']);
 });
 

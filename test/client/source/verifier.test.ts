@@ -28,7 +28,9 @@ it('values never cross between two databases that share a prefix', async () => {
   const staging = await cacheAt(node, { source: copy.source() });
   await fleet.read(first, 'k');
   expect(await staging.getOrLoad('k', () => 'staged')).toBe('staged');
-  expect(staging.stats.source!.cause).toContain('the relay reads another database');
+  expect(staging.stats.source!.cause).toContain(
+    'the relay and this process use different databases',
+  );
   outbox.isDown = true;
   await proven(staging);
   outbox.isDown = false;

@@ -25,7 +25,7 @@ it.each([
   const history = new SourceHistory({ must: async () => lines.join('\r\n') }, 'redis', progress);
   const check = history.check(known);
   if (isFollowed) await check;
-  else await expect(check).rejects.toThrow(/may lack changes/);
+  else await expect(check).rejects.toThrow(/may be missing changes/);
   expect(progress.source).toBe(isFollowed ? info.run_id : 'a');
 });
 

@@ -47,7 +47,7 @@ it('only counts the keys above its limit, and never takes them for mended', () =
   expect(verdict.report().slice(moveLimits.verdictShownMax)).toEqual([
     `  and ${names.length - moveLimits.verdictShownMax} more`,
     '  the functions',
-    expect.stringMatching(/counted again only by a new copy/),
+    expect.stringMatching(/only a new full copy updates this count/),
   ]);
   for (const name of names) verdict.mend(keyIn(0, name));
   expect(verdict.count('key')).toBe(5);

@@ -208,7 +208,10 @@ it('a near cache and a replica that live through a restore show the restored val
   for (const id of others) await cluster.drop(id);
   const restore = ['restore', 'b3', '--data-dir', dataDir(first!), '--id', first!];
   const asked = await run(...restore);
-  expect(asked).toMatchObject({ code: 1, error: expect.stringContaining('A restore deletes it') });
+  expect(asked).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('Restoring will delete it'),
+  });
   expect(await killedWhileRestoring(...restore, '--yes')).toBe(true);
   const start = ['start', '--id', first!, '--data-dir', dataDir(first!)];
   const started = await run(...start);

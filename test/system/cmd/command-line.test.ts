@@ -82,7 +82,7 @@ it('--help lists required arguments and all settings, --version prints the versi
   expect((await call('cluster', 'start', '--help')).out).toContain('--base-port');
   const { code, out } = await call('start', '--help');
   expect(out).toMatch(/--id <ID> +required/);
-  expect(out).toContain('at the first start one of\n  --initial-cluster n1=127.0.0.1:17001');
+  expect(out).toContain('it also needs one of these:\n  --initial-cluster n1=127.0.0.1:17001');
   for (const { name, isSupported } of settingsTable) {
     expect(out.includes(`\n  ${name} `), name).toBe(isSupported);
   }
@@ -130,7 +130,7 @@ describe('one node', () => {
     expect(alone.text).toContain(`member add n1=127.0.0.1:${peer} --connect`);
 
     const sameDirectory = run(...flags('data'));
-    expect(sameDirectory.error).toContain('one node per directory');
+    expect(sameDirectory.error).toContain('each node needs its own directory');
     const samePort = run(...flags('data2', other));
     expect(samePort.error).toContain(`127.0.0.1:${client} is in use`);
     // The error is not to be looked for behind all settings.

@@ -144,7 +144,7 @@ describe('damage', () => {
   it('of one of several members: it may be deleted while another one has a leader', async () => {
     const dir = damaged();
     const { code, said } = await run(process.execPath, [program, ...(await flags(dir, 3)).words]);
-    expect(said).toMatch(/Only when .*member list.* shows a leader, delete .* keep it/);
+    expect(said).toMatch(/member list.* Only if it shows a leader, delete .* keep it/);
     expect([code, said.includes(dir)]).toEqual([3, true]);
   });
 
@@ -154,7 +154,9 @@ describe('damage', () => {
     identity[0]! ^= 1;
     writeFileSync(path.join(dir, 'identity'), identity);
     const { code, said } = await run(process.execPath, [program, ...(await flags(dir, 3)).words]);
-    expect(said).toMatch(/Another version wrote this: .* ever ran here, this is damage\. Check/);
+    expect(said).toMatch(
+      /Another version wrote this: .* ever run here, the data is damaged\. Check/,
+    );
     expect(code).toBe(3);
   });
 

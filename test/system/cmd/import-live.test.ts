@@ -270,7 +270,7 @@ describe('import of a running Redis', () => {
     });
     await waitFor('the trouble', async () => {
       await run('SET late 1');
-      return /progress cannot be stored: .*; trying again/.exec(first.text);
+      return /cannot save the import's progress: .*; trying again/.exec(first.text);
     });
     rmSync(path.join(dir, 'state.json.new'), { recursive: true });
     expect(await first.end('SIGINT')).toBe(0);
@@ -311,7 +311,10 @@ describe('import of a running Redis', () => {
       importers.push(importer);
     }
     const again = await here();
-    expect([again.code, again.error]).toEqual([1, expect.stringMatching(/another import copies/)]);
+    expect([again.code, again.error]).toEqual([
+      1,
+      expect.stringMatching(/another import is copying/),
+    ]);
     await run('REPLICAOF 127.0.0.1 1', 'CLIENT KILL TYPE replica', 'CLIENT KILL TYPE pubsub');
     for (const importer of importers) {
       await importer.prints(/ is a replica of \S+: import from its master/);
@@ -351,12 +354,12 @@ describe('import of a running Redis', () => {
     await restart('no');
     await write('SET', 'other', '1');
     const { code, error } = await call('import', ...words);
-    expect([code, error]).toEqual([1, expect.stringMatching(/may lack changes/)]);
+    expect([code, error]).toEqual([1, expect.stringMatching(/may be missing changes/)]);
     expect(await onCluster('DBSIZE')).toBe(2);
   });
 
   it('never replaces what clients have written to the cluster', async () => {
-    const refusal = [1, expect.stringMatching(/newer ones since/)];
+    const refusal = [1, expect.stringMatching(/has been written to since/)];
     const expectRefused = async () => {
       const { code, error } = await here();
       expect([code, error]).toEqual(refusal);
@@ -365,7 +368,7 @@ describe('import of a running Redis', () => {
     const first = follow();
     await first.prints(/Complete: /);
     await onCluster('SET', 'a', '2');
-    await first.prints(/clients write to the cluster \(set of 'a'\).*\n.* 0 keys behind/);
+    await first.prints(/clients are writing to the cluster \(set of 'a'\).*\n.* 0 keys behind/);
     expect(await first.code).toBe(1);
     await run('SET a 3', 'SET b 1');
     await expectRefused();
@@ -407,7 +410,7 @@ describe('import of a running Redis', () => {
     rmSync(path.join(dir, 'state.json'));
     await run('SET a 1', 'ACL SETUSER app on >pw ~app:* +get (~other:* +set)');
     const refused = await here();
-    expect([refused.code, refused.error]).toEqual([1, expect.stringMatching(/has keys already/)]);
+    expect([refused.code, refused.error]).toEqual([1, expect.stringMatching(/already has keys/)]);
     const checked = await here('--check');
     expect([checked.code, checked.error]).toEqual([
       2,
@@ -419,12 +422,12 @@ describe('import of a running Redis', () => {
       '--connect',
       connect(),
     );
-    expect([itself.code, itself.error]).toEqual([
-      1,
-      expect.stringMatching(/ is a node of tgcache/),
-    ]);
+    expect([itself.code, itself.error]).toEqual([1, expect.stringMatching(/ is a tgcache node/)]);
     const merged = await here('--db', '2:0', '--db', '3:0');
-    expect([merged.code, merged.error]).toEqual([2, expect.stringMatching(/cannot go into the/)]);
+    expect([merged.code, merged.error]).toEqual([
+      2,
+      expect.stringMatching(/cannot be merged into/),
+    ]);
     await onCluster('CONFIG', 'SET', 'default-ttl', '60');
     const changed = await here('--replace');
     expect([changed.code, changed.error]).toEqual([
@@ -641,6 +644,6 @@ describe('import of a running Redis', () => {
     const at = (login: string, port: number) =>
       call('import', `redis://${login}127.0.0.1:${port}`, '--connect', connect());
     expect((await at('', 1)).error).toMatch(/127\.0\.0\.1:1 cannot be reached: .*ECONNREFUSED/);
-    expect((await at('nobody:x@', redis.port)).error).toMatch(/refuses to be read: WRONGPASS/);
+    expect((await at('nobody:x@', redis.port)).error).toMatch(/refused a read: WRONGPASS/);
   });
 });

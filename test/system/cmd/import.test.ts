@@ -101,7 +101,7 @@ it('says what to do with a file that cannot be read', async () => {
   const zipped = await importFile(gzipSync(dump));
   expect(zipped.error).toMatch(/gzip: unpack it first; no keys were imported\n$/);
   const broken = await importFile(Buffer.from('\ufeffkey,value\na,1\n\ud83d', 'utf16le'));
-  expect(broken.error).toMatch(/; 1 keys were .* mend the file and run the same command again/);
+  expect(broken.error).toMatch(/; 1 keys were .* fix the file and run the same command again/);
 });
 
 it('--check shows what is in the file, and imports nothing', async () => {

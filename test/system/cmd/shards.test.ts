@@ -70,7 +70,7 @@ it('starts shards with equal parts of the slots', async () => {
 });
 
 it.each([
-  ['cluster kill leader', 'this command works on one shard: name one of s1, s2'],
+  ['cluster kill leader', 'this command works on one shard: choose one of s1, s2'],
   ['member list', 'this command works on one shard'],
   ['cluster start --shards 3', 'contains another cluster'],
   ['shard move 5 --to s9', "there is no shard called 's9': use one of s1, s2"],
@@ -135,7 +135,7 @@ it('says that backups and exports have one shard', async () => {
     ['export', 'file'],
   ]) {
     const { code, error } = await runAt('s2', ...words, path.join(home, words[0]!));
-    expect([code, error]).toEqual([0, expect.stringContaining('This is only the shard s2')]);
+    expect([code, error]).toEqual([0, expect.stringContaining('covers only the shard s2')]);
   }
   expect((await call('backup', 'check', path.join(home, 'backup'))).out).toMatch(/shard +only s2/);
   const both = ['--connect', `127.0.0.1:${port},127.0.0.1:${port + 100}`, '--password', password];

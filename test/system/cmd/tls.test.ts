@@ -64,7 +64,10 @@ describe('a cluster with TLS', () => {
     [[], 'use TLS|only TLS'],
     [['--tls'], 'not issued by a trusted CA: use --cacert'],
     [['--cacert', 'data/tls/ca.crt'], 'requires a client certificate'],
-    [[...client, '--sni', 'other.example'], 'for other names: name the expected one with --sni'],
+    [
+      [...client, '--sni', 'other.example'],
+      'for other names: specify the expected name with --sni',
+    ],
   ])('says what is wrong with %j', async (options, text) => {
     const at = ['--connect', `127.0.0.1:${basePort}`, ...options];
     for (const words of [

@@ -86,7 +86,7 @@ it('a folder that is incomplete, mixed or in use is refused', async () => {
     );
   const [copy, node] = [inHome('copy'), ['--data-dir', inHome('new'), '--id', 'n1']];
   cpSync(inHome('monday'), copy, { recursive: true });
-  expect(await refusal('shard', 'backup', copy)).toContain('is no empty folder');
+  expect(await refusal('shard', 'backup', copy)).toContain('is not an empty directory');
   expect(await refusal('restore', copy, ...node)).toContain('choose one of a, b, c');
   expect(
     await refusal('restore', copy, ...node, '--shard', 'a', '--set', 'shard-name=b'),
@@ -122,9 +122,9 @@ it('a folder that is incomplete, mixed or in use is refused', async () => {
   );
   expect(await refusal('backup', 'check', copy)).toContain('a.backup is cut off');
   rmSync(inHome('copy', 'b.backup'));
-  expect(await refusal('backup', 'check', copy)).toContain('it lacks b.backup');
+  expect(await refusal('backup', 'check', copy)).toContain('it is missing b.backup');
   rmSync(inHome('copy', 'manifest.json'));
-  expect(await refusal('backup', 'check', copy)).toContain('is no complete backup');
+  expect(await refusal('backup', 'check', copy)).toContain('is not a complete shard backup');
 });
 
 it('one shard is lost and restored, and the others keep their newer keys', async () => {

@@ -73,17 +73,17 @@ it('follows a whole cluster, continues, and ends when a client writes to any sha
   await expect.poll(() => own.run('EXISTS later')).toEqual(['1']);
   await expectEqual(source, 202);
   await own.run('SET a 1');
-  await second.prints(/clients write to the cluster \(set of 'a'\)/);
+  await second.prints(/clients are writing to the cluster \(set of 'a'\)/);
 });
 
 it('makes all shards a copy of one server, and ends when slots move', async () => {
   await own.run('SET a old');
   const state = ['--state', path.join(dir, 'progress')];
-  expect((await run('import', 'follow', server.url, ...state)).error).toContain('has keys already');
+  expect((await run('import', 'follow', server.url, ...state)).error).toContain('already has keys');
   const importer = await follow(server, '--replace');
   await expectEqual(server, 204);
   await run('shard', 'move', '0-99', '--to', 's3');
-  await importer.prints(/the shards have changed meanwhile/);
+  await importer.prints(/the shards have changed in the meantime/);
   expect(await importer.code).toBe(1);
 });
 

@@ -169,7 +169,7 @@ it('names the rights that the user lacks, and what it cannot see without them', 
   );
   await importer.prints(/the user ann has another password in the cluster\n/);
   expect(await importer.end('SIGINT')).toBe(1);
-  expect(importer.text).toMatch(/no complete copy:\n +the user ann .*\n.*ann resetpass #\w+\n$/);
+  expect(importer.text).toMatch(/not a complete copy:\n +the user ann .*\n.*ann resetpass #\w+\n$/);
   // What the cluster had before is kept.
   await own.run('FCALL own 0', 'FCALL mine 0', 'FCALL next 0');
 });
@@ -257,7 +257,7 @@ it('is incomplete after slots have moved, and then copies all keys again', async
   );
   await to.run('ASKING', 'SET b 2');
   expect(await first.end('SIGINT')).toBe(1);
-  expect(first.text).toMatch(/no complete copy:\n +slots of the source have moved/);
+  expect(first.text).toMatch(/not a complete copy:\n +slots of the source have moved/);
   for (const master of [to, from]) await master.run(`CLUSTER SETSLOT ${slot} NODE ${toId}`);
   await follow(masters.url).prints(/Complete: /);
   expect(await own.run('GET b')).toEqual(['2']);

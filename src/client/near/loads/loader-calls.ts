@@ -58,7 +58,7 @@ export async function callLoader<T>(
 }
 
 export function loadTimeout(key: string, ms: number): TgcacheError {
-  return new TgcacheError('LOAD_TIMEOUT', `the loader of ${key} took longer than ${ms} ms`);
+  return new TgcacheError('LOAD_TIMEOUT', `the loader for ${key} took longer than ${ms} ms`);
 }
 
 export function isLoadTimeout(error: unknown): boolean {

@@ -83,7 +83,7 @@ it.each(['TEMPLATE copy', 'physical clone'])(
     await shop.warm(staging, 1);
     await shop.sql('UPDATE products SET price = 1');
     const production = await shop.cacheAt(node);
-    await lapse(production, /the relay reads another database/);
+    await lapse(production, /the relay and this process use different databases/);
     expect(await shop.price(production, 1)).toBe(1);
     await staging.close();
     await shop.warm(production, 1);
