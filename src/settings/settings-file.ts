@@ -215,7 +215,7 @@ function ambiguityOf(name: string, value: Scalar, text: string): string | null {
   }
   const [start, end] = range ?? [0, 0];
   if (isSecret(name) && type === yaml().Scalar.PLAIN && /^[ \t]+#/.test(text.slice(end))) {
-    return 'is cut off at the #, which starts a YAML comment: quote it';
+    return 'is cut off at the #, which begins a YAML comment: quote it';
   }
   const linesMax = type === yaml().Scalar.BLOCK_FOLDED ? 2 : 1;
   const isFolded = text.slice(start, end).trimEnd().split('\n').length > linesMax;

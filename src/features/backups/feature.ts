@@ -87,7 +87,7 @@ function metrics(server: Server, schedule: BackupSchedule): Metric[] {
     ),
     gauge(
       'backup_interval_seconds',
-      'The setting backup-interval of this node.',
+      "This node's backup-interval setting.",
       schedule.intervalMs / 1000,
     ),
   ];

@@ -53,12 +53,12 @@ export function linkMetrics(statuses: readonly LinkStatus[]): Metric[] {
     ),
     gauge(
       'link_behind_seconds',
-      'Time since this cluster had all changes of the other one.',
+      'Time since this cluster was last caught up with the other one.',
       ofEach(({ behindMs }) => secondsOf(behindMs)),
     ),
     gauge(
       'link_behind_entries',
-      'Log entries of the other cluster whose changes are not here yet.',
+      'Log entries in the other cluster whose changes have not arrived yet.',
       ofEach(({ behindEntries }) => behindEntries),
     ),
     counter(
@@ -73,7 +73,7 @@ export function linkMetrics(statuses: readonly LinkStatus[]): Metric[] {
     ),
     counter(
       'link_copies',
-      'Times that the link has copied all keys.',
+      'Full copies that the link has made.',
       ofEach(({ copies }) => copies),
     ),
   ];

@@ -55,10 +55,10 @@ export function searchMetrics({ parts: { indexes } }: Exchange<Parts>): readonly
   return [
     gauge('search_indexes', 'Search indexes.', indexes.count),
     gauge('search_building_indexes', 'Search indexes that this node is building.', building),
-    gauge('search_memory_bytes', 'Memory of the search indexes.', indexes.bytes),
-    gauge('search_pending_keys', 'Changed keys that wait to be indexed.', pending),
-    gauge('search_failed_keys', 'Keys that indexes leave out because of a wrong value.', failed),
-    counter('search_timeouts', 'Searches that did not end in time.', indexes.timeouts),
+    gauge('search_memory_bytes', 'Memory used by search indexes.', indexes.bytes),
+    gauge('search_pending_keys', 'Changed keys waiting to be indexed.', pending),
+    gauge('search_failed_keys', 'Keys not indexed because of an invalid value.', failed),
+    counter('search_timeouts', 'Searches that timed out.', indexes.timeouts),
     counter(
       'search_work_seconds',
       'Time spent on indexing and searching.',

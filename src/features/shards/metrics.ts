@@ -50,19 +50,19 @@ export function shardMetrics(
   return [
     gauge(
       'shard_slots',
-      'Hash slots of this shard.',
+      'Hash slots owned by this shard.',
       of(state, (own) => countSlots(ownSlots(own))),
     ),
     gauge(
       'shard_slots_to_move',
-      'Hash slots that running moves have still to take to other shards.',
+      'Hash slots still to be migrated to other shards.',
       of(asLeader, ({ moves }) =>
         countSlots(moves.flatMap(({ isOver, left }) => (isOver ? [] : left))),
       ),
     ),
     gauge(
       'shard_move_idle_seconds',
-      'Time since the moves from this shard last made progress; 0 without a running move.',
+      'Time since migrations from this shard last made progress; 0 if none is running.',
       of(asLeader, (own) => {
         const moves = mover.statuses(own);
         if (!moves.some((move) => move.state === 'running')) return 0;
@@ -84,7 +84,7 @@ export function shardMetrics(
     ),
     gauge(
       'shards_with_other_users',
-      'Other shards whose users differ from those of this one.',
+      "Other shards whose users differ from this shard's.",
       of(
         asLeader,
         (own) => otherShards(own).filter(({ users }) => users !== ownShard(own).users).length,
@@ -92,7 +92,7 @@ export function shardMetrics(
     ),
     gauge(
       'shards_with_other_setup',
-      'Other shards whose functions or settings differ from those of this one.',
+      "Other shards whose functions or settings differ from this shard's.",
       of(asLeader, () => countOthers(news.setupDigests, setupDigest(server))),
     ),
     counter(

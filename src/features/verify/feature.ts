@@ -57,10 +57,10 @@ export const verify: HttpFeature<Extension> = {
     return [
       gauge(
         'verify_age_seconds',
-        'Age of the last comparison of the nodes.',
+        'Time since the last consistency check.',
         secondsOf(last && ageMsOf(server, last)),
       ),
-      gauge('verify_unchecked_nodes', 'Nodes that the last comparison left out.', unchecked),
+      gauge('verify_unchecked_nodes', 'Nodes that the last consistency check skipped.', unchecked),
     ];
   },
 };

@@ -163,7 +163,7 @@ describe('the command', () => {
     [[], 'specify the nodes, such as n1='],
     [['n1'], "NODE must be ID=HOST[,HOST...], such as n1=cache1.example.com,10.0.0.1, not 'n1'"],
     [['n1=10.0.0.1:7001'], "'10.0.0.1:7001' is neither a host name nor an address"],
-    [['ca=a'], 'and not ca'],
+    [['ca=a'], 'and cannot be ca'],
     [['n1=a', '--client', '../x'], 'a client name must be'],
     [['n1=a', '--new-ca', '--drop-old-ca'], '--drop-old-ca is a separate step'],
     [['n1=a', '--days', '0'], 'It must be a whole number'],

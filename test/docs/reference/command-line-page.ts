@@ -4,18 +4,22 @@ import { withLogin } from '../../../cmd/connection-options.js';
 import { visibleCommands } from '../../../cmd/suggest-commands.js';
 import { code, page, plain, table } from './markdown.js';
 
-const intro = `All commands have one pattern: \`tgcache-node [GROUP] VERB [ARGUMENT] [options]\`.
-The argument is what the verb acts on, and everything else is a named option. Each command has
-\`--help\`, and \`tgcache-node --version\` prints the version.
+const intro = `This page lists every \`tgcache-node\` command and its options. Commands take the
+form \`tgcache-node [GROUP] VERB [ARGUMENT] [options]\`. The argument is what the verb acts on.
+Every command accepts \`--help\`, and \`tgcache-node --version\` prints the version.
+
+All commands use the same exit codes:
 
 | exit code | meaning |
 | --- | --- |
-| 0 | The command succeeded, or the node has stopped as requested. |
-| 1 | The command failed; its message says why. A port may be in use, or the node was removed. |
-| 2 | An argument, an option or a setting is wrong. |
-| 3 | A node has stopped because its data is damaged, its disk fails, or it has found a bug. |`;
+| 0 | The command succeeded, or the node stopped on request. |
+| 1 | The command failed and printed the reason, such as a port in use or a removed node. |
+| 2 | An argument, option or setting is invalid. |
+| 3 | A node stopped because of damaged data, a disk failure or a bug. |
 
-const sharedTitle = 'Options for connections';
+Select a command to see its arguments and options:`;
+
+const sharedTitle = 'Connection options';
 
 const sentence = (text: string) => `${text[0]!.toUpperCase()}${plain(text.slice(1))}.`;
 const nameOf = (command: Command): string =>
@@ -63,7 +67,7 @@ function describeVerb(command: Command, heading: string, shared: readonly string
     list.some((each) => each.join() === row.join());
   const connects = shared.every(isIn(rows));
   const own = connects ? rows.filter((row) => !isIn(shared)(row)) : rows;
-  const more = connects ? ' It has the [options for connections](#options-for-connections).' : '';
+  const more = connects ? ' Accepts the [connection options](#connection-options).' : '';
   return [
     `${heading} ${nameOf(command)}`,
     `${code(`tgcache-node ${usageOf(command)}`)}: ${sentence(command.description())}${more}`,

@@ -18,18 +18,22 @@ export const sections: readonly Section[] = [
     title: 'Hashes',
     group: 'hash',
     intro:
-      'A hash keeps the order of its fields up to 512 fields and 8 KiB. In Redis the length does ' +
-      'not matter as long as each field and value has at most 64 bytes.',
+      'A hash preserves field order up to 512 fields and 8 KiB. In Redis, the total size ' +
+      "doesn't matter as long as each field and value is at most 64 bytes.",
   },
   { title: 'Lists', group: 'list' },
   { title: 'Sets', group: 'set' },
   { title: 'Sorted sets', group: 'sorted-set', intro: 'A score of -0 becomes 0.' },
   { title: 'Geospatial', group: 'geo' },
-  { title: 'HyperLogLogs', group: 'hyperloglog', intro: 'Estimates and strings are as in Redis.' },
+  {
+    title: 'HyperLogLogs',
+    group: 'hyperloglog',
+    intro: 'Estimates and string representations match Redis.',
+  },
   {
     title: 'Streams',
     group: 'stream',
-    intro: 'Streams follow Redis 8.8. An entry needs less memory than there.',
+    intro: 'Streams follow Redis 8.8, but use less memory per entry.',
   },
   {
     title: 'JSON',
@@ -44,90 +48,97 @@ export const sections: readonly Section[] = [
   {
     title: 'Search',
     group: 'search',
-    intro: '[Search commands](search-commands.md) has the options, and the differences from Redis.',
+    intro:
+      'See [Search commands](search-commands.md) for the options and the differences from Redis.',
   },
   {
     title: 'Transactions',
     group: 'transactions',
-    intro: 'A transaction [cannot contain](redis-compatibility.md#transactions) some commands.',
+    intro: 'Some commands [cannot be used](redis-compatibility.md#transactions) in a transaction.',
   },
   {
     title: 'Scripts',
     group: 'scripting',
-    intro: 'Scripts have [limits and differences](redis-compatibility.md#scripts) of their own.',
+    intro: 'Scripts have their own [limits and differences](redis-compatibility.md#scripts).',
   },
   { title: 'Publish and subscribe', group: 'pubsub' },
   { title: 'Connections', group: 'connection' },
   {
     title: 'Cluster',
     group: 'cluster',
-    intro: 'Clients see a Redis Cluster, by default with one shard.',
+    intro: 'To clients, tgcache looks like a Redis Cluster, with one shard by default.',
   },
   { title: 'Server', group: 'server' },
 ];
 
 /** Names of commands, separated by spaces, and what is to know about each of them. */
 export const notes: readonly (readonly [names: string, note: string])[] = [
-  ['sort sort_ro', 'Compares strings byte by byte, whatever the locale of the server is.'],
+  ['sort sort_ro', "Compares strings byte by byte, regardless of the server's locale."],
   [
     'sort',
-    'With `BY` or `GET` it reads all keys that the patterns name at once, so other clients wait ' +
-      'some seconds for each million of them.',
+    'With `BY` or `GET`, it reads all referenced keys in one step, which blocks other ' +
+      'clients for a few seconds per million keys.',
   ],
   ['sort_ro', 'Reads at most 20,000 keys.'],
-  ['sort sort_ro', 'Elements to sort, and values that `GET` returns, may have 1,024 MB each.'],
-  ['restore', 'Unpacks at most 1,024 MB of compressed strings.'],
-  ['set', 'Has `IFEQ`, `IFNE`, `IFDEQ` and `IFDNE` of later releases.'],
-  ['delifeq delex msetex increx digest', 'As in later releases of Redis or Valkey.'],
+  [
+    'sort sort_ro',
+    'The elements to sort and the values returned by `GET` are each limited to 1,024 MB.',
+  ],
+  ['restore', 'Decompresses at most 1,024 MB of compressed strings.'],
+  ['set', 'Supports `IFEQ`, `IFNE`, `IFDEQ` and `IFDNE` from later releases.'],
+  ['delifeq delex msetex increx digest', 'Behaves as in later Redis or Valkey releases.'],
   [
     'set delex',
-    'A condition on the value needs the permission to read the key, because it reveals the ' +
-      'value. Redis does not ask for it, and `COMMAND GETKEYSANDFLAGS` answers as there.',
+    'A condition on the value requires read permission, because it reveals the value. Redis ' +
+      "doesn't require this, and `COMMAND GETKEYSANDFLAGS` gives the same reply as in Redis.",
   ],
-  ['bitop', 'Has `DIFF`, `DIFF1`, `ANDOR` and `ONE` of Redis 8.8.'],
+  ['bitop', 'Supports `DIFF`, `DIFF1`, `ANDOR` and `ONE` from Redis 8.8.'],
   ['bitcount', 'Accepts a start without an end.'],
-  ['hrandfield srandmember zrandmember', 'Repeats at most 100,000 members.'],
+  [
+    'hrandfield srandmember zrandmember',
+    'Returns at most 100,000 members when repeats are allowed.',
+  ],
   ['hlen', 'Does not count expired fields. Redis counts them until they are removed.'],
   [
     'hsetex hgetex hexpire hpexpire hexpireat hpexpireat',
     'Options may also come after the fields.',
   ],
-  ['hsetex', 'Has `NX` and `XX` of Valkey 9.1.'],
-  ['zunion zinter zunionstore zinterstore', 'Has `AGGREGATE COUNT` of Redis 8.8.'],
-  ['zscan', 'Has `NOSCORES` of Valkey.'],
-  ['geosearch geosearchstore', 'Has `BYPOLYGON` of Valkey, with up to 10,000 vertices.'],
+  ['hsetex', 'Supports `NX` and `XX` from Valkey 9.1.'],
+  ['zunion zinter zunionstore zinterstore', 'Supports `AGGREGATE COUNT` from Redis 8.8.'],
+  ['zscan', "Supports Valkey's `NOSCORES`."],
+  ['geosearch geosearchstore', "Supports Valkey's `BYPOLYGON`, with up to 10,000 vertices."],
   [
     'geosearchstore georadius georadiusbymember',
     'Distances that `STOREDIST` stores can differ in the last two of 17 digits.',
   ],
-  ['pfcount', 'Does not store its result in the value, so any node can answer it.'],
+  ['pfcount', "Doesn't cache its result in the value, so any node can serve it."],
   [
     'blpop brpop blmove blmpop brpoplpush bzpopmin bzpopmax bzmpop',
-    '[Waits](../develop/queues.md) at any node.',
+    'Can [block](../develop/queues.md) on any node.',
   ],
-  ['xread xreadgroup', 'With `BLOCK` it [waits](../develop/queues.md) at any node.'],
-  ['xadd', '`*` takes the time of the cluster. No ID is used twice, also after a failover.'],
+  ['xread xreadgroup', '[`BLOCK`](../develop/queues.md) works on any node.'],
+  ['xadd', "`*` uses the cluster's clock. IDs are never reused, even after a failover."],
   ['xadd xtrim', 'With `~` it removes whole blocks of up to 25 entries.'],
   [
     'xdelex xackdel',
-    'With `ACKED` it does not reply 2 for an entry that no longer exists, only because a group ' +
-      'has not reached its ID.',
+    "With `ACKED`, an entry that no longer exists doesn't get the reply 2 just because a " +
+      "group hasn't reached its ID.",
   ],
   [
     'xreadgroup',
-    'Returns at most 10,000 entries of each stream; the next call continues. `CLAIM` takes ' +
-      'entries that were delivered in the same millisecond in the order of their IDs.',
+    'Returns at most 10,000 entries per stream; call it again for more. `CLAIM` orders ' +
+      'entries that were delivered in the same millisecond by ID.',
   ],
   [
     'xreadgroup xnack',
-    'The first `CLAIM` or `XNACK` in a group takes some seconds for each million pending entries.',
+    'The first `CLAIM` or `XNACK` in a group takes a few seconds per million pending entries.',
   ],
-  ['xautoclaim', 'Checks at most 10,000 entries; the next call continues.'],
+  ['xautoclaim', 'Checks at most 10,000 entries; call it again to continue.'],
   [
     'xread',
-    'Also reads [changes to keys](../develop/watching-keys.md), whose names begin with ' +
-      '`tgcache:changes:` or ' +
-      '`tgcache:changed-keys:`: one of them at a time, and not together with streams.',
+    'Also reads [change streams](../develop/watching-keys.md), whose names start with ' +
+      '`tgcache:changes:` or `tgcache:changed-keys:`. A call can read only one change stream, ' +
+      "and can't combine it with ordinary streams.",
   ],
   [
     'xinfo|stream',
@@ -139,16 +150,22 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
     'A wrong `entries-read` or `lag`, for example from `ENTRIESREAD`, is also corrected when the ' +
       'group gets the last entry of the stream.',
   ],
-  ['xcfgset', 'No setting changes the defaults of these limits.'],
-  ['watch', 'Notices what consumers of a stream read and acknowledge, as that changes the key.'],
-  ['script|kill function|kill', 'Finds nothing, as a script that takes too long ends by itself.'],
+  ['xcfgset', 'The defaults for these limits are not configurable.'],
+  ['watch', "Stream consumers' reads and acknowledgments count as changes to the key."],
+  [
+    'script|kill function|kill',
+    'Never finds a script to kill, because long-running scripts are stopped automatically.',
+  ],
   ['script|debug', 'There is no debugger.'],
   ['script|flush function|delete function|flush', 'Applies to the whole cluster.'],
-  ['config|set', 'Changes [shared settings](settings.md) at all nodes, and others at this node.'],
-  ['publish spublish', 'Reaches and counts the subscribers of all nodes that can be reached.'],
+  [
+    'config|set',
+    'Changes [shared settings](settings.md) on all nodes, and other settings on this node only.',
+  ],
+  ['publish spublish', 'Delivers to and counts the subscribers on all reachable nodes.'],
   ['pubsub|numsub', 'Includes all nodes, unless `pubsub-counts` is `node`.'],
   ['select', 'Clients in cluster mode use only database 0.'],
-  ['client|list client|kill', 'Has all filters of Valkey 9.1, also with `NOT-`.'],
+  ['client|list client|kill', 'Supports all Valkey 9.1 filters, including the `NOT-` forms.'],
   [
     'info',
     '`expired_keys_active` and `expired_subkeys_active` count since the node loaded its data.',
@@ -160,33 +177,34 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ['replicaof slaveof', 'Use [`tgcache-node member`](command-line.md#member).'],
   [
     'tgcache|get',
-    'It is linearizable at any node, whatever [`read-consistency`](../guarantees.md) says.',
+    'It is linearizable on any node, regardless of [`read-consistency`](../guarantees.md).',
   ],
   [
     'tgcache|identity',
-    'It needs no permission. The uptime is in ms. The own shard comes first, and the list is nil ' +
-      'while the node is loading or waits for other shards.',
+    "It doesn't require any permission. The uptime is in milliseconds. The node's own shard " +
+      'comes first, and the list is nil while the node is loading or waiting for other shards.',
   ],
   [
     'tgcache|forward',
-    'So a client can stay at a near node. If the leader is lost with some of these writes, the ' +
-      'connection closes, so that no later write overtakes one that failed.',
+    'This lets a client stay connected to a nearby node. If some of these writes are lost ' +
+      "with the leader, the connection is closed so that a later write can't overtake a " +
+      'failed one.',
   ],
   ['tgcache|session tgcache|once', 'See [Exactly once](exactly-once-writes.md).'],
   ['tgcache|near', 'See [Change stream](change-stream.md#report-statistics).'],
   ['tgcache|member tgcache|transfer-leader', 'See [Members](../operate/members.md).'],
   ['tgcache|raise-level', 'See [Upgrading](../operate/upgrading.md).'],
   ['tgcache|token', 'See [HTTP](../develop/http.md).'],
-  ['tgcache|edits', '[`export serve`](command-line.md#export-serve) sends it.'],
+  ['tgcache|edits', 'Used by [`export serve`](command-line.md#export-serve).'],
   [
     'tgcache|backup',
-    '`NEXT` returns the next piece, an empty one if it is not ready yet, and nil after the last. ' +
-      '`DONE` reports that the [backup](../operate/backups.md) is stored.',
+    "`NEXT` returns the next chunk, an empty chunk if it isn't ready yet, or nil at the " +
+      'end. `DONE` reports that the [backup](../operate/backups.md) has been stored.',
   ],
-  ['tgcache|shard-backup', '[`tgcache-node shard backup`](../scale/shard-recovery.md) sends it.'],
-  ['tgcache|link', '[`tgcache-node link`](command-line.md#link) sends it.'],
+  ['tgcache|shard-backup', 'Used by [`tgcache-node shard backup`](../scale/shard-recovery.md).'],
+  ['tgcache|link', 'Used by [`tgcache-node link`](command-line.md#link).'],
   ['tgcache|link-wait', 'See [Regions](../scale/regions.md).'],
-  ['tgcache|link-read', 'Other clusters send it.'],
+  ['tgcache|link-read', 'Used by linked clusters.'],
 ];
 
 /** What to use in place of commands that do not exist. A name also stands for its subcommands. */

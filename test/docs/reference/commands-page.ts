@@ -7,12 +7,14 @@ import { lackingTypes, whyLacking } from '../../../src/statemachine/specs/lackin
 import { alternatives, notes, sections } from './command-notes.js';
 import { code, contents, page, plain, table } from './markdown.js';
 
-const intro = `Commands, replies and error texts follow Redis unless a note says otherwise.
-[Redis compatibility](redis-compatibility.md) has the versions, and what differs for whole types.
-\`COMMAND DOCS\` returns the arguments of a command.
-A write is refused if it would make one value larger than \`maxmemory\`.`;
+const intro = `This page lists every command that tgcache supports. Commands, replies and error
+messages match Redis unless a note says otherwise. See [Redis compatibility](redis-compatibility.md)
+for the versions that tgcache follows, and for differences that affect a whole data type.
 
-const ownTitle = 'Commands of tgcache';
+Use \`COMMAND DOCS\` to look up a command's arguments. Any write is refused if it would make a
+single value larger than \`maxmemory\`.`;
+
+const ownTitle = 'tgcache commands';
 /** All clusters that this version can be a member of have at least this level. */
 const usualLevel = 5;
 
@@ -132,10 +134,11 @@ export function commandsPage(commands: CommandTable): string {
     `## ${ownTitle}`,
     ownTable(inGroup('tgcache')),
     '## Refused',
-    'These commands of Redis 8.8 and Valkey 9.1 get an error. Rules of users may still name them.',
+    'These Redis 8.8 and Valkey 9.1 commands return an error. ACL rules can still refer to them.',
     refusedTable(commands),
     '## In older clusters',
-    'These commands of Redis need a [cluster level](cluster-levels.md), as do some options.',
+    'These Redis commands require a minimum [cluster level](cluster-levels.md), as do some ' +
+      'options.',
     levelsTable(entries),
   ]);
 }

@@ -12,15 +12,17 @@ interface Rule {
   readonly annotations: Readonly<Record<'summary' | 'action' | 'manual', string>>;
 }
 
-const intro = `Find your alert or finding in the table. For the node and the exact cause, run
-\`tgcache-node cluster status --connect HOST:PORT\`, with the password in \`TGCACHE_REQUIREPASS\`.
-Commands such as \`cluster verify\` below belong to \`tgcache-node\` too.
+const intro = `This page explains what to do about each finding and alert. A finding is a problem
+that a node has detected. Findings appear in the console, the log and \`INFO findings\`. Alerts come
+from Prometheus, using the thresholds in [alerts.yml](../../examples/prometheus/alerts.yml).
 
-Findings come from the nodes, and also appear in the console, the log and \`INFO findings\`. Alerts
-come from Prometheus, with the thresholds in [alerts.yml](../../examples/prometheus/alerts.yml).`;
+To see the affected node and the exact cause, put the password in \`TGCACHE_REQUIREPASS\` and run
+\`tgcache-node cluster status --connect HOST:PORT\`. Then look up the alert or finding below.
+Commands in the table, such as \`cluster verify\`, are also \`tgcache-node\` commands.`;
 
-const noticeIntro = `A notice names a setting that may not do what you expect, and its remedy.
-\`cluster status\`, the console and \`INFO notices\` show them. They cause no alert.`;
+const noticeIntro = `A notice points out a setting that may not do what you expect, and explains
+how to fix it. Notices appear in \`cluster status\`, the console and \`INFO notices\`. They don't
+trigger alerts.`;
 
 const readExample = (name: string) => readFileSync(compiled(`../examples/${name}`), 'utf8');
 

@@ -2,9 +2,12 @@
 import { pass, startCluster } from '../../harness/scenario/index.js';
 import { code, contents, page, plain, table } from './markdown.js';
 
-const intro = `Each node serves these at \`/metrics\` of its HTTP port, to users with \`+info\`.
-[Production](../operate/production.md#alerts) sets up Prometheus and the alerts. A metric has no
-samples where it does not apply, and those about the data have none until a node has caught up.`;
+const intro = `This page lists the Prometheus metrics that each node serves at \`/metrics\` on its
+HTTP port. Reading them requires the \`+info\` permission. To set up Prometheus and the alerts, see
+[Production](../operate/production.md#alerts).
+
+A metric has no samples on nodes where it doesn't apply. Metrics about the data only appear once a
+node has caught up.`;
 
 /** A metric belongs to the first section that matches its name. */
 const sections: readonly (readonly [title: string, names: RegExp, intro?: string])[] = [
@@ -12,11 +15,11 @@ const sections: readonly (readonly [title: string, names: RegExp, intro?: string
   [
     'Queues',
     /^tgcache_(queue|returned_jobs)/,
-    '[Queues](../develop/queues.md#metrics) explains them.',
+    'See [Queues](../develop/queues.md#metrics) for how to use these metrics.',
   ],
   ['Search', /^tgcache_search/],
-  ['Shards', /^tgcache_shard/, 'Only leaders report moves and other shards.'],
-  ['Links', /^tgcache_link/, 'Only the leader reports them.'],
+  ['Shards', /^tgcache_shard/, 'Only leaders report on slot migrations and other shards.'],
+  ['Links', /^tgcache_link/, 'Only the leader reports link metrics.'],
   ['Disk, backups and checks', /disk|backup|verify/],
   ['Clients and commands', /client|connection|command|error|input|output/],
   ['Keys and memory', /key|memory|expired|hits|misses/],

@@ -6,60 +6,62 @@ export const settingNotes: Readonly<Record<string, string>> = {
   'maxmemory-policy': 'See [Eviction](../operate/eviction.md).',
   'keep-prefixes': 'See [Eviction](../operate/eviction.md).',
   'command-memory-limit': 'See [Limits](limits.md#work-and-memory-of-one-command).',
-  'command-work-limit': 'After an upgrade, it and `command-memory-limit` are 0 until you set them.',
+  'command-work-limit':
+    'After an upgrade, this setting and `command-memory-limit` are 0 until you set them.',
   'default-ttl': 'See [protected keys](../operate/eviction.md#what-is-never-evicted).',
   'read-consistency':
-    'With `lease-all` every node has a [lease](../guarantees.md#leases), with `lease` only the ' +
-    'leader.',
-  'replica-reads': 'With `local` they also work without a leader.',
+    'With `lease`, only the leader holds a [lease](../guarantees.md#leases). With ' +
+    '`lease-all`, every node does.',
+  'replica-reads': 'With `local`, these reads work even without a leader.',
   'lost-pops':
-    'For all blocking commands: with `return` it [returns to its ' +
-    'key](../develop/queues.md) also if its ' +
-    'node is lost, and with `drop` never. The reset must come before the next command.',
+    'This applies to all blocking commands. With `return`, the element is [put ' +
+    "back](../develop/queues.md) even if the client's node is lost. With `drop`, it never " +
+    "is. A reset only counts if it arrives before the client's next command.",
   'follower-writes':
     '`auto` forwards them unless the connection has sent `READONLY`. See ' +
     '[Clients](../develop/redis-clients.md).',
   'leader-zone':
-    'Nodes get their [zone](../scale/regions.md) with `--zone`. Set this on all nodes.',
+    'Use `--zone` to give each node a [zone](../scale/regions.md), and set `leader-zone` on ' +
+    'all nodes.',
   'http-allow-origin':
-    'They are separated by spaces, and look like `https://app.example`. See ' +
-    '[HTTP](../develop/http.md).',
+    'Separate origins such as `https://app.example` with spaces. See [HTTP](../develop/http.md).',
   'cluster-enabled': 'See [Clients](../develop/redis-clients.md).',
   'pubsub-counts': 'See [Clients](../develop/redis-clients.md#clients-that-count-subscribers).',
   'cluster-masters': 'See [Clients](../develop/redis-clients.md).',
   durability:
-    'With `os` a write survives the end of the process, but after a power failure a node may ' +
-    'refuse its directory.',
+    'With `os`, writes survive a process crash, but a node may refuse to use its data ' +
+    'directory after a power failure.',
   storage: '`files` is [faster](../operate/tuning.md#storage) with many large values.',
   'max-staleness-ms':
-    'A node whose data may be older refuses local reads, and empties ' +
+    "If a node's data may be older than this, it refuses local reads and flushes " +
     '[client-side caches](../develop/watching-keys.md).',
   'replace-after': 'See [Spare nodes](../operate/production.md#spare-nodes).',
   requirepass:
-    '`CONFIG SET` changes one node, but [all](../operate/access.md#set-a-password) once ' +
-    '`ACL SETUSER` has ' +
-    'set a password, or shards share their users.',
-  'protected-mode': 'What counts is the password of the default user.',
-  maxclients: 'It is lower if the process may not open that many files (`ulimit -n`).',
+    '`CONFIG SET` changes it on one node. Once `ACL SETUSER` has set a password, or if ' +
+    'shards share their users, it changes on [all ' +
+    'nodes](../operate/access.md#set-a-password).',
+  'protected-mode': "Only the default user's password counts.",
+  maxclients: 'The open file limit (`ulimit -n`) can lower it.',
   'io-processes':
-    'They read and write with and without TLS, so that the node can ' +
-    '[use more cores](../operate/tuning.md#many-clients).',
+    'They handle both plain and TLS connections, which lets the node [use more ' +
+    'cores](../operate/tuning.md#many-clients).',
   'client-output-buffer-limit':
-    'A client is closed at the limit. 0 means no limit except 2 GiB of memory.',
+    'A client that reaches the limit is disconnected. With 0, the only limit is 2 GiB of memory.',
   'notify-keyspace-events':
     'See [Keyspace notifications](redis-compatibility.md#keyspace-notifications).',
-  'cluster-secret': 'It has 16 to 512 characters.',
+  'cluster-secret': 'It must be 16 to 512 characters long.',
   'undo-window': 'See [Undo a mistake](../operate/undo-a-mistake.md).',
-  'restore-from': 'It never replaces data. See [Restore](../operate/backups.md#restore).',
+  'restore-from':
+    'Existing data is never overwritten. See [Restore](../operate/backups.md#restore).',
   'backup-dir': 'See [Backups](../operate/backups.md).',
   'queue-stuck-ms':
-    'Only [queues](../develop/queues.md) with jobs count. Set it above the time of your ' +
-    'longest job.',
+    'This only applies to [queues](../develop/queues.md) that contain jobs. Set it higher ' +
+    'than the duration of your longest job.',
   'tls-port':
-    'It is on the host of `client-listen`. `client-listen HOST:0` also means no port for plain ' +
-    'text.',
-  'tls-cert-file': 'All files for TLS are read again when they change, and with `CONFIG SET`.',
+    'The port is opened on the `client-listen` host. You can also turn off the plain-text ' +
+    'port with `client-listen HOST:0`.',
+  'tls-cert-file': 'All TLS files are reloaded when they change, and on `CONFIG SET`.',
   'tls-peer-names':
-    'Examples are `tgcache://payments/node/{id}` and `{id}.cache.example`. A name without `{id}` ' +
-    'is one that all nodes share.',
+    'Examples are `tgcache://payments/node/{id}` and `{id}.cache.example`. A name without ' +
+    '`{id}` is shared by all nodes.',
 };

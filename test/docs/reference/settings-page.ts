@@ -10,24 +10,27 @@ import {
 import { code, contents, page, plain, table } from './markdown.js';
 import { settingNotes } from './setting-notes.js';
 
-const intro =
-  '[Configuration](../operate/configuration.md) says where to set them, and with which units.';
+const intro = `This page lists every setting and its default. See
+[Configuration](../operate/configuration.md) for where to set them and which units they accept.
+
+The "change" column in each table tells you how a setting can be changed:`;
 
 const changes = [
   ['live', '`CONFIG SET` changes it on the node that receives the command.'],
   [
     'shared',
-    'It is in the log, and the same on all nodes. `CONFIG SET` at any node changes it. Flags, ' +
-      'environment and file only have an effect when the cluster is created.',
+    'The value is stored in the log and applies to all nodes. Change it with `CONFIG SET` ' +
+      'on any node. Flags, environment variables and the configuration file only set it when ' +
+      'the cluster is created.',
   ],
   ['becomes shared', 'Each node has its own value, until a command sets one for all nodes.'],
-  ['first start', 'It is shared, and only set when the cluster is created.'],
-  ['at start', 'It needs a restart of the node.'],
+  ['first start', 'The value is shared, and can only be set when the cluster is created.'],
+  ['at start', 'Changing the value requires restarting the node.'],
 ];
 
 const becomeShared = ['requirepass', 'notify-keyspace-events'];
 
-const otherTitles = ['Options of a node', 'Conditions', 'Without an effect', 'Not supported'];
+const otherTitles = ['Node options', 'Conditions', 'Without an effect', 'Not supported'];
 
 /** Writes multiples of 1024 with the largest unit that fits. */
 function withUnits(text: string): string {
@@ -80,8 +83,9 @@ export function settingsPage(): string {
       ),
     ]),
     `## ${options}`,
-    'These are flags of [`tgcache-node start`](command-line.md#start), such as `--zone`. They ' +
-      'can also be\nin the environment and in the file, and change only with a restart.',
+    'These options are flags for [`tgcache-node start`](command-line.md#start), such as ' +
+      '`--zone`. You can also set them in the environment or the configuration file. Changing ' +
+      'one requires a restart.',
     table(
       ['option', 'value', 'meaning'],
       nodeOptions.map(({ name, value, doc }) => [code(name), code(value), plain(doc)]),
@@ -89,12 +93,12 @@ export function settingsPage(): string {
     `## ${conditions}`,
     relations.map(({ text }) => `- ${text}.`).join('\n'),
     `## ${withoutEffect}`,
-    '`CONFIG SET` accepts these settings of Redis, as scripts set them and their purpose is ' +
-      'fulfilled\nwithout them. A value that would promise more than a node can do is refused ' +
-      'with the reason.',
+    "tgcache doesn't need these Redis settings, but `CONFIG SET` accepts them so that " +
+      "existing scripts keep working. If a value would promise something that the node can't " +
+      'deliver, the error explains why it was refused.',
     namesWithoutEffect.map(code).sort().join(', '),
     `## ${unsupported}`,
-    'These settings are known, and must keep their default.',
+    'These settings are recognized, but must be left at their defaults.',
     table(
       ['setting', 'reason'],
       settingsTable

@@ -77,17 +77,17 @@ const families: readonly Family[] = [
   ),
   gauge(
     'raft_lag_entries',
-    'Committed entries that are not applied on this node yet.',
+    'Committed entries that this node has not applied yet.',
     raft('lagEntries'),
   ),
   gauge(
     'plain_text_peers',
-    'Connected nodes to which a connection is not encrypted.',
+    'Peers with an unencrypted connection to this node.',
     raft('plainTextPeers'),
   ),
   gauge(
     'clock_ahead_seconds',
-    'How far the wall clock of this node is ahead of those of most other nodes.',
+    "How far this node's wall clock is ahead of most other nodes' clocks.",
     ({ report }) => report.raftNumbers().clockAheadMs / 1000,
   ),
   counter(
@@ -103,14 +103,10 @@ const families: readonly Family[] = [
   gauge('lease_held', 'Whether this node has a read lease.', ({ report }) =>
     report.leases().isHeld ? 1 : 0,
   ),
-  counter(
-    'lease_reads',
-    'Reads that were answered under a lease.',
-    ({ report }) => report.leases().reads,
-  ),
+  counter('lease_reads', 'Reads served under a lease.', ({ report }) => report.leases().reads),
   counter(
     'lease_wait_seconds',
-    'Time for which commits of this leader waited for the holder of a lease.',
+    "Time that this leader's commits spent waiting for a lease holder.",
     ({ report }) =>
       Object.entries(report.leases().waitedMs).map(([holder, ms]) => [ms / 1000, { holder }]),
   ),
@@ -161,20 +157,20 @@ const families: readonly Family[] = [
     keyspace('keptBytes'),
   ),
   gauge('kept_keys', 'Keys that are never evicted.', keyspace('keptKeys')),
-  gauge('memory_max_bytes', 'The setting maxmemory. 0 means no limit.', ({ sharedSettings }) =>
+  gauge('memory_max_bytes', 'The maxmemory setting. 0 means no limit.', ({ sharedSettings }) =>
     Number(sharedSettings.clusterSetting('maxmemory')),
   ),
   counter('expired_keys', 'Keys that expired.', keyspace('expired')),
-  counter('expired_fields', 'Fields of hashes that expired.', keyspace('expiredMembers')),
+  counter('expired_fields', 'Hash fields that expired.', keyspace('expiredMembers')),
   counter('evicted_keys', 'Keys evicted to stay within the limits.', keyspace('evicted')),
   counter(
     'evicted_keys_without_ttl',
-    'Evicted keys without a TTL, which may be jobs, since clients first waited for a queue.',
+    'Keys without a TTL (possibly jobs) evicted since a client first blocked on a queue.',
     keyspace('evictedWithoutTtl'),
   ),
   counter('hits', 'Reads on this node that found their key.', reads('hits')),
   counter('misses', 'Reads on this node that did not find their key.', reads('misses')),
-  gauge('clients', 'Clients of this node.', ({ clients }) => clients.size),
+  gauge('clients', 'Clients connected to this node.', ({ clients }) => clients.size),
   gauge(
     'tracking_clients',
     'Clients that use client-side caching.',
@@ -187,13 +183,13 @@ const families: readonly Family[] = [
   ),
   gauge(
     'certificate_expiry_timestamp_seconds',
-    'Unix time at which each certificate of this node expires.',
+    "Unix time at which each of this node's certificates expires.",
     ({ certificates }) =>
       certificates().map(({ use, expiresAtMs }) => [expiresAtMs / 1000, { use }]),
   ),
   gauge(
     'certificate_due',
-    'Whether each certificate of this node expires so soon that it should have been renewed.',
+    "Whether each of this node's certificates is overdue for renewal.",
     ({ certificates }) => certificates().map(({ use, isDue }) => [isDue ? 1 : 0, { use }]),
   ),
   counter('connections', 'Accepted client connections.', ({ stats }) => stats.connections),
@@ -214,12 +210,12 @@ const families: readonly Family[] = [
   ),
   gauge(
     'clients_memory_largest_bytes',
-    'Memory of the client that holds most; 0 if none holds more than 64 KiB.',
+    'Memory held by the largest client; 0 if none holds more than 64 KiB.',
     ({ budget }) => budget.largest[0]?.bytes ?? 0,
   ),
   gauge(
     'clients_memory_waiting',
-    'Clients that are not read until the budget has memory for them.',
+    'Clients whose input is paused until client memory is available.',
     ({ budget }) => budget.waitingCount,
   ),
   counter(
@@ -240,7 +236,7 @@ const families: readonly Family[] = [
     'Event loop delay, 99th percentile of the last 20 seconds.',
     ({ stats }) => stats.loopDelay.late.p99 / 1000,
   ),
-  gauge('findings', 'What this node finds wrong now, by check.', ({ diagnosis }) => {
+  gauge('findings', 'Problems that this node currently reports, by check.', ({ diagnosis }) => {
     const found = diagnosis.findings();
     return checkNames.map((check) => [
       found.filter((each) => each.check === check).length,
@@ -249,7 +245,7 @@ const families: readonly Family[] = [
   }),
   gauge(
     'disk_longest_write_seconds',
-    'The longest write to the log in the last seconds, also if it has not ended.',
+    'Slowest log write in the last few seconds, including any still in progress.',
     ({ group }) => group.health.own.worstDiskMs / 1000,
   ),
   gauge(
@@ -258,8 +254,8 @@ const families: readonly Family[] = [
     ({ group }) => group.health.own.pausedPercent / 100,
   ),
   gauge('process_resident_bytes', 'Resident memory of the process.', () => residentBytes()),
-  gauge('disk_free_bytes', 'Free space on the disk with the data.', disk('freeBytes')),
-  gauge('disk_total_bytes', 'Size of the disk with the data.', disk('totalBytes')),
+  gauge('disk_free_bytes', 'Free space on the data disk.', disk('freeBytes')),
+  gauge('disk_total_bytes', 'Size of the data disk.', disk('totalBytes')),
   counter('process_cpu_seconds', 'CPU time of the process.', () => {
     const { user, system } = process.cpuUsage();
     return (user + system) / 1e6;
@@ -298,12 +294,12 @@ const timeFamilies: readonly TimeFamily[] = [
   },
   {
     name: 'tgcache_raft_log_write_seconds',
-    help: 'Time until a write to the log was synced to disk.',
+    help: 'Time taken to sync a log write to disk.',
     timed: ({ report }) => (report.raftTimes === null ? [] : [[report.raftTimes.logWrites]]),
   },
   {
     name: 'tgcache_raft_commit_seconds',
-    help: 'Time from the proposal of an entry on this node until it was committed.',
+    help: 'Time from proposing an entry on this node to committing it.',
     timed: ({ report }) => (report.raftTimes === null ? [] : [[report.raftTimes.commits]]),
   },
   {

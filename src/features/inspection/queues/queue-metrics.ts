@@ -69,17 +69,17 @@ const queueGauges: readonly Gauge[] = [
   ['queues', 'Queues that this node measures.', ({ all }) => [[all.length]]],
   [
     'queue_stuck',
-    'Queues and groups with jobs and without a worker for queue-stuck-ms.',
+    'Queues and groups that have had jobs but no worker for queue-stuck-ms.',
     (report) => inState(report, 'stuck'),
   ],
   [
     'queue_growing',
-    'Queues and groups with workers that have more jobs than in the minutes before.',
+    'Queues and groups that have workers but have grown in the last few minutes.',
     (report) => inState(report, 'grows'),
   ],
   [
     'queue_length',
-    'Elements of a list or sorted set that is a queue, or entries of a stream.',
+    'Length of a stream, or of a list or sorted set used as a queue.',
     (report) => {
       const total = sumOf(report.all.map(({ backlog }) => backlog.jobs));
       return withRest(
@@ -91,7 +91,7 @@ const queueGauges: readonly Gauge[] = [
   ],
   [
     'queue_waiting_workers',
-    'Clients of all nodes that wait for the queue.',
+    'Clients blocked on the queue, across all nodes.',
     (report) => {
       const total = sumOf(report.all.map(({ waiting }) => waiting));
       return withRest(
@@ -103,12 +103,12 @@ const queueGauges: readonly Gauge[] = [
   ],
   [
     'queue_oldest_entry_age_seconds',
-    'Age of the oldest entry of a stream.',
+    "Age of a stream's oldest entry.",
     (report) => ofQueues(report, ({ oldestMs }) => (oldestMs === null ? null : oldestMs / 1000)),
   ],
   [
     'queue_group_lag',
-    'Entries that are not delivered to a consumer group yet.',
+    'Entries not yet delivered to a consumer group.',
     (report) => {
       const total = sumOfGroups(report, ({ watched }) => watched.progress.lag ?? 0);
       return withRest(
@@ -120,7 +120,7 @@ const queueGauges: readonly Gauge[] = [
   ],
   [
     'queue_group_pending',
-    'Entries that a consumer group has got and not acknowledged.',
+    'Entries delivered to a consumer group but not acknowledged.',
     (report) => {
       const total = sumOfGroups(report, ({ watched }) => watched.progress.pending);
       return withRest(
@@ -145,12 +145,12 @@ export async function queueMetrics(exchange: Exchange<QueueParts>): Promise<Metr
     ...queueGauges.map(([name, help, read]) => gauge(name, help, ofState(server, read(report)))),
     counter(
       'queue_returned_jobs',
-      'Jobs that returned to the queue because their workers did not get them.',
+      'Jobs put back in the queue because they never reached a worker.',
       ofState(server, returned),
     ),
     counter(
       'returned_jobs',
-      'Jobs that returned to any queue.',
+      'Jobs put back in any queue.',
       ofState(server, queueWatch.returnedInAll),
     ),
   ];
