@@ -1,4 +1,6 @@
 /** `npm run bench`. Each subject has a folder, which adds its commands. */
+
+import { constants } from 'node:os';
 import { Command } from 'commander';
 import { addClientCommands } from './features/client/commands.js';
 import { addFeaturesCommands } from './features/commands.js';
@@ -7,7 +9,6 @@ import { addSearchCommands } from './features/search/commands.js';
 import { addValuesCommands } from './features/values/commands.js';
 import { addFloorCommands } from './floor/commands.js';
 import { addHitsCommands } from './hits/commands.js';
-import { removeRunnersAtExit } from './lib/peers/process.js';
 import { addMemoryCommands } from './memory/commands.js';
 import { addMemoryLimit } from './memory/limit/memory-limit.js';
 import { addApplicationCommands } from './published/application/commands.js';
@@ -39,5 +40,9 @@ addShardsCommands(program);
 addClientCommands(program);
 addDatabaseCommands(program);
 addProfileCommands(program);
-removeRunnersAtExit();
+// Exit normally when interrupted or when the output is closed, so that the servers are removed.
+for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+  process.on(name, () => process.exit(128 + constants.signals[name]));
+}
+for (const output of [process.stdout, process.stderr]) output.on('error', () => process.exit(1));
 await program.parseAsync();

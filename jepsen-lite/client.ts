@@ -3,9 +3,10 @@
  * docs/guarantees.md defines what a reply promises: refused operations certainly had no effect,
  * while a broken connection, a timeout or UNCERTAIN leaves the result unknown.
  */
+
 import type { Prng } from '../src/statemachine/api/bytes.js';
+import type { NodeCluster } from '../test/harness/processes/shared/node-cluster.js';
 import { Connection, type Reply } from './connection.js';
-import type { NodeCluster } from './node-cluster.js';
 import { Recorder } from './recorder.js';
 
 export type Outcome =

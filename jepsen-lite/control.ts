@@ -3,10 +3,11 @@
  * leader, recorded as if they were linearizable. A checker that accepts this history is useless.
  * Returns null if no write or no read succeeded, so that the history proves nothing.
  */
+
+import { waitFor } from '../test/harness/processes/shared/wait-for.js';
 import { Connection } from './connection.js';
 import { losePowerEverywhere } from './disk-nemeses.js';
 import { type FaultTargets, healAll } from './nemesis.js';
-import { waitFor } from './node-cluster.js';
 import { Recorder } from './recorder.js';
 
 const writes = 5;

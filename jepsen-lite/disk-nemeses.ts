@@ -1,7 +1,7 @@
 /** Nemeses of disks: full and hung disks, write errors, and the loss of unsynced data. */
 
+import { hangMs, type SlowDisks } from '../test/harness/processes/shared/slow-disks.js';
 import { type FaultTargets, hold, minority, type Nemesis } from './nemesis.js';
-import { hangMs, type SlowDisks } from './slow-disks.js';
 
 const impossible = ({ disks }: FaultTargets) => (disks === null ? 'no disk for each node' : null);
 

@@ -2,10 +2,11 @@
  * Nemeses that change members and transfer leadership while clients work, as operators do with
  * `tgcache-node member` and `start --join`, also at bad moments.
  */
+
 import { askLeader } from '../src/admin/client/leader-client.js';
+import { waitFor } from '../test/harness/processes/shared/wait-for.js';
 import { pause } from './client.js';
 import { type FaultTargets, hold, type Nemesis, shuffled } from './nemesis.js';
-import { waitFor } from './node-cluster.js';
 
 /** The number of slots for nodes in a cluster. A slot without a member is a spare node. */
 export const membersMax = 5;

@@ -3,9 +3,10 @@
  * a virtual cable (veth) whose ends drop, delay or throttle packets. Unlike with relays, packets
  * are lost and TCP has to handle it. Clients reach each node over another cable.
  */
+
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import type { LinkState } from './links.js';
+import type { LinkState } from '../test/harness/processes/shared/links.js';
 
 /** An address range for benchmarks (RFC 2544), which no real network uses. */
 const addressPrefix = '198.18';

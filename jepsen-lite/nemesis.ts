@@ -1,13 +1,12 @@
 /** The interface of nemeses. They only cause faults, and `healAll` heals all of them. */
 
-import { writeFileSync } from 'node:fs';
-import path from 'node:path';
 import type { Prng } from '../src/statemachine/api/bytes.js';
+import type { Clocks } from '../test/harness/processes/shared/clocks.js';
+import type { Links } from '../test/harness/processes/shared/links.js';
+import type { NodeCluster } from '../test/harness/processes/shared/node-cluster.js';
+import type { SlowDisks } from '../test/harness/processes/shared/slow-disks.js';
 import { pause } from './client.js';
 import type { Disks } from './disks.js';
-import type { Links } from './links.js';
-import type { NodeCluster } from './node-cluster.js';
-import type { SlowDisks } from './slow-disks.js';
 
 export interface FaultTargets {
   readonly cluster: NodeCluster;
@@ -40,19 +39,6 @@ export interface Nemesis {
   impossible?(harm: FaultTargets): string | null;
   /** Causes the fault and waits for its duration. */
   run(harm: FaultTargets): Promise<void>;
-}
-
-/** Sets the wall clock of each node through a file that skewed-clock.ts reads. */
-export class Clocks {
-  constructor(private readonly dir: string) {}
-
-  file(id: string): string {
-    return path.join(this.dir, `${id}.skew`);
-  }
-
-  set(id: string, skewMs: number): void {
-    writeFileSync(this.file(id), String(skewMs));
-  }
 }
 
 export function shuffled<T>(values: readonly T[], random: Prng): T[] {

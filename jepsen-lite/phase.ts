@@ -2,9 +2,10 @@
  * Runs one nemesis on a running cluster: load, fault, healing, agreement, a last read of every key,
  * and the checks.
  */
+
+import { waitFor } from '../test/harness/processes/shared/wait-for.js';
 import { pause } from './client.js';
 import { type FaultTargets, healAll, type Nemesis } from './nemesis.js';
-import { waitFor } from './node-cluster.js';
 import { Prober } from './prober.js';
 import { Recorder } from './recorder.js';
 import type { MakeWorkload, Workload } from './workload.js';

@@ -5,9 +5,9 @@
  */
 
 import type { HostPort } from '../src/net/host-port.js';
+import type { NodeCluster } from '../test/harness/processes/shared/node-cluster.js';
 import { pause } from './client.js';
 import { Connection } from './connection.js';
-import type { NodeCluster } from './node-cluster.js';
 
 const everyMs = 10;
 const answerMsMax = 1000;

@@ -1,8 +1,8 @@
 /** Nemeses that kill, pause and restart nodes. */
 
+import { waitFor } from '../test/harness/processes/shared/wait-for.js';
 import { pause } from './client.js';
 import { type FaultTargets, hold, minority, type Nemesis, shuffled } from './nemesis.js';
-import { waitFor } from './node-cluster.js';
 
 const crashesInLoop = 8;
 const ioProcessKills = 6;

@@ -3,14 +3,15 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import type { Prng } from '../src/statemachine/api/bytes.js';
 import { freePorts } from '../src/testing/ports.js';
+import { Clocks } from '../test/harness/processes/shared/clocks.js';
+import { Links } from '../test/harness/processes/shared/links.js';
+import { NodeCluster } from '../test/harness/processes/shared/node-cluster.js';
+import type { NodeClusterOptions } from '../test/harness/processes/shared/places.js';
+import { Relay } from '../test/harness/processes/shared/relay.js';
+import { SlowDisks } from '../test/harness/processes/shared/slow-disks.js';
 import { Disks } from './disks.js';
-import { Links } from './links.js';
 import { Namespaces } from './namespaces.js';
-import { Clocks, type FaultTargets } from './nemesis.js';
-import { compiled, NodeCluster } from './node-cluster.js';
-import type { NodeClusterOptions } from './places.js';
-import { Relay } from './relay.js';
-import { SlowDisks } from './slow-disks.js';
+import type { FaultTargets } from './nemesis.js';
 
 /** How the links between the nodes are controlled. */
 export type Network = 'relays' | 'namespaces';
@@ -97,9 +98,8 @@ export async function startRig(options: RigOptions): Promise<Rig> {
   const clocks = new Clocks(dir);
   for (const id of ids) clocks.set(id, 0);
   const env = (at: number) => ({
-    NODE_OPTIONS: `--import ${compiled('jepsen-lite/skewed-clock.js')}`,
     ...(typeof slowDisks === 'string' ? {} : slowDisks.env(ids[at]!)),
-    SKEW_FILE: clocks.file(ids[at]!),
+    ...clocks.env(ids[at]!),
   });
   const surprises: string[] = [];
   const onSurprise = (text: string) => surprises.push(text);

@@ -1,6 +1,8 @@
 /** The command `jepsen-lite run`: its arguments and exit code. */
+
 import { writeFileSync } from 'node:fs';
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { endOnSignals } from '../test/harness/processes/shared/runner.js';
 import { nemeses, workloadNames } from './catalog.js';
 import { above0 } from './check-command.js';
 import type { Network } from './rig.js';
@@ -78,11 +80,6 @@ async function runWith(options: Options): Promise<number> {
   const report = await run.execute();
   if (options.json !== undefined) writeFileSync(options.json, reportAsJson(report));
   return exitCodeOf(report);
-}
-
-/** Ends this process regularly on signals, so that its nodes and disks are removed. */
-export function endOnSignals(): void {
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(2));
 }
 
 function sizes(text: string): number[] {

@@ -2,12 +2,14 @@
  * Makes the cluster one of two shards. The slots of the workloads move back and forth all the time,
  * so each nemesis hits both a source and a target.
  */
+
 import path from 'node:path';
 import { tagOfSlot } from '../src/statemachine/api/slots.js';
+import { NodeCluster } from '../test/harness/processes/shared/node-cluster.js';
+import { waitFor } from '../test/harness/processes/shared/wait-for.js';
 import { pause } from './client.js';
 import { Connection, type Reply } from './connection.js';
 import type { FaultTargets } from './nemesis.js';
-import { NodeCluster, waitFor } from './node-cluster.js';
 import type { MakeWorkload, WorkloadContext } from './workload.js';
 
 const orderMsMax = 1500;

@@ -1,11 +1,12 @@
 /**
  * Runs programs in parallel with jepsen-lite that need no real nodes, each in a process of its own.
  */
+
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import os from 'node:os';
 import { createInterface } from 'node:readline';
-import { compiled } from './node-cluster.js';
+import { compiled } from '../test/harness/processes/shared/compiled.js';
 
 export interface SideProgram {
   /** The prefix of its output lines. */

@@ -4,15 +4,17 @@
  * what was covered. Then it runs the long tests, unless `--no-tests` is given. With `--rounds N`
  * only jepsen-lite runs. Exit codes as those of `run`; a failed seed or test is a violation too.
  */
+
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
+import { endOnSignals } from '../test/harness/processes/shared/runner.js';
 import { above0 } from './check-command.js';
 import { exitCodeOf, Run } from './run.js';
-import { type Choices, choiceOptions, chosen, endOnSignals } from './run-command.js';
+import { type Choices, choiceOptions, chosen } from './run-command.js';
 import { runSideProgram } from './side-program.js';
 import { reportAsJson } from './statistics.js';
 

@@ -1,7 +1,8 @@
 /** The interface of workloads, and what the runner provides to them. */
+
 import type { Prng } from '../src/statemachine/api/bytes.js';
+import type { NodeCluster } from '../test/harness/processes/shared/node-cluster.js';
 import { Client } from './client.js';
-import type { NodeCluster } from './node-cluster.js';
 import type { Recorder } from './recorder.js';
 
 export interface WorkloadContext {

@@ -113,6 +113,8 @@ const formats = [
   ...shared,
 ];
 
+const processHarness = 'test/harness/processes/shared/';
+
 /** Folder to what it may import: a trailing slash means everything below. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   // The files beside the folders. All folders use them, so they stand below all of them.
@@ -300,10 +302,25 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/statemachine/state-machine',
     'src/statemachine/api/keys',
   ],
-  // It looks at the program from outside: what it takes from src are words on the wire (a relay
-  // reads who calls), names of types, and the generator of random numbers.
+  // Tests, benchmarks and jepsen-lite all use this harness, so it can't depend on any of them.
+  [processHarness]: [
+    processHarness,
+    'src/admin/client/ask',
+    'src/admin/client/info',
+    'src/client/clock',
+    // A relay reads the handshake to find out which node is calling.
+    'src/codec/hello',
+    'src/transport/frame',
+    'src/statemachine/api/bytes',
+    'src/testing/ports',
+    'node:',
+    'pg',
+  ],
+  // It tests the program from outside, so it only takes clients, wire formats, types and the random
+  // number generator from src.
   'jepsen-lite/': [
     'jepsen-lite/',
+    processHarness,
     'src/admin/client/ask',
     'src/admin/client/info',
     'src/client/clock',
@@ -313,8 +330,6 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'commander',
     'src/resp/reply',
     'node:',
-    'src/codec/hello',
-    'src/transport/frame',
     'src/net/host-port',
     'src/statemachine/api/bytes',
     'src/statemachine/api/slots',
@@ -425,7 +440,8 @@ describe('imports', () => {
 
   it.each([
     ['the program', ['src', 'cmd'], /^(test|bench|jepsen-lite)\//],
-    ['bench and jepsen-lite', ['bench', 'jepsen-lite'], /^test\//],
+    ['bench and jepsen-lite', ['bench', 'jepsen-lite'], /^test\/(?!harness\/processes\/shared\/)/],
+    ['benchmarks', ['bench'], /^jepsen-lite\//],
   ] as const)('%s import nothing of what judges them', (_, folders, judges) => {
     const wrong = inFolder(...folders).filter((file) =>
       importsOf(file).some(({ target }) => judges.test(target)),
@@ -440,6 +456,25 @@ describe('imports', () => {
     expect(new Set(users.map(({ name }) => path.posix.dirname(name)))).toEqual(
       new Set(['src/runtime']),
     );
+  });
+
+  it('other tests import only checkers and workloads from jepsen-lite and bench', () => {
+    const tools = /(^|\/)(bench|jepsen-lite)\//;
+    const checkers = /^jepsen-lite\/(judge|recorder|job-history)$/;
+    const workloads = /^bench\/(hits\/|memory\/|throughput\/stalls\/long-commands$)/;
+    // This test runs whole jepsen-lite phases against near caches.
+    const runsPhases = 'test/system/client/promise.test.ts';
+    const wrong = inFolder('test')
+      .filter(({ name }) => !tools.test(name) && name !== runsPhases)
+      .flatMap((file) =>
+        importsOf(file)
+          .map(({ target }) => target)
+          .filter(
+            (target) => tools.test(target) && !checkers.test(target) && !workloads.test(target),
+          )
+          .map((target) => `${file.name} -> ${target}`),
+      );
+    expect(wrong).toEqual([]);
   });
 
   it('no files import each other in a cycle, not even for types', () => {

@@ -2,11 +2,14 @@
  * `npm run bench -- http`: GETs and PUTs per second over HTTP, compared with the gateway of
  * etcd, and with a Node.js server that only answers from a Map, which shows the cost of HTTP.
  */
+
 import net from 'node:net';
+import { freePort } from '../../test/harness/processes/shared/free-port.js';
+import { Runner } from '../../test/harness/processes/shared/runner.js';
 import { type LoadResult, Measurement, median, medianResult } from '../lib/load/load-result.js';
 import { startCluster } from '../lib/peers/cluster.js';
 import { startEtcd } from '../lib/peers/etcd.js';
-import { freePort, type Peer, Runner, until } from '../lib/peers/process.js';
+import { type Peer, until } from '../lib/peers/peer.js';
 import { isInstalled } from '../lib/peers/redis.js';
 import { tableHead, tableRow } from '../lib/results/report.js';
 import { takeTurns } from '../lib/results/turns.js';
@@ -49,7 +52,7 @@ const plainServer = `
 
 async function startPlain(): Promise<HttpPeer> {
   const port = await freePort();
-  const runner = new Runner(process.execPath, () => ['-e', plainServer, String(port)]);
+  const runner = new Runner(() => [process.execPath, '-e', plainServer, String(port)]);
   runner.start();
   await until('the plain server', async () => (await fetch(`http://127.0.0.1:${port}/`)).status);
   const stop = () => runner.remove();

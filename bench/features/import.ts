@@ -3,20 +3,20 @@
  * from an RDB file and from a running redis-server, and how many SCAN, DUMP and RESTORE copy
  * between two redis-servers.
  */
+
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
+import { program } from '../../test/harness/processes/shared/compiled.js';
 import { median } from '../lib/load/load-result.js';
 import { startCluster } from '../lib/peers/cluster.js';
 import { noPersistence, startRedis } from '../lib/peers/redis.js';
 import { newReport, ratioLine } from '../lib/results/report.js';
 
-const program = fileURLToPath(new URL('../../cmd/tgcache-node.js', import.meta.url));
 const scanCount = 1000;
 const ratioAim = 0.5;
 const run = promisify(execFile);

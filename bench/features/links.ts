@@ -4,18 +4,20 @@
  * target takes time from the source, too. The CPU time of the source's nodes shows the cost of the
  * link alone.
  */
+
 import { setTimeout as rest } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { Links } from '../../jepsen-lite/links.js';
-import { Relay } from '../../jepsen-lite/relay.js';
 import type { LinksReport } from '../../src/group/node-reports.js';
 import { Prng } from '../../src/statemachine/api/bytes.js';
+import { freePort } from '../../test/harness/processes/shared/free-port.js';
+import { Links } from '../../test/harness/processes/shared/links.js';
+import { Relay } from '../../test/harness/processes/shared/relay.js';
 import { closedLoop } from '../lib/load/closed-loop.js';
 import { fillKeys } from '../lib/load/fill.js';
 import { type LoadResult, median, medianResult } from '../lib/load/load-result.js';
 import { makeLoad } from '../lib/load/loads.js';
 import { type Cluster, startCluster } from '../lib/peers/cluster.js';
-import { freePort, until } from '../lib/peers/process.js';
+import { until } from '../lib/peers/peer.js';
 import { newReport, ratioLine, tableHead, tableRow } from '../lib/results/report.js';
 import { takeTurns } from '../lib/results/turns.js';
 

@@ -3,13 +3,14 @@
  * how long a job takes from the push to its worker compared with a SET, what idle workers cost, the
  * memory of stream entries, and the jobs per second of BullMQ if it is installed.
  */
+
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { setTimeout as rest } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { cpuSeconds, median } from '../lib/load/load-result.js';
 import { infoField, startCluster } from '../lib/peers/cluster.js';
-import { type Peer, until } from '../lib/peers/process.js';
+import { type Peer, until } from '../lib/peers/peer.js';
 import { appendfsyncAlways, isInstalled, startRedis } from '../lib/peers/redis.js';
 
 export interface QueuesOptions {

@@ -2,14 +2,17 @@
  * `npm run bench -- floor`: SETs at three nodes, beside three processes that do only what such a
  * write needs (floor-node.ts), and beside one redis-server that syncs each write.
  */
+
 import { fileURLToPath } from 'node:url';
+import { freePort } from '../../test/harness/processes/shared/free-port.js';
+import { Runner } from '../../test/harness/processes/shared/runner.js';
 import { closedLoop } from '../lib/load/closed-loop.js';
 import { fillKeys } from '../lib/load/fill.js';
 import { LoadConnection } from '../lib/load/load-connection.js';
 import { type LoadResult, median } from '../lib/load/load-result.js';
 import { type LoadShape, makeLoad } from '../lib/load/loads.js';
 import { type ClusterOptions, startCluster } from '../lib/peers/cluster.js';
-import { freePort, type Peer, Runner, until } from '../lib/peers/process.js';
+import { type Peer, until } from '../lib/peers/peer.js';
 import { appendfsyncAlways, preferRedis8, startRedis, versionOf } from '../lib/peers/redis.js';
 import { takeTurns } from '../lib/results/turns.js';
 
@@ -43,7 +46,7 @@ export async function startFloor(name: string, parts: string): Promise<Peer> {
   const start = async (...followers: number[]) => {
     const port = await freePort();
     const args = [program, parts, ...[port, ...followers].map(String)];
-    runners.unshift(new Runner(process.execPath, () => args));
+    runners.unshift(new Runner(() => [process.execPath, ...args]));
     runners[0]!.start();
     (await until(name, () => LoadConnection.open({ ports: [port] }, 0))).close();
     return port;

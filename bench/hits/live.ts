@@ -4,10 +4,11 @@
  * is what clients see. Paced over minutes, as Redis' LRU clock ticks once a second; TTLs shrink
  * with the time that the trace stands for.
  */
+
 import { Redis } from 'ioredis';
 import { keyName } from '../lib/load/loads.js';
 import { startCluster } from '../lib/peers/cluster.js';
-import type { Peer } from '../lib/peers/process.js';
+import type { Peer } from '../lib/peers/peer.js';
 import { isInstalled, noPersistence, startRedis } from '../lib/peers/redis.js';
 import { OwnReplay } from './own-replay.js';
 import { RedisModel, redisPolicies } from './redis-model.js';

@@ -2,11 +2,12 @@
  * `npm run bench -- memory --only sizes`: how much a full cache grows while its values become
  * larger, and one key in fifty stays in use. Each such key can hold a page of its size.
  */
+
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { infoField, startCluster } from '../lib/peers/cluster.js';
-import { ask, type Peer } from '../lib/peers/process.js';
+import { ask, type Peer } from '../lib/peers/peer.js';
 import { isInstalled, noPersistence, startRedis } from '../lib/peers/redis.js';
 import { mib, resident } from './memory.js';
 

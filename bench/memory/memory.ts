@@ -2,11 +2,12 @@
  * `npm run bench -- memory`: resident memory per key against redis-server, on every node. Both
  * ways to count: all of the process, and what came on top of the empty process.
  */
+
 import { readFileSync } from 'node:fs';
 import { fillKeys } from '../lib/load/fill.js';
 import type { LoadShape } from '../lib/load/loads.js';
 import { type Cluster, infoField, startCluster } from '../lib/peers/cluster.js';
-import { type Peer, until } from '../lib/peers/process.js';
+import { type Peer, until } from '../lib/peers/peer.js';
 import { isInstalled, noPersistence, startRedis } from '../lib/peers/redis.js';
 
 const aim = 0.95;

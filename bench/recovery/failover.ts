@@ -3,11 +3,12 @@
  * another node acknowledges. The faults are kill -9, a paused process, and a leader that is cut off
  * from the others.
  */
+
 import { loadavg } from 'node:os';
 import { median } from '../lib/load/load-result.js';
 import { encodeCommand } from '../lib/load/loads.js';
 import { type BenchNode, type Cluster, infoField, startCluster } from '../lib/peers/cluster.js';
-import { ask, until } from '../lib/peers/process.js';
+import { ask, until } from '../lib/peers/peer.js';
 import { WriteProber } from './write-prober.js';
 
 interface Fault {

@@ -2,13 +2,15 @@
  * `npm run bench -- full-cache`: one node is filled twice over, killed and started again, beside a
  * Redis that syncs each write (Linux).
  */
+
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Runner } from '../../test/harness/processes/shared/runner.js';
 import { inBatches } from '../lib/load/fill.js';
 import { cpuSeconds, median } from '../lib/load/load-result.js';
 import { encodeCommand, keyName } from '../lib/load/loads.js';
-import { startCluster } from '../lib/peers/cluster.js';
-import { ask, type Runner } from '../lib/peers/process.js';
+import { type ClusterOptions, startCluster } from '../lib/peers/cluster.js';
+import { ask } from '../lib/peers/peer.js';
 import { appendfsyncAlways, preferRedis8, startServer } from '../lib/peers/redis.js';
 import { takeTurns } from '../lib/results/turns.js';
 
@@ -24,6 +26,7 @@ interface Server {
   readonly runner: Runner;
   readonly port: number;
   readonly httpPort?: number;
+  stop(): Promise<void>;
 }
 
 const connections = 8;
@@ -33,21 +36,26 @@ const keyOverheadBytes = 72;
 const restarts = 3;
 const waitSecondsMax = 1800;
 
+async function startNode(options: ClusterOptions): Promise<Server> {
+  const { nodes, stop } = await startCluster(options);
+  return { ...nodes[0]!, stop };
+}
+
 export async function benchFullCache(options: FullCacheOptions): Promise<void> {
   const { megabytes, baseline, redis, rounds } = options;
   preferRedis8();
   const node = { name: 'tgcache', size: 1, http: true, set: [`maxmemory=${megabytes}mb`] } as const;
   const limit = ['--maxmemory', `${megabytes}mb`, '--maxmemory-policy', 'allkeys-lru'];
   const starters: Record<string, () => Promise<Server>> = {
-    tgcache: async () => (await startCluster(node)).nodes[0]!,
+    tgcache: () => startNode(node),
     ...(baseline && {
-      baseline: async () => (await startCluster({ ...node, dist: baseline })).nodes[0]!,
+      baseline: () => startNode({ ...node, dist: baseline }),
     }),
-    ...(redis && { Redis: () => startServer(() => [...appendfsyncAlways, ...limit]) }),
+    ...(redis && { Redis: () => startServer([...appendfsyncAlways, ...limit]) }),
   };
   const turns = await takeTurns(Object.keys(starters), rounds, async (name) => {
     const server = await starters[name]!();
-    return measure(server, options).finally(() => server.runner.remove());
+    return measure(server, options).finally(() => server.stop());
   });
   const table: Record<string, Record<string, number>> = {};
   for (const [name, results] of turns) {
@@ -66,7 +74,7 @@ async function measure(
   const { runner, port, httpPort } = server;
   const each = Math.floor((2 * megabytes * 2 ** 20) / (bytes + keyOverheadBytes) / connections);
   const value = 'x'.repeat(bytes);
-  const peer = { name: '', ports: [port], pids: () => [runner.pid], stop: () => runner.remove() };
+  const peer = { name: '', ports: [port], pids: () => [runner.pid], stop: server.stop };
   const fill = (_: unknown, nth: number) =>
     inBatches(
       peer,

@@ -2,13 +2,14 @@
  * Pauses a server while its clients give up and connect again, and measures how soon it serves them
  * all at the former rate.
  */
+
 import { readFileSync } from 'node:fs';
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import tls from 'node:tls';
+import { freePort } from '../../test/harness/processes/shared/free-port.js';
 import { type Files, temporaryCertificates } from '../lib/peers/certificates.js';
 import { startCluster } from '../lib/peers/cluster.js';
-import { freePort } from '../lib/peers/process.js';
 import { appendfsyncAlways, startServer } from '../lib/peers/redis.js';
 import { CpuQuotas } from '../throughput/shares/cpu-quota.js';
 
@@ -145,6 +146,6 @@ async function startRedis(files: Files | null): Promise<Server> {
   const tlsPort = files === null ? 0 : await freePort();
   const flags = tlsSettings(files).flatMap(([name, value]) => [`--${name}`, value]);
   if (files !== null) flags.push('--tls-port', String(tlsPort));
-  const { port, runner } = await startServer(() => [...appendfsyncAlways, ...flags]);
+  const { port, runner } = await startServer([...appendfsyncAlways, ...flags]);
   return { port: tlsPort || port, pids: [runner.pid], stop: () => runner.remove() };
 }

@@ -5,11 +5,12 @@
  * it does the same with a new snapshot, as nodes have it when clients have written little for some
  * minutes. Fails where a key or a value is missing or the nodes differ.
  */
+
 import { loadavg } from 'node:os';
 import { countKeys, fillKeys } from '../lib/load/fill.js';
 import { cpuSeconds } from '../lib/load/load-result.js';
 import { type Cluster, infoField, startCluster } from '../lib/peers/cluster.js';
-import { ask, until } from '../lib/peers/process.js';
+import { ask, until } from '../lib/peers/peer.js';
 
 const aimSeconds = 3;
 

@@ -3,10 +3,11 @@
  * and Redis with Sentinel. A client writes new keys at a healthy node, or at the primary that the
  * Sentinels name, and looks for all acknowledged ones in the end.
  */
+
 import { setTimeout as pause } from 'node:timers/promises';
-import { hangMs } from '../../jepsen-lite/slow-disks.js';
+import { hangMs } from '../../test/harness/processes/shared/slow-disks.js';
 import { median } from '../lib/load/load-result.js';
-import { until } from '../lib/peers/process.js';
+import { until } from '../lib/peers/peer.js';
 import { isInstalled } from '../lib/peers/redis.js';
 import type { System } from '../published/headline/results.js';
 import { type Connection, type Servers, starters } from '../published/headline/systems.js';

@@ -2,11 +2,12 @@
  * One instance of an application, in a process of its own: it reads keys through a near cache and a
  * replica all the time, and records the values that it received. Its parent sends it messages.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
 import { connect, nearCache, type RedisClient, replica } from '../../src/client/index.js';
-import { type Fault, plant } from './faults.js';
+import { type Fault, plant } from '../../test/harness/processes/shared/near-cache-faults.js';
 import type { Given } from './staleness.js';
 
 export type ClientKind = 'connect' | 'node-redis' | 'ioredis';

@@ -4,15 +4,17 @@
  * broken, and the instances are stopped, in addition to the faults of the nodes. No value that they
  * receive may be older than promised.
  */
+
 import { type ChildProcess, fork } from 'node:child_process';
+import { compiled } from '../../test/harness/processes/shared/compiled.js';
+import type { Fault } from '../../test/harness/processes/shared/near-cache-faults.js';
+import { waitFor } from '../../test/harness/processes/shared/wait-for.js';
 import type { Client } from '../client.js';
 import { pause } from '../client.js';
-import { compiled, waitFor } from '../node-cluster.js';
 import { Recorder } from '../recorder.js';
 import { closeAll, makeClients, type Workload, type WorkloadContext } from '../workload.js';
 import type { Orders, Report } from './application.js';
 import { ClientRelay } from './client-relay.js';
-import type { Fault } from './faults.js';
 import { type Given, tooOld } from './staleness.js';
 
 const promiseMs = 1000;

@@ -1,4 +1,5 @@
 /** The bundle from which the program starts, for a small program. */
+
 import { execFileSync } from 'node:child_process';
 import fs, { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -6,7 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Bundle } from '../../cmd/bundle.js';
-import { compiled } from '../../jepsen-lite/node-cluster.js';
+import { compiled } from '../harness/processes/shared/compiled.js';
 
 const builder = new URL('../../cmd/build-bundle.mjs', import.meta.url).href;
 

@@ -1,6 +1,7 @@
 /** The commands that a page of the manual tells its reader to type, for tests that run them. */
+
 import { readFileSync } from 'node:fs';
-import { compiled } from '../../jepsen-lite/node-cluster.js';
+import { compiled } from '../harness/processes/shared/compiled.js';
 
 /** Returns the blocks of a language, such as `bash`. */
 export function blocksOf(text: string, language: string): string[] {

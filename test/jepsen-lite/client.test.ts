@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Client } from '../../jepsen-lite/client.js';
-import type { NodeCluster } from '../../jepsen-lite/node-cluster.js';
 import { Recorder } from '../../jepsen-lite/recorder.js';
 import { Prng } from '../../src/statemachine/bytes/prng.js';
+import type { NodeCluster } from '../harness/processes/shared/node-cluster.js';
 
 let server: net.Server;
 let history: Recorder;

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it, vi } from 'vitest';
-import { compiled } from '../../jepsen-lite/node-cluster.js';
 import { allocatorTrimmer, usesGlibc } from '../../src/runtime/trim-allocator.js';
+import { compiled } from '../harness/processes/shared/compiled.js';
 
 it('the memory of freed buffers is returned, although others lie between them', () => {
   const program = `

@@ -3,13 +3,14 @@
  * client reads keys by Zipf's law and sets those that it misses. Two shards that never move get
  * the same load, and their hit ratio is the control.
  */
+
 import { Cluster } from 'ioredis';
 import type { NodeFinder } from '../../../src/admin/client/nodes.js';
 import { addShard, removeShard } from '../../../src/admin/shards/membership.js';
 import { planMoves, runMoves } from '../../../src/admin/shards/moves.js';
 import { shardStatus } from '../../../src/admin/shards/shards.js';
 import { startCluster } from '../../lib/peers/cluster.js';
-import type { Peer } from '../../lib/peers/process.js';
+import type { Peer } from '../../lib/peers/peer.js';
 import { startOwn } from '../../lib/peers/shards.js';
 
 export const fullShardsRow = 'full shards';

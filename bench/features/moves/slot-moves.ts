@@ -2,6 +2,7 @@
  * `npm run bench -- moves`: all slots move between two shards and back while clients write them,
  * beside Valkey Cluster. It measures the time, the longest wait of a write, and the memory (Linux).
  */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Redis } from 'ioredis';
@@ -9,7 +10,7 @@ import { HASH_SLOTS } from '../../../src/statemachine/api/shards.js';
 import { fillKeys, inBatches } from '../../lib/load/fill.js';
 import { median } from '../../lib/load/load-result.js';
 import { encodeCommand, keyName } from '../../lib/load/loads.js';
-import type { Peer } from '../../lib/peers/process.js';
+import type { Peer } from '../../lib/peers/peer.js';
 import { isInstalled } from '../../lib/peers/redis.js';
 import {
   command,

@@ -3,9 +3,10 @@
  * document of 1 KB and of 1 MB, and the memory of documents. The commands run in the state machine
  * of this process, because the network and the disk would hide the difference.
  */
+
 import { LoadConnection } from '../../lib/load/load-connection.js';
 import { encodeWords } from '../../lib/load/loads.js';
-import { ask } from '../../lib/peers/process.js';
+import { ask } from '../../lib/peers/peer.js';
 import { hasModule, isInstalled, noPersistence, startRedis } from '../../lib/peers/redis.js';
 import { bestTenth } from '../../lib/results/times.js';
 import { type Command, Machine } from './machine.js';

@@ -2,11 +2,12 @@
  * `npm run bench -- growth`: the processor time of operations at one and ten times the size, at one
  * node and at redis-server. It names the operations whose cost grows faster than their work.
  */
+
 import net from 'node:net';
 import { LoadConnection } from '../../lib/load/load-connection.js';
 import { cpuSeconds, median } from '../../lib/load/load-result.js';
 import { startCluster } from '../../lib/peers/cluster.js';
-import type { Peer } from '../../lib/peers/process.js';
+import type { Peer } from '../../lib/peers/peer.js';
 import { hasModule, isInstalled, noPersistence, startRedis } from '../../lib/peers/redis.js';
 import { newReport } from '../../lib/results/report.js';
 import { type Operation, operations } from './growth-operations.js';

@@ -5,8 +5,9 @@
  * The connections are divided among threads, the same number for every peer. One thread can just
  * load redis-server, but several nodes answer far more.
  */
+
 import { Worker } from 'node:worker_threads';
-import type { Peer } from '../peers/process.js';
+import type { Peer } from '../peers/peer.js';
 import { type LoadResult, loadResult, type Recorded, watchCpu } from './load-result.js';
 import type { LoadRequest, LoadTask } from './load-thread.js';
 import type { Load } from './loads.js';

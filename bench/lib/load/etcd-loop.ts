@@ -3,8 +3,9 @@
  * call at a time each, as the other loads have it. The two messages are small enough to be laid
  * out here: field 1 the key, field 2 the value.
  */
+
 import http2 from 'node:http2';
-import type { Peer } from '../peers/process.js';
+import type { Peer } from '../peers/peer.js';
 import type { ClosedLoopOptions } from './closed-loop.js';
 import { type LoadResult, Measurement } from './load-result.js';
 import { keyName, type LoadShape } from './loads.js';

@@ -1,6 +1,7 @@
 /** Writes every key of a load once, and counts them. */
+
 import { Redis } from 'ioredis';
-import type { Peer } from '../peers/process.js';
+import type { Peer } from '../peers/peer.js';
 import { LoadConnection } from './load-connection.js';
 import { encodeCommand, keyName, type LoadShape } from './loads.js';
 

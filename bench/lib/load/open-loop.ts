@@ -4,7 +4,7 @@
  * that it delayed (no coordinated omission).
  */
 
-import type { Peer } from '../peers/process.js';
+import type { Peer } from '../peers/peer.js';
 import { LoadConnection, prepare } from './load-connection.js';
 import { type LoadResult, Measurement } from './load-result.js';
 import type { Load } from './loads.js';

@@ -1,13 +1,16 @@
 /** Three Node.js processes that do only what a linearizable read needs (bare-node.ts). */
+
 import { fileURLToPath } from 'node:url';
-import { ask, freePort, type Peer, Runner, until } from './process.js';
+import { freePort } from '../../../test/harness/processes/shared/free-port.js';
+import { Runner } from '../../../test/harness/processes/shared/runner.js';
+import { ask, type Peer, until } from './peer.js';
 
 const program = fileURLToPath(new URL('./bare-node.js', import.meta.url));
 
 export async function startBare(name: string): Promise<Peer> {
   const [port, ...followers] = [await freePort(), await freePort(), await freePort()];
   const start = (...args: readonly (string | number)[]) => {
-    const runner = new Runner(process.execPath, () => [program, ...args.map(String)]);
+    const runner = new Runner(() => [process.execPath, program, ...args.map(String)]);
     runner.start();
     return runner;
   };

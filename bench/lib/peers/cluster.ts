@@ -1,15 +1,16 @@
-/** A tgcache cluster on free ports. */
+/** Presents a NodeCluster as a target for a benchmark's load. */
 
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { childrenOf } from '../../../jepsen-lite/child-processes.js';
-import { Links } from '../../../jepsen-lite/links.js';
-import { Relay } from '../../../jepsen-lite/relay.js';
-import { SlowDisks } from '../../../jepsen-lite/slow-disks.js';
 import { Prng } from '../../../src/statemachine/api/bytes.js';
-import { ask, freePort, type Peer, Runner, until } from './process.js';
-
-const ownDist = fileURLToPath(new URL('../../..', import.meta.url));
+import { freePorts } from '../../../src/testing/ports.js';
+import { childrenOf } from '../../../test/harness/processes/shared/child-processes.js';
+import { freePort } from '../../../test/harness/processes/shared/free-port.js';
+import { Links } from '../../../test/harness/processes/shared/links.js';
+import { NodeCluster } from '../../../test/harness/processes/shared/node-cluster.js';
+import { Relay } from '../../../test/harness/processes/shared/relay.js';
+import { makeTemporaryDir, type Runner } from '../../../test/harness/processes/shared/runner.js';
+import { SlowDisks } from '../../../test/harness/processes/shared/slow-disks.js';
+import { ask, type Peer, until } from './peer.js';
 
 export interface BenchNode {
   readonly id: string;
@@ -18,6 +19,8 @@ export interface BenchNode {
   readonly httpPort: number;
   /** 0: it has no port for TLS. */
   readonly tlsPort: number;
+  readonly dataDir: string;
+  readonly logFile: string;
   readonly runner: Runner;
 }
 
@@ -49,66 +52,53 @@ export interface ClusterOptions {
   readonly dist?: string;
   /** The nodes call each other through relays, which can cut links (Cluster.links). */
   readonly relayed?: true;
-  /** Each node writes its log to `runner.logFile`. */
-  readonly keepsLogs?: true;
   /** True if the writes of nodes will be delayed (Cluster.slowDisks). */
   readonly slowDisks?: boolean;
 }
 
-/** The ports of a node; 0 if it does not have one. */
-interface Place {
-  readonly id: string;
-  readonly client: number;
-  readonly peer: number;
-  readonly advertised: number;
-  readonly web: number;
-  readonly secure: number;
-}
-
 export async function startCluster(options: ClusterOptions): Promise<Cluster> {
-  const { name, set = [], reads = 'leader', relayed = false, dist = ownDist } = options;
-  const { nodeFlags = () => [], size = 3 } = options;
-  const program = path.join(dist, 'cmd/tgcache-node.js');
+  const { name, size = 3, set = [], reads = 'leader', nodeFlags = () => [], dist } = options;
+  const dir = makeTemporaryDir();
+  const slowDisks = options.slowDisks ? SlowDisks.make(dir) : null;
+  if (typeof slowDisks === 'string') throw new Error(slowDisks);
+  const httpPort = await reservePorts(options.http ? size : 0);
+  const tlsPort = await reservePorts(options.withTls ? size : 0);
   const links = new Links(new Prng());
   const relays: Relay[] = [];
-  const places: Place[] = [];
-  for (let number = 1; number <= size; number++) {
-    const id = `n${number}`;
-    const [client, peer] = [await freePort(), await freePort()];
-    const advertised = relayed ? await freePort() : peer;
-    if (relayed) relays.push(await Relay.start(links, id, peer, advertised));
-    const web = options.http === true ? await freePort() : 0;
-    const secure = options.withTls === true ? await freePort() : 0;
-    places.push({ id, client, peer, advertised, web, secure });
-  }
-  const members = places.map(({ id, advertised }) => `${id}=127.0.0.1:${advertised}`).join(',');
-  const nodes = places.map(({ id, client, peer, advertised, web, secure }) => {
-    const runner = new Runner(process.execPath, (dir) => [
-      ...nodeFlags(id),
-      ...[program, 'start', '--id', id, '--data-dir', path.join(dir, id)],
-      ...['--http-listen', web === 0 ? 'off' : `127.0.0.1:${web}`],
-      ...['--client-listen', `127.0.0.1:${client}`, '--peer-listen', `127.0.0.1:${peer}`],
-      ...['--peer-advertise', `127.0.0.1:${advertised}`, '--initial-cluster', members],
-      ...set.flatMap((setting) => ['--set', setting]),
-      ...(secure === 0 ? [] : ['--set', `tls-port=${secure}`]),
-    ]);
-    if (options.keepsLogs) runner.logFile = path.join(runner.dir, 'node.log');
-    return { id, port: client, httpPort: web, tlsPort: secure, runner };
-  });
-  const slowDisks = options.slowDisks ? slowDisksOf(nodes) : null;
-  for (const { runner } of nodes) runner.start();
-  const leaderPort = () => findLeader(nodes);
-  const stop = async () => {
-    await Promise.all(nodes.map(({ runner }) => runner.remove()));
-    await Promise.all(relays.map((relay) => relay.close()));
+  const relay = async (id: string, peerPort: number) => {
+    const port = await freePort();
+    relays.push(await Relay.start(links, id, peerPort, port));
+    return port;
   };
-  const leader = await leaderPort().catch(async (error: unknown) => {
-    await stop();
+  const closeRelays = () => Promise.all(relays.map((each) => each.close()));
+  const cluster = await NodeCluster.start({
+    nodes: size,
+    set,
+    nodeFlags,
+    dir,
+    // Preloaded probes write their results to the working directory.
+    workingDir: (id) => path.join(dir, `${id}-probes`),
+    ...(dist && { program: () => path.resolve(dist, 'cmd/tgcache-node.js') }),
+    ...(options.http && { httpPort }),
+    ...(options.withTls && { setPerNode: (id: string) => [`tls-port=${tlsPort(id)}`] }),
+    ...(options.relayed && { relay }),
+    ...(slowDisks && { env: (at: number) => slowDisks.env(`n${at + 1}`) }),
+  }).catch(async (error: unknown) => {
+    await closeRelays();
     throw error;
   });
+  const nodes = cluster.nodes.map(({ id, clientPort, dataDir, logFile }) => {
+    const ports = { port: clientPort, httpPort: httpPort(id), tlsPort: tlsPort(id) };
+    return { id, ...ports, dataDir, logFile, runner: cluster.runner(id) };
+  });
+  const leaderPort = () => findLeader(nodes);
+  const stop = async () => {
+    await cluster.destroy();
+    await closeRelays();
+  };
   return {
     name,
-    ports: reads === 'leader' ? [leader] : nodes.map(({ port }) => port),
+    ports: reads === 'leader' ? [await leaderPort()] : nodes.map(({ port }) => port),
     ...(reads === 'all' ? { preamble: 'READONLY' } : {}),
     pids: () => nodes.flatMap(({ runner }) => [runner.pid, ...childrenOf(runner.pid)]),
     nodes,
@@ -119,13 +109,13 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
   };
 }
 
-function slowDisksOf(nodes: readonly BenchNode[]): SlowDisks {
-  const disks = SlowDisks.make(nodes[0]!.runner.dir);
-  if (typeof disks === 'string') throw new Error(disks);
-  for (const { id, runner } of nodes) runner.env = disks.env(id);
-  return disks;
+/** Reserves a port for each of the first `count` nodes. The lookup returns 0 for other nodes. */
+async function reservePorts(count: number): Promise<(id: string) => number> {
+  const ports = new Map((await freePorts(count)).map((port, at) => [`n${at + 1}`, port]));
+  return (id) => ports.get(id) ?? 0;
 }
 
+/** Unlike NodeCluster.leader(), this doesn't wait for a majority, so it doesn't skew timings. */
 function findLeader(nodes: readonly BenchNode[]): Promise<number> {
   return until('a leader', async () => {
     for (const { port } of nodes) {

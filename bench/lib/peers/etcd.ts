@@ -1,6 +1,9 @@
 /** Three etcd nodes. */
+
 import path from 'node:path';
-import { freePort, type Peer, Runner, until } from './process.js';
+import { freePort } from '../../../test/harness/processes/shared/free-port.js';
+import { Runner } from '../../../test/harness/processes/shared/runner.js';
+import { type Peer, until } from './peer.js';
 
 export interface Etcd extends Peer {
   readonly members: readonly { readonly port: number; readonly runner: Runner }[];
@@ -14,7 +17,8 @@ export async function startEtcd(name: string): Promise<Etcd> {
   const members = places.map(({ id, peer }) => `${id}=http://127.0.0.1:${peer}`).join(',');
   const runners = places.map(
     ({ id, client, peer }) =>
-      new Runner('etcd', (dir) => [
+      new Runner((dir) => [
+        'etcd',
         ...['--name', id, '--data-dir', path.join(dir, id), '--log-level', 'error'],
         ...['--listen-client-urls', `http://127.0.0.1:${client}`],
         ...['--advertise-client-urls', `http://127.0.0.1:${client}`],

@@ -1,8 +1,14 @@
 /** redis-server alone, and as a primary with two replicas. */
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { ask, freePort, type Peer, Runner, until } from './process.js';
+import {
+  type RedisServer,
+  type RedisServerOptions,
+  startRedisServer,
+} from '../../../test/harness/processes/shared/redis-server.js';
+import { ask, type Peer, until } from './peer.js';
 
 export const appendfsyncAlways = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
 export const noPersistence = ['--save', '', '--appendonly', 'no'];
@@ -32,27 +38,18 @@ export async function hasModule(port: number, prefix: keyof typeof moduleProbes)
   return !(await ask(port, moduleProbes[prefix])).startsWith('-');
 }
 
-export interface RedisServer {
-  readonly runner: Runner;
-  readonly port: number;
-}
-
-/** `flags` gets the directory of the server. */
-export async function startServer(flags: (dir: string) => readonly string[]): Promise<RedisServer> {
-  const port = await freePort();
-  const runner = new Runner('redis-server', (dir) => [
-    ...flags(dir),
-    ...['--port', String(port), '--bind', '127.0.0.1', '--dir', dir],
-  ]);
-  runner.start();
-  await until('redis-server', async () =>
-    (await ask(port, 'PING')).startsWith('+PONG') ? true : null,
-  );
-  return { runner, port };
+/** Resolves once the server executes commands. */
+export async function startServer(
+  flags: readonly string[],
+  options: RedisServerOptions = {},
+): Promise<RedisServer> {
+  const server = await startRedisServer(flags, options);
+  await until('a reply to PING', async () => /^\+PONG/.exec(await ask(server.port, 'PING')));
+  return server;
 }
 
 export async function startRedis(name: string, flags: readonly string[]): Promise<Peer> {
-  const { runner, port } = await startServer(() => flags);
+  const { runner, port } = await startServer(flags);
   return { name, ports: [port], pids: () => [runner.pid], stop: () => runner.remove() };
 }
 
@@ -61,7 +58,7 @@ export async function startReplicas(
   port: number,
   flags: readonly string[],
 ): Promise<RedisServer[]> {
-  const follow = () => [...flags, '--replicaof', '127.0.0.1', String(port)];
+  const follow = [...flags, '--replicaof', '127.0.0.1', String(port)];
   const replicas = [await startServer(follow), await startServer(follow)];
   await until('the replicas', async () => {
     const info = await ask(port, 'INFO replication');
@@ -71,7 +68,7 @@ export async function startReplicas(
 }
 
 export async function startReplicated(name: string, flags: readonly string[]): Promise<Peer> {
-  const primary = await startServer(() => flags);
+  const primary = await startServer(flags);
   const replicas = await startReplicas(primary.port, flags);
   const all = [primary, ...replicas];
   return {

@@ -1,11 +1,15 @@
 /** A Redis primary with two replicas, watched by three Sentinels. */
+
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { Links } from '../../../jepsen-lite/links.js';
-import { Relay } from '../../../jepsen-lite/relay.js';
 import { Prng } from '../../../src/statemachine/api/bytes.js';
-import { ask, freePort, until } from './process.js';
-import { type RedisServer, startReplicas, startServer } from './redis.js';
+import { freePort } from '../../../test/harness/processes/shared/free-port.js';
+import { Links } from '../../../test/harness/processes/shared/links.js';
+import type { RedisServer } from '../../../test/harness/processes/shared/redis-server.js';
+import { Relay } from '../../../test/harness/processes/shared/relay.js';
+import { makeTemporaryDir } from '../../../test/harness/processes/shared/runner.js';
+import { ask, until } from './peer.js';
+import { startReplicas, startServer } from './redis.js';
 
 export interface SentinelOptions {
   readonly masterName: string;
@@ -30,7 +34,7 @@ export async function startWithSentinels(options: SentinelOptions): Promise<Sent
   const { masterName, timeoutMs, relayed } = options;
   // By default a primary waits five seconds for further replicas.
   const flags = [...options.flags, '--repl-diskless-sync-delay', '0'];
-  const primary = await startServer(() => flags);
+  const primary = await startServer(flags);
   const links = new Links(new Prng());
   const port = relayed ? await freePort() : primary.port;
   const relay = relayed ? await Relay.start(links, 'primary', primary.port, port, 'others') : null;
@@ -42,13 +46,11 @@ export async function startWithSentinels(options: SentinelOptions): Promise<Sent
     `sentinel failover-timeout ${masterName} ${3 * timeoutMs}`,
   ];
   const sentinels: RedisServer[] = [];
+  const dir = makeTemporaryDir();
   while (sentinels.length < 3) {
-    const sentinel = await startServer((dir) => {
-      const file = path.join(dir, 'sentinel.conf');
-      writeFileSync(file, `${lines.join('\n')}\n`);
-      return [file, '--sentinel'];
-    });
-    sentinels.push(sentinel);
+    const file = path.join(dir, `sentinel-${sentinels.length}.conf`);
+    writeFileSync(file, `${lines.join('\n')}\n`);
+    sentinels.push(await startServer([file, '--sentinel']));
   }
   for (const sentinel of sentinels) {
     await until('the Sentinels to find all servers', async () => {

@@ -3,9 +3,11 @@
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import { HASH_SLOTS, type SlotRange } from '../../../src/statemachine/api/shards.js';
+import { freePort } from '../../../test/harness/processes/shared/free-port.js';
+import type { Runner } from '../../../test/harness/processes/shared/runner.js';
 import { startCluster } from './cluster.js';
-import { ask, freePort, type Peer, Runner, until } from './process.js';
-import { appendfsyncAlways } from './redis.js';
+import { ask, type Peer, until } from './peer.js';
+import { appendfsyncAlways, startServer } from './redis.js';
 
 export const valkey = fileURLToPath(
   new URL('../../../../node_modules/.cache/valkey-9/bin/valkey-server', import.meta.url),
@@ -56,14 +58,12 @@ export async function startValkey(count: number): Promise<Deployment> {
   const [name, size] = ['Valkey', 3];
   const servers: { runner: Runner; ports: [number]; bus: number }[] = [];
   while (servers.length < count * size) {
-    const [port, bus] = [await freePort(), await freePort()];
-    const runner = new Runner(valkey, (dir) => [
-      ...['--port', `${port}`, '--cluster-port', `${bus}`, '--bind', '127.0.0.1', '--dir', dir],
+    const bus = await freePort();
+    const flags = [
       ...['--cluster-enabled', 'yes', '--cluster-allow-replica-migration', 'no'],
-      ...['--repl-diskless-sync-delay', '0', ...appendfsyncAlways],
-    ]);
-    runner.start();
-    await until('valkey-server', () => ask(port, 'PING'));
+      ...['--cluster-port', `${bus}`, '--repl-diskless-sync-delay', '0', ...appendfsyncAlways],
+    ];
+    const { runner, port } = await startServer(flags, { program: valkey });
     for (const other of servers) await command(other, 'CLUSTER', 'MEET', '127.0.0.1', port, bus);
     servers.push({ runner, ports: [port], bus });
   }

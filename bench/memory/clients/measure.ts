@@ -1,6 +1,7 @@
 /** Runs one row on new servers, while another client checks that it is still served. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../lib/peers/process.js';
+import { until } from '../../lib/peers/peer.js';
 import { hasModule } from '../../lib/peers/redis.js';
 import { type Client, Clients, type Tally } from './clients.js';
 import { Ledger } from './ledger.js';

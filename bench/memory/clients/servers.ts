@@ -1,8 +1,9 @@
 /** Starts the servers on which a row runs, and reads the peaks of their memory (Linux). */
+
 import { readFileSync } from 'node:fs';
-import { childrenOf } from '../../../jepsen-lite/child-processes.js';
+import { childrenOf } from '../../../test/harness/processes/shared/child-processes.js';
 import { startCluster } from '../../lib/peers/cluster.js';
-import { ask, until } from '../../lib/peers/process.js';
+import { ask, until } from '../../lib/peers/peer.js';
 import { noPersistence, startRedis } from '../../lib/peers/redis.js';
 
 /** Where the clients are: at Redis, at a single node, or at the leader or a follower of three. */
@@ -22,8 +23,6 @@ export interface Setup {
   readonly limit?: number;
   /** Further settings of the nodes, as NAME=VALUE. */
   readonly set?: readonly string[];
-  /** The `dist` directory of the build, if this file does not run from it. */
-  readonly dist?: string;
 }
 
 export interface Servers {

@@ -1,12 +1,12 @@
 /** `npm run bench -- memory-limit`: the peaks and the speed of full nodes with that setting. */
+
 import { randomInt } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
-import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { MiB } from '../../../src/limits.js';
 import { type BenchNode, type Cluster, infoField, startCluster } from '../../lib/peers/cluster.js';
-import { ask, until } from '../../lib/peers/process.js';
+import { ask, until } from '../../lib/peers/peer.js';
 import { Clients } from '../clients/clients.js';
 import { peakOf } from '../clients/servers.js';
 import { type Kind, type KindName, kinds, write } from './writers.js';
@@ -16,8 +16,6 @@ export interface Setup {
   readonly limit: number;
   readonly kind: KindName;
   readonly set?: readonly string[];
-  /** The `dist` directory of the build, if this file does not run from it. */
-  readonly dist?: string;
 }
 
 const catchUpMs = 900_000;
@@ -56,7 +54,6 @@ async function withCluster<Result>(
   const cluster = await startCluster({
     ...setup,
     name: 'limited',
-    keepsLogs: true,
     set: [...own, ...(setup.set ?? [])],
   });
   const clients = new Clients(cluster.ports[0]!);
@@ -92,7 +89,7 @@ export function measureOverwrites(setup: Setup) {
     const follower = cluster.nodes.find(({ port }) => port !== leader)!;
     const replaced = peak(follower);
     await follower.runner.kill();
-    rmSync(path.join(follower.runner.dir, follower.id), { recursive: true });
+    rmSync(follower.dataDir, { recursive: true });
     follower.runner.start();
     await overwrite();
     await Promise.all(cluster.nodes.map(countKeys));
@@ -180,14 +177,13 @@ function measureChecks(setup: Setup) {
 /** Returns what a scrub costs a single node, which makes no checks, and has a long log. */
 function measureScrub(setup: Setup) {
   return withCluster({ ...setup, size: 1 }, 'auto', async (cluster, clients, kind) => {
-    const [{ port, runner }] = cluster.nodes as [BenchNode];
+    const [{ port, logFile }] = cluster.nodes as [BenchNode];
     const { count } = await fill(cluster, clients, kind);
     await save(port);
     await write(clients, kind, count / 3, () => randomInt(count));
     const before = await cpuSeconds(port);
     await clients.connect().demand('CONFIG', 'SET', 'verify-interval', 1);
-    const findEnd = async () =>
-      /"ms":(\d+).*found no damage/.exec(readFileSync(runner.logFile!, 'utf8'));
+    const findEnd = async () => /"ms":(\d+).*found no damage/.exec(readFileSync(logFile, 'utf8'));
     const [, ms] = await until('the scrub', findEnd, scrubMs);
     return {
       ms: Number(ms),

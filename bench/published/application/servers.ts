@@ -1,7 +1,8 @@
 /** Three servers of Redis or tgcache that hold the same number of rows, and their counters. */
+
 import { createClient, type RedisClientType } from 'redis';
 import { startCluster } from '../../lib/peers/cluster.js';
-import type { Peer } from '../../lib/peers/process.js';
+import type { Peer } from '../../lib/peers/peer.js';
 import { noPersistence, startReplicated } from '../../lib/peers/redis.js';
 
 export const cachedRows = 3000;

@@ -2,8 +2,9 @@
  * Writes new keys at a fixed rate while the leader fails, and then looks for each acknowledged one
  * at the new leader. The client stays with the old leader until another server names a new one.
  */
+
 import { setTimeout as pause } from 'node:timers/promises';
-import { until } from '../../lib/peers/process.js';
+import { until } from '../../lib/peers/peer.js';
 import { type Failover, type Fault, type Headline, lostIn, type System } from './results.js';
 import { type Connection, starters } from './systems.js';
 

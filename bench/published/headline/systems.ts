@@ -1,10 +1,12 @@
 /** Three servers of each system with one interface, so that all get the same faults and client. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Redis } from 'ioredis';
+import type { Runner } from '../../../test/harness/processes/shared/runner.js';
 import { startCluster } from '../../lib/peers/cluster.js';
 import { leaderOf, startEtcd } from '../../lib/peers/etcd.js';
-import { ask, type Runner } from '../../lib/peers/process.js';
+import { ask } from '../../lib/peers/peer.js';
 import { appendfsyncAlways } from '../../lib/peers/redis.js';
 import { startWithSentinels } from '../../lib/peers/sentinel.js';
 import type { Fault, System } from './results.js';

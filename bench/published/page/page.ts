@@ -1,8 +1,9 @@
 /** What the cache adds to a page that opens its own connection, on Redis and on a follower. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { median } from '../../lib/load/load-result.js';
 import { startCluster } from '../../lib/peers/cluster.js';
-import { ask, type Peer, until } from '../../lib/peers/process.js';
+import { ask, type Peer, until } from '../../lib/peers/peer.js';
 import { noPersistence, preferRedis8, startRedis, versionOf } from '../../lib/peers/redis.js';
 import { takeTurns } from '../../lib/results/turns.js';
 import { logIn, type PageTimes, pageKeys, password, renderPage } from './page-client.js';

@@ -1,6 +1,7 @@
 /** A near cache in front of the accounts of pgbench. */
+
 import { connect, nearCache, postgres } from '../../../src/client/index.js';
-import { poolAt } from '../../lib/peers/postgres.js';
+import { poolAt } from '../../../test/harness/processes/shared/postgres.js';
 
 export const table = 'pgbench_accounts';
 export const watched = { prefix: 'account:', keys: ['{aid}'] };

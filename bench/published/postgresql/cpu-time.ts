@@ -2,12 +2,13 @@
  * `npm run bench -- postgresql-cpu`: the CPU time that PostgreSQL spends on triggers and proofs.
  * It reads each backend's own CPU time, so it needs Linux.
  */
+
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type pg from 'pg';
 import { postgres } from '../../../src/client/index.js';
+import { PostgresServer, poolAt } from '../../../test/harness/processes/shared/postgres.js';
 import { medianOf } from '../../features/client/near-reads.js';
-import { PostgresServer, poolAt } from '../../lib/peers/postgres.js';
 import { pairedRatio, ratioText } from '../../lib/results/ratio.js';
 
 interface Options {

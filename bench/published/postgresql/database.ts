@@ -2,15 +2,16 @@
  * `npm run bench -- postgresql`: how soon a commit is seen, and what the source costs readers, the
  * database and its writers. PostgreSQL has its default settings, and the cluster three nodes.
  */
+
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as rest } from 'node:timers/promises';
 import { nearCache } from '../../../src/client/index.js';
 import { Prng } from '../../../src/statemachine/api/bytes.js';
+import { PostgresServer, poolAt } from '../../../test/harness/processes/shared/postgres.js';
 import { medianOf, readsPerSecond } from '../../features/client/near-reads.js';
 import { startCluster } from '../../lib/peers/cluster.js';
-import { PostgresServer, poolAt } from '../../lib/peers/postgres.js';
-import { until } from '../../lib/peers/process.js';
+import { until } from '../../lib/peers/peer.js';
 import { pairedRatio, ratioText } from '../../lib/results/ratio.js';
 import { type Accounts, firstKeys, machineMs, openAccounts, table, watched } from './accounts.js';
 

@@ -4,6 +4,7 @@
  * follower by their own time, in microseconds per command. The profiles are kept, and can be
  * opened in Chrome DevTools or speedscope.
  */
+
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { closedLoop } from '../../lib/load/closed-loop.js';
@@ -36,7 +37,7 @@ export async function benchProfile(options: ProfileOptions): Promise<void> {
     const leaderPort = await cluster.leaderPort();
     const leader = cluster.nodes.find(({ port }) => port === leaderPort)!;
     const follower = cluster.nodes.find(({ port }) => port !== leaderPort)!;
-    await Promise.all(cluster.nodes.map(({ runner }) => runner.end()));
+    await Promise.all(cluster.nodes.map(({ runner }) => runner.terminate()));
     for (const [role, { id }] of [['leader', leader] as const, ['follower', follower] as const]) {
       explain(role, dirOf(id), commands, Number(options.top));
     }

@@ -1,6 +1,7 @@
 /** Counts what each process does for a command. Counts show gains that the noise of times hides. */
+
 import { readFile, rm } from 'node:fs/promises';
-import { type Peer, until } from '../../lib/peers/process.js';
+import { type Peer, until } from '../../lib/peers/peer.js';
 
 type Counts = Readonly<Record<string, number>>;
 

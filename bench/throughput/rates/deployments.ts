@@ -1,10 +1,12 @@
 /** What a load can be sent to. Deployments with the same `start` share their processes. */
+
+import { freePort } from '../../../test/harness/processes/shared/free-port.js';
 import { startFloor } from '../../floor/floor.js';
 import { startBare } from '../../lib/peers/bare.js';
 import { temporaryCertificates } from '../../lib/peers/certificates.js';
 import { type Cluster, type ClusterOptions, startCluster } from '../../lib/peers/cluster.js';
 import { startEtcd } from '../../lib/peers/etcd.js';
-import { freePort, type Peer } from '../../lib/peers/process.js';
+import type { Peer } from '../../lib/peers/peer.js';
 import {
   appendfsyncAlways,
   noPersistence,

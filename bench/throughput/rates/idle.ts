@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cpuSeconds } from '../../lib/load/load-result.js';
-import type { Peer } from '../../lib/peers/process.js';
+import type { Peer } from '../../lib/peers/peer.js';
 import { isInstalled } from '../../lib/peers/redis.js';
 import { deployments } from './deployments.js';
 

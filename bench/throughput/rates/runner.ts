@@ -1,4 +1,5 @@
 /** Measures one row of the table: starts its deployments, and sends them its load in turns. */
+
 import { closedLoop } from '../../lib/load/closed-loop.js';
 import { etcdLoop, fillEtcd } from '../../lib/load/etcd-loop.js';
 import { fillKeys, inBatches } from '../../lib/load/fill.js';
@@ -7,7 +8,7 @@ import { encodeWords, keyName, makeLoad } from '../../lib/load/loads.js';
 import { longReplies } from '../../lib/load/long-replies.js';
 import { openLoop } from '../../lib/load/open-loop.js';
 import { infoField } from '../../lib/peers/cluster.js';
-import { ask, type Peer } from '../../lib/peers/process.js';
+import { ask, type Peer } from '../../lib/peers/peer.js';
 import { isInstalled } from '../../lib/peers/redis.js';
 import { pairedRatio, ratioText } from '../../lib/results/ratio.js';
 import { type Report, tableHead, tableRow } from '../../lib/results/report.js';

@@ -2,9 +2,10 @@
  * Limits the CPU time of processes with Linux' control groups. On one machine this is the only fair
  * comparison of one process with several: each gets the same share of a core.
  */
+
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { until } from '../../lib/peers/process.js';
+import { until } from '../../lib/peers/peer.js';
 
 /** The default of Linux, which containers have too. */
 const periodUs = 100_000;

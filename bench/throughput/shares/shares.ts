@@ -4,12 +4,13 @@
  * `--io-processes` the first cluster has them, each with the same share too. It is also compared
  * with one that has none, and has other loads, most of which go to the leader alone.
  */
+
 import { closedLoop } from '../../lib/load/closed-loop.js';
 import { fillKeys } from '../../lib/load/fill.js';
 import { type LoadResult, median, medianResult } from '../../lib/load/load-result.js';
 import { makeLoad } from '../../lib/load/loads.js';
 import { type Cluster, startCluster } from '../../lib/peers/cluster.js';
-import type { Peer } from '../../lib/peers/process.js';
+import type { Peer } from '../../lib/peers/peer.js';
 import {
   appendfsyncAlways,
   isInstalled,

@@ -1,10 +1,11 @@
 /** Measures the longest latency of a client while the nodes do background work. */
+
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LoadConnection } from '../../lib/load/load-connection.js';
 import { encodeCommand } from '../../lib/load/loads.js';
 import { type Cluster, infoField } from '../../lib/peers/cluster.js';
-import { until } from '../../lib/peers/process.js';
+import { until } from '../../lib/peers/peer.js';
 import { clearStalls, stallLine } from './node-stalls.js';
 
 export async function allApplied({ nodes, ports }: Cluster): Promise<void> {

@@ -3,11 +3,12 @@
  * a cluster of three nodes and on redis-server. The result is the longest wait of another client,
  * and whether the leader stays.
  */
+
 import { LoadConnection } from '../../lib/load/load-connection.js';
 import { median } from '../../lib/load/load-result.js';
 import { encodeCommand, encodeWords } from '../../lib/load/loads.js';
 import { infoField, startCluster } from '../../lib/peers/cluster.js';
-import type { Peer } from '../../lib/peers/process.js';
+import type { Peer } from '../../lib/peers/peer.js';
 import { appendfsyncAlways, isInstalled, startRedis } from '../../lib/peers/redis.js';
 
 interface LongCommand {

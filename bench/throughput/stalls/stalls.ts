@@ -2,6 +2,7 @@
  * `npm run bench -- stalls`: what a snapshot and an expiry storm do to latencies and to the event
  * loop of each node.
  */
+
 import { loadavg } from 'node:os';
 import { closedLoop } from '../../lib/load/closed-loop.js';
 import { fillKeys } from '../../lib/load/fill.js';
@@ -10,7 +11,7 @@ import { type LoadResult, median } from '../../lib/load/load-result.js';
 import { encodeCommand, keyName, type LoadShape, makeLoad } from '../../lib/load/loads.js';
 import { openLoop } from '../../lib/load/open-loop.js';
 import { type Cluster, infoField } from '../../lib/peers/cluster.js';
-import { ask, until } from '../../lib/peers/process.js';
+import { ask, until } from '../../lib/peers/peer.js';
 import { clearStalls, never, stallLine, startProbedCluster } from './node-stalls.js';
 
 export interface StallsOptions {

@@ -2,11 +2,12 @@
  * What a near cache promises about the age of what it gives, one test for each thing that may go
  * wrong between it and the cluster. The clock is the test's.
  */
+
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { plant } from '../../../jepsen-lite/applications/faults.js';
 import { NearCache } from '../../../src/client/near/near-cache.js';
 import type { NearCacheOptions } from '../../../src/client/near/options.js';
 import { Replica } from '../../../src/client/replica/replica.js';
+import { plant } from '../../harness/processes/shared/near-cache-faults.js';
 import { ScriptedCluster, takeTheClock } from '../scripted-cluster.js';
 
 const promiseMs = 1000;

@@ -4,8 +4,8 @@
  * is no older than its own writes. A seed that fails is told and can be run again.
  */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { type Fault, plant } from '../../../jepsen-lite/applications/faults.js';
 import { NearCache } from '../../../src/client/near/near-cache.js';
+import { type Fault, plant } from '../../harness/processes/shared/near-cache-faults.js';
 import { byTier } from '../../harness/tiers/by-tier.js';
 import { RandomTrouble } from '../random-trouble.js';
 import { takeTheClock } from '../scripted-cluster.js';

@@ -1,8 +1,9 @@
 /** Generates docs/reference/findings-and-alerts.md from the checks and the rules for Prometheus. */
+
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
-import { compiled } from '../../../jepsen-lite/node-cluster.js';
 import { type Check, remedies } from '../../../src/group/findings.js';
+import { compiled } from '../../harness/processes/shared/compiled.js';
 import { findingMeanings, notices, relatedFindings } from './finding-notes.js';
 import { code, page, table } from './markdown.js';
 

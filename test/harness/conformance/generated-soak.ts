@@ -4,8 +4,9 @@
  * this time or this many. Prints each difference, and at the end a line of JSON with what was
  * covered. Exit code 1: there was a difference.
  */
+
 import { parseArgs } from 'node:util';
-import { RedisProcess, redisVersion } from './redis-process.js';
+import { RedisProcess, redisVersion } from '../processes/redis-process.js';
 import { RespPipe } from './resp-pipe.js';
 import { compareScripts } from './script-comparison.js';
 import { compareStreams } from './stream-comparison.js';

@@ -1,6 +1,7 @@
 /** Gives the same commands to a redis-server and to a node, and looks where they part. */
+
 import type { TestCluster } from '../processes/clusters.js';
-import type { RedisProcess } from './redis-process.js';
+import type { RedisProcess } from '../processes/redis-process.js';
 import { ReplyComparison } from './reply-comparison.js';
 import { type Command, type Reply, RespPipe } from './resp-pipe.js';
 

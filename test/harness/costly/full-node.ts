@@ -1,9 +1,10 @@
 /** Sends costly cases to a full node, and reports when it dies, hangs or exceeds its limit. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { NodeCluster } from '../../../jepsen-lite/node-cluster.js';
 import { encodeCommands } from '../../../src/resp/words.js';
+import { NodeCluster } from '../processes/shared/node-cluster.js';
 import { type Command, caseOf, largeValues, times } from './cases.js';
 
 export const limitMiB = 512;

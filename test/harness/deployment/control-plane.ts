@@ -1,6 +1,7 @@
 /** Runs etcd, the API server and the controllers of Kubernetes in a sandbox. */
+
 import { randomUUID } from 'node:crypto';
-import { compiled } from '../../../jepsen-lite/node-cluster.js';
+import { compiled } from '../processes/shared/compiled.js';
 import { helm, kubernetes, needs } from '../processes/tools.js';
 import { Sandbox } from './sandbox.js';
 

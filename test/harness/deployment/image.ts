@@ -1,6 +1,7 @@
 /** Reads the Dockerfile, for tests that run as processes what the image would run. */
+
 import { readFileSync } from 'node:fs';
-import { compiled } from '../../../jepsen-lite/node-cluster.js';
+import { compiled } from '../processes/shared/compiled.js';
 
 export const dockerfile = readFileSync(compiled('../examples/docker/Dockerfile'), 'utf8');
 

@@ -3,13 +3,14 @@
  * directory and none of the user's variables. So helm, kubectl and rclone can find no real cluster
  * or account, and fixed ports are free. All its processes end with the test.
  */
+
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { compiled } from '../../../jepsen-lite/node-cluster.js';
 import { program, waitFor } from '../processes/clusters.js';
+import { compiled } from '../processes/shared/compiled.js';
 import { needs } from '../processes/tools.js';
 
 export const root = path.resolve(compiled('..'));

@@ -1,9 +1,11 @@
 /** The clusters of these tests; jepsen-lite runs on the same ones. */
-import { NodeCluster } from '../../../jepsen-lite/node-cluster.js';
-import type { NodeClusterOptions } from '../../../jepsen-lite/places.js';
 
-export { program, waitFor } from '../../../jepsen-lite/node-cluster.js';
+import { NodeCluster } from './shared/node-cluster.js';
+import type { NodeClusterOptions } from './shared/places.js';
+
 export { freeBasePort, freePorts } from '../../../src/testing/ports.js';
+export { program } from './shared/compiled.js';
+export { waitFor } from './shared/wait-for.js';
 
 /**
  * While other tests run, a node may get no processor time for longer than the default election

@@ -1,5 +1,6 @@
 /** Changes of the leader while clients work. */
-import type { NodeCluster } from '../../../jepsen-lite/node-cluster.js';
+
+import type { NodeCluster } from './shared/node-cluster.js';
 
 /** Time limit for a restarted node in ms. On a busy machine, it needs a minute to start. */
 const patienceMs = 180_000;

@@ -2,10 +2,11 @@
  * The programs of others that tests run. A test fails where one is missing, and says what to
  * install. `.ci/tools` installs those of the gate, and with --all those of all test/system.
  */
+
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
-import { pgbouncer, postgresProgram } from '../../../bench/lib/peers/postgres.js';
-import { compiled } from '../../../jepsen-lite/node-cluster.js';
+import { compiled } from './shared/compiled.js';
+import { pgbouncer, postgresProgram } from './shared/postgres.js';
 
 /** Debian's packages for Python belong to this interpreter, whichever is first in the PATH. */
 export const python = '/usr/bin/python3';

@@ -2,15 +2,16 @@
  * A cluster of one whole node in the process of the test, with the real clock, ports and files. It
  * is for tests in which a browser, redis-server or another program takes part.
  */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { waitFor } from '../../../jepsen-lite/node-cluster.js';
 import { type AssembledNode, startNode } from '../../../src/assembly/start-node.js';
 import { newestLevel } from '../../../src/levels.js';
 import { nodeConfig } from '../../../src/settings/node-config.js';
 import { freePorts } from '../../../src/testing/ports.js';
+import { waitFor } from '../processes/shared/wait-for.js';
 import { asFlags, faultTexts, type Given, TestNode } from './test-node.js';
 
 export class RealNode extends TestNode {

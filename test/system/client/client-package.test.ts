@@ -3,9 +3,9 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { startLocal } from 'tgcache/testing';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { compiled } from '../../../jepsen-lite/node-cluster.js';
 import * as library from '../../../src/client/index.js';
 import { blocksOf, TypedPage } from '../../docs/typed-page.js';
+import { compiled } from '../../harness/processes/shared/compiled.js';
 import { ClientProject } from './client-project.js';
 import { complaintsAbout, loaded } from './installed.js';
 

@@ -1,10 +1,11 @@
 /** A temporary project of an application, into which npm installs tgcache-client from its file. */
+
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { compiled } from '../../../jepsen-lite/node-cluster.js';
+import { compiled } from '../../harness/processes/shared/compiled.js';
 
 export class ClientProject {
   readonly dir = mkdtempSync(path.join(tmpdir(), 'tgcache-project-'));

@@ -1,8 +1,9 @@
 /** The client library with a redis-server, which lacks what the library needs. */
+
 import { createClient } from 'redis';
 import { connect, nearCache, replica } from 'tgcache';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { RedisProcess } from '../../harness/conformance/redis-process.js';
+import { RedisProcess } from '../../harness/processes/redis-process.js';
 
 let redis: RedisProcess;
 let url: string;

@@ -1,9 +1,10 @@
 /** A near cache or replica that is still open keeps no process alive. */
+
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { compiled } from '../../../jepsen-lite/node-cluster.js';
 import { TestCluster } from '../../harness/processes/clusters.js';
+import { compiled } from '../../harness/processes/shared/compiled.js';
 
 const run = promisify(execFile);
 let cluster: TestCluster;

@@ -1,11 +1,11 @@
 /** Real nodes measure time with the monotonic clock. test/cluster has more on wall clocks. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { Clocks } from '../../../jepsen-lite/nemesis.js';
-import { compiled } from '../../../jepsen-lite/node-cluster.js';
 import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { Clocks } from '../../harness/processes/shared/clocks.js';
 import { Writers } from '../../harness/processes/writers.js';
 
 const hourMs = 3_600_000;
@@ -23,8 +23,7 @@ async function start(set: readonly string[]): Promise<void> {
   dir = mkdtempSync(path.join(tmpdir(), 'tgcache-clocks-'));
   clocks = new Clocks(dir);
   for (const id of ids) clocks.set(id, 0);
-  const preload = `--import ${compiled('jepsen-lite/skewed-clock.js')}`;
-  const env = (at: number) => ({ NODE_OPTIONS: preload, SKEW_FILE: clocks.file(ids[at]!) });
+  const env = (at: number) => clocks.env(ids[at]!);
   cluster = await TestCluster.start({ set, env });
 }
 

@@ -1,12 +1,13 @@
 /** A follower that receives nothing, or only slowly, does not affect the other nodes. */
+
 import { afterEach, describe, expect, it } from 'vitest';
-import { Links } from '../../../jepsen-lite/links.js';
-import { Relay } from '../../../jepsen-lite/relay.js';
 import { nodeLimits } from '../../../src/node/limits.js';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { transportLimits } from '../../../src/transport/limits.js';
 import { freePorts, TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import type { PlainClient } from '../../harness/processes/plain-client.js';
+import { Links } from '../../harness/processes/shared/links.js';
+import { Relay } from '../../harness/processes/shared/relay.js';
 import { clientOf } from '../../harness/processes/writers.js';
 import { byTier } from '../../harness/tiers/by-tier.js';
 

@@ -2,8 +2,8 @@
  * Types each command of docs/operate/migration.md, with the ports of this test, and checks its
  * effect.
  */
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+
+import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -11,6 +11,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { TypedPage } from '../../docs/typed-page.js';
 import { freePorts, program, TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { startRedisServer } from '../../harness/processes/shared/redis-server.js';
 import { needs } from '../../harness/processes/tools.js';
 import { RunningCommand } from '../move/running-command.js';
 import { Side, startServer } from '../move/servers.js';
@@ -63,15 +64,8 @@ const leaveRunning = (part: string) => new RunningCommand(dir, fitted(part).spli
 
 /** Starts a redis-server until the end of the test, and connects to it. */
 async function serve(words: readonly string[], port: number): Promise<Side> {
-  const server = spawn('redis-server', [...words, '--bind', '127.0.0.1'], {
-    cwd: dir,
-    stdio: 'ignore',
-  });
-  const ended = once(server, 'exit');
-  onTestFinished(async () => {
-    server.kill('SIGKILL');
-    await ended;
-  });
+  const server = await startRedisServer([...words, '--dir', dir], { port });
+  onTestFinished(() => server.stop());
   const side = await waitFor('redis-server', () => Side.at([port]));
   onTestFinished(() => side.stop());
   return side;
@@ -109,7 +103,7 @@ it('makes a Sentinel forget the master', async () => {
   ports.set('26379', port);
   const settings = `port ${port}\nsentinel monitor mymaster 127.0.0.1 ${old.ports[0]} 1\n`;
   writeFileSync(path.join(dir, 'sentinel.conf'), settings);
-  const sentinel = await serve(['sentinel.conf', '--sentinel'], port);
+  const sentinel = await serve([path.join(dir, 'sentinel.conf'), '--sentinel'], port);
   expect(await type('get-master-addr-by-name')).toBe(`127.0.0.1\n${old.ports[0]}\n`);
   await type('sentinel remove');
   expect(await sentinel.run('SENTINEL MASTERS')).toEqual([[]]);

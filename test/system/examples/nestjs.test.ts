@@ -1,4 +1,5 @@
 /** Two instances of examples/nestjs, with its own packages, in front of three real nodes. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync } from 'node:fs';
@@ -6,8 +7,8 @@ import { open } from 'node:fs/promises';
 import path from 'node:path';
 import { startLocal } from 'tgcache/testing';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { compiled } from '../../../jepsen-lite/node-cluster.js';
 import { freePorts, waitFor } from '../../harness/processes/clusters.js';
+import { compiled } from '../../harness/processes/shared/compiled.js';
 import { ClientProject } from '../client/client-project.js';
 
 const project = new ClientProject();

@@ -1,4 +1,5 @@
 /** Types the commands of docs/operate/undo-a-mistake.md. */
+
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,9 +7,9 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
-import { compiled } from '../../../jepsen-lite/node-cluster.js';
 import { TypedPage } from '../../docs/typed-page.js';
 import { freeBasePort, program, TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { compiled } from '../../harness/processes/shared/compiled.js';
 import { contentsOf } from '../../storage/unchanged.js';
 
 const planted = { NODE_OPTIONS: `--import ${compiled('test/system/examples/planted-entry.js')}` };

@@ -1,6 +1,7 @@
 /** Runs jepsen-lite as a program. */
+
 import { spawn } from 'node:child_process';
-import { compiled } from '../../../jepsen-lite/node-cluster.js';
+import { compiled } from '../../harness/processes/shared/compiled.js';
 
 export const nemeses = [
   'kill-leader',

@@ -1,9 +1,10 @@
 /** The servers between which the tests move keys: three versions, alone or as a cluster. */
+
 import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
-import { RedisProcess } from '../../harness/conformance/redis-process.js';
 import { type Command, type Reply, RespPipe } from '../../harness/conformance/resp-pipe.js';
 import { freePorts, waitFor } from '../../harness/processes/clusters.js';
+import { RedisProcess } from '../../harness/processes/redis-process.js';
 
 export const versions = ['Redis 7.0', 'Redis 8.8', 'Valkey 9.1'] as const;
 export type Version = (typeof versions)[number];

@@ -7,7 +7,7 @@
 import { connect } from 'node:net';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RedisProcess } from '../../harness/conformance/redis-process.js';
+import { RedisProcess } from '../../harness/processes/redis-process.js';
 import { Client, encode } from '../../harness/scenario/index.js';
 import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 

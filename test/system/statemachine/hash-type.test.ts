@@ -2,8 +2,8 @@
  * Hashes beside Redis: the order of their fields, payloads of DUMP in both directions, encodings,
  * and what moves along with a key. redis-differential.test.ts compares all commands.
  */
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RedisProcess, redisVersion } from '../../harness/conformance/redis-process.js';
 import {
   firstDifference,
   type Pair,
@@ -11,6 +11,7 @@ import {
 } from '../../harness/conformance/reply-difference.js';
 import type { Command } from '../../harness/conformance/resp-pipe.js';
 import { TestCluster } from '../../harness/processes/clusters.js';
+import { RedisProcess, redisVersion } from '../../harness/processes/redis-process.js';
 import { byTier } from '../../harness/tiers/by-tier.js';
 import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 

@@ -1,12 +1,13 @@
 /** The options and commands of Redis 8.8 and Valkey 9.1, compared with these servers. */
+
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { payloadOf } from '../../../src/move/rdb/rdb-writer.js';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { BitCommandGenerator } from '../../harness/conformance/bit-command-generator.js';
 import { newerCommands } from '../../harness/conformance/newer-command-generator.js';
-import { RedisProcess } from '../../harness/conformance/redis-process.js';
 import { type Command, type Reply, RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { RedisProcess } from '../../harness/processes/redis-process.js';
 import { Client, encode } from '../../harness/scenario/client.js';
 import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { byTier } from '../../harness/tiers/by-tier.js';

@@ -5,11 +5,11 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CommandGenerator, keyNames } from '../../harness/conformance/command-generator.js';
-import { RedisProcess, redisVersion } from '../../harness/conformance/redis-process.js';
 import { firstDifference, report, withPipes } from '../../harness/conformance/reply-difference.js';
 import type { Command, RespPipe } from '../../harness/conformance/resp-pipe.js';
 import { streamCommands } from '../../harness/conformance/stream-command-generator.js';
 import { TestCluster } from '../../harness/processes/clusters.js';
+import { RedisProcess, redisVersion } from '../../harness/processes/redis-process.js';
 import { byTier } from '../../harness/tiers/by-tier.js';
 import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 

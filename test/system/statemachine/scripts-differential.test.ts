@@ -2,10 +2,11 @@
  * The same generated scripts to a redis-server and to a state machine, with equal replies.
  * DIFFERENTIAL_SCRIPTS and DIFFERENTIAL_SEED make it a soak, which generated-soak.ts is too.
  */
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RedisProcess, redisVersion } from '../../harness/conformance/redis-process.js';
 import { RespPipe } from '../../harness/conformance/resp-pipe.js';
 import { compareFractions, compareScripts } from '../../harness/conformance/script-comparison.js';
+import { RedisProcess, redisVersion } from '../../harness/processes/redis-process.js';
 import { byTier } from '../../harness/tiers/by-tier.js';
 
 const scriptsWanted = Number(

@@ -13,7 +13,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Command } from 'commander';
-import { endOnSignals } from '../../../../jepsen-lite/run-command.js';
+import { endOnSignals } from '../../processes/shared/runner.js';
 import { type Protection, protections, runWithFullMemory } from './full-memory.js';
 import { install, usualFolder } from './install.js';
 import { libraries, type QueueLibrary } from './libraries.js';

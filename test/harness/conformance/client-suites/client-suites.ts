@@ -8,11 +8,12 @@
  * `--tests FILE...` runs some files of one client, e.g. `--tests 'lib/commands/Z*.spec.ts'`. pytest
  * also takes names of tests: `PYTEST_ADDOPTS="-k 'zadd or zrange'"`.
  */
+
 import { existsSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import path from 'node:path';
 import { Command, Option } from 'commander';
-import { endOnSignals } from '../../../../jepsen-lite/run-command.js';
+import { endOnSignals } from '../../processes/shared/runner.js';
 import { compare, type UnitResult } from '../redis-suite/comparison.js';
 import {
   startCluster,

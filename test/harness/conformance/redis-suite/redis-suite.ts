@@ -5,10 +5,11 @@
  * source, of the version of the redis-server in PATH: 7.0, e.g. of Debian's source package
  * `redis`, or up to 7.4.
  */
+
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { Command } from 'commander';
-import { endOnSignals } from '../../../../jepsen-lite/run-command.js';
+import { endOnSignals } from '../../processes/shared/runner.js';
 import { compare, runUnit, type UnitResult } from './comparison.js';
 import type { UnitRun } from './suite-events.js';
 import { startNode, startRedis } from './suite-servers.js';

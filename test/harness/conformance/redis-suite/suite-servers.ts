@@ -1,9 +1,7 @@
 /** The two servers that the suite runs against, each started for one file. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
+
 import { freePorts, TestCluster, waitFor } from '../../processes/clusters.js';
+import { startRedisServer } from '../../processes/shared/redis-server.js';
 import { RespPipe } from '../resp-pipe.js';
 
 export interface SuiteServer {
@@ -31,27 +29,9 @@ export async function startCluster(clientPort: number): Promise<SuiteServer> {
 }
 
 /** As Redis' suite configures the servers that it starts itself, without persistence. */
-export async function startRedis(at?: number, flags: readonly string[] = []): Promise<SuiteServer> {
-  const port = at ?? (await freePorts(1))[0]!;
-  const dir = mkdtempSync(path.join(tmpdir(), 'redis-suite-'));
-  const place = ['--port', String(port), '--bind', '127.0.0.1', '--dir', dir, '--save', ''];
+export function startRedis(port?: number, flags: readonly string[] = []): Promise<SuiteServer> {
   const allowed = ['--enable-debug-command', 'yes', '--enable-protected-configs', 'yes'];
-  const child = spawn('redis-server', [...place, ...allowed, ...flags], { stdio: 'ignore' });
-  const kill = () => child.kill('SIGKILL');
-  process.once('exit', kill);
-  await waitFor('redis-server', async () => {
-    const pipe = await RespPipe.open(port, 2);
-    pipe.close();
-    return true;
-  });
-  return {
-    port,
-    stop: async () => {
-      process.off('exit', kill);
-      await ended(child);
-      rmSync(dir, { recursive: true, force: true });
-    },
-  };
+  return startRedisServer(['--save', '', ...allowed, ...flags], { port });
 }
 
 /** A Redis Cluster of the same shape as three nodes: a master of all slots, and two replicas. */
@@ -97,13 +77,6 @@ async function answerOf(port: number, ...command: string[]): Promise<string> {
 async function untilAnswer(port: number, command: string[], part: string): Promise<void> {
   const hasPart = async () => (await answerOf(port, ...command)).includes(part) || null;
   await waitFor(`${part.trim()} in the answer to ${command.join(' ')}`, hasPart, 60_000);
-}
-
-async function ended(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  const end = new Promise((resolve) => child.once('exit', resolve));
-  child.kill('SIGKILL');
-  await end;
 }
 
 /** Whether it has more databases than one, which most files of the suite ask for. */

@@ -1,9 +1,9 @@
 // @module-tag system
 /** Near caches on real nodes follow a real PostgreSQL. */
 import { expect, it, onTestFinished } from 'vitest';
-import { startBouncer } from '../../../../bench/lib/peers/postgres.js';
 import { postgres } from '../../../../src/client/index.js';
 import { waitFor } from '../../../harness/processes/clusters.js';
+import { startBouncer } from '../../../harness/processes/shared/postgres.js';
 import { needs } from '../../../harness/processes/tools.js';
 import { startRealShards } from '../../../harness/scenario/real-shards.js';
 import { caughtUp, lapse, prefix, products, Shop, sharedServer, startNode } from './shop.js';

@@ -1,13 +1,14 @@
 /** A real PostgreSQL, or a real cluster, fails under a near cache. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import net from 'node:net';
 import { startLocal } from 'tgcache/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { PostgresServer } from '../../../../bench/lib/peers/postgres.js';
-import { freePort } from '../../../../bench/lib/peers/process.js';
 import { postgres } from '../../../../src/client/index.js';
 import { waitFor } from '../../../harness/processes/clusters.js';
+import { freePort } from '../../../harness/processes/shared/free-port.js';
+import { PostgresServer } from '../../../harness/processes/shared/postgres.js';
 import { needs } from '../../../harness/processes/tools.js';
 import { caughtUp, lapse, Shop, startNode } from './shop.js';
 

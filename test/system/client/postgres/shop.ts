@@ -1,7 +1,7 @@
 /** A database with products, and near caches in front of it. All of it ends with its test. */
+
 import type pg from 'pg';
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
-import { PostgresServer, poolAt } from '../../../../bench/lib/peers/postgres.js';
 import {
   connect,
   type NearCache,
@@ -11,6 +11,7 @@ import {
   postgres,
 } from '../../../../src/client/index.js';
 import { waitFor } from '../../../harness/processes/clusters.js';
+import { PostgresServer, poolAt } from '../../../harness/processes/shared/postgres.js';
 import { needs } from '../../../harness/processes/tools.js';
 import { type RealNode, startRealNode } from '../../../harness/scenario/real-node.js';
 import type { Given } from '../../../harness/scenario/test-node.js';

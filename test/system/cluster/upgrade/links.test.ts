@@ -1,12 +1,13 @@
 /** Links between a cluster of this version and one of a release, and their upgrade. */
+
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
-import { program } from '../../../../jepsen-lite/node-cluster.js';
 import { newestLevel } from '../../../../src/levels.js';
 import { TestCluster, waitFor } from '../../../harness/processes/clusters.js';
+import { program } from '../../../harness/processes/shared/compiled.js';
 import { byTier } from '../../../harness/tiers/by-tier.js';
 import { type Release, releaseFolder } from './releases.js';
 import { VersionedCluster } from './versions.js';

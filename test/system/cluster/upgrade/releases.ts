@@ -17,7 +17,7 @@ import {
 } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
-import { compiled } from '../../../../jepsen-lite/node-cluster.js';
+import { compiled } from '../../../harness/processes/shared/compiled.js';
 import { notInstalled } from '../../../harness/processes/tools.js';
 
 const commits = {

@@ -1,8 +1,9 @@
 /** A cluster whose nodes run different versions. */
+
 import { expect } from 'vitest';
-import { compiled, program } from '../../../../jepsen-lite/node-cluster.js';
-import type { NodeClusterOptions } from '../../../../jepsen-lite/places.js';
 import { TestCluster, waitFor } from '../../../harness/processes/clusters.js';
+import { compiled, program } from '../../../harness/processes/shared/compiled.js';
+import type { NodeClusterOptions } from '../../../harness/processes/shared/places.js';
 import { type Release, releaseFolder } from './releases.js';
 
 /** For a busy machine. */

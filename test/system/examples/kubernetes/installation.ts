@@ -1,6 +1,6 @@
 /** The steps that the tests with running pods share. */
+
 import { afterEach, beforeEach, expect } from 'vitest';
-import { compiled } from '../../../../jepsen-lite/node-cluster.js';
 import { TypedPage } from '../../../docs/typed-page.js';
 import {
   enterNamespace,
@@ -9,6 +9,7 @@ import {
   startKubelet,
 } from '../../../harness/deployment/control-plane.js';
 import type { Sandbox } from '../../../harness/deployment/sandbox.js';
+import { compiled } from '../../../harness/processes/shared/compiled.js';
 import { needs } from '../../../harness/processes/tools.js';
 
 export const readPage = () => TypedPage.read('examples/kubernetes/README.md');

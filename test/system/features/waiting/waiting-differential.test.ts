@@ -2,14 +2,15 @@
  * The same seeded histories of waiting clients and pushes at Redis 8.8 and at a cluster: each
  * client must get the same replies after the same steps. Each step ends before the next one begins.
  */
+
 import net from 'node:net';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { RedisProcess } from '../../../harness/conformance/redis-process.js';
 import {
   type Step,
   waitingHistory,
   workerCount,
 } from '../../../harness/conformance/waiting-histories.js';
+import { RedisProcess } from '../../../harness/processes/redis-process.js';
 import { Client, pass, startCluster } from '../../../harness/scenario/index.js';
 import { byTier } from '../../../harness/tiers/by-tier.js';
 

@@ -8,10 +8,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { writeRdb } from '../../../../src/move/rdb/rdb-writer.js';
-import { RedisProcess, redisVersion } from '../../../harness/conformance/redis-process.js';
 import { RespPipe } from '../../../harness/conformance/resp-pipe.js';
 import { expectSameKeys } from '../../../harness/conformance/same-keys.js';
 import { needsOutsideData } from '../../../harness/outside-data.js';
+import { RedisProcess, redisVersion } from '../../../harness/processes/redis-process.js';
 import { type RealNode, startRealNode } from '../../../harness/scenario/real-node.js';
 import { type PublicFile, publicFiles, readPublicFile } from './public-files.js';
 

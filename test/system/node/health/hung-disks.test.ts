@@ -1,10 +1,10 @@
 /** Real nodes whose synced writes hang: what clients and operators get. */
+
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { hangMs, SlowDisks } from '../../../../jepsen-lite/slow-disks.js';
 import {
   defaultElections,
   freePorts,
@@ -12,6 +12,7 @@ import {
   TestCluster,
   waitFor,
 } from '../../../harness/processes/clusters.js';
+import { hangMs, SlowDisks } from '../../../harness/processes/shared/slow-disks.js';
 
 const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-hung-'));
 let cluster: TestCluster;

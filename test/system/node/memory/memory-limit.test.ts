@@ -1,11 +1,10 @@
 /** Real nodes stay below their memory-limit. The soak does the same with gigabytes. */
-import { fileURLToPath } from 'node:url';
+
 import { expect, it } from 'vitest';
 import { measureOverwrites, measureRefusal } from '../../../../bench/memory/limit/memory-limit.js';
 import { byTier } from '../../../harness/tiers/by-tier.js';
 
-const dist = fileURLToPath(new URL('../../../../dist', import.meta.url));
-const setup = { limit: byTier({ usual: 320, full: 2048 }), kind: 'strings', dist } as const;
+const setup = { limit: byTier({ usual: 320, full: 2048 }), kind: 'strings' } as const;
 const timeout = byTier({ usual: 180_000, full: 1_800_000 });
 
 it('while a full cache is overwritten, and a follower is replaced', { timeout }, async () => {

@@ -4,8 +4,8 @@
  */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RedisProcess } from '../../../harness/conformance/redis-process.js';
 import { type Command, type Reply, RespPipe } from '../../../harness/conformance/resp-pipe.js';
+import { RedisProcess } from '../../../harness/processes/redis-process.js';
 import { type RealNode, startRealNode } from '../../../harness/scenario/real-node.js';
 import { random } from '../../../statemachine/keyspace/keyspace-helpers.js';
 

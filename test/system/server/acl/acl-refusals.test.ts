@@ -2,10 +2,11 @@
  * Compares which commands are refused to users with narrow rights: here and by redis-server, by ACL
  * DRYRUN, alone, in transactions, in scripts and over HTTP. It asks the leader and a follower.
  */
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RedisProcess } from '../../../harness/conformance/redis-process.js';
 import { type Command, type Reply, RespPipe } from '../../../harness/conformance/resp-pipe.js';
 import { startHttpCluster } from '../../../harness/processes/http-cluster.js';
+import { RedisProcess } from '../../../harness/processes/redis-process.js';
 import { exchange } from '../../../harness/scenario/http.js';
 
 const users: Readonly<Record<string, string>> = {

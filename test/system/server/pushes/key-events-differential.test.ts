@@ -2,12 +2,13 @@
  * The same seeded random commands to a redis-server and to a node: both must publish the same
  * keyspace notifications. Without "expired": Redis finds out when it looks at a key.
  */
+
 import net from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CommandGenerator } from '../../../harness/conformance/command-generator.js';
-import { RedisProcess, redisVersion } from '../../../harness/conformance/redis-process.js';
 import { type Command, RespPipe, readReply } from '../../../harness/conformance/resp-pipe.js';
 import { TestCluster } from '../../../harness/processes/clusters.js';
+import { RedisProcess, redisVersion } from '../../../harness/processes/redis-process.js';
 import { Client } from '../../../harness/scenario/client.js';
 import { byTier } from '../../../harness/tiers/by-tier.js';
 import { random } from '../../../statemachine/keyspace/keyspace-helpers.js';

@@ -2,6 +2,7 @@
  * Loaded into a node with `node --import`. It shifts the wall clock by the ms in the file that
  * SKEW_FILE names, which may change at any time.
  */
+
 import { readFileSync } from 'node:fs';
 
 const checkEveryMs = 20;

@@ -1,6 +1,7 @@
 /** The ports, directories and membership flags of the nodes of a cluster. */
+
 import path from 'node:path';
-import { freePorts } from '../src/testing/ports.js';
+import { freePorts } from '../../../../src/testing/ports.js';
 
 export interface ClusterNode {
   readonly id: string;
@@ -19,6 +20,12 @@ export interface NodeClusterOptions {
   readonly nodes?: number;
   /** Settings as NAME=VALUE. */
   readonly set?: readonly string[];
+  /** Returns additional settings for one node. */
+  readonly setPerNode?: (id: string) => readonly string[];
+  /** Returns flags for Node.js itself. */
+  readonly nodeFlags?: (id: string) => readonly string[];
+  /** Returns a node's working directory. By default it is inherited from this process. */
+  readonly workingDir?: (id: string) => string;
   /** Returns additional environment variables for node `at`, counted from 0. */
   readonly env?: (at: number) => NodeJS.ProcessEnv;
   /**

@@ -1,10 +1,13 @@
 /** PostgreSQL and PgBouncer on ports and in directories of their own, for benches and tests. */
+
 import { execFile } from 'node:child_process';
 import { chmodSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import pg from 'pg';
-import { freePort, Runner, until } from './process.js';
+import { freePort } from './free-port.js';
+import { Runner } from './runner.js';
+import { waitFor } from './wait-for.js';
 
 const debian = '/usr/lib/postgresql';
 
@@ -22,7 +25,7 @@ const [starter, ...starterArgs]: [string, ...string[]] =
     : ['env'];
 
 function newRunner(program: string, args: readonly string[]): Runner {
-  const runner = new Runner(starter, () => [...starterArgs, program, ...args]);
+  const runner = new Runner(() => [starter, ...starterArgs, program, ...args]);
   chmodSync(runner.dir, 0o1777);
   return runner;
 }
@@ -35,7 +38,9 @@ export function poolAt(port: number, options: pg.PoolConfig = {}): pg.Pool {
 
 async function untilServing(port: number): Promise<void> {
   const pool = poolAt(port);
-  await until(`PostgreSQL at port ${port}`, () => pool.query('SELECT 1')).finally(() => pool.end());
+  await waitFor(`PostgreSQL at port ${port}`, () => pool.query('SELECT 1'), 60_000).finally(() =>
+    pool.end(),
+  );
 }
 
 export class PostgresServer {
@@ -95,7 +100,7 @@ export class PostgresServer {
   /** Ends all its processes without a checkpoint. */
   async crash(): Promise<void> {
     this.runner.signal('SIGQUIT');
-    await this.runner.end();
+    await this.runner.terminate();
   }
 
   async remove(): Promise<void> {

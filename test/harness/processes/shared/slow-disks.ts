@@ -2,6 +2,7 @@
  * Delays the synced writes of single nodes, or lets them hang, with a library that is loaded before
  * the C library. It needs Linux and a C compiler, but not root.
  */
+
 import { spawnSync } from 'node:child_process';
 import { renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -3,9 +3,10 @@
  * (links.ts). At a peer port, the first frame of a connection names the calling node. At a client
  * port, the relay belongs to one caller.
  */
+
 import net from 'node:net';
-import { decodeHello } from '../src/codec/hello.js';
-import { FrameReader, frameType } from '../src/transport/frame.js';
+import { decodeHello } from '../../../../src/codec/hello.js';
+import { FrameReader, frameType } from '../../../../src/transport/frame.js';
 import type { Links, LinkUser } from './links.js';
 
 /** Maximum number of delayed bytes in one direction. Above it the sender is no longer read. */

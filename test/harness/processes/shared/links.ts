@@ -3,7 +3,8 @@
  * link delays all bytes, as TCP does over a network that loses all packets: after healing they
  * arrive late, or the connection breaks.
  */
-import type { Prng } from '../src/statemachine/api/bytes.js';
+
+import type { Prng } from '../../../../src/statemachine/api/bytes.js';
 
 export interface LinkState {
   /** True if the link transports nothing. */

@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Links } from '../../jepsen-lite/links.js';
-import { waitFor } from '../../jepsen-lite/node-cluster.js';
-import { Relay } from '../../jepsen-lite/relay.js';
-import { encodeHello } from '../../src/codec/hello.js';
-import { Prng } from '../../src/statemachine/bytes/prng.js';
-import { freePorts } from '../../src/testing/ports.js';
-import { cutFrames, frameType } from '../../src/transport/frame.js';
-import { helloOf } from '../transport/peer-fixtures.js';
+import { encodeHello } from '../../../src/codec/hello.js';
+import { Prng } from '../../../src/statemachine/bytes/prng.js';
+import { freePorts } from '../../../src/testing/ports.js';
+import { cutFrames, frameType } from '../../../src/transport/frame.js';
+import { helloOf } from '../../transport/peer-fixtures.js';
+import { Links } from './shared/links.js';
+import { Relay } from './shared/relay.js';
+import { waitFor } from './shared/wait-for.js';
 
 /** What arrived at one end. */
 class End {

@@ -1,4 +1,5 @@
 /** Finds the child processes of a node, which are its I/O processes. */
+
 import { readFileSync } from 'node:fs';
 
 /** Returns the ids of the children of a process, or none on other systems than Linux. */

@@ -4,81 +4,22 @@
  * kills every node by its process id.
  */
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import {
-  closeSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  rmSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { ask } from '../src/admin/client/ask.js';
-import { parseInfo } from '../src/admin/client/info.js';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { ask } from '../../../../src/admin/client/ask.js';
+import { parseInfo } from '../../../../src/admin/client/info.js';
 import { childrenOf } from './child-processes.js';
+import { program } from './compiled.js';
 import { type ClusterNode, type NodeClusterOptions, newPlace, placesIn } from './places.js';
-
-/**
- * Returns the path of a file in dist/, for both the source and the compiled form of this folder.
- */
-export function compiled(file: string): string {
-  const own = fileURLToPath(import.meta.url);
-  const dist = own.endsWith('.ts') ? '../dist' : '..';
-  return path.resolve(path.dirname(own), dist, file);
-}
-
-export const program = compiled('cmd/tgcache-node.js');
-
-const alive = new Set<ChildProcess>();
-process.on('exit', () => {
-  for (const child of alive) child.kill('SIGKILL');
-});
-
-/** The time limit for conditions in ms. A busy machine needs seconds to start a process. */
-const patienceMs = 50_000;
+import { makeTemporaryDir, Runner, removeDir } from './runner.js';
+import { waitFor } from './wait-for.js';
 
 /** The time limit of a command in ms: a busy machine may stop a node for seconds. */
 const commandMs = 30_000;
 /** The time limit in ms for the state of a node. It is short, as some tests pause a node. */
 const stateMs = 5000;
 
-/**
- * Waits until `probe` returns a value other than null. Its errors count as null, and the last one
- * is part of the timeout error.
- */
-export async function waitFor<T>(
-  what: string,
-  probe: () => Promise<T | null> | T | null,
-  timeoutMs = patienceMs,
-): Promise<T> {
-  const begun = performance.now();
-  let last: unknown = 'the condition never held';
-  for (;;) {
-    try {
-      const found = await probe();
-      if (found !== null) return found;
-    } catch (error) {
-      last = error;
-    }
-    const waitedMs = performance.now() - begun;
-    if (waitedMs > timeoutMs) {
-      throw new Error(`waited ${timeoutMs} ms for ${what}: ${String(last)}`);
-    }
-    // On a busy machine, most of its time would go to the probes.
-    await sleep(Math.min(Math.max(waitedMs / 10, 20), 250));
-  }
-}
-
 export class NodeCluster {
-  private readonly children = new Map<string, ChildProcess>();
-  private readonly askedToEnd = new WeakSet<ChildProcess>();
-  /** Exit codes of nodes that have ended. */
-  private readonly endings = new Map<string, number | null>();
+  private readonly runners = new Map<string, Runner>();
   /** The members of the cluster and the spare nodes. */
   readonly places: ClusterNode[];
   /** True if the members have changed since the start. */
@@ -99,7 +40,7 @@ export class NodeCluster {
   /** Resolves when all nodes follow one leader. */
   static async start(options: NodeClusterOptions = {}): Promise<NodeCluster> {
     if (!existsSync(program)) throw new Error(`${program} is missing: run 'npm run build' first`);
-    const dir = options.dir ?? mkdtempSync(path.join(tmpdir(), 'tgcache-test-'));
+    const dir = options.dir ?? makeTemporaryDir();
     mkdirSync(dir, { recursive: true });
     const cluster = new NodeCluster(dir, await placesIn(dir, options), options);
     try {
@@ -149,12 +90,11 @@ export class NodeCluster {
   }
 
   /** Waits until the process ends by itself, and returns its exit code. */
-  ending(id: string): Promise<number | null> {
-    const child = this.children.get(id);
-    if (child !== undefined) this.askedToEnd.add(child);
-    return waitFor(`the end of ${id}`, () =>
-      this.children.has(id) ? null : { code: this.endings.get(id) ?? null },
-    ).then(({ code }) => code);
+  async ending(id: string): Promise<number | null> {
+    const runner = this.runner(id);
+    runner.expectExit();
+    await waitFor(`the end of ${id}`, () => !runner.isRunning || null);
+    return runner.exitCode;
   }
 
   node(id: string): ClusterNode {
@@ -288,26 +228,26 @@ export class NodeCluster {
   }
 
   async kill(id: string): Promise<void> {
-    await this.end(id, 'SIGKILL');
+    await this.runners.get(id)?.kill();
   }
 
   /** Stops a node with SIGTERM and resolves with its exit code. */
   terminate(id: string): Promise<number | null> {
-    return this.end(id, 'SIGTERM');
+    return this.runner(id).terminate();
   }
 
   pause(id: string): void {
-    this.child(id).kill('SIGSTOP');
+    this.running(id).signal('SIGSTOP');
     this.onDisturbed(id);
   }
 
   resume(id: string): void {
-    this.child(id).kill('SIGCONT');
+    this.running(id).signal('SIGCONT');
   }
 
   /** Returns the process ids of the I/O processes of a node. */
   ioProcesses(id: string): number[] {
-    return childrenOf(this.child(id).pid!);
+    return childrenOf(this.running(id).pid);
   }
 
   /** Kills one of them, and with it the connections of its clients. */
@@ -317,18 +257,18 @@ export class NodeCluster {
   }
 
   isRunning(id: string): boolean {
-    return this.children.has(id);
+    return this.runners.get(id)?.isRunning ?? false;
   }
 
   /** Starts a node that has ended. */
   restart(id: string): void {
-    if (this.children.has(id)) throw new Error(`${id} still runs`);
+    if (this.isRunning(id)) throw new Error(`${id} still runs`);
     this.spawn(id);
   }
 
   /** Gives new ports to a stopped node, which keeps its data. */
   async move(id: string): Promise<void> {
-    if (this.children.has(id)) throw new Error(`${id} still runs`);
+    if (this.isRunning(id)) throw new Error(`${id} still runs`);
     const { membership } = this.node(id);
     const place = { ...(await newPlace(this.dir, this.options, id)), membership };
     this.places[this.places.findIndex((each) => each.id === id)] = place;
@@ -343,7 +283,7 @@ export class NodeCluster {
 
   /** Deletes the data of a stopped node. It will find the others by the present members. */
   wipe(id: string): void {
-    if (this.children.has(id)) throw new Error(`${id} still runs`);
+    if (this.isRunning(id)) throw new Error(`${id} still runs`);
     rmSync(this.placeOf(id).dataDir, { recursive: true, force: true });
     const at = this.nodes.findIndex((node) => node.id === id);
     if (at < 0 || !this.hasChanged) return;
@@ -362,34 +302,35 @@ export class NodeCluster {
   /** Kills all nodes and deletes their data. */
   async destroy(): Promise<void> {
     await this.killAll();
-    rmSync(this.dir, { recursive: true, force: true });
+    removeDir(this.dir);
   }
 
-  private child(id: string): ChildProcess {
-    const child = this.children.get(id);
-    if (child === undefined) throw new Error(`${id} does not run`);
-    return child;
+  /** Returns a node's process. The same object controls it after a restart. */
+  runner(id: string): Runner {
+    const runner = this.runners.get(id) ?? this.createRunner(id);
+    this.runners.set(id, runner);
+    return runner;
+  }
+
+  private running(id: string): Runner {
+    if (!this.isRunning(id)) throw new Error(`${id} does not run`);
+    return this.runner(id);
   }
 
   private spawn(id: string): void {
-    const node = this.node(id);
-    const log = openSync(node.logFile, 'a');
-    const env = { ...process.env, ...this.options.env?.(this.places.indexOf(this.placeOf(id))) };
-    const stdio: ['ignore', number, number] = ['ignore', log, log];
-    const launcher = this.options.launcher?.(id) ?? [];
-    const file = this.options.program?.(id) ?? program;
-    const command = [...launcher, process.execPath, file, ...this.flags(node)];
-    const child = spawn(command[0]!, command.slice(1), { stdio, env });
-    closeSync(log);
+    this.runner(id).start();
     this.starts++;
-    alive.add(child);
-    this.children.set(id, child);
-    child.once('exit', (code, signal) => {
-      alive.delete(child);
-      this.endings.set(id, code);
-      if (this.children.get(id) === child) this.children.delete(id);
-      this.onDisturbed(id);
-      if (!this.askedToEnd.has(child)) this.tellSurprise(id, `ended with ${signal ?? code}`);
+  }
+
+  private createRunner(id: string): Runner {
+    return new Runner(() => this.commandLine(this.node(id)), {
+      dir: this.options.workingDir?.(id) ?? process.cwd(),
+      logFile: this.placeOf(id).logFile,
+      env: () => this.options.env?.(this.places.indexOf(this.placeOf(id))),
+      onExit: (status, isExpected) => {
+        this.onDisturbed(id);
+        if (!isExpected) this.tellSurprise(id, `ended with ${status}`);
+      },
     });
   }
 
@@ -400,9 +341,14 @@ export class NodeCluster {
     else console.error(`${id} ${how}:\n${log.slice(-2000)}`);
   }
 
-  private flags(node: ClusterNode): string[] {
+  private commandLine(node: ClusterNode): string[] {
     const http = this.httpAddress(node.id);
+    const { launcher, nodeFlags, set = [], setPerNode } = this.options;
     return [
+      ...(launcher?.(node.id) ?? []),
+      process.execPath,
+      ...(nodeFlags?.(node.id) ?? []),
+      this.options.program?.(node.id) ?? program,
       'start',
       ...['--id', node.id],
       ...['--data-dir', node.dataDir],
@@ -411,18 +357,7 @@ export class NodeCluster {
       ...['--peer-advertise', node.peerAddress],
       ...['--http-listen', http ?? 'off'],
       ...node.membership,
-      ...(this.options.set ?? []).flatMap((text) => ['--set', text]),
+      ...[...set, ...(setPerNode?.(node.id) ?? [])].flatMap((text) => ['--set', text]),
     ];
-  }
-
-  private end(id: string, signal: NodeJS.Signals): Promise<number | null> {
-    const child = this.children.get(id);
-    if (child === undefined) return Promise.resolve(null);
-    this.askedToEnd.add(child);
-    const ended = new Promise<number | null>((resolve) => child.once('exit', resolve));
-    child.kill(signal);
-    // A paused process must be resumed to receive any signal but SIGKILL.
-    child.kill('SIGCONT');
-    return ended;
   }
 }

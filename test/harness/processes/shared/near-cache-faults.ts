@@ -3,7 +3,8 @@
  * not receive the changes of some keys. With `late-proof` it assumes that its values are as new as
  * the arrival of an answer, and not only as the request.
  */
-import { elapsedMs } from '../../src/client/clock.js';
+
+import { elapsedMs } from '../../../../src/client/clock.js';
 export type Fault = 'deaf' | 'late-proof';
 
 interface Insides {

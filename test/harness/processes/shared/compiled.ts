@@ -1,0 +1,12 @@
+/** Locates the build, whether this file runs from source or from dist/. */
+
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+/** Returns the absolute path of a file in dist/. */
+export function compiled(file: string): string {
+  const own = fileURLToPath(import.meta.url);
+  return path.resolve(path.dirname(own), '../../../..', own.endsWith('.ts') ? 'dist' : '.', file);
+}
+
+export const program = compiled('cmd/tgcache-node.js');
