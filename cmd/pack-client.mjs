@@ -18,7 +18,7 @@ const { version, license, engines, peerDependencies, peerDependenciesMeta } = JS
 const manifest = {
   name: 'tgcache-client',
   version,
-  description: 'The Node.js library of tgcache: a client, near caches, locks and rate limits',
+  description: 'The Node.js client for tgcache, with near caches, locks and rate limits',
   license,
   type: 'commonjs',
   engines,
@@ -31,17 +31,12 @@ const manifest = {
   peerDependencies,
   peerDependenciesMeta,
 };
-const readme = `# ${manifest.name}
-
-${manifest.description}.
-It has the exports of the package tgcache, without the server. The manual of tgcache describes them.
-`;
 
 const folder = mkdtempSync(path.join(tmpdir(), 'tgcache-client-'));
 try {
   cpSync(path.join(root, 'dist', 'src', 'client'), folder, { recursive: true });
   cpSync(path.join(root, 'LICENSE'), path.join(folder, 'LICENSE'));
-  writeFileSync(path.join(folder, 'README.md'), readme);
+  cpSync(path.join(root, 'cmd', 'client-readme.md'), path.join(folder, 'README.md'));
   writeFileSync(path.join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   mkdirSync(destination, { recursive: true });
   const words = ['pack', '--loglevel=error', '--pack-destination', destination, folder];

@@ -45,7 +45,8 @@ async function startShops() {
   const node = await startNode();
   const db = createDatabase();
   const warn = vi.fn();
-  const blocks = blocksOf(page, 'js');
+  // The first block is a program of its own, which client-package.test.ts runs.
+  const [, ...blocks] = blocksOf(page, 'js');
   const source = `${blocks.slice(0, -1).join('')} async function shutDown() { ${blocks.at(-1)} }`
     .replace(/import (.*) from 'tgcache-client'/, 'const $1 = library')
     .replace('redis://127.0.0.1:7001', node.url);

@@ -1,6 +1,7 @@
 /** The commands that a page of the manual tells its reader to type, for tests that run them. */
 
 import { readFileSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
 import { compiled } from '../harness/processes/shared/compiled.js';
 
 /** Returns the blocks of a language, such as `bash`. */
@@ -8,6 +9,12 @@ export function blocksOf(text: string, language: string): string[] {
   return [...text.matchAll(/^( *)```(\w*)\n([\s\S]*?)^\1```$/gm)]
     .filter(([, , own]) => own === language)
     .map(([, , , block]) => block!);
+}
+
+/** Points a snippet's imports of tgcache-client at the compiled library that goes into it. */
+export function resolveClientImports(code: string): string {
+  const library = pathToFileURL(compiled('src/client/index.js'));
+  return code.replaceAll("from 'tgcache-client'", `from ${JSON.stringify(library)}`);
 }
 
 /** Returns the commands of a block, each on one line. */

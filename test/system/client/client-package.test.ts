@@ -31,9 +31,9 @@ const codeOf = (page: string) => blocksOf(TypedPage.read(`docs/develop/${page}.m
 const withRequire = (code: string) =>
   `(async () => {${code.replace(/^import (.*) from (.*);$/gm, 'const $1 = require($2);')}})();`;
 
-/** Returns the code of the guide to caching, with `calls` before it shuts down. */
+/** Returns the shop module from the caching guide, with `calls` before it shuts down. */
 function guide(calls: string): string {
-  const blocks = codeOf('caching');
+  const [, ...blocks] = codeOf('caching');
   return [...blocks.slice(0, -1), calls, blocks.at(-1)]
     .join('\n')
     .replace('redis://127.0.0.1:7001', cluster.url);
@@ -65,6 +65,17 @@ it('brings no other package and no script, and has all exports', async () => {
   for (const way of ['import', 'require'] as const) {
     expect((await loaded(project.dir, way, 'tgcache-client')).names).toEqual(names.sort());
   }
+});
+
+it.each([
+  ['the caching guide', compiled('../docs/develop/caching.md')],
+  ["the package's README", path.join(project.dir, 'node_modules/tgcache-client/README.md')],
+])('the first program in %s prints the documented output on every run', async (_, file) => {
+  const page = readFileSync(file, 'utf8');
+  const program = blocksOf(page, 'js')[0]!.replace('redis://127.0.0.1:7001', cluster.url);
+  const output = blocksOf(page, 'text')[0]!.trim();
+  expect(await project.runScript('demo.mjs', program)).toBe(output);
+  expect(await project.runScript('demo.mjs', program)).toBe(output);
 });
 
 it('runs the guide to caching with import', async () => {

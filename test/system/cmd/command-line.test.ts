@@ -19,6 +19,7 @@ import {
 } from 'vitest';
 import { settingsTable } from '../../../src/settings/settings-table.js';
 import { call } from '../../cmd/call.js';
+import { resolveClientImports } from '../../docs/typed-page.js';
 import { freeBasePort, freePorts, program, waitFor } from '../../harness/processes/clusters.js';
 import { needs } from '../../harness/processes/tools.js';
 import { startRealNode } from '../../harness/scenario/real-node.js';
@@ -270,7 +271,8 @@ describe('a cluster', () => {
       (_, digit) => String(basePort + Number(digit) - 1),
     );
     const [, example = ''] = /```js\n([\s\S]*?)```/.exec(readme) ?? [];
-    const ran = spawnSync(process.execPath, ['--input-type=module', '-e', example], { cwd: home });
+    const words = ['--input-type=module', '-e', resolveClientImports(example)];
+    const ran = spawnSync(process.execPath, words, { cwd: home });
     expect([String(ran.stdout), String(ran.stderr)]).toEqual(['hello\n', '']);
     expect((await call('member', 'transfer-leader', 'n1', ...at())).code).toBe(0);
     const [, lines = ''] = /```sh\n(redis-cli [\s\S]*?)```/.exec(readme) ?? [];

@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
+import { resolveClientImports } from '../../docs/typed-page.js';
 import { needs } from '../../harness/processes/tools.js';
 import { Shop, sharedServer, startNode } from '../client/postgres/shop.js';
 import { Page } from './pages.js';
@@ -29,7 +30,7 @@ it('the code and the SQL of the guide run', async () => {
   );
   const [shop, node] = [await Shop.create(server()), await startNode()];
   const blocks = Array.from(guide.matchAll(/^```js\n(.*?)^```/gms), ([, code]) => code);
-  const code = blocks.join('').replace('tgcache-client', 'tgcache');
+  const code = resolveClientImports(blocks.join(''));
   const script = `${code.replace('redis://127.0.0.1:7001', node.url)}
     console.log(String([(await getProduct(7)).price, (await setPrice(7, 5)).price]));
     await cache.close();
