@@ -68,8 +68,8 @@ it('brings no other package and no script, and has all exports', async () => {
 });
 
 it.each([
-  ['the caching guide', compiled('../docs/develop/caching.md')],
-  ["the package's README", path.join(project.dir, 'node_modules/tgcache-client/README.md')],
+  ['the caching guide', new URL('../../../docs/develop/caching.md', import.meta.url)],
+  ["the package's README", path.join(project.dir, 'node_modules/tgcache-client', 'README.md')],
 ])('the first program in %s prints the documented output on every run', async (_, file) => {
   const page = readFileSync(file, 'utf8');
   const program = blocksOf(page, 'js')[0]!.replace('redis://127.0.0.1:7001', cluster.url);
