@@ -596,6 +596,7 @@ describe('imports', () => {
       // The commands load these when they need them.
       'src/assembly/restore-from',
       'src/assembly/start-node',
+      'src/runtime/process-heap',
       // Processes of their own.
       'src/testing/keeper',
       'src/net/io/io-process',
