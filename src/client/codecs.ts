@@ -6,33 +6,33 @@ import { types } from 'node:util';
 import { type CompressionOptions, compressorOf } from './compression.js';
 import { richFromText, richToText } from './rich-json.js';
 
-/** Converts values of type `T` to the bytes that the cluster stores, and back. */
+/** Converts values of type `T` to and from the bytes stored in the cluster. */
 export interface Codec<T> {
-  /** Returns the bytes of the value. Throws if the codec does not support the value. */
+  /** Encodes a value. Throws if the codec doesn't support the value. */
   encode(value: T): Uint8Array;
-  /** Returns the value of the bytes. Throws if `encode` of this codec cannot have written them. */
+  /** Decodes a value. Throws if the bytes can't have come from this codec's `encode`. */
   decode(bytes: Uint8Array): T;
   /**
-   * Returns the size in bytes that near caches and replicas charge for the value of these bytes,
-   * which is their length without this method. A near cache charges more if it finds that the
-   * decoded value takes more. It must not throw, whatever the bytes are.
+   * Returns how many bytes the decoded value counts toward `maxBytes` in a near cache or replica.
+   * Without this method, the encoded length is used. A near cache counts more if it finds that the
+   * decoded value is larger. This method must never throw, whatever the input.
    */
   decodedSize?(bytes: Uint8Array): number;
 }
 
-/** A codec for values of any type. The caches and replicas that use it name the type. */
+/** A codec for values of any type. The cache or replica that uses it determines the type. */
 export interface AnyCodec {
-  /** Returns the bytes of the value. Throws if the codec does not support the value. */
+  /** Encodes a value. Throws if the codec doesn't support the value. */
   encode(value: unknown): Uint8Array;
-  /** Returns the value of the bytes. Throws if `encode` of this codec cannot have written them. */
+  /** Decodes a value. Throws if the bytes can't have come from this codec's `encode`. */
   decode<T>(bytes: Uint8Array): T;
 }
 
-/** A MessagePack encoder and decoder, for example `new Packr()` of the package msgpackr. */
+/** A MessagePack encoder and decoder, such as `new Packr()` from msgpackr. */
 export interface Packer {
-  /** Returns the bytes of a value. */
+  /** Encodes a value. */
   pack(value: unknown): Uint8Array;
-  /** Returns the value of the bytes. */
+  /** Decodes a value. */
   unpack(bytes: Uint8Array): unknown;
 }
 
@@ -71,8 +71,8 @@ const bytes: Codec<Uint8Array> = {
 };
 
 /**
- * Returns a codec for MessagePack: `codecs.msgpack(new Packr())`. A packer that keeps its record
- * structures in memory is refused, because no other process could read what it writes.
+ * Creates a MessagePack codec, as in `codecs.msgpack(new Packr())`. Throws if the packer keeps its
+ * record structures in memory, because other processes couldn't read its output.
  */
 function msgpack(packer: Packer): AnyCodec {
   const namesMembers = Buffer.from(packer.pack({ member: 1 })).includes('member');
@@ -87,7 +87,7 @@ function msgpack(packer: Packer): AnyCodec {
   };
 }
 
-/** Returns a codec that compresses larger values of `inner`, and reads uncompressed ones too. */
+/** Wraps `inner` in a codec that compresses large values. It still reads uncompressed values. */
 function compressed(inner: AnyCodec, options?: CompressionOptions): AnyCodec;
 function compressed<T>(inner: Codec<T>, options?: CompressionOptions): Codec<T>;
 function compressed<T>(inner: Codec<T>, options: CompressionOptions = {}): Codec<T> {
@@ -106,18 +106,18 @@ export function checkCodec<T>(codec: Codec<T>): void {
   throw new TypeError('codec must be an object with encode() and decode(), such as codecs.rich');
 }
 
-/** The codecs of the library. The default of caches and replicas is `json`. */
+/** The built-in codecs. Caches and replicas use `json` unless you choose another one. */
 export const codecs = {
-  /** JSON. */
+  /** Stores values as JSON. */
   json,
-  /** JSON that also holds Date, Map, Set, BigInt, undefined, bytes and all numbers. */
+  /** Extends JSON with Date, Map, Set, BigInt, `undefined`, byte arrays and all numbers. */
   rich,
-  /** Strings as they are. */
+  /** Stores strings as UTF-8. */
   text,
-  /** Bytes as they are, as `Uint8Array`. */
+  /** Stores `Uint8Array` values unchanged. */
   bytes,
-  /** MessagePack: `codecs.msgpack(new Packr())` with the package msgpackr. */
+  /** Creates a MessagePack codec from a packer: `codecs.msgpack(new Packr())` with msgpackr. */
   msgpack,
-  /** Compresses the larger values of another codec: `codecs.compressed(codecs.json)`. */
+  /** Wraps another codec to compress large values: `codecs.compressed(codecs.json, options)`. */
   compressed,
 } as const;

@@ -10,16 +10,16 @@
 import { constants, deflateSync, inflateSync } from 'node:zlib';
 import { refuseUnknown } from './option-checks.js';
 
-/** Options of `codecs.compressed()`. */
+/** Options for `codecs.compressed()`. */
 export interface CompressionOptions {
-  /** Minimum size in bytes of the values that are compressed. The default is 1,024. */
+  /** Values smaller than this many bytes are stored uncompressed. Defaults to `1024`. */
   readonly minBytes?: number;
   /**
-   * Maximum size in bytes of a value before compression. Larger values are neither written nor
-   * inflated. The default is 16 MiB.
+   * The maximum uncompressed size of a value, in bytes. Larger values are neither written nor
+   * decompressed. Defaults to 16 MiB.
    */
   readonly maxBytes?: number;
-  /** The level of zlib, from 1 (fastest) to 9 (smallest). The default is 6. */
+  /** The zlib compression level, from 1 (fastest) to 9 (smallest). Defaults to `6`. */
   readonly level?: number;
 }
 

@@ -1,8 +1,8 @@
 /** Durations: a number is in milliseconds, and a text has units, for example `'10m'`. */
 
 /**
- * A duration. A number is in milliseconds. A text consists of numbers with the units `ms`, `s`,
- * `m`, `h`, `d` and `w`, for example `'250ms'`, `'10m'` or `'1h 30m'`.
+ * A number of milliseconds, or a string such as `'250ms'`, `'10m'` or `'1h 30m'`. The units are
+ * `ms`, `s`, `m`, `h`, `d` and `w`.
  */
 export type Duration = number | string;
 

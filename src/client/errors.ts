@@ -3,23 +3,24 @@
  */
 
 /**
- * Identifies the kind of an error:
+ * The `code` of a `TgcacheError`:
+ *
  * - `CLOSED`: the cache, replica or lock manager was closed.
- * - `CONFLICT`: other clients changed the value during each attempt to update it.
+ * - `CONFLICT`: other clients changed the value during every attempt to update it.
  * - `LOAD_TIMEOUT`: a loader took longer than `hardTimeout`.
  * - `LOCKED`: another process held the lock for longer than `wait`.
- * - `LOCK_LOST`: the lock has expired before it was released.
- * - `LOGIN`: the cluster refused the user name or password.
- * - `NOT_READY`: the replica does not have all keys yet.
- * - `QUEUE_FULL`: more than `commandsQueueMaxLength` commands wait for an answer.
- * - `TIMEOUT`: the command was not executed within its time limit, and will not be.
- * - `TOO_LARGE`: the keys of a replica take more than `maxBytes`.
- * - `UNCERTAIN`: the command was executed once or not at all, see `UncertainError`.
- * - `UNPROVEN`: a cache with a `source` may lack changes of its database.
- * - `UNREACHABLE`: no node answers.
- * - `UNREADABLE`: the codec cannot read a value.
- * - `UNSUPPORTED`: the server or the package `redis` lacks what is needed.
- * - `WRITTEN`: a write succeeded, but it is not known whether the replica shows it yet.
+ * - `LOCK_LOST`: the lock expired before it was released, or its cluster was replaced.
+ * - `LOGIN`: the cluster rejected the user name or password.
+ * - `NOT_READY`: the replica hasn't loaded all of its keys yet.
+ * - `QUEUE_FULL`: too many commands are waiting for a reply; see `commandsQueueMaxLength`.
+ * - `TIMEOUT`: the command timed out. It was not executed and never will be.
+ * - `TOO_LARGE`: a replica's data exceeds `maxBytes`.
+ * - `UNCERTAIN`: the command was executed either once or not at all; see `UncertainError`.
+ * - `UNPROVEN`: a cache with a `source` may be missing changes from its database.
+ * - `UNREACHABLE`: none of the nodes is responding.
+ * - `UNREADABLE`: the codec can't decode a value.
+ * - `UNSUPPORTED`: the server or the `redis` package doesn't support the operation.
+ * - `WRITTEN`: a write succeeded, but may not be visible in the replica yet.
  */
 export type ErrorCode =
   | 'CLOSED'
@@ -42,13 +43,16 @@ export type ErrorCode =
 /** Marks the errors of the library, also across copies of the package. */
 const isOurs = Symbol.for('tgcache.error');
 
-/** An error of the library. Its `code` tells what happened, also across copies of the package. */
+/**
+ * An error raised by the library. Check `code` to find out what happened, which works even if
+ * several copies of the package are loaded.
+ */
 export class TgcacheError extends Error {
-  /** The name of the class. */
+  /** The name of the error class. */
   override readonly name: string = 'TgcacheError';
 
   constructor(
-    /** The kind of the error. */
+    /** The kind of error. */
     readonly code: ErrorCode,
     message: string,
     cause?: unknown,

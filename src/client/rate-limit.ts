@@ -11,27 +11,27 @@ import { Keyspace } from './keyspace.js';
 import { atLeast1, refuseUnknown } from './option-checks.js';
 import { Script } from './script.js';
 
-/** Options of `rateLimit()`. */
+/** Options for `rateLimit()`. */
 export interface RateLimitOptions extends KeyPrefixOptions {
-  /** How many requests are allowed within each span of time as long as `window`. */
+  /** The number of requests allowed in any period of length `window`. */
   readonly limit: number;
-  /** The span of time, for example `'1m'`. */
+  /** The length of the sliding window, such as `'1m'`. */
   readonly window: Duration;
-  /** The text that is put before each name to form its key. The default is `'rate:'`. */
+  /** The prefix added to a name to form its key. Defaults to `'rate:'`. */
   readonly prefix?: string;
 }
 
-/** The answer to one request. */
+/** The rate limiter's decision for one request. */
 export interface RateLimitResult {
-  /** True if the request is within the limit. Only then it counts. */
+  /** True if the request is within the limit. Denied requests don't count toward the limit. */
   readonly allowed: boolean;
   /** How many more requests would be allowed now. */
   readonly remaining: number;
-  /** The time in ms after which one more request will be allowed than now. */
+  /** The time until `remaining` next increases, in milliseconds. */
   readonly resetMs: number;
   /**
-   * Headers for the HTTP response: `RateLimit-Limit`, `RateLimit-Remaining`, `RateLimit-Reset`, and
-   * `Retry-After` for a request that is not allowed. Times are in seconds.
+   * HTTP response headers: `RateLimit-Limit`, `RateLimit-Remaining` and `RateLimit-Reset`, plus
+   * `Retry-After` if the request was denied. Times are in seconds.
    */
   readonly headers: Readonly<Record<string, string>>;
 }
@@ -77,7 +77,7 @@ if count < length then redis.call('LTRIM', list, 0, count - 1) end
 local next = redis.call('LINDEX', list, math.min(count, limit) - 1)
 return {allowed, count, next + window - now}`);
 
-/** Limits how often somebody may do something. Create it with `rateLimit()`. */
+/** A sliding-window rate limiter. Create it with `rateLimit()`. */
 export class RateLimit implements AsyncDisposable {
   private readonly sender: CommandSender;
   private readonly keyspace: Keyspace;
@@ -96,8 +96,8 @@ export class RateLimit implements AsyncDisposable {
   }
 
   /**
-   * Counts a request of `name`, for example of a user or an address, if it is within the limit.
-   * Rejects if the cluster does not answer.
+   * Checks a request against the limit for `name`, such as a user ID or an IP address, and counts
+   * it if it is allowed. Rejects if the cluster doesn't respond.
    */
   async request(name: string): Promise<RateLimitResult> {
     const args = [String(this.limit), String(this.windowMs)];
@@ -120,19 +120,20 @@ export class RateLimit implements AsyncDisposable {
     };
   }
 
-  /** Closes the connections. The client stays open. */
+  /** Closes the rate limiter's connections. The client stays open. */
   async close(): Promise<void> {
     this.sender.close();
   }
 
+  /** Calls `close()`, for explicit resource management. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 }
 
 /**
- * Creates a limit on how often somebody may do something, which holds for all processes together.
- * `client` is a client of `connect()`, node-redis or ioredis, and stays usable.
+ * Creates a rate limiter whose limit applies across all processes. `client` can come from
+ * `connect()`, node-redis or ioredis, and you can keep using it for other commands.
  */
 export function rateLimit(client: RedisClient, options: RateLimitOptions): RateLimit {
   return new RateLimit(driverOf(client, options), options);

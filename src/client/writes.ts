@@ -13,25 +13,23 @@ import type { TagVersions } from './tag-versions.js';
 import { noTags, type Versions, withTags } from './tagged.js';
 import { type Turn, WriteOrder } from './write-order.js';
 
-/** Options of one value that is written to the cluster. */
+/**
+ * Options for writing a value to the cluster. In a near cache, an option that you omit is taken
+ * from the cache, so the defaults only apply if the cache doesn't set it either.
+ */
 export interface EntryOptions<T = unknown> {
   /**
-   * The time after which the key expires in the cluster, for example `60_000` (ms) or `'1m'`, or a
-   * function that computes it from the value. By default the `ttl` of the near cache applies, also
-   * where the function returns `undefined`. Without one the key has no expiry of its own. If the
-   * function returns 0 or less, the value is not stored, and an older one is deleted.
+   * How long the key lives in the cluster, such as `60_000` or `'1m'`, or a function that computes
+   * this from the value. If the function returns `undefined`, the near cache's `ttl` applies. If it
+   * returns 0 or less, the value isn't stored and any existing value is deleted. Defaults to none.
    */
   readonly ttl?: Duration | ((value: T) => Duration | undefined);
   /**
-   * The largest share, from 0 to below 1, by which the TTL is shortened at random, so that values
-   * that were stored together do not expire together. By default the `jitter` of the near cache
-   * applies, or 0.
+   * Shortens each TTL by a random fraction up to this value, so that values stored together don't
+   * expire together. It must be at least 0 and less than 1. Defaults to `0`.
    */
   readonly jitter?: number;
-  /**
-   * The tags of the value. `invalidateTags` deletes all values that have a given tag. By default
-   * the `tags` of the near cache apply, or none.
-   */
+  /** Tags to attach to the value, so that `invalidateTags` can invalidate it. Defaults to `[]`. */
   readonly tags?: readonly string[];
 }
 

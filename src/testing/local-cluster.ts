@@ -10,12 +10,9 @@ const checkEveryMs = 20;
 export class LocalCluster implements AsyncDisposable {
   /** The names of the nodes: `n1`, `n2` and so on. */
   readonly nodes: readonly string[];
-  /**
-   * The URLs of all nodes for Redis clients, in the order of `nodes`. They include the password if
-   * there is one.
-   */
+  /** The nodes' Redis URLs, in the same order as `nodes`. They include the password, if any. */
   readonly urls: readonly string[];
-  /** The URLs of all nodes for HTTP and the console, in the order of `nodes`. */
+  /** The nodes' URLs for the HTTP API and the console, in the same order as `nodes`. */
   readonly httpUrls: readonly string[];
 
   constructor(
@@ -24,8 +21,8 @@ export class LocalCluster implements AsyncDisposable {
     private readonly password: string,
     private readonly waitMsMax: number,
     /**
-     * The certificates for clients, if the cluster was started with TLS: pass them to
-     * `createClient` or `connect` as `socket`, or to ioredis as `tls`.
+     * The client certificates, if the cluster was started with TLS. Pass them as `socket` to
+     * `createClient` or `connect`, or as `tls` to ioredis.
      */
     readonly tls?: LocalTls,
   ) {
@@ -36,7 +33,7 @@ export class LocalCluster implements AsyncDisposable {
     this.httpUrls = members.map(({ config }) => `http://127.0.0.1:${config.httpPort}`);
   }
 
-  /** The URL of the first node for Redis clients. */
+  /** The first node's Redis URL. */
   get url(): string {
     return this.urls[0]!;
   }
@@ -57,7 +54,10 @@ export class LocalCluster implements AsyncDisposable {
     if (answer.status !== 200) throw new Error(`FLUSHALL: ${answer.body}`);
   }
 
-  /** Returns the name of the leader, by default of the first shard. Waits until there is one. */
+  /**
+   * Waits until there is a leader and returns its name. With shards, `shard` selects the shard, and
+   * defaults to the first one.
+   */
   async leader(shard = 's1'): Promise<string> {
     if (!this.shards.includes(shard)) {
       throw new Error(`there is no shard '${shard}': use one of ${this.shards.join(', ')}`);
@@ -75,12 +75,12 @@ export class LocalCluster implements AsyncDisposable {
     });
   }
 
-  /** Kills a node as `kill -9` does. `node` is a name, or `leader` for the present leader. */
+  /** Kills a node with SIGKILL. `node` is a node's name, or `'leader'` for the current leader. */
   async kill(node: string): Promise<void> {
     await (await this.find(node)).kill();
   }
 
-  /** Pauses a node. It stops running while its connections stay open. Not available on Windows. */
+  /** Freezes a node while leaving its connections open. Not available on Windows. */
   async pause(node: string): Promise<void> {
     (await this.find(node)).signal('SIGSTOP');
   }
@@ -90,7 +90,7 @@ export class LocalCluster implements AsyncDisposable {
     (await this.find(node)).signal('SIGCONT');
   }
 
-  /** Starts a node again with its data, whether it is running or not. Resolves when it is ready. */
+  /** Restarts a running or stopped node with its existing data. Resolves once the node is ready. */
   async restart(node: string): Promise<void> {
     const found = await this.find(node);
     await found.kill();
@@ -108,11 +108,12 @@ export class LocalCluster implements AsyncDisposable {
     });
   }
 
+  /** Calls `stop()`, for explicit resource management. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
   }
 
-  /** Waits until these nodes are ready. */
+  /** Waits until the nodes are ready. Without an argument, it waits for all of them. */
   async ready(nodes: readonly LocalNode[] = this.members): Promise<void> {
     await this.until('the nodes to be ready', async () => {
       const ended = nodes.find((node) => !node.isRunning);

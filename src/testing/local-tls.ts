@@ -5,15 +5,15 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { environment, program } from './local-node.js';
 
-/** The options of a client for TLS: `socket` of node-redis, or `tls` of ioredis. */
+/** TLS options for a client. Pass them as `socket` to node-redis, or as `tls` to ioredis. */
 export interface LocalTls {
-  /** Always true, as clients expect it in their socket options. */
+  /** Always true, because clients expect this flag in their socket options. */
   readonly tls: true;
-  /** The certificate of the CA, in PEM format. */
+  /** The CA certificate, in PEM format. */
   readonly ca: string;
-  /** The certificate of a client. */
+  /** The client certificate. */
   readonly cert: string;
-  /** Its private key. */
+  /** The client certificate's private key. */
   readonly key: string;
 }
 

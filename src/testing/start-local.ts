@@ -14,28 +14,30 @@ import { formShards } from './local-shards.js';
 import { clientFlags, createCertificates, tlsFlags } from './local-tls.js';
 import { freePorts } from './ports.js';
 
-/** Options of `startLocal()`. */
+/** Options for `startLocal()`. */
 export interface LocalOptions {
-  /** The number of nodes, from 1 to 16. The default is 1. */
+  /** The number of nodes, from 1 to 16. Defaults to `1`. */
   readonly nodes?: number;
   /**
-   * The number of shards, from 1 to 16. They are called `s1`, `s2` and so on, and each has `nodes`
-   * nodes and an equal part of the slots. By default the cluster has no shards.
+   * The number of shards, from 1 to 16. They are named `s1`, `s2` and so on, and each gets `nodes`
+   * nodes and an equal share of the slots. Defaults to no sharding.
    */
   readonly shards?: number;
   /**
-   * The settings of all nodes by name, such as `{ maxmemory: '64mb', 'default-ttl': 60 }`. By
-   * default nodes use their own defaults, except for `durability`, which is `os`.
+   * Settings for all nodes, such as `{ maxmemory: '64mb', 'default-ttl': 60 }`. Settings that you
+   * omit keep their usual values, except that `durability` is `os`. Defaults to none.
    */
   readonly settings?: Readonly<Record<string, string | number>>;
-  /** The zone of each node, in the order of the nodes. By default they have none. */
+  /** Each node's zone, in node order. Defaults to none. */
   readonly zones?: readonly string[];
   /**
-   * Whether Redis clients and nodes use TLS. The result then has the certificates in `tls`. HTTP
-   * stays plain text. The default is false.
+   * Whether to use TLS for Redis clients and between nodes. The certificates are then available in
+   * the cluster's `tls` property. HTTP remains unencrypted. Defaults to `false`.
    */
   readonly tls?: boolean;
-  /** Maximum time in ms to wait for nodes to start or to elect a leader. The default is 60,000. */
+  /**
+   * How long to wait for nodes to start or elect a leader, in milliseconds. Defaults to `60_000`.
+   */
   readonly waitMsMax?: number;
 }
 
@@ -57,8 +59,8 @@ const startsMax = 5;
 const portsPerNode = 3;
 
 /**
- * Starts real nodes for a test suite, on free ports of this machine. Resolves when all are ready.
- * They stop with `stop()`, or when the process that started them ends.
+ * Starts real nodes for a test suite on free local ports, and resolves once they are all ready. The
+ * nodes run until you call `stop()` or the process that started them exits.
  */
 export async function startLocal(options: LocalOptions = {}): Promise<LocalCluster> {
   const unknown = Object.keys(options).find((name) => !optionNames.some((each) => each === name));

@@ -28,7 +28,7 @@ type Withheld =
   | 'maintNotifications'
   | 'url';
 
-/** Options of `connect()`: those below and most options of `createClient()` of node-redis. */
+/** Options for `connect()`, which also accepts most of node-redis's `createClient()` options. */
 export interface ConnectOptions<
   M extends redis.RedisModules = None,
   F extends redis.RedisFunctions = None,
@@ -37,37 +37,34 @@ export interface ConnectOptions<
   T extends redis.TypeMapping = None,
 > extends Omit<redis.RedisClientOptions<M, F, S, RESP, T>, Withheld> {
   /**
-   * The URLs of some nodes, as `redis://[user:password@]host:port`, or `rediss://` for TLS. The
-   * client learns the other nodes from them. The default port is 7001. With TLS `socket` has the
-   * options of `tls.connect()`, such as `ca`, `cert` and `key`.
+   * The URLs of one or more nodes, as `redis://[user:password@]host:port`, or `rediss://` for TLS.
+   * The client discovers the other nodes from these. A URL without a port uses 7001. For TLS, put
+   * `tls.connect()` options such as `ca`, `cert` and `key` in `socket`.
    */
   readonly servers: readonly string[];
   /**
-   * The nodes to prefer while they are available, each as URL or `host:port`, the best one first.
-   * By default none is preferred.
+   * The nodes to use whenever they are available, in order of preference. Each is a URL or
+   * `host:port`. Defaults to none.
    */
   readonly preferred?: string | readonly string[];
-  /**
-   * The zone whose nodes are used if no preferred node is available. By default no zone is
-   * preferred.
-   */
+  /** The zone whose nodes to use when no `preferred` node is available. Defaults to none. */
   readonly zone?: string;
   /**
-   * The location of this client as `LAT,LON` in degrees. The nearest node is used if neither
-   * `preferred` nor `zone` applies. The default without these options is the leader, or a node that
-   * answers reads much faster.
+   * This client's location, as `LAT,LON` in degrees. The client uses the nearest node if neither
+   * `preferred` nor `zone` applies. Without any of these three options, it uses the leader, or a
+   * node that serves reads much faster. Defaults to none.
    */
   readonly location?: string;
   /**
-   * Whether writes are numbered so that each is executed once, even if its answer is lost. The
-   * default is true. Use false for nodes that do not support it: a write whose answer is lost then
-   * fails with an UncertainError.
+   * Whether to number writes so that each is executed once, even if its reply is lost. Turn this
+   * off for nodes that don't support it. A write whose reply is lost then fails with an
+   * `UncertainError`. Defaults to `true`.
    */
   readonly exactlyOnce?: boolean;
   /**
-   * Whether `connect()` waits until a node answers. The default is true. With false an application
-   * can start while the cluster is down: commands then wait as in any outage, and a warning of the
-   * process reports a wrong address or password.
+   * Whether `connect()` waits for a node to respond. Turn this off to let your application start
+   * while the cluster is down. Commands then wait as they do in any outage, and a wrong address or
+   * password is reported as a process warning. Defaults to `true`.
    */
   readonly waitForCluster?: boolean;
 }
@@ -92,9 +89,10 @@ const timeoutMs = 10_000;
 const hungMsMax = 120_000;
 
 /**
- * Connects to a cluster and resolves with a client of node-redis. When its node fails, the client
- * moves to another one and sends unanswered commands again, without executing a write twice. A
- * command fails after 10 s, unless `commandOptions.timeout` (in ms, 0 for no limit) says otherwise.
+ * Connects to a cluster and resolves to a node-redis client. If its node fails, the client switches
+ * to another node and resends unanswered commands, without executing any write twice. Commands time
+ * out after 10 seconds. To change that, set `commandOptions.timeout` in milliseconds, or to 0 for
+ * no limit.
  */
 export async function connect<
   M extends redis.RedisModules = None,

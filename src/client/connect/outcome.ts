@@ -3,15 +3,15 @@ import { type Address, codeOf } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 
 /**
- * The result of a command is unknown: it was executed once or not at all. `cause` is the reason why
- * its answer was lost.
+ * Thrown when a command's outcome is unknown: it was executed either once or not at all. `cause`
+ * explains why the reply was lost.
  */
 export class UncertainError extends TgcacheError {
-  /** The name of the class. */
+  /** The name of the error class. */
   override readonly name = 'UncertainError';
-  /** The code that identifies this error, also across copies of the package. */
+  /** Identifies this error, even if several copies of the package are loaded. */
   declare readonly code: 'UNCERTAIN';
-  /** The lower-case name of the command, such as `incr` or `config|set`. */
+  /** The command's name in lowercase, such as `incr` or `config|set`. */
   readonly command: string;
 
   constructor(command: string, reason: string, cause: unknown) {

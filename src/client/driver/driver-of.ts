@@ -14,20 +14,20 @@ import {
 } from './node-redis.js';
 
 /**
- * A client of node-redis (`connect` of this package, `createClient`, `createClientPool`,
- * `createCluster`, `createSentinel`) or of ioredis (`Redis`, `Cluster`).
+ * A client from this package's `connect()`, from node-redis (`createClient`, `createClientPool`,
+ * `createCluster` or `createSentinel`) or from ioredis (`Redis` or `Cluster`).
  */
 export interface RedisClient {
-  /** Sends any command. Both packages have this method. */
+  /** Sends an arbitrary command. Both node-redis and ioredis clients have this method. */
   sendCommand(...args: never[]): unknown;
 }
 
-/** The option of everything that stores keys through a client. */
+/** Options shared by everything that stores keys through a client. */
 export interface KeyPrefixOptions {
   /**
-   * Whether the `keyPrefix` of a client of node-redis or `connect()` is put before the keys. All
-   * processes that share the keys need the same value. The default is false, with a warning if the
-   * client has one. That of ioredis is always used.
+   * Whether to prepend the `keyPrefix` of a node-redis or `connect()` client to keys. All processes
+   * that share the keys must use the same value. You get a warning if the client has a prefix and
+   * this option is unset. An ioredis client's prefix is always used. Defaults to `false`.
    */
   readonly useClientPrefix?: boolean;
 }

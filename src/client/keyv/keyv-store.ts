@@ -36,32 +36,35 @@ const knownOptions: ReadonlySet<string> = new Set([
 /** Maximum number of keys in one deletion. */
 const deletedKeysMax = 1000;
 
-/** Options of `keyvStore()`. The TTL and the namespace are options of Keyv. */
+/** Options for `keyvStore()`. Set the TTL and the namespace on Keyv itself. */
 export interface KeyvStoreOptions
   extends Pick<NearCacheOptions<string>, (typeof nearOptions)[number]> {
-  /** The text before each key in the cluster, which must not be empty. The default is `'keyv:'`. */
+  /** The prefix for every key in the cluster. It must not be empty. Defaults to `'keyv:'`. */
   readonly prefix?: string;
-  /** How the texts that Keyv serializes are converted to bytes. The default is `codecs.text`. */
+  /** Converts Keyv's serialized strings to and from bytes. Defaults to `codecs.text`. */
   readonly codec?: Codec<string>;
   /**
-   * Keeps `wrap` and `CacheInterceptor` from storing a value whose key was deleted during its load.
-   * A `set` after a miss may then leave its key without a value, so do not use it for sessions. The
-   * default is false.
+   * Prevents `wrap` and `CacheInterceptor` from storing a value if its key was deleted while it was
+   * loading. A `set` that follows a miss may then leave the key empty, so don't use this for
+   * sessions. Defaults to `false`.
    */
   readonly guardFills?: boolean;
   /**
-   * Makes reads, and the `set` after a miss, fail immediately once an outage is known, so that
-   * `wrap` calls its loader without waiting. Keys can then read as missing during an election, so
-   * don't use it for sessions. The default is false, but `guardFills` always fails fast.
+   * Makes reads, and the `set` after a miss, fail immediately during a known outage, so that `wrap`
+   * calls its loader without waiting. Keys can then appear to be missing during an election, so
+   * don't use this for sessions. It is always on when `guardFills` is on. Defaults to `guardFills`.
    */
   readonly failFast?: boolean;
 }
 
-/** The store of one Keyv. Create it with `keyvStore()`. */
+/** A storage adapter for one Keyv instance. Create it with `keyvStore()`. */
 export class KeyvStore extends EventEmitter {
-  /** Keyv requires this member of each store. It has no effect. */
+  /** Keyv requires this property on every store. It has no effect. */
   readonly opts: Record<string, unknown> = {};
-  /** Stores several keys. Only Keyv 6 gets it, because Keyv 5.3 would pass other key names. */
+  /**
+   * Stores several keys. Only available with Keyv 6, because Keyv 5.3 would pass different key
+   * names.
+   */
   setMany?: SetMany;
   private readonly cache: NearCache<string>;
   /** Null until Keyv has set the namespace. */
@@ -119,7 +122,7 @@ export class KeyvStore extends EventEmitter {
     this.cache.on('error', (error) => this.reportError(error));
   }
 
-  /** Keyv 6 reads this before it uses a store, and Keyv 5 does not. So it tells them apart. */
+  /** Lets the store detect the Keyv version: Keyv 6 reads this property, and Keyv 5 doesn't. */
   get capabilities(): undefined {
     const listeners = this.listenerCount('error');
     if (listeners <= (this.listenersBeforeKeyv6 ?? listeners)) {
@@ -133,8 +136,9 @@ export class KeyvStore extends EventEmitter {
   }
 
   /**
-   * The namespace, which Keyv sets. It can be changed until the first use, but not by a second
-   * Keyv: `clear` does not learn who calls it, so one would delete the keys of the other.
+   * The namespace, which Keyv sets. It can be changed until the store is first used, but not by a
+   * second Keyv instance. `clear` can't tell which instance is calling, so one instance would
+   * delete the other's keys.
    */
   get namespace(): string | undefined {
     if (this.name && this.takeFurtherKeyv6()) throw this.namespaceError('');
@@ -155,12 +159,12 @@ export class KeyvStore extends EventEmitter {
     this.listenersAtNaming = listeners;
   }
 
-  /** The counters and the state of the near cache. */
+  /** The underlying near cache's statistics. */
   get stats(): NearCacheStats {
     return this.cache.stats;
   }
 
-  /** Returns the text that Keyv has stored, or `undefined` if the key does not exist. */
+  /** Returns the string that Keyv stored, or `undefined` if the key doesn't exist. */
   async get<Value = string>(key: string): Promise<Value | undefined> {
     try {
       return (await this.access.get(this.keyOf(key))) as Value | undefined;
@@ -171,7 +175,7 @@ export class KeyvStore extends EventEmitter {
     }
   }
 
-  /** Does the same for several keys, with few commands. */
+  /** Like `get`, but reads several keys in batches. */
   getMany<Value = string>(keys: readonly string[]): Promise<(Value | undefined)[]> {
     return Promise.all(keys.map((key) => this.get<Value>(key)));
   }
@@ -186,14 +190,14 @@ export class KeyvStore extends EventEmitter {
     return typeof text === 'string' && !isExpired(text);
   }
 
-  /** Does the same for several keys. */
+  /** Like `has`, but checks several keys. */
   hasMany(keys: readonly string[]): Promise<boolean[]> {
     return Promise.all(keys.map((key) => this.has(key)));
   }
 
   /**
-   * Stores a text for `ttl` ms, which may be a string of digits. Without one, or with 0, it does
-   * not expire.
+   * Stores a string for `ttl` milliseconds, given as a number or a string of digits. If `ttl` is
+   * omitted or 0, the key doesn't expire.
    */
   async set(key: string, value: string, ttl?: number | string): Promise<void> {
     const given = typeof ttl === 'string' && /^\d+$/.test(ttl) ? Number(ttl) : ttl;
@@ -225,12 +229,12 @@ export class KeyvStore extends EventEmitter {
     return (await Promise.all(counts)).some((count) => count > 0);
   }
 
-  /** Deletes the keys of this namespace, and no others. */
+  /** Deletes all keys in this namespace. */
   clear(): Promise<void> {
     return this.invalidate((cache) => cache.clear(this.keyOf('')));
   }
 
-  /** Closes the near cache. The client stays open, and deletions work as long as it does. */
+  /** Closes the near cache but not the client. Deletions keep working while the client is open. */
   disconnect(): Promise<void> {
     this.isDisconnected = true;
     this.access.close();
@@ -301,8 +305,8 @@ export class KeyvStore extends EventEmitter {
 }
 
 /**
- * Creates a store that gives Keyv, and so cache-manager and NestJS, a near cache:
- * `new Keyv(keyvStore(client))`. `client` is a client of `connect()`, node-redis or ioredis.
+ * Creates a Keyv store backed by a near cache, for use with Keyv, cache-manager or NestJS:
+ * `new Keyv(keyvStore(client))`. `client` can come from `connect()`, node-redis or ioredis.
  */
 export function keyvStore(client: RedisClient, options: KeyvStoreOptions = {}): KeyvStore {
   return new KeyvStore(client, options);

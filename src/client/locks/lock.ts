@@ -32,7 +32,7 @@ export class Lock implements AsyncDisposable {
   constructor(
     /** The name of the lock. */
     readonly name: string,
-    /** The fencing token. It is higher than those of all holders before in the same cluster. */
+    /** The fencing token, which is higher than any previous holder's token in the same cluster. */
     readonly token: bigint,
     /** When the command was sent that set the TTL. */
     private sentAtMs: number,
@@ -53,7 +53,8 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * Aborted before the lock can expire, if it was not released or renewed. Pass it on to the work.
+   * A signal that aborts before the lock can expire, unless the lock was renewed or released. Pass
+   * it to the work that the lock protects.
    */
   get signal(): AbortSignal {
     // After a pause of the process, the timer has not fired yet.
@@ -61,13 +62,17 @@ export class Lock implements AsyncDisposable {
     return this.lost.signal;
   }
 
-  /** Releases the lock. Resolves with false if it had expired and another process may hold it. */
+  /**
+   * Releases the lock. Resolves to false if it had already expired, in which case another process
+   * may hold it.
+   */
   async release(): Promise<boolean> {
     this.isReleased = true;
     clearTimeout(this.timer);
     return this.commands.release();
   }
 
+  /** Calls `release()`, for explicit resource management. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
   }

@@ -24,27 +24,25 @@ import { Lock } from './lock.js';
 import { LockChanges, Waiter } from './lock-changes.js';
 import { LockLine } from './lock-line.js';
 
-/** Options of `locks()`. */
+/** Options for `locks()`. */
 export interface LocksOptions extends KeyPrefixOptions {
-  /**
-   * The text that is put before the name of each lock to form its key. The default is `'lock:'`.
-   */
+  /** The prefix added to a lock's name to form its key. Defaults to `'lock:'`. */
   readonly prefix?: string;
   /**
-   * The time after which a lock expires if its process has crashed, is paused or has lost the
-   * cluster. Otherwise it is renewed until it is released. The default is `'10s'`.
+   * How long a lock lasts if its process crashes, is paused or loses contact with the cluster. A
+   * healthy process keeps renewing the lock until it releases it. Defaults to `'10s'`.
    */
   readonly ttl?: Duration;
 }
 
-/** Options of `acquire` and `run`. */
+/** Options for `acquire()` and `run()`. */
 export interface AcquireOptions {
   /**
-   * How long to wait while another process holds the lock. With 0 there is one attempt. By default
-   * there is no limit.
+   * How long to wait if another process holds the lock. Use 0 to try only once. Defaults to no
+   * limit.
    */
   readonly wait?: Duration;
-  /** Ends the wait when it is aborted. By default there is no signal. */
+  /** A signal that cancels the wait. Defaults to none. */
   readonly signal?: AbortSignal;
 }
 
@@ -72,7 +70,7 @@ const lastAnswerMs = 1000;
  */
 const indexBits = 49n;
 
-/** Creates locks in the cluster. Create it with `locks()`. */
+/** A manager for distributed locks. Create it with `locks()`. */
 export class Locks implements AsyncDisposable {
   private readonly sender: CommandSender;
   private readonly keyspace: Keyspace;
@@ -98,9 +96,8 @@ export class Locks implements AsyncDisposable {
   }
 
   /**
-   * Takes a lock. While another process holds it, this one waits behind those that came before. The
-   * lock is renewed until it is released. Rejects with the code `LOCKED` when the time `wait` is
-   * over.
+   * Acquires a lock and keeps renewing it until it is released. If another process holds the lock,
+   * callers wait in order of arrival. Rejects with `LOCKED` once `wait` has elapsed.
    */
   async acquire(name: string, options: AcquireOptions = {}): Promise<Lock> {
     refuseUnknown(options, acquireOptions, 'acquire');
@@ -129,8 +126,8 @@ export class Locks implements AsyncDisposable {
   }
 
   /**
-   * Takes a lock, runs `work` and releases the lock. Resolves with the result of `work`, which gets
-   * the lock with its `token` and `signal`.
+   * Acquires a lock, runs `work`, releases the lock and resolves to the result. `work` receives the
+   * lock so that it can use its `token` and `signal`.
    */
   async run<R>(
     name: string,
@@ -148,8 +145,8 @@ export class Locks implements AsyncDisposable {
   }
 
   /**
-   * Ends the calls that wait with the code `CLOSED`. Locks that are held are renewed until they are
-   * released, and the connections are closed after the last one. The client stays open.
+   * Rejects waiting calls with `CLOSED`. Locks that are already held keep being renewed, and the
+   * manager's connections close when the last one is released. The client stays open.
    */
   async close(): Promise<void> {
     this.closedBy = new TgcacheError('CLOSED', 'the lock manager was closed');
@@ -160,6 +157,7 @@ export class Locks implements AsyncDisposable {
     this.closeUnused();
   }
 
+  /** Calls `close()`, for explicit resource management. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
@@ -313,8 +311,8 @@ function waitMsOf(wait: Duration | undefined): number {
 }
 
 /**
- * Creates a manager of locks for work that only one process may do at a time. `client` is a client
- * of `connect()`, node-redis or ioredis, and stays usable.
+ * Creates a lock manager, for work that only one process may do at a time. `client` can come from
+ * `connect()`, node-redis or ioredis, and you can keep using it for other commands.
  */
 export function locks(client: RedisClient, options: LocksOptions = {}): Locks {
   return new Locks(driverOf(client, options), options);

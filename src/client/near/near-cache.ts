@@ -33,42 +33,42 @@ import { type InvalidationKind, PendingInvalidations } from './pending-invalidat
 import { checksPerMaxStaleness } from './reachability.js';
 import { type Change, Updates } from './updates.js';
 
-/** Counters since the cache was created, and its present state. */
+/** The cache's current state, and counters since it was created. */
 export interface NearCacheStats {
-  /** Number of reads that were answered from memory. */
+  /** The number of reads served from memory. */
   readonly hits: number;
-  /** Number of reads that needed the cluster or a loader. */
+  /** The number of reads that went to the cluster or a loader. */
   readonly misses: number;
-  /** Number of calls of loaders. */
+  /** The number of loader calls. */
   readonly loads: number;
-  /** Number of these calls that have thrown an error or reached `hardTimeout`. */
+  /** The number of loader calls that threw an error or reached `hardTimeout`. */
   readonly loadErrors: number;
-  /** Total time in ms of those that have ended. */
+  /** The total duration of finished loader calls, in milliseconds. */
   readonly loadMs: number;
-  /** Number of loaded results that were not stored because their key had changed meanwhile. */
+  /** The number of loaded values that weren't stored because their key changed during the load. */
   readonly fillsRefused: number;
-  /** Number of those that could not be stored for another reason, such as an outage. */
+  /** The number of loaded values that couldn't be stored for other reasons, such as an outage. */
   readonly fillsFailed: number;
-  /** Number of keys, tags and `clear` calls that `retryInvalidations` still has to send. */
+  /** The number of keys, tags and `clear` calls that `retryInvalidations` has yet to send. */
   readonly pendingInvalidations: number;
-  /** Number of old values that were returned because `staleFor` allows it. */
+  /** The number of stale values returned under `staleFor`. */
   readonly stale: number;
-  /** Number of entries that were removed because of a change in the cluster. */
+  /** The number of entries removed because of a change in the cluster. */
   readonly invalidations: number;
-  /** Number of entries that were removed to stay within `maxEntries` and `maxBytes`. */
+  /** The number of entries evicted to stay within `maxEntries` and `maxBytes`. */
   readonly evictions: number;
-  /** Number of entries in memory. */
+  /** The number of entries in memory. */
   readonly entries: number;
-  /** Estimated memory of the entries in bytes. */
+  /** The entries' estimated memory use, in bytes. */
   readonly bytes: number;
   /** True if the cached values are known to be within `maxStaleness`. */
   readonly connected: boolean;
   /**
-   * Maximum age of the cached values in ms: they include every change that was acknowledged longer
-   * ago. Infinity until the first contact with the cluster.
+   * Cached values reflect every change that was acknowledged more than this many milliseconds ago.
+   * It is `Infinity` until the cache first reaches the cluster.
    */
   readonly stalenessMs: number;
-  /** How far the cache is behind its `source`. A cache without a source lacks this field. */
+  /** How far the cache lags behind its `source`. Only present if the cache has a source. */
   readonly source?: SourceStats;
 }
 
@@ -77,23 +77,32 @@ type Typed<T> = unknown extends T ? never : unknown;
 /** Type of `this` for calls in which the cache has none, so that of the loader applies. */
 type Untyped<T> = unknown extends T ? unknown : never;
 
-/** The events of a near cache, with the arguments of their listeners. */
+/** The events that a near cache emits, with their listener arguments. */
 export interface NearCacheEvents {
   /** Emitted when an entry is removed because its key or one of its tags changed in the cluster. */
   invalidate: [key: string];
   /** Emitted when an entry is removed to stay within `maxEntries` and `maxBytes`. */
   evict: [key: string];
-  /** Emitted when the cached values are known to be within `maxStaleness` (again). */
+  /**
+   * Emitted when cached values become known to be within `maxStaleness`, both initially and after
+   * `disconnected`.
+   */
   connected: [];
   /** Emitted when the cached values may be older than `maxStaleness`. */
   disconnected: [];
-  /** Emitted when the cache is known to be within `maxLag` of its `source` (again). */
+  /**
+   * Emitted when the cache becomes known to be within `maxLag` of its `source`, both initially and
+   * after `unproven`.
+   */
   proven: [];
-  /** Emitted when it is not, so that reads miss, and for each new cause. It is also an `error`. */
+  /**
+   * Emitted when the cache can't prove that it is within `maxLag`, so that reads miss, and again
+   * for each new cause. The error is also emitted as `error`.
+   */
   unproven: [error: Error];
   /**
-   * Emitted for errors outside of calls, once for each outage of the cluster. The cache continues
-   * to work. Without a listener these errors are ignored.
+   * Emitted for background errors, once per cluster outage. The cache keeps working, and these
+   * errors are ignored if there is no listener.
    */
   error: [error: Error];
 }
@@ -112,7 +121,7 @@ export interface CacheInternals<T> {
   readonly staleWhileDisconnected: (key: string) => Entry | null;
 }
 
-/** Keeps values of the cluster in memory. Create it with `nearCache()`. */
+/** An in-process cache of values from the cluster. Create it with `nearCache()`. */
 export class NearCache<T> extends EventEmitter<NearCacheEvents> implements AsyncDisposable {
   private readonly settings: CacheSettings<T>;
   private readonly store: NearStore<T>;
@@ -174,7 +183,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     this.checkTimer.unref();
   }
 
-  /** Counters since the cache was created, and its present state. */
+  /** The cache's current state, and counters since it was created. */
   get stats(): NearCacheStats {
     const { size: entries, bytes, stalenessMs } = this.store;
     const connected = stalenessMs <= this.settings.maxStalenessMs;
@@ -192,8 +201,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   }
 
   /**
-   * Returns the cached value if it is within `maxStaleness`, otherwise `undefined`. It never asks
-   * the cluster.
+   * Returns the value from memory if it is within `maxStaleness`, or `undefined` otherwise. It
+   * never contacts the cluster.
    */
   peek(key: string): T | undefined {
     const entry = this.store.fresh(key);
@@ -202,7 +211,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     return entry.value as T | undefined;
   }
 
-  /** Returns the value of a key, or `undefined` if the key does not exist. */
+  /** Returns a key's value, or `undefined` if the key doesn't exist. */
   get(key: string): Promise<T | undefined> {
     const entry = this.store.fresh(key);
     if (entry === undefined) return this.readThrough(key);
@@ -215,18 +224,16 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     return (await this.get(key)) !== undefined;
   }
 
-  /**
-   * Returns the values of the keys that exist. Those that are not cached are read with few
-   * commands.
-   */
+  /** Returns the values of the keys that exist. Keys that aren't in memory are read in batches. */
   async getMany(keys: readonly string[]): Promise<Map<string, T>> {
     return mapOf(keys, await Promise.all(keys.map((key) => this.get(key))));
   }
 
   /**
-   * Returns the value of a key. If there is none, `load` is called, once at a time in this process,
-   * and its result is stored in the cluster. If it returns `undefined`, nothing is stored. If it
-   * returns `null`, that is stored for `missTtl`, or for `ttl` without a `missTtl`.
+   * Returns a key's value. On a miss, it calls `load` and stores the result in the cluster.
+   * Concurrent callers in this process share one call. A result of `undefined` is not stored. A
+   * result of `null` is stored for `missTtl`, or for `ttl` if `missTtl` isn't set.
+   * The loader is called as `load(signal)`, with an `AbortSignal`.
    */
   getOrLoad(this: Typed<T>, key: string, load: Loader<T>, options?: LoadOptions<T>): Promise<T>;
   getOrLoad(
@@ -273,8 +280,9 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   }
 
   /**
-   * Does what `getOrLoad` does for several keys, with one call of `load` for all that are missing
-   * and not being loaded already. Returns the keys that have a value, in the given order.
+   * Like `getOrLoad`, but for several keys. It calls `load` once with all missing keys that aren't
+   * already being loaded, and returns the keys that have a value, in the order given.
+   * The loader is called as `load(keys, signal)`, and must return a `Map` from keys to values.
    */
   getManyOrLoad<L>(
     this: Untyped<T>,
@@ -310,9 +318,9 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   }
 
   /**
-   * Resolves when later reads see all writes and invalidations that were acknowledged before this
-   * call, in any process. In an outage it fails with the code `UNREACHABLE`. With a `source` it
-   * also waits for all that the database has committed, and fails with `UNPROVEN` after `maxLag`.
+   * Waits until reads reflect every write and invalidation that was acknowledged to any process
+   * before this call. Rejects with `UNREACHABLE` during an outage. With a `source`, it also waits
+   * for everything that the database has committed, and rejects with `UNPROVEN` after `maxLag`.
    */
   async caughtUp(): Promise<void> {
     this.checkOpen();
@@ -338,9 +346,9 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   }
 
   /**
-   * Replaces the value by the result of `change(old)`, or deletes the key if the result is
-   * `undefined`. `change` is called again if the key changed in the meantime. Without a `ttl` an
-   * existing key keeps its own. Returns the new value.
+   * Replaces a value with the result of `change(old)` and returns the new value. A result of
+   * `undefined` deletes the key. If the key changes in the meantime, `change` is called again. An
+   * existing key keeps its TTL unless you pass `ttl`.
    */
   async update(
     key: string,
@@ -376,8 +384,9 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   }
 
   /**
-   * Deletes all keys under the prefix of the cache in the cluster, or only those that begin with
-   * `start` after it. Without both it deletes all keys of the database.
+   * Deletes all keys under the cache's prefix from the cluster, or only the keys that begin with
+   * `start` after the prefix. With neither a prefix nor `start`, it deletes every key in the
+   * database.
    */
   async clear(start = ''): Promise<void> {
     this.checkOpen();
@@ -397,8 +406,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   }
 
   /**
-   * Invalidates all values that were stored with one of the tags, in all processes, whichever
-   * process stored them.
+   * Invalidates every value that has any of these tags, in all processes, no matter which process
+   * stored it.
    */
   async invalidateTags(...tags: readonly string[]): Promise<void> {
     this.checkOpen();
@@ -412,8 +421,9 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   }
 
   /**
-   * Closes the cache and frees its memory. Calls that wait for a loader, and all later calls, fail
-   * with the code `CLOSED`. Writes and queued fills get a second to end. The client stays open.
+   * Closes the cache and frees its memory. Calls that are waiting for a loader, and all later
+   * calls, reject with `CLOSED`. Pending writes and fills get one second to finish. The client
+   * stays open.
    */
   async close(): Promise<void> {
     clearInterval(this.checkTimer);
@@ -437,6 +447,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     return { store, settings, counts, writes, staleWhileDisconnected };
   }
 
+  /** Calls `close()`, for explicit resource management. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
@@ -583,9 +594,9 @@ function mapOf<T>(keys: readonly string[], values: readonly (T | undefined)[]): 
 }
 
 /**
- * Creates a near cache: it keeps values of the cluster in the memory of this process and removes
- * them when they change. `client` is a client of `connect()`, node-redis or ioredis, and stays
- * usable.
+ * Creates a near cache, which keeps values from the cluster in this process's memory and drops them
+ * when they change. `client` can come from `connect()`, node-redis or ioredis, and you can keep
+ * using it for other commands.
  */
 export function nearCache<T = unknown>(
   client: RedisClient,

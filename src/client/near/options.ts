@@ -7,94 +7,98 @@ import { atLeast1, checkBoolean, refuseOther, refuseUnknown } from '../option-ch
 import type { InvalidationSource } from '../source/source.js';
 import { type EntryOptions, type Expiry, entryOptions, expiryOf } from '../writes.js';
 
-/** Options of `getOrLoad` and `getManyOrLoad`. Missing ones are taken from the near cache. */
+/**
+ * Options for `getOrLoad()` and `getManyOrLoad()`. An option that you omit is taken from the near
+ * cache, so the defaults only apply if the cache doesn't set it either.
+ */
 export interface LoadOptions<T = unknown> extends EntryOptions<T> {
   /**
-   * How long it is remembered that the loader returned `undefined`, and how long a `null` that it
-   * returned is cached. By default `undefined` is not remembered, and `null` is cached for `ttl`.
+   * How long to remember that the loader returned `undefined` or `null`. Without this option,
+   * `undefined` isn't remembered and `null` is cached for `ttl`. Defaults to none.
    */
   readonly missTtl?: Duration;
   /**
-   * How long after its `ttl` the old value is still returned while a new one is loaded. By default
-   * it is not returned.
+   * How long after its `ttl` a stale value may still be returned while a new one is loading.
+   * Defaults to none.
    */
   readonly staleFor?: Duration;
   /**
-   * How long to wait for the new value before the old one is returned. By default there is no wait.
-   * Used with `staleFor`. It does not end the loader: `hardTimeout` does.
+   * With `staleFor`, how long to wait for the new value before returning the stale one. This
+   * doesn't stop the loader; use `hardTimeout` for that. Defaults to no wait.
    */
   readonly timeout?: Duration;
   /**
-   * The time after which a loader is given up: its signal is aborted, and callers get the old value
-   * if `staleFor` allows it, or an error with the code `LOAD_TIMEOUT`. Waiting for the loader of
-   * another process counts too. By default there is no limit.
+   * How long a load may take, including time spent waiting for another process's loader. After
+   * that, the loader's signal is aborted, and callers get the stale value if `staleFor` allows it,
+   * or a `LOAD_TIMEOUT` error otherwise. Defaults to no limit.
    */
   readonly hardTimeout?: Duration;
   /**
-   * Which callers share one call of the loader: those in this `process` (the default), or those in
-   * all processes of the `cluster`.
+   * Whether a loader call is shared by the callers in this process, or by the callers in all
+   * processes that use the cluster. Defaults to `'process'`.
    */
   readonly singleFlight?: 'process' | 'cluster';
   /**
-   * Returns a loaded value at once, and stores it within 20 ms together with others. Until then,
-   * other processes may load it too. The default is false.
+   * Returns a loaded value immediately, and stores it in a batch within 20 ms. Other processes may
+   * load the same key in the meantime. Defaults to `false`.
    */
   readonly backgroundStore?: boolean;
   /**
-   * Aborts this call. The signal of the loader is aborted when no caller waits for it any more. By
-   * default there is no signal.
+   * A signal that cancels this call. The loader's own signal is aborted once no caller is waiting
+   * for it. Defaults to none.
    */
   readonly signal?: AbortSignal;
 }
 
 /**
- * What `get` does when cached values may be older than `maxStaleness` because the cluster is
- * unreachable: `read-through` still asks the cluster, `fail` throws an error, and `staleFor`
- * returns cached values up to that age.
+ * What `get` does when the cluster is unreachable and cached values may be older than
+ * `maxStaleness`. `'read-through'` tries the cluster anyway, `'fail'` throws an error, and
+ * `{ staleFor }` returns cached values up to that age.
  */
 export type WhenDisconnected = 'read-through' | 'fail' | { readonly staleFor: Duration };
 
-/** Options of `nearCache()`. The options of `getOrLoad` are defaults for all its calls. */
+/** Options for `nearCache()`. Any load options set here become the defaults for every call. */
 export interface NearCacheOptions<T> extends Omit<LoadOptions<T>, 'signal'>, KeyPrefixOptions {
-  /** The text that is put before each key in the cluster. The default is none. */
+  /** The prefix for every key in the cluster. Defaults to `''`. */
   readonly prefix?: string;
-  /** How values are converted to bytes. The default is `codecs.json`. */
+  /** Converts values to and from bytes. Defaults to `codecs.json`. */
   readonly codec?: Codec<T>;
-  /** Maximum number of cached entries. The default is 100,000. */
+  /** The maximum number of entries to keep in memory. Defaults to `100_000`. */
   readonly maxEntries?: number;
-  /** Maximum size of the cached entries in bytes. The default is 64 MiB. */
+  /** The maximum total size of the entries in memory, in bytes. Defaults to 64 MiB. */
   readonly maxBytes?: number;
   /**
-   * Maximum age of the values that `get` returns, compared to the cluster. The default is `'1s'`,
-   * and the minimum is 50 ms.
+   * How far the values that `get` returns may lag behind the cluster. The minimum is 50 ms.
+   * Defaults to `'1s'`.
    */
   readonly maxStaleness?: Duration;
   /**
-   * What `get` does when cached values may be too old because the cluster is unreachable. The
-   * default is `'read-through'`.
+   * What `get` does when the cluster is unreachable and cached values may be too stale. Defaults to
+   * `'read-through'`.
    */
   readonly whenDisconnected?: WhenDisconnected;
   /**
-   * The database that invalidates this cache, such as `postgres(pool)`. The cache may then clear
-   * its `prefix` at any time, and refuses `set` and `update`. The default is none.
+   * The database that invalidates this cache, such as `postgres(pool)`. A cache with a source
+   * requires a `prefix`, may clear it at any time, and rejects `set` and `update`. Defaults to
+   * none.
    */
   readonly source?: InvalidationSource;
   /**
-   * Maximum time by which the cache may be behind its `source`. Beyond it, reads miss. The default
-   * is `'5s'`, and the minimum is one second.
+   * How far the cache may lag behind its `source` before reads become misses. The minimum is one
+   * second. Defaults to `'5s'`.
    */
   readonly maxLag?: Duration;
   /**
-   * Takes a lease for each load, which costs two more writes. Set it while processes with version
-   * 0.8 or older of this library call `clear(start)` or delete with `update` under the same prefix.
-   * The default is false.
+   * Takes a lease for every load, at the cost of two extra writes. Turn this on while processes
+   * running version 0.8 or older of this library call `clear(start)`, or delete keys with `update`,
+   * under the same prefix. Defaults to `false`.
    */
   readonly leases?: boolean;
   /**
-   * Keeps an invalidation that has failed, and sends it again until it succeeds. The call still
-   * rejects. Meanwhile this process does not return the old values. After a failed `set` or
-   * `update`, the key is deleted. Above 10,000 keys or tags the whole `prefix` is cleared, so it
-   * must hold only what can be loaded again. The default is false.
+   * Retries a failed invalidation in the background until it succeeds. The original call still
+   * rejects, and this process doesn't return the stale values in the meantime. If `set` or `update`
+   * fails, the key is deleted. If more than 10,000 keys or tags are pending, the whole `prefix` is
+   * cleared, so it must only hold data that can be reloaded. Defaults to `false`.
    */
   readonly retryInvalidations?: boolean;
 }

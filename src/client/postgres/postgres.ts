@@ -9,11 +9,14 @@ import { RequestedWatches } from './requested-watches.js';
 import { literal, schemaVersion } from './sql-text.js';
 import { searchedSchemas } from './watch-sql.js';
 
-/** A `Pool` of the package `pg`, version 8. */
+/** A `Pool` from version 8 of the `pg` package. */
 export interface PostgresPool {
-  /** The number of its connections. A single `Client` lacks it, and does not work here. */
+  /**
+   * The number of connections in the pool. A single `Client` doesn't have this property and can't
+   * be used instead.
+   */
   readonly totalCount: number;
-  /** Runs a query on one of its connections. */
+  /** Runs a query on one of the pool's connections. */
   query(text: string, values?: unknown[]): Promise<{ rows: unknown[] }>;
 }
 
@@ -23,13 +26,16 @@ interface PoolInsides {
   readonly options: unknown;
 }
 
-/** What a change of a row invalidates. In a template, `{id}` stands for the column `id`. */
+/**
+ * Options for `watch()`, which specify what to invalidate when a row changes. In a template, `{id}`
+ * is replaced with the value of the `id` column.
+ */
 export interface WatchOptions {
-  /** The `prefix` of the near cache. It is required. */
+  /** The near cache's `prefix`. */
   readonly prefix: string;
-  /** Templates of keys without the prefix, such as `'product:{id}'`. The default is none. */
+  /** Key templates without the prefix, such as `'product:{id}'`. Defaults to `[]`. */
   readonly keys?: readonly string[];
-  /** Templates of tags, such as `'lists'` or `'brand:{brand_id}'`. The default is none. */
+  /** Tag templates, such as `'lists'` or `'brand:{brand_id}'`. Defaults to `[]`. */
   readonly tags?: readonly string[];
 }
 
@@ -39,7 +45,7 @@ const watchOptions = new Set(['prefix', 'keys', 'tags'] satisfies (keyof WatchOp
 const requestedByPool = new WeakMap<PostgresPool, RequestedWatches>();
 const warnedPools = new WeakSet<PostgresPool>();
 
-/** The `source` of near caches in front of PostgreSQL. Create it with `postgres()`. */
+/** A `source` that lets PostgreSQL invalidate near caches. Create it with `postgres()`. */
 export class PostgresSource implements InvalidationSource {
   private readonly requested: RequestedWatches;
 
@@ -69,17 +75,17 @@ export class PostgresSource implements InvalidationSource {
     }
   }
 
-  /** Removes the outbox, its functions, and the triggers of `watch`. */
+  /** Removes the outbox, its functions and the triggers that `watch` created. */
   async uninstall(): Promise<void> {
     await queryPoolRow(this.pool, uninstallSql);
     this.requested.clear();
   }
 
   /**
-   * Gives a table triggers that invalidate the keys and tags of each changed row. `table` is
-   * spelled as in SQL. It replaces an earlier call for the same table and prefix, and locks the
-   * table only if something has to change. If another process removes one of these templates, the
-   * caches that use this pool lose their proof until it is back.
+   * Adds triggers to a table that invalidate each changed row's keys and tags. Write `table` as you
+   * would in SQL. The call replaces any earlier watch for the same table and prefix, and only locks
+   * the table if something has to change. If another process removes one of these templates, the
+   * caches that use this pool are unproven until it is restored.
    */
   async watch(table: string, options: WatchOptions): Promise<void> {
     checkText(table, 'watch(): the table');
@@ -104,7 +110,10 @@ export class PostgresSource implements InvalidationSource {
     this.requested.add({ name, schema_name: schema, table_name: relation, prefix, templates });
   }
 
-  /** Removes the triggers of `watch`. Returns false if the table was not watched for the prefix. */
+  /**
+   * Removes the triggers that `watch` created. Returns false if the table wasn't being watched for
+   * this prefix.
+   */
   async unwatch(table: string, options: Pick<WatchOptions, 'prefix'>): Promise<boolean> {
     checkText(table, 'unwatch(): the table');
     refuseUnknown(options, watchOptions, 'unwatch');
@@ -119,7 +128,7 @@ export class PostgresSource implements InvalidationSource {
     return row.removed === 'true';
   }
 
-  /** Opens the outbox for the relay of a near cache. Applications do not call this. */
+  /** Opens the outbox for a near cache's relay. Applications don't need to call this. */
   openOutbox(prefix: string): Outbox {
     const { pool, requested } = this;
     const { Client, options } = pool as PostgresPool & PoolInsides;
@@ -152,17 +161,17 @@ function checkText(text: unknown, what: string): void {
 }
 
 /**
- * Creates a `source` for `nearCache()`: what a transaction invalidates reaches the cache, whichever
- * process fails. `pool` is a `Pool` of the package `pg` for the primary.
+ * Creates a `source` for `nearCache()`, so that a committed transaction's invalidations reach the
+ * cache even if a process crashes. `pool` must be a `pg` pool that connects to the primary.
  */
 export function postgres(pool: PostgresPool): PostgresSource {
   return new PostgresSource(pool);
 }
 
-/** The statements of `install()` and `uninstall()` of `postgres()`, for migration tools. */
+/** The SQL behind a PostgreSQL source's `install()` and `uninstall()`, for migration tools. */
 export const postgresSql: {
   /** Creates the outbox and its functions, or upgrades and repairs them. */
   readonly install: string;
-  /** Removes them, and the triggers of `watch`. */
+  /** Removes the outbox, its functions and the triggers that `watch` created. */
   readonly uninstall: string;
 } = { install: installSql, uninstall: uninstallSql };

@@ -24,30 +24,30 @@ import { type EntryOptions, parseEntryOptions, storedMsFor, Writes } from '../wr
 import { CatchUp } from './catch-up.js';
 import { type ReplicaChange, ReplicaState } from './state.js';
 
-/** Options of `replica()`. */
+/** Options for `replica()`. */
 export interface ReplicaOptions<T> extends KeyPrefixOptions {
-  /** The prefix of the keys that the replica holds. By default it holds all keys. */
+  /** The prefix of the keys to replicate. An empty prefix selects all keys. Defaults to `''`. */
   readonly prefix?: string;
-  /** How values are converted to bytes. The default is `codecs.json`. */
+  /** Converts values to and from bytes. Defaults to `codecs.json`. */
   readonly codec?: Codec<T>;
   /**
-   * Maximum memory for keys and values in bytes. The default is 1 GiB. A replica that needs more
-   * stops with an error.
+   * The memory limit for keys and values, in bytes. A replica that exceeds it stops with a
+   * `TOO_LARGE` error. Defaults to 1 GiB.
    */
   readonly maxBytes?: number;
 }
 
-/** The events of a replica, with the arguments of their listeners. */
+/** The events that a replica emits, with their listener arguments. */
 export interface ReplicaEvents<T> {
-  /** Emitted for each change after the replica is ready, in the order of the log. */
+  /** Emitted for every change once the replica is ready, in log order. */
   change: [change: ReplicaChange<T>];
-  /** Emitted when the replica receives changes, for the first time and after `disconnected`. */
+  /** Emitted when the replica starts receiving changes, both initially and after `disconnected`. */
   connected: [];
-  /** Emitted when the replica no longer receives changes. It continues to try. */
+  /** Emitted when the replica stops receiving changes. It keeps trying to reconnect. */
   disconnected: [];
   /**
-   * Emitted for errors outside of calls, once for each outage of the cluster. Without a listener
-   * these errors are ignored.
+   * Emitted for background errors, once per cluster outage. These errors are ignored if there is no
+   * listener.
    */
   error: [error: Error];
 }
@@ -65,14 +65,14 @@ const names: ReadonlySet<string> = new Set([
   'maxBytes',
 ] satisfies (keyof ReplicaOptions<unknown>)[]);
 
-/** Keeps all keys under a prefix in memory. Create it with `replica()`. */
+/** An in-process copy of all keys under a prefix. Create it with `replica()`. */
 export class Replica<T>
   extends EventEmitter<ReplicaEvents<T>>
   implements AsyncDisposable, Iterable<[string, T]>
 {
   /**
-   * Resolves when the replica has everything that was written before it was created. Rejects if the
-   * server is not tgcache, or the user has no permission to read the changes.
+   * Resolves once the replica contains everything that was written before it was created. Rejects
+   * if the server isn't tgcache, or if the user doesn't have permission to read changes.
    */
   readonly ready: Promise<void>;
   private readonly state: ReplicaState<T>;
@@ -125,12 +125,12 @@ export class Replica<T>
     this.reader.start();
   }
 
-  /** Number of keys. */
+  /** The number of keys. */
   get size(): number {
     return this.state.shown.size;
   }
 
-  /** Approximate size of keys and values in bytes. */
+  /** The approximate size of the keys and values, in bytes. */
   get bytes(): number {
     return this.state.bytes;
   }
@@ -141,14 +141,14 @@ export class Replica<T>
   }
 
   /**
-   * Maximum age of the replica in ms: it includes every change that was acknowledged longer ago.
-   * Infinity until the first contact with the cluster.
+   * The replica reflects every change that was acknowledged more than this many milliseconds ago.
+   * It is `Infinity` until the replica first reaches the cluster.
    */
   get stalenessMs(): number {
     return elapsedMs() - Math.max(this.reader.provenAtMs, this.catchUp.provenAtMs);
   }
 
-  /** Returns the value of a key, or `undefined` if the key does not exist. */
+  /** Returns a key's value, or `undefined` if the key doesn't exist. */
   get(key: string): T | undefined {
     this.reads++;
     return this.state.shown.get(key);
@@ -165,8 +165,8 @@ export class Replica<T>
   }
 
   /**
-   * Iterates over all keys and values. Values that the codec cannot read are left out, and emitted
-   * as an `error`.
+   * Iterates over all keys and values. If the codec can't decode a value, the replica skips it and
+   * emits `error`.
    */
   *[Symbol.iterator](): IterableIterator<[string, T]> {
     const { shown } = this.state;
@@ -184,14 +184,14 @@ export class Replica<T>
   }
 
   /**
-   * Resolves when the replica includes everything that was acknowledged before the call. Reads
-   * after it are linearizable.
+   * Waits until the replica reflects everything that was acknowledged before this call, which makes
+   * the reads that follow linearizable.
    */
   caughtUp(): Promise<void> {
     return this.catchUp.run();
   }
 
-  /** Stores a value in the cluster. Resolves when the value is visible here. */
+  /** Stores a value in the cluster. Resolves once the value is visible in this replica. */
   async set(key: string, value: T, options: EntryOptions<T> = {}): Promise<void> {
     if (this.closedBy !== null) throw this.closedBy;
     const expiry = parseEntryOptions(options, 'set');
@@ -205,8 +205,8 @@ export class Replica<T>
   }
 
   /**
-   * Deletes keys in the cluster and returns how many of them existed. Resolves when the deletion is
-   * visible here.
+   * Deletes keys from the cluster and returns how many existed. Resolves once the deletion is
+   * visible in this replica.
    */
   async delete(...keys: readonly string[]): Promise<number> {
     if (this.closedBy !== null) throw this.closedBy;
@@ -224,6 +224,7 @@ export class Replica<T>
     this.state.fail(this.closedBy);
   }
 
+  /** Calls `close()`, for explicit resource management. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
@@ -294,8 +295,9 @@ function isUnsupported(error: Error): boolean {
 }
 
 /**
- * Creates a replica: a copy of all keys under a prefix in the memory of this process, which follows
- * every change. `client` is a client of `connect()`, node-redis or ioredis, and stays usable.
+ * Creates a replica, which keeps all keys under a prefix in this process's memory and applies every
+ * change to them. `client` can come from `connect()`, node-redis or ioredis, and you can keep using
+ * it for other commands.
  */
 export function replica<T = unknown>(
   client: RedisClient,

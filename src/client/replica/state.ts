@@ -13,8 +13,8 @@ import { Copy } from './copy.js';
 import { TaggedKeys } from './tagged-keys.js';
 
 /**
- * A change of a key in a replica. The values are decoded when they are accessed. One that the codec
- * cannot read is `undefined`, and the replica emits an `error`.
+ * A change to a key in a replica. Values are decoded on access. If the codec can't decode one, it
+ * is `undefined` and the replica emits `error`.
  */
 export interface ReplicaChange<T> {
   /** The key without the prefix. */
@@ -23,7 +23,7 @@ export interface ReplicaChange<T> {
   readonly value: T | undefined;
   /** The value before the change, or `undefined` if the key did not exist. */
   readonly old: T | undefined;
-  /** What caused the change: a write, a deletion, the end of the TTL, or eviction. */
+  /** What caused the change: a write, a deletion, expiry or eviction. */
   readonly reason: 'set' | 'delete' | 'expire' | 'evict';
   /** The index of the log entry that made the change. */
   readonly index: bigint;

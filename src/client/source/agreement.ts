@@ -13,18 +13,18 @@ import { echoMsMax, Relay, type RelayParts } from './relay.js';
 import type { InvalidationSource, Outbox } from './source.js';
 import { Verifier } from './verifier.js';
 
-/** How a near cache stands to its `source`. */
+/** How far a near cache lags behind its `source`. */
 export interface SourceStats {
-  /** True if `lagMs` is within `maxLag`. Otherwise reads miss. */
+  /** True if `lagMs` is within `maxLag`. While it is false, reads are misses. */
   readonly proven: boolean;
   /**
-   * The cache has every invalidation that was committed longer ago than this, in ms. Infinity until
-   * the first proof.
+   * The cache reflects every invalidation that was committed more than this many milliseconds ago.
+   * It is `Infinity` until the cache is first proven.
    */
   readonly lagMs: number;
-  /** Why there is no proof, or null if there is one. */
+  /** The reason why the cache is unproven, or null if it is proven. */
   readonly cause: string | null;
-  /** True if this process applies the outbox at present. */
+  /** True if this process is currently the relay, which applies the outbox. */
   readonly relaying: boolean;
 }
 

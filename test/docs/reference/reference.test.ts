@@ -1,17 +1,22 @@
 /** The generated pages of the manual describe the program. `npm run docs` writes them. */
 import { readFileSync, writeFileSync } from 'node:fs';
+import type ts from 'typescript';
 import { expect, it } from 'vitest';
 import { makeProgram } from '../../../cmd/program.js';
 import { startNode } from '../../harness/scenario/index.js';
 import { commandLinePage } from './command-line-page.js';
 import { commandsPage } from './commands-page.js';
 import { findingsPage } from './findings-page.js';
+import { findLocal, membersOf, parseFile } from './library-exports.js';
+import { readOption } from './library-options.js';
+import { libraryPage } from './library-page.js';
 import { metricsPage, scrape } from './metrics-page.js';
 import { settingsPage } from './settings-page.js';
 
 const pages = {
   'command-line': async () => commandLinePage(await makeProgram('', true)),
   settings: settingsPage,
+  library: libraryPage,
   'findings-and-alerts': findingsPage,
   metrics: async () => metricsPage(await scrape()),
   commands: async () => commandsPage((await startNode()).server.table),
@@ -22,4 +27,16 @@ it.each(Object.entries(pages))('the page %s is up to date', async (name, generat
   const text = await generate();
   if (process.env.WRITE_DOCS === 'yes') writeFileSync(file, text);
   expect(readFileSync(file, 'utf8'), 'run `npm run docs`').toBe(text);
+});
+
+it.each([
+  ['', 'has no description'],
+  ['/** The size. */', 'needs a description, then "Defaults to'],
+  ['/** Defaults to `2`. */', 'needs a description'],
+  ['/** The size. Defaults to `3`. */', 'but defaults to 2'],
+  ['/** The size. Defaults to none. */', 'but defaults to 2'],
+])('the library page rejects an option whose JSDoc is %j', (doc, error) => {
+  const source = `interface Options {\n${doc}\nsize?: number }\nconst { size = 2 } = options;`;
+  const [option] = membersOf(findLocal(parseFile('options.ts', source), 'Options')!);
+  expect(() => readOption(option as ts.PropertySignature)).toThrow(error);
 });
