@@ -119,9 +119,8 @@ async function replaceLostDirectories({ cluster }: FaultTargets): Promise<void> 
   await waitFor('the nodes to start', async () => {
     for (const id of cluster.ids) {
       if (cluster.isRunning(id)) continue;
-      if (cluster.log(id).trimEnd().endsWith('rejoins as a learner and receives all data.')) {
-        cluster.wipe(id);
-      }
+      const lastLine = cluster.log(id).trimEnd().split('\n').at(-1)!;
+      if (lastLine.includes('rejoins as a learner')) cluster.wipe(id);
       cluster.restart(id);
     }
     // A node that is still loading answers too, but may yet end.
