@@ -147,7 +147,7 @@ export class PostgresSource implements InvalidationSource {
     const [code, problem] =
       version < schemaVersion
         ? ['TGCACHE_UPGRADE_DUE', 'is due for an upgrade, because its triggers change lastval()']
-        : ['TGCACHE_REPAIR_DUE', 'is incomplete'];
+        : ['TGCACHE_REPAIR_DUE', 'may be incomplete'];
     const advice = 'Run install() or postgresSql.install as the owner of the outbox.';
     process.emitWarning(`The PostgreSQL schema tgcache ${problem}. ${advice}`, { code, detail });
   }
