@@ -17,7 +17,7 @@ interface Place {
   next: Place | null;
 }
 
-const stepsMax = 400_000;
+const stepsMax = 4_000_000;
 
 export function checkKey(operations: readonly Operation[], initial: Value = null): Verdict {
   const sorted = [...operations].sort((a, b) => a.call - b.call);
