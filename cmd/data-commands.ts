@@ -19,8 +19,8 @@ You need permission to run TGCACHE BACKUP and to read all keys.
 Use 'tgcache-node restore' to create a new cluster from the backup.`;
 
 const shardBackupNotes = `
-Writes are paused in all shards for up to a second. You need the same permissions as for
-'tgcache-node backup', plus TGCACHE SHARD-BACKUP. You can pass the resulting directory to
+Writes are paused briefly in all shards, never for more than a second. You need the same permissions
+as for 'tgcache-node backup', plus TGCACHE SHARD-BACKUP. You can pass the resulting directory to
 'backup check', 'restore' and 'cluster start --restore'.`;
 
 const restoreNotes = `

@@ -98,7 +98,7 @@ const withFollowing = (command: Command) =>
     )
     .option(
       '--listen-password <TEXT>',
-      'password that the server sends there as masterauth (default: generated)',
+      'password that the server sends there as masterauth (default: random; none on loopback)',
     )
     .option('--accept-loss', 'print the switch commands even if the cluster is missing data');
 
@@ -113,7 +113,7 @@ const withServing = (command: Command) =>
   command
     .option(
       '--listen-password <TEXT>',
-      "password that the server sends as masterauth (default: the nodes' password)",
+      'password that the server sends as masterauth (default: the one used for the nodes)',
     )
     .option(
       '--backlog <SIZE>',

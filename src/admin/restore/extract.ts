@@ -97,8 +97,8 @@ function describeReach(spans: readonly UndoSpan[], base: LogMoment): string {
   );
   const ranges = [...kept, `${after(base)} on`].join(', and ');
   return (
-    `the log no longer goes back that far. This node has the entries ${ranges}. Try ` +
-    'another node'
+    `the log no longer goes back that far. This node can extract its data ${ranges}. ` +
+    'Try another node'
   );
 }
 

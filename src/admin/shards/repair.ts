@@ -121,7 +121,10 @@ const takesPart = ({ isRemoved, report }: ShardRow) => !isRemoved || report?.isR
 function epochOption(token: string | undefined): string[] {
   if (token === undefined) return [];
   if (!/^\d+$/.test(token) || BigInt(token) >= 2n ** 64n) {
-    throw new CommandError(`'${token}' is not a fencing token: specify a 64-bit integer`, 2);
+    throw new CommandError(
+      `'${token}' is not a fencing token: specify an unsigned 64-bit integer`,
+      2,
+    );
   }
   return ['EPOCH', String((BigInt(token) >> indexBits) + 1n)];
 }
