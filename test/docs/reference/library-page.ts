@@ -1,6 +1,7 @@
 /** Generates docs/reference/library.md from the JSDoc of the package's exports. */
-import { fileURLToPath } from 'node:url';
+
 import ts from 'typescript';
+import { compiled } from '../../harness/processes/shared/compiled.js';
 import {
   type Declaration,
   membersOf,
@@ -33,7 +34,7 @@ const sections: readonly (readonly [title: string, files: RegExp])[] = [
   ['Testing', /^testing/],
 ];
 
-const src = fileURLToPath(new URL('../../../src/', import.meta.url));
+const src = `${compiled('../src')}/`;
 const oneLine = (text: string) => text.replace(/\s+/g, ' ');
 
 function formatType(node: Declaration): string {
