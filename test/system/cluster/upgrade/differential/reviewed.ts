@@ -11,14 +11,14 @@ export interface ReviewedChange {
 export const reviewedChanges: readonly ReviewedChange[] = [
   {
     release: '0.10.0',
-    changelog: 'fails five seconds after it if no node answers',
+    changelog: 'If no node responds, the command fails five seconds after its timeout',
     differences: [
       /outage.*client.(blPop|xRead with BLOCK) returns (null|'Error') => '(UNCERTAIN|TIMEOUT)'/,
     ],
   },
   {
     release: '0.10.0',
-    changelog: '`xRead` and `xReadGroup` without `BLOCK` have the usual time limit',
+    changelog: '`xRead` and `xReadGroup` without `BLOCK` use the normal command timeout',
     differences: [
       /client.xRead returns 'Error' => null/,
       /^full outage, \w+: client.xRead returns .* => 'TIMEOUT'/,
@@ -31,7 +31,7 @@ export const reviewedChanges: readonly ReviewedChange[] = [
   },
   {
     release: '0.10.0',
-    changelog: '`keyvStore` deletes after `disconnect` too',
+    changelog: '`keyvStore` lost deletions after `disconnect`',
     differences: [
       /^shutdown.*Keyv6?.delete(Many)? returns (false|\[ false \]|'CLOSED') => (\[ )?true/,
       /^shutdown.*Keyv6?.(delete|deleteMany|clear) stores .* => nothing/,
@@ -39,17 +39,17 @@ export const reviewedChanges: readonly ReviewedChange[] = [
   },
   {
     release: '0.11.0',
-    changelog: 'Fixed lost jobs',
+    changelog: 'Jobs could be lost when an outage outlasted a blocking pop',
     differences: [/worker.\w+ returns 0 => 1$/],
   },
   {
     release: '0.11.0',
-    changelog: 'Fixed large replies and commands being cut off on a slow link',
+    changelog: 'Large replies and commands were cut off on a slow link',
     differences: [/^slow link.* of a large value returns '(UNCERTAIN|TIMEOUT)' => '(OK|x+)'/],
   },
   {
     release: '0.11.0',
-    changelog: 'Fixed `keyvStore` reporting existing keys as missing during an election',
+    changelog: '`keyvStore` reported existing keys as missing during an election',
     differences: [
       /Keyv6?.get(Many)? returns (undefined|\[ undefined, undefined \]|'UNREACHABLE') => (\[ )?'1'/,
       /Keyv6?.has(Many)? returns (false|\[ false \]|'UNREACHABLE') => (\[ )?true/,
@@ -60,12 +60,12 @@ export const reviewedChanges: readonly ReviewedChange[] = [
   },
   {
     release: '0.11.0',
-    changelog: 'ignoring `throwOnErrors`',
+    changelog: 'ignored `throwOnErrors`',
     differences: [/StrictKeyv.has(Many)? returns (false|\[ false \]) => '(TIMEOUT|CLOSED)'/],
   },
   {
     release: '0.11.0',
-    changelog: 'Fixed `keyvStore` deleting a key',
+    changelog: 'Calling `set` during or after `disconnect` deleted the key',
     differences: [
       /^shutdown.*Keyv6?.set(Many)? stores nothing => .*"value":"1"/,
       /Keyv.disconnect stores nothing => .*"value":"1"/,
@@ -73,7 +73,7 @@ export const reviewedChanges: readonly ReviewedChange[] = [
   },
   {
     release: '0.11.0',
-    changelog: 'Fixed two Keyv 6 instances on one store sharing their keys',
+    changelog: 'Two Keyv 6 instances on one store shared their keys',
     differences: [/Keyv6.namespace (a and none|none and a) .* => ('TypeError'|nothing)$/],
   },
 ];
