@@ -132,6 +132,17 @@ it('serves an expired value while it is loaded, but no invalidated one', async (
   await expect(one.getBestsellers()).rejects.toThrow('the database is down');
 });
 
+it('invalidates the lists of a product that was added during an outage', async () => {
+  const { node, one, other } = await startShops();
+  await one.listProducts(1);
+  await pass(1000);
+  node.crash();
+  await expect(one.addProduct(chair)).rejects.toThrow();
+  await node.start();
+  await pass(3000);
+  expect(await other.listProducts(1)).toEqual([lamp, chair]);
+});
+
 it('keeps answering in an outage, and invalidates after it', async () => {
   const { node, warn, one, other } = await startShops();
   await one.getProduct(7);
