@@ -89,14 +89,17 @@ it('in base64 if they are long or no text', { tags: 'release' }, async () => {
   await run('HSET', 'long', ...long);
   await run('RPUSH', 'long list', ...long);
   await run('EVAL', "redis.call('SADD', 'bytes', '\\255\\0', 'text')", '0');
-  const digest = await run('DEBUG', 'DIGEST-VALUE', 'long', 'long list', 'bytes');
   const before = await exported();
   for (const { value, base64 } of rows(before)) {
     expect([value, typeof base64]).toEqual([undefined, 'string']);
   }
   await run('FLUSHALL');
   expect(await importFile(before)).toMatchObject({ set: 3, refused: 0 });
-  expect(await run('DEBUG', 'DIGEST-VALUE', 'long', 'long list', 'bytes')).toEqual(digest);
+  const members = "return redis.call('SMISMEMBER', 'bytes', '\\255\\0', 'text')";
+  expect((await run('EVAL', members, '0')).result).toEqual([1, 1]);
+  expect((await run('SCARD', 'bytes')).result).toBe(2);
+  const [fields, values] = [0, 1].map((side) => long.filter((_, at) => at % 2 === side));
+  expect((await run('HMGET', 'long', ...fields!)).result).toEqual(values);
   expect((await run('HGETALL', 'long')).result.length).toBe(long.length);
   expect((await run('LRANGE', 'long list', '0', '-1')).result).toEqual(long);
 });
