@@ -80,6 +80,96 @@ const ofSearch: readonly Omit<Reason, 'unit'>[] = [
 
 const reasons: readonly Reason[] = [
   {
+    unit: 'unit/keyspace',
+    test: /^COPY basic usage for/,
+    error: /digest-value|assert_encoding/,
+    reason: 'needs DEBUG DIGEST-VALUE',
+  },
+  {
+    unit: 'unit/tracking',
+    test: /^Regression test for/,
+    error: /pause-cron/,
+    reason: 'needs DEBUG PAUSE-CRON',
+  },
+  {
+    unit: 'unit/tracking',
+    test: /eviction keys should be before/,
+    error: /^OOM/,
+    reason: 'writes a value that is larger than maxmemory, which is refused',
+  },
+  {
+    unit: 'unit/acl-v2',
+    test: /^Test various odd commands/,
+    error: /'MIGRATE' not found/,
+    reason: 'needs MIGRATE',
+  },
+  {
+    unit: 'unit/introspection',
+    test: /^CLIENT (LIST|INFO)$/,
+    error: /watch=0/,
+    reason: 'does not expect the watch field, which later Redis versions added',
+  },
+  {
+    unit: 'unit/introspection',
+    test: /^CONFIG SET rollback on set error/,
+    error: /argument percentage/,
+    reason: 'the error message is worded differently',
+  },
+  {
+    unit: 'unit/introspection-2',
+    test: /^command stats for scripts/,
+    error: /calls=1/,
+    reason: 'statistics count a script as one command',
+  },
+  {
+    unit: 'unit/info',
+    test: /failed call within LUA/,
+    error: /cmdstat/,
+    reason: 'statistics count a script as one command',
+  },
+  {
+    unit: 'unit/slowlog',
+    test: /Rewritten commands/,
+    error: /incrbyfloat A/,
+    reason: 'the slow log shows this command name in lowercase',
+  },
+  {
+    unit: 'unit/latency-monitor',
+    test: /^LATENCY of expire events/,
+    error: /too many steps/,
+    reason: 'its script exceeds the step limit',
+  },
+  {
+    unit: 'unit/obuf-limits',
+    test: /^Client output buffer (hard|soft) limit/,
+    error: /omem/,
+    reason: 'omem does not include queued pub/sub messages',
+  },
+  {
+    unit: 'unit/obuf-limits',
+    test: /HRANDFIELD with huge count/,
+    error: /out of range/,
+    reason: 'HRANDFIELD returns at most 100,000 fields',
+  },
+  {
+    unit: 'unit/pause',
+    test: /^Test special commands are paused/,
+    error: /blocked clients/,
+    reason: 'PFCOUNT only reads, so it is not paused',
+  },
+  {
+    unit: 'unit/bitops',
+    test: /^BITCOUNT syntax error #1/,
+    error: /match '\d+'/,
+    reason: 'BITCOUNT accepts a start without an end',
+  },
+  {
+    unit: 'unit/scripting',
+    test: /Scripts can't run (b|XREAD)/,
+    error: /not allowed/,
+    reason: 'scripts may call blocking commands, which return immediately',
+  },
+  {
     unit: 'unit/type/string',
     test: /^trim on SET with big value$/,
     reason: 'of jemalloc, if the server has it',

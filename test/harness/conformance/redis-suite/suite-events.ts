@@ -35,6 +35,8 @@ export interface UnitPlace {
 
 /** A test that says nothing for so long hangs. The stress tests of lists take minutes. */
 const silenceMsMax = 600_000;
+/** The tracking tests are quick, but when one fails, it usually waits forever for a message. */
+const trackingSilenceMsMax = 15_000;
 
 /** The driver lies beside the source, also for the compiled form of this file. */
 const driver = (() => {
@@ -57,7 +59,8 @@ export class UnitEvents {
     const named = [...only.map((name) => `+${name}`), ...passedOver.map((name) => `-${name}`)];
     const words = [driver, ...server, unit, ...tests.map(String), ...named];
     const child = spawn('tclsh', words, { cwd: suite, stdio: ['ignore', 'pipe', 'inherit'] });
-    const silent = setTimeout(() => child.kill('SIGKILL'), silenceMsMax);
+    const timeoutMs = unit === 'unit/tracking' ? trackingSilenceMsMax : silenceMsMax;
+    const silent = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
     createInterface(child.stdout).on('line', (line) => {
       silent.refresh();
       this.take(line);
