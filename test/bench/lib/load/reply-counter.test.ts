@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ReplyCounter } from '../../../bench/lib/load/reply-counter.js';
+import { ReplyCounter } from '../../../../bench/lib/load/reply-counter.js';
 
 const replies = [
   '+OK\r\n',

@@ -1,7 +1,7 @@
 /** Which differences between two servers count as noise. */
 import { expect, it } from 'vitest';
-import { pairedRatio, ratioText } from '../../../bench/lib/results/ratio.js';
-import { generator } from '../../raft/support.js';
+import { pairedRatio, ratioText } from '../../../../bench/lib/results/ratio.js';
+import { generator } from '../../../raft/support.js';
 
 /** Returns how many of 1,000 runs find a difference, if single turns vary by 10 %. */
 function foundOf(factor: number): number {

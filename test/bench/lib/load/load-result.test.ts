@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { loadResult, Recorder } from '../../../bench/lib/load/load-result.js';
+import { loadResult, Recorder } from '../../../../bench/lib/load/load-result.js';
 
 describe('the result of a load in several threads', () => {
   it('adds up their rates and takes percentiles over all their latencies', () => {
