@@ -142,7 +142,7 @@ export class Comparison {
       error instanceof CommandError ? Promise.reject(error) : error,
     );
     const dueMs = ms < 0 ? ms : nowMs + ms;
-    return { type, dueMs, parts: parts ?? new Error(`the type ${type} is not known`) };
+    return { type, dueMs, parts: parts ?? new Error(`unknown type ${type}`) };
   }
 }
 

@@ -73,7 +73,9 @@ export class ClusterChanges implements KeysAndChanges {
   async check(): Promise<void> {
     const { session } = await this.open('$').catch(({ message }: Error) => {
       const isOld = /unknown subcommand/i.test(message);
-      const why = isOld ? 'the nodes are older than this command: upgrade them' : message;
+      const why = isOld
+        ? 'the nodes run an older release than this command requires: upgrade them'
+        : message;
       throw new CommandError(`the changes cannot be read: ${errorForPeople(why)}`);
     });
     session.close();

@@ -23,7 +23,7 @@ export interface ExportOrder {
 
 export const laterVersionAdvice = 'If the server can read them, specify its version with --for.';
 const partsAdvice =
-  'Redis 8.8 keeps all of a stream, with --for redis8.8. For other servers, let consumers claim ' +
+  'To export complete streams, use --for redis8.8. For other servers, let consumers claim ' +
   'the released entries, and wait until IDMP has forgotten its messages.';
 
 /** Identifies the loss of parts of a key. */
@@ -82,7 +82,7 @@ export async function readRdb(
 export function indexLines(machine: StateMachine): string[] {
   return machine.clusterSettings(indexPrefix).map(([setting]) => {
     const shown = shownKey(Buffer.from(indexNameOf(setting), 'latin1'));
-    return `the search index '${shown}' is left out: create it at the server with FT.CREATE`;
+    return `the search index '${shown}' is left out: create it on the target server with FT.CREATE`;
   });
 }
 

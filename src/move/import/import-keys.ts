@@ -100,8 +100,8 @@ export async function contentOf(
     // The base of an append-only file since Redis 7. Its other files contain commands.
     if (content.fields.get('aof-base') === '1') {
       say(
-        'The file lacks the writes after the last rewrite of the append-only file. To get all ' +
-          'keys, start Redis with its files, and save an RDB file with redis-cli --rdb.',
+        'The file is missing any writes made since the append-only file was rewritten. To get ' +
+          'all keys, start Redis from its files and save an RDB file with redis-cli --rdb.',
       );
     }
     return content;

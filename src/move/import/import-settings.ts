@@ -30,7 +30,7 @@ async function changesIn(writer: OnceWriter, content: RdbContent | null, share: 
   const keys = Math.round((content?.keys ?? 0) * share);
   const reply = await writer.ask(['CONFIG', 'GET', ...names]).catch((error: Error) => error);
   if (reply instanceof Error) {
-    return [`Settings that may change the keys cannot be read: ${reply.message}`];
+    return [`Could not read the settings that may affect imported keys: ${reply.message}`];
   }
   const words = (reply as readonly Buffer[]).map(String);
   const value = (name: (typeof names)[number]) => Number(words[words.indexOf(name) + 1]);

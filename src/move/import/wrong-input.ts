@@ -12,10 +12,11 @@ export function checkInputFile(name: string): void {
   const rdb = files.find((file) => file.endsWith('.rdb') && !file.endsWith('.base.rdb'));
   const isAppendOnly = files.some((file) => /\.(aof|manifest)$|^appendonlydir$/.test(file));
   if (isAppendOnly) {
-    const older = rdb === undefined ? '' : `. ${rdb} in it may lack the newest writes`;
+    const older =
+      rdb === undefined ? '' : `. ${rdb} in that directory may be missing recent writes`;
     throw new CommandError(`${name} has an append-only file: ${appendOnlyAdvice}${older}`);
   }
-  const example = rdb === undefined ? '' : `, such as ${rdb} in it`;
+  const example = rdb === undefined ? '' : `, such as ${rdb} in that directory`;
   throw new CommandError(`${name} is a directory: specify an RDB, JSON or CSV file${example}`);
 }
 

@@ -159,7 +159,7 @@ export class Audit {
       verdict.lose(
         { kind: 'database', database },
         `the keys of database ${database} are left out, because the cluster has no such database`,
-        'Move the keys of these databases to others at the source, or choose some with --db.',
+        'Move these keys to other databases at the source, or select databases with --db.',
       );
     }
     this.databases = databases;
@@ -171,7 +171,7 @@ export class Audit {
     if (slots === this.slots && !slots.includes('[')) return;
     this.options.verdict.lose(
       { kind: 'other', name: 'slots' },
-      'slots of the source have moved to other masters, so their keys may lack changes',
+      "slots have moved between the source's masters, so their keys may be out of date",
       `Once all slot migrations have finished, ${again} Add --replace if it asks for that.`,
     );
   }

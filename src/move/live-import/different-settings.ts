@@ -13,7 +13,7 @@ const compared = [
   {
     name: 'notify-keyspace-events',
     effectOf: (value: string) => [...new Set(value.replace('A', allTypes))].sort().join(''),
-    risk: 'subscribers will get other notifications',
+    risk: 'subscribers will receive different notifications',
   },
 ];
 
@@ -39,7 +39,7 @@ export async function differentSettings(
         } else if (effectOf(value) !== effectOf(own)) {
           lines.add(
             `Warning: ${name} is '${value}' at the source and '${own}' in ${where}: ${risk}. ` +
-              `To keep it, send there: CONFIG SET ${name} '${value}'`,
+              `To match the source, run: CONFIG SET ${name} '${value}'`,
           );
         }
       }

@@ -213,7 +213,7 @@ export class Follower {
       return isComplete && round === null && applied!.id === id && applied!.offset >= offset;
     };
     while (!hasAll()) {
-      if (performance.now() > untilMs) throw new Error('the cluster lacks some changes');
+      if (performance.now() > untilMs) throw new Error('the cluster has not caught up yet');
       await sleep(10);
     }
     await approve();

@@ -387,7 +387,7 @@ class LiveImport {
       const advice = this.verdict.isEmpty ? 'Repeat it.' : acceptAdvice;
       const { message } = error as Error;
       this.say(`The old server continues, and the switch was refused: ${message}\n${advice}`);
-      throw new Error('the import refuses the switch, and says why');
+      throw new Error('the import refused the switch: see its output for the reason');
     }
   }
 

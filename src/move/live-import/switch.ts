@@ -47,9 +47,7 @@ export async function rightsFor(
   const missing = used.filter((_, at) => isForbidden(replies[at])).map(([, right]) => right);
   if (missing.length === 0) return [];
   const user = login.user ?? 'default';
-  return [
-    `First let an administrator of the source send: ACL SETUSER ${user} ${missing.join(' ')}`,
-  ];
+  return [`First, ask the source's administrator to run: ACL SETUSER ${user} ${missing.join(' ')}`];
 }
 
 /** The switch of a source that hands over with FAILOVER. */

@@ -95,8 +95,9 @@ export class UserCopier {
           copied.delete(name);
         }
       } else if (loginOf(present) !== loginOf(rules)) {
-        const line = `the user ${name} has another password in the cluster`;
-        const advice = `To take over this one: ACL SETUSER ${name} resetpass ${loginOf(rules)}`;
+        const line = `the user ${name} has a different password in the cluster`;
+        const command = `ACL SETUSER ${name} resetpass ${loginOf(rules)}`;
+        const advice = `To use the source's password, run: ${command}`;
         // Each cluster has this user, with a password that its operator has chosen.
         if (name === 'default') this.note = `${line}. ${advice}`;
         else lost.set(name, { line, advice });

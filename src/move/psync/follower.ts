@@ -147,7 +147,7 @@ export class Follower {
     // Clients that wait for an answer are silent.
     if (this.state === 'client' && this.isLoggedIn) return;
     if (performance.now() - this.aliveAtMs > this.parts.silenceMsMax) {
-      this.end('does not answer any more');
+      this.end('has stopped responding');
     }
   }
 

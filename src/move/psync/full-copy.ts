@@ -64,14 +64,14 @@ export class FullCopy {
         length = 0;
         await file.truncate();
         for await (const piece of pieces) {
-          if (!this.isUsed) throw new Error('no follower waits for the keys any more');
+          if (!this.isUsed) throw new Error('no follower is waiting for the keys anymore');
           for (let at = 0; at < piece.length; ) {
             at += (await file.write(piece, at, piece.length - at, length + at)).bytesWritten;
           }
           length += piece.length;
         }
       }, place);
-      if (!this.isUsed) throw new Error('no follower waits for the keys any more');
+      if (!this.isUsed) throw new Error('no follower is waiting for the keys anymore');
       this.length = length;
     } catch (error) {
       this.hasFailed = true;

@@ -47,7 +47,7 @@ export async function findSources(
 export function openWriter(destination: Destination, onTrouble: (message: string) => void) {
   return ClusterWriter.open(destination, {
     retryMsMax: Number.POSITIVE_INFINITY,
-    onRetry: (reason) => onTrouble(`the cluster does not answer: ${reason}`),
+    onRetry: (reason) => onTrouble(`the cluster is not responding: ${reason}`),
   });
 }
 

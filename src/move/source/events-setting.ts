@@ -19,7 +19,7 @@ export async function enableEvents(
   say: Operator['say'],
 ): Promise<string | null> {
   say(
-    'This server does not let others replicate, so its events say which keys change. What has no ' +
+    'This server does not allow replication, so the import uses keyspace events. Data without ' +
       'events, such as the progress of consumer groups, is copied when you press Ctrl-C.',
   );
   const [reply] = await reader.ask(0, [['CONFIG', 'GET', setting]]);

@@ -161,7 +161,7 @@ export class ReplicaLink {
       // Another connection would get the same bytes again.
       if (parser.failed) {
         const advice = 'Delete the progress file, and import again with --replace';
-        throw new NoReplication(`its stream of changes is damaged: ${parser.error}. ${advice}`);
+        throw new NoReplication(`its replication stream is corrupt: ${parser.error}. ${advice}`);
       }
     }
   }

@@ -250,5 +250,7 @@ it('an export has each key of all shards once, also while keys are in two of the
     [library('f', 1), library('g', 1), library('h', 1), ...names].sort(),
   );
   expect([keys, verdict.count('functions')]).toEqual([names.length, 1]);
-  expect(desk.said).toEqual(["the library 'g' of the shard b is left out: the file has that of a"]);
+  expect(desk.said).toEqual([
+    "the library 'g' of the shard b is left out: the file contains the version from a",
+  ]);
 });

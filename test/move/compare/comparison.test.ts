@@ -34,7 +34,7 @@ async function differences(source: Side, cluster: Side): Promise<string[]> {
 it('never takes values for equal that it cannot read', async () => {
   const unknown = side('made-up', () => null);
   expect(await differences(unknown, unknown)).toEqual([
-    "'a' cannot be compared: the type made-up is not known",
+    "'a' cannot be compared: unknown type made-up",
   ]);
   const failing = side('list', () => new Error('ERR no'));
   expect(await differences(failing, failing)).toEqual(["'a' cannot be compared: ERR no"]);

@@ -198,7 +198,7 @@ it('disconnects a follower that gives no sign of life, but no other client', asy
   await vi.waitUntil(() => follower.isClosed, { timeout: 10_000 });
   other.send('PING');
   await other.until('+PONG');
-  expect(notes.join()).toMatch(/does not answer any more/);
+  expect(notes.join()).toMatch(/has stopped responding/);
 });
 
 it('accepts only followers with the password', async () => {

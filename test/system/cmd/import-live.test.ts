@@ -568,7 +568,7 @@ describe('import of a running Redis', () => {
     onTestFinished(() => pipe.close());
     const words = [`redis://127.0.0.1:${server.port}`, '--connect', connect(), ...state()];
     const importer = startImport(...words);
-    await importer.prints(/does not let others replicate.*Complete: /s);
+    await importer.prints(/does not allow replication.*Complete: /s);
     const below = random(8);
     for (let time = 0; time < byTier({ usual: 200, full: 20_000 }); time++) {
       await pipe.ask(others(below));

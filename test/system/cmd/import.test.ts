@@ -91,7 +91,7 @@ it('refuses an append-only file, whose last writes would be lost', async () => {
   const { code, error } = await importFile(Buffer.concat([dump, Buffer.from('*1\r\n$8\r\nFLUSH')]));
   expect([code, error]).toEqual([1, expect.stringMatching(/append-only .*; nothing was imported/)]);
   const base = rdb([250, ...text('aof-base'), 0xc0, 1], string('user:1', 'Ann'));
-  expect((await importFile(base)).error).toMatch(/^The file lacks the writes .*\n1 keys were/);
+  expect((await importFile(base)).error).toMatch(/^The file is missing any writes .*\n1 keys were/);
   // 'redis-cli --rdb -' may leave the mark with which Redis ends the transfer.
   const marked = Buffer.concat([dump, Buffer.from('0123456789abcdef'.repeat(3))]);
   expect((await importFile(marked)).error).toMatch(/2 keys were imported, 1 existed/);

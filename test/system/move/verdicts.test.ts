@@ -167,7 +167,7 @@ it('names the rights that the user lacks, and what it cannot see without them', 
     'ACL SETUSER ann on >other',
     library('next'),
   );
-  await importer.prints(/the user ann has another password in the cluster\n/);
+  await importer.prints(/the user ann has a different password in the cluster\n/);
   expect(await importer.end('SIGINT')).toBe(1);
   expect(importer.text).toMatch(/not a complete copy:\n +the user ann .*\n.*ann resetpass #\w+\n$/);
   // What the cluster had before is kept.
@@ -257,7 +257,7 @@ it('is incomplete after slots have moved, and then copies all keys again', async
   );
   await to.run('ASKING', 'SET b 2');
   expect(await first.end('SIGINT')).toBe(1);
-  expect(first.text).toMatch(/not a complete copy:\n +slots of the source have moved/);
+  expect(first.text).toMatch(/not a complete copy:\n +slots have moved between/);
   for (const master of [to, from]) await master.run(`CLUSTER SETSLOT ${slot} NODE ${toId}`);
   await follow(masters.url).prints(/Complete: /);
   expect(await own.run('GET b')).toEqual(['2']);
