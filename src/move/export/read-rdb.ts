@@ -23,8 +23,8 @@ export interface ExportOrder {
 
 export const laterVersionAdvice = 'If the server can read them, specify its version with --for.';
 const partsAdvice =
-  'To export complete streams, use --for redis8.8. For other servers, let consumers claim ' +
-  'the released entries, and wait until IDMP has forgotten its messages.';
+  'If the target runs Redis 8.8, use --for redis8.8 to export complete streams. Otherwise, let ' +
+  'consumers claim the released entries, and wait until IDMP has forgotten its messages.';
 
 /** Identifies the loss of parts of a key. */
 export const partsOfKey = (database: number, key: Uint8Array | string): Thing => ({

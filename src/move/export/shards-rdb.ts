@@ -62,7 +62,7 @@ async function* piecesOf(
       verdict.lose(
         { kind: 'functions', name: `${shard} ${name}` },
         `the library '${name}' of the shard ${shard} is left out: ` +
-          `the file contains the version from ${first.shard}`,
+          `the file contains the version from shard ${first.shard}`,
       );
     }
   }

@@ -171,7 +171,7 @@ export class Audit {
     if (slots === this.slots && !slots.includes('[')) return;
     this.options.verdict.lose(
       { kind: 'other', name: 'slots' },
-      "slots have moved between the source's masters, so their keys may be out of date",
+      "slots have moved between the source's masters, so keys in those slots may be out of date",
       `Once all slot migrations have finished, ${again} Add --replace if it asks for that.`,
     );
   }

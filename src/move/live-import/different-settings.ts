@@ -39,7 +39,7 @@ export async function differentSettings(
         } else if (effectOf(value) !== effectOf(own)) {
           lines.add(
             `Warning: ${name} is '${value}' at the source and '${own}' in ${where}: ${risk}. ` +
-              `To match the source, run: CONFIG SET ${name} '${value}'`,
+              `To match the source, run this on ${where}: CONFIG SET ${name} '${value}'`,
           );
         }
       }

@@ -19,8 +19,8 @@ export async function enableEvents(
   say: Operator['say'],
 ): Promise<string | null> {
   say(
-    'This server does not allow replication, so the import uses keyspace events. Data without ' +
-      'events, such as the progress of consumer groups, is copied when you press Ctrl-C.',
+    'This server does not allow replication, so the import uses keyspace events. Changes that do ' +
+      'not trigger events, such as consumer group progress, are copied when you press Ctrl-C.',
   );
   const [reply] = await reader.ask(0, [['CONFIG', 'GET', setting]]);
   if (reply instanceof Error) {

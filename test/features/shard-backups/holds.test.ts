@@ -251,6 +251,6 @@ it('an export has each key of all shards once, also while keys are in two of the
   );
   expect([keys, verdict.count('functions')]).toEqual([names.length, 1]);
   expect(desk.said).toEqual([
-    "the library 'g' of the shard b is left out: the file contains the version from a",
+    "the library 'g' of the shard b is left out: the file contains the version from shard a",
   ]);
 });

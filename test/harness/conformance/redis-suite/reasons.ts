@@ -149,7 +149,7 @@ const reasons: readonly Reason[] = [
     unit: 'unit/obuf-limits',
     test: /HRANDFIELD with huge count/,
     error: /out of range/,
-    reason: 'HRANDFIELD returns at most 100,000 fields',
+    reason: 'HRANDFIELD returns at most 100,000 fields when repeats are allowed',
   },
   {
     unit: 'unit/pause',
