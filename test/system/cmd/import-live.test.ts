@@ -548,7 +548,7 @@ describe('import of a running Redis', () => {
     await run('SET a 1', 'SET deleted 1');
     await source.ask([['CONFIG', 'SET', 'notify-keyspace-events', '']]);
     const importer = follow('--no-psync');
-    await importer.prints(/What has no events.*Complete: /s);
+    await importer.prints(/Changes that do not trigger events.*Complete: /s);
     await run('SET b 2', 'DEL deleted', 'SELECT 2', 'HSET h f v');
     // What changes while the connection is lost is found by comparing all keys.
     await run('CLIENT KILL TYPE pubsub', 'RPUSH l 1');

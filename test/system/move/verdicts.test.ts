@@ -161,7 +161,7 @@ it('names the rights that the user lacks, and what it cannot see without them', 
   await own.run('ACL SETUSER ann on >own', library('own'));
   const importer = follow(urlOf('mover'), '--accept-loss');
   await importer.prints(/Incomplete: .*\n +the functions of .*NOPERM.*\n +the users cannot be /);
-  await importer.prints(/send: ACL SETUSER mover \+failover\nTo switch with the accepted loss/);
+  await importer.prints(/run: ACL SETUSER mover \+failover\nTo switch with the accepted loss/);
   await source.run(
     'ACL SETUSER mover +function +acl|list',
     'ACL SETUSER ann on >other',
