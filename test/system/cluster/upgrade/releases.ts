@@ -31,6 +31,7 @@ const commits = {
   '0.8.0': '8f46c1a1971cf8334b336d41ef2c45bf51f020c0',
   '0.9.0': 'b2e21dd1c78f1c65df0976e9981722fc39144320',
   '0.10.0': '77bad9078e35929e75e6e319f92dc4c2d35243ff',
+  '0.11.0': 'b87e974248cfab7230173c419c56bf2e16c639ee',
 } as const;
 export type Release = keyof typeof commits;
 
@@ -46,6 +47,7 @@ const allReleases: readonly (readonly [Release, level: number])[] = [
   ['0.8.0', 9],
   ['0.9.0', 10],
   ['0.10.0', 11],
+  ['0.11.0', 12],
 ];
 
 /** The releases to compare with. The gate builds only the last one. */
