@@ -7,7 +7,7 @@
  * Packages are not part of the bundle, so that projects which install tgcache decide about their
  * versions. The exception is zod: loading its files takes a third of the whole start.
  */
-import { copyFileSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
@@ -29,16 +29,18 @@ function keepUrls(folder) {
     transform: {
       filter: { code: 'import.meta.url' },
       handler: (code, id) => {
-        const place = path.relative(folder, id).split(path.sep).join('/');
+        const place = path.relative(folder, id).split(path.sep).map(encodeURIComponent).join('/');
         const url = `new URL(${JSON.stringify(place)}, import.meta.url).href`;
-        return { code: code.replaceAll('import.meta.url', url), map: null };
+        return { code: code.replaceAll('import.meta.url', () => url), map: null };
       },
     },
   };
 }
 
 /** Bundles the compiled files in `dist`, unless the bundle there is up to date. */
-export async function buildBundle(dist = ownDist) {
+export async function buildBundle(given = ownDist) {
+  // The bundler resolves symbolic links, and our relative paths must agree with its paths.
+  const dist = realpathSync(given);
   const { Bundle } = await import(pathToFileURL(path.join(ownDist, 'cmd', 'bundle.js')).href);
   if (new Bundle(dist).isUpToDate()) return;
   const folder = path.join(dist, 'bundle');

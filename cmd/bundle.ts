@@ -42,13 +42,15 @@ export class Bundle {
 
   /** Makes stack traces name the compiled files and lines from which the bundle was created. */
   traceToSeparateFiles(): void {
-    const bundled = new RegExp(`(${pathToFileURL(this.folder).href}/[^:]+):(\\d+):(\\d+)`);
+    const prefix = `${pathToFileURL(this.folder).href}/`;
     Error.prepareStackTrace = (error, frames) => {
       const lines = frames.map((frame) => {
         const text = String(frame);
-        const [position, url, line, column] = bundled.exec(text) ?? [];
-        if (position === undefined) return text;
-        return text.replace(position, this.originOf(url!, Number(line), Number(column)));
+        const at = text.indexOf(prefix);
+        const found = at < 0 ? null : /^(.+?):(\d+):(\d+)(.*)$/.exec(text.slice(at));
+        if (found === null) return text;
+        const [, url, line, column, rest] = found;
+        return text.slice(0, at) + this.originOf(url!, Number(line), Number(column)) + rest;
       });
       return [Error.prototype.toString.call(error), ...lines].join('\n    at ');
     };

@@ -9,6 +9,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { npmCommand } from './npm-command.mjs';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 const destination = path.resolve(process.argv[2] ?? path.join(root, 'dist'));
@@ -39,8 +40,9 @@ try {
   cpSync(path.join(root, 'cmd', 'client-readme.md'), path.join(folder, 'README.md'));
   writeFileSync(path.join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   mkdirSync(destination, { recursive: true });
-  const words = ['pack', '--loglevel=error', '--pack-destination', destination, folder];
-  const name = execFileSync('npm', words, { cwd: folder, encoding: 'utf8' }).trim();
+  const [npm, ...words] = npmCommand();
+  words.push('pack', '--loglevel=error', '--pack-destination', destination);
+  const name = execFileSync(npm, words, { cwd: folder, encoding: 'utf8' }).trim();
   console.log(path.join(destination, name));
 } finally {
   rmSync(folder, { recursive: true });

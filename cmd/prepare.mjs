@@ -12,12 +12,17 @@
  * npm also runs `prepare` after `npm ci` and `npm install` in a clone, and when a git URL is
  * installed. package.json calls this file only if it exists, because a Dockerfile may run `npm ci`
  * before it copies the source.
+ *
+ * The `start` script in package.json has to work in two shells. A POSIX shell must replace itself
+ * with Node.js, or else the signals that npm forwards would stop at the shell. cmd.exe has no
+ * `exec`, so the script hides it in a shell function, which cmd.exe reads as the value of a variable.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { buildBundle } from './build-bundle.mjs';
+import { npmCommand } from './npm-command.mjs';
 import { deleteStaleOutput } from './stale-output.mjs';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
@@ -36,6 +41,26 @@ function checkNode() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
   if (major > 20 || (major === 20 && minor >= 19)) return;
   console.error(`tgcache needs Node.js 20.19 or newer, best 24; this is ${process.versions.node}`);
+  process.exit(1);
+}
+
+function checkTestsCanRun() {
+  if (process.platform !== 'win32') return checkPath(/[#%:]/, 'The test tools');
+  console.error(
+    "tgcache's tests don't run on Windows. Clone the repository in WSL and run them there.",
+  );
+  process.exit(1);
+}
+
+/** Refuses a path with one of these characters, which make `tools` fail with obscure errors. */
+function checkPath(characters, tools) {
+  const names = root.slice(path.parse(root).root.length).split(path.sep);
+  const name = names.find((each) => characters.test(each));
+  if (name === undefined) return;
+  console.error(
+    `${tools} can't handle the "${characters.exec(name)[0]}" in the path of this clone. ` +
+      `Rename the directory "${name}", or move the clone.`,
+  );
   process.exit(1);
 }
 
@@ -83,6 +108,8 @@ function run(program, ...words) {
 
 checkNode();
 const [mode, ...flags] = process.argv.slice(2);
+if (mode === undefined) checkTestsCanRun();
+if (mode !== 'client') checkPath(/[?\\]/, 'The bundler');
 if (process.env._PACOTE_NO_PREPARE_ && process.env.npm_config_global) {
   // npm would link a folder that it deletes afterwards.
   console.error('npm cannot install a git URL globally: clone it, and run npm install -g there');
@@ -95,7 +122,7 @@ if (process.env._PACOTE_NO_PREPARE_ && process.env.npm_config_global) {
 const isFollowing = mode === 'package' && /^(ci|install)$/.test(process.env.npm_command ?? '');
 if (isFollowing ? !existsSync(installedFile) : !isInstalled()) {
   console.log('Installing the packages of package-lock.json ...');
-  run('npm', 'ci', '--include=dev', '--no-global');
+  run(...npmCommand(), 'ci', '--include=dev', '--no-global');
 }
 /** TypeScript 7 compiles several times as fast as 6, whose API the tests use. */
 const compiler = path.join(root, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
@@ -119,5 +146,5 @@ if (mode === 'start') {
   // npm.
   const program = path.join(root, 'dist', 'cmd', 'tgcache-node.js');
   process.argv = [process.execPath, program, 'cluster', 'start', ...flags];
-  await import(program);
+  await import(pathToFileURL(program).href);
 }

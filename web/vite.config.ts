@@ -1,4 +1,5 @@
 /** Builds the files of the console: `vite build web`. */
+import { fileURLToPath } from 'node:url';
 import { createGenerator } from 'ts-json-schema-generator';
 import { defineConfig, type Plugin } from 'vite';
 
@@ -18,8 +19,8 @@ const answerSchemas: Plugin = {
   name: 'answer-schemas',
   generateBundle() {
     const generator = createGenerator({
-      path: new URL('../src/features/*/shapes/*.ts', import.meta.url).pathname,
-      tsconfig: new URL('../tsconfig.json', import.meta.url).pathname,
+      // The option `path` would treat characters in the clone's own path as part of a pattern.
+      tsconfig: fileURLToPath(new URL('tsconfig.schemas.json', import.meta.url)),
       type: '*',
       expose: 'export',
       jsDoc: 'basic',
@@ -41,6 +42,8 @@ export default defineConfig({
   base: './',
   publicDir: false,
   logLevel: 'warn',
+  // Vite doesn't find this file by itself if the clone's path contains a '#'.
+  tsconfig: 'tsconfig.json',
   plugins: [plainImports, answerSchemas],
   build: {
     outDir: '../dist/web',

@@ -7,6 +7,7 @@
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { setTimeout as rest } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { Redis } from 'ioredis';
 import { cpuSeconds, median } from '../lib/load/load-result.js';
 import { infoField, startCluster } from '../lib/peers/cluster.js';
@@ -160,7 +161,7 @@ async function measureEntries({ ports }: QueuePeer, { entries }: QueuesOptions):
 /** Adds jobs one by one, as applications do, and then runs them with one worker. */
 async function measureBullMq({ ports }: QueuePeer, folder: string, jobs: number): Promise<void> {
   const { resolve } = createRequire(path.resolve(folder, 'package.json'));
-  const { Queue, Worker } = (await import(resolve('bullmq'))) as BullMq;
+  const { Queue, Worker } = (await import(pathToFileURL(resolve('bullmq')).href)) as BullMq;
   const connection = { port: ports[0], maxRetriesPerRequest: null };
   const queue = new Queue('bench', { connection });
   const perSecond = (startMs: number) => Math.round((1000 * jobs) / (performance.now() - startMs));

@@ -1,19 +1,20 @@
 /** The bundle from which the program starts, for a small program. */
 
 import { execFileSync } from 'node:child_process';
-import fs, { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Bundle } from '../../cmd/bundle.js';
-import { compiled } from '../harness/processes/shared/compiled.js';
+import { compiledUrl } from '../harness/processes/shared/compiled.js';
 
 const builder = new URL('../../cmd/build-bundle.mjs', import.meta.url).href;
 
 let dist: string;
 beforeEach(async () => {
-  dist = mkdtempSync(path.join(tmpdir(), 'tgcache-bundle-'));
+  // These characters are special in URLs, patterns and replacements.
+  dist = realpathSync(mkdtempSync(path.join(tmpdir(), 'tgcache c++ (é$&) ')));
   mkdirSync(path.join(dist, 'cmd'));
   write('package.json', '{"type":"module"}');
   write(
@@ -79,7 +80,7 @@ it('is not used if modules that change the program are loaded before it', () => 
 
 it('gives modules their own URLs, and stack traces the lines of the compiled files', () => {
   const script = `
-    import { Bundle } from ${JSON.stringify(compiled('cmd/bundle.js'))};
+    import { Bundle } from ${JSON.stringify(compiledUrl('cmd/bundle.js'))};
     const bundle = new Bundle(${JSON.stringify(dist)});
     bundle.traceToSeparateFiles();
     const { url, fail } = await import(bundle.program);

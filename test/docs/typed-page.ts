@@ -1,8 +1,7 @@
 /** The commands that a page of the manual tells its reader to type, for tests that run them. */
 
 import { readFileSync } from 'node:fs';
-import { pathToFileURL } from 'node:url';
-import { compiled } from '../harness/processes/shared/compiled.js';
+import { compiled, compiledUrl } from '../harness/processes/shared/compiled.js';
 
 /** Returns the blocks of a language, such as `bash`. */
 export function blocksOf(text: string, language: string): string[] {
@@ -13,7 +12,7 @@ export function blocksOf(text: string, language: string): string[] {
 
 /** Points a snippet's imports of tgcache-client at the compiled library that goes into it. */
 export function resolveClientImports(code: string): string {
-  const library = pathToFileURL(compiled('src/client/index.js'));
+  const library = compiledUrl('src/client/index.js');
   return code.replaceAll("from 'tgcache-client'", `from ${JSON.stringify(library)}`);
 }
 

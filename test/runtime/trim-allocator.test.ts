@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it, vi } from 'vitest';
 import { allocatorTrimmer, usesGlibc } from '../../src/runtime/trim-allocator.js';
-import { compiled } from '../harness/processes/shared/compiled.js';
+import { compiledUrl } from '../harness/processes/shared/compiled.js';
 
 it('the memory of freed buffers is returned, although others lie between them', () => {
   const program = `
-    import { processHeap } from ${JSON.stringify(compiled('src/runtime/process-heap.js'))};
+    import { processHeap } from ${JSON.stringify(compiledUrl('src/runtime/process-heap.js'))};
     const heap = processHeap(console);
     const buffers = Array.from({ length: 1000 }, () => Buffer.alloc(100_000, 1));
     const before = heap.residentBytes();

@@ -5,7 +5,7 @@ import { startLocal } from 'tgcache/testing';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import * as library from '../../../src/client/index.js';
 import { blocksOf, TypedPage } from '../../docs/typed-page.js';
-import { compiled } from '../../harness/processes/shared/compiled.js';
+import { compiledUrl } from '../../harness/processes/shared/compiled.js';
 import { ClientProject } from './client-project.js';
 import { complaintsAbout, loaded } from './installed.js';
 
@@ -104,7 +104,7 @@ export async function main() {${typed.replace(imports, '')}}`;
 it('shares clients and errors with the package tgcache in one process', async () => {
   const code = `
 import small from 'tgcache-client';
-import whole from '${compiled('src/client/index.js')}';
+import whole from ${JSON.stringify(compiledUrl('src/client/index.js'))};
 for (const [one, other] of [[small, whole], [whole, small]]) {
   const client = await one.connect({ servers: ['${cluster.url}'] });
   const cache = other.nearCache(client, { prefix: 'p:' });

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TestCluster } from '../../harness/processes/clusters.js';
-import { compiled } from '../../harness/processes/shared/compiled.js';
+import { compiledUrl } from '../../harness/processes/shared/compiled.js';
 
 const run = promisify(execFile);
 let cluster: TestCluster;
@@ -15,7 +15,7 @@ afterAll(() => cluster.destroy());
 
 /** The application closes its own client, and forgets the rest. */
 const program = (begin: string, end: string) => `
-  import client from ${JSON.stringify(compiled('src/client/index.js'))};
+  import client from ${JSON.stringify(compiledUrl('src/client/index.js'))};
   ${begin}
   const cache = client.nearCache(redis, { prefix: 'end:' });
   const copy = client.replica(redis, { prefix: 'end:' });

@@ -31,7 +31,10 @@ function withFreePorts(text: string): string {
 
 /** Runs a line of the page, and returns its output. */
 async function run(line: string): Promise<string> {
-  const command = withFreePorts(line).replace(/^tgcache-node/, `${process.execPath} ${program}`);
+  const command = withFreePorts(line).replace(
+    /^tgcache-node/,
+    `'${process.execPath}' '${program}'`,
+  );
   if (!command.endsWith(' &')) {
     return (await promisify(execFile)('sh', ['-c', command], { cwd: dir })).stdout.trim();
   }

@@ -17,7 +17,7 @@ it('a cluster grows and shrinks without an error or a lost write', async () => {
   const run = async (line: string) => {
     const command = line
       .replace(/\b7[23]01\b/g, (port) => String(port === '7201' ? first : second))
-      .replace(/^tgcache-node/, `${process.execPath} ${program}`)
+      .replace(/^tgcache-node/, `'${process.execPath}' '${program}'`)
       .replace(/^valkey-cli/, path.join(path.dirname(valkey9), 'valkey-cli'));
     return (await promisify(execFile)('sh', ['-c', command], { cwd })).stdout.trim();
   };

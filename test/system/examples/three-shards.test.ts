@@ -32,7 +32,7 @@ async function type(text: string): Promise<string> {
   const script = [...variables, text]
     .join('\n')
     .replace(/\b7[2-5]01\b/g, (port) => String(ports.get(port)))
-    .replaceAll('tgcache-node', `${process.execPath} ${program}`);
+    .replaceAll('tgcache-node', `'${process.execPath}' '${program}'`);
   variables.push(...text.split('\n').filter((line) => /^(export |\w+=')/.test(line)));
   // As in all tests, nodes on a busy machine get a long election timeout.
   const env = { ...process.env, TGCACHE_ELECTION_TIMEOUT_MS: '5000' };

@@ -9,10 +9,12 @@ import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 import { TypedPage } from '../../docs/typed-page.js';
 import { freeBasePort, program, TestCluster, waitFor } from '../../harness/processes/clusters.js';
-import { compiled } from '../../harness/processes/shared/compiled.js';
+import { compiledUrl } from '../../harness/processes/shared/compiled.js';
 import { contentsOf } from '../../storage/unchanged.js';
 
-const planted = { NODE_OPTIONS: `--import ${compiled('test/system/examples/planted-entry.js')}` };
+const planted = {
+  NODE_OPTIONS: `--import ${compiledUrl('test/system/examples/planted-entry.js')}`,
+};
 const keys = Array.from({ length: 400 }, (_, nth) => `key:${nth}`);
 const valueAt = (key: string, round: string) => `${round} ${key}`.padEnd(1000);
 

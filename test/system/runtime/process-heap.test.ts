@@ -8,7 +8,7 @@ it('has V8 expect freed buffers from the start, and not only after a snapshot', 
     execFileSync(process.execPath, [
       '--trace-protector-invalidation',
       '-e',
-      `import('${file}').then(${call})`,
+      `import(${JSON.stringify(file)}).then(${call})`,
     ]).toString();
   expect(traceOf('() => {}')).not.toContain('ArrayBufferDetaching');
   expect(traceOf('({ processHeap }) => processHeap(console)')).toContain('ArrayBufferDetaching');

@@ -5,7 +5,6 @@
  */
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
 import { compiled } from '../../harness/processes/shared/compiled.js';
@@ -34,7 +33,7 @@ async function replayIn(
   { skewMs, zone, locale, seed, node = process.execPath }: Surroundings,
   log: readonly Uint8Array[],
 ): Promise<{ saw: string; digests: string[] }> {
-  const clock = fileURLToPath(new URL('skewed-clock.mjs', import.meta.url));
+  const clock = new URL('skewed-clock.mjs', import.meta.url).href;
   const flags = [`--random-seed=${seed}`, `--hash-seed=${seed}`, '--import', clock];
   const file = compiled('test/statemachine/replay.js');
   const env = { ...process.env, SKEW_MS: String(skewMs), TZ: zone, LC_ALL: locale, LANG: locale };

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { compiled } from './compiled.js';
+import { compiledUrl } from './compiled.js';
 
 /** Sets the wall clock of each node through a file that skewed-clock.ts reads. */
 export class Clocks {
@@ -8,7 +8,7 @@ export class Clocks {
 
   /** Returns the environment variables that the node must be started with. */
   env(id: string): Record<string, string> {
-    const preload = compiled('test/harness/processes/shared/skewed-clock.js');
+    const preload = compiledUrl('test/harness/processes/shared/skewed-clock.js');
     return { NODE_OPTIONS: `--import ${preload}`, SKEW_FILE: this.file(id) };
   }
 

@@ -1,12 +1,17 @@
 /** Locates the build, whether this file runs from source or from dist/. */
 
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 
 /** Returns the absolute path of a file in dist/. */
 export function compiled(file: string): string {
   const own = fileURLToPath(import.meta.url);
   return path.resolve(path.dirname(own), '../../../..', own.endsWith('.ts') ? 'dist' : '.', file);
+}
+
+/** Returns the URL of a file in dist/, for `import` and `--import`, which don't accept all paths. */
+export function compiledUrl(file: string): string {
+  return pathToFileURL(compiled(file)).href;
 }
 
 export const program = compiled('cmd/tgcache-node.js');

@@ -2,7 +2,7 @@
 
 import { expect } from 'vitest';
 import { TestCluster, waitFor } from '../../../harness/processes/clusters.js';
-import { compiled, program } from '../../../harness/processes/shared/compiled.js';
+import { compiledUrl, program } from '../../../harness/processes/shared/compiled.js';
 import type { NodeClusterOptions } from '../../../harness/processes/shared/places.js';
 import { type Release, releaseFolder } from './releases.js';
 
@@ -31,7 +31,7 @@ export class VersionedCluster {
     const versions = new Map<string, Version>();
     const versionOf = (id: string) => versions.get(id) ?? version;
     const next = {
-      NODE_OPTIONS: `--import ${compiled('test/system/cluster/upgrade/next-version.js')}`,
+      NODE_OPTIONS: `--import ${compiledUrl('test/system/cluster/upgrade/next-version.js')}`,
     };
     const nodes = await TestCluster.start({
       ...options,
