@@ -1,7 +1,7 @@
 /** Implements Heap for the real process. README.md lists what each workaround gains. */
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { measureMemory, runInNewContext } from 'node:vm';
-import { KiB, MiB } from '../limits.js';
+import { KiB, limits, MiB } from '../limits.js';
 import type { Logger } from '../log.js';
 import { freeBuffers } from './free-buffers.js';
 import type { Heap } from './heap.js';
@@ -11,6 +11,7 @@ import { buffersSwitch, exposeGc, letYoungSpaceGrow } from './v8-flags.js';
 
 /** Only a node that has the process to itself may use this. */
 export function processHeap(logger: Pick<Logger, 'warn'>): Heap {
+  Buffer.poolSize = limits.bufferPoolBytes;
   // When the first buffer is freed, V8 discards all optimized code that uses buffers. Otherwise
   // that would happen at the first snapshot, under load and on all nodes at once.
   freeBuffers([new Uint8Array(1)]);

@@ -29,9 +29,15 @@ export interface FrameSocketEvents {
   onClose(reason: string): void;
 }
 
-/** A part that waits would keep a whole pool of Buffer in memory, which no limit counts. */
+/**
+ * Copies a part that may belong to Buffer's shared pool. While it waits, it would keep the whole
+ * pool in memory, which no limit counts. Node.js may pad a pool, so its exact size is unknown.
+ */
 function outsidePool(part: Uint8Array): Uint8Array {
-  return part.buffer.byteLength === Buffer.poolSize ? new Uint8Array(part) : part;
+  const { poolSize } = Buffer;
+  const { byteLength } = part.buffer;
+  const isPooled = byteLength >= poolSize && byteLength < 2 * poolSize && part.length < byteLength;
+  return isPooled ? new Uint8Array(part) : part;
 }
 
 export class FrameSocket {

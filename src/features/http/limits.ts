@@ -9,6 +9,11 @@ export const httpLimits = {
   /** Limits of one HTTP request: its headers, and commands in one pipeline. */
   httpHeadersBytesMax: 32 * KiB,
   httpCommandsMax: 4096,
+  /**
+   * Maximum depth of an array or object that is sent as an argument. It is well above the depth of
+   * about 6,200 at which Node.js 24 runs out of stack, so that no version accepts more.
+   */
+  httpNestingMax: 16_384,
   /** Maximum size of the replies that one request collects before they are sent as JSON. */
   httpRepliesBytesMax: 128 * MiB,
   /**

@@ -20,6 +20,8 @@ import {
   type Warning,
 } from './messages.js';
 
+Buffer.poolSize = limits.bufferPoolBytes;
+
 const connections = new Map<number, Connection>();
 /** Connections that are not read because too much waits for the node. */
 const waiting = new Set<Connection>();

@@ -1,6 +1,7 @@
 /** Commands over HTTP, as the SDKs of Upstash send them. */
 
 import { beforeAll, describe, expect, it, vi } from 'vitest';
+import { httpLimits } from '../../../src/features/http/limits.js';
 import type { ScenarioNode, Sent } from '../../harness/scenario/index.js';
 import { waysToNode } from './through-shard.js';
 
@@ -59,6 +60,17 @@ describe.each(waysToNode)('$way', ({ start, isDirect }) => {
     const body = `["SET","k",${'['.repeat(50_000)}${']'.repeat(50_000)}]`;
     const answer = await node.http('POST', '/', { body });
     expect([answer.status, answer.body.toString()]).toEqual([400, expect.stringMatching(/deeply/)]);
+  });
+
+  it('an argument may be nested as deeply as Node.js can convert it, up to our limit', async () => {
+    const nested = (depth: number) => `${'[{"a":'.repeat(depth / 2)}1${'}]'.repeat(depth / 2)}`;
+    const set = async (text: string) =>
+      (await node.http('POST', '/', { body: `["SET","k",${text}]` })).status;
+    const major = Number.parseInt(process.versions.node, 10);
+    const deepest = nested(major >= 26 ? httpLimits.httpNestingMax : 3000);
+    expect(await set(deepest)).toBe(200);
+    expect(await set(`[${nested(httpLimits.httpNestingMax)}]`)).toBe(400);
+    expect(await send('GET', '/get/k')).toEqual([200, { result: deepest }]);
   });
 
   it('a sync token that is newer than this node is resolved by another one', async () => {

@@ -75,10 +75,30 @@ function wordOf(value: unknown): string {
   }
   if (typeof value !== 'object') return String(value);
   try {
-    return JSON.stringify(value);
-  } catch {
-    throw new HttpError(400, 'ERR an argument is nested too deeply: send it as a string');
+    if (!isTooDeep(value)) return JSON.stringify(value);
+  } catch (error) {
+    // Depending on the version of Node.js, the stack may overflow before our limit is reached.
+    if (!(error instanceof RangeError)) throw error;
   }
+  throw new HttpError(400, 'ERR an argument is nested too deeply: send it as a string');
+}
+
+function isTooDeep(value: unknown): boolean {
+  let level = [value].filter(isContainer);
+  for (let depth = 1; level.length > 0; depth++) {
+    if (depth > httpLimits.httpNestingMax) return true;
+    const next: object[] = [];
+    for (const container of level) {
+      const members = Array.isArray(container) ? container : Object.values(container);
+      for (const member of members) if (isContainer(member)) next.push(member);
+    }
+    level = next;
+  }
+  return false;
+}
+
+function isContainer(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
 }
 
 export function commandFrom(value: unknown, toWord: (value: unknown) => Word = wordOf): Args {
