@@ -32,7 +32,8 @@ export function replaceFile(file: string, text: string | Uint8Array, mode: numbe
     fsyncSync(fd);
   });
   renameSync(newFile, file);
-  withFile(path.dirname(file), 'r', fsyncSync);
+  // Windows can't sync a directory.
+  if (process.platform !== 'win32') withFile(path.dirname(file), 'r', fsyncSync);
 }
 
 function withFile(file: string, flags: 'r' | 'w', use: (fd: number) => void): void {

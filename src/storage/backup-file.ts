@@ -6,7 +6,7 @@ import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { TgError, writeFailed } from '../errors.js';
 import { backupMark } from './backup-format.js';
-import { syncDirectory } from './files.js';
+import { syncData, syncDirectory, syncFile } from './files.js';
 
 /** The file is synced each time after this size, so that no sync takes long. */
 const backupSyncBytes = 16 * 1024 * 1024;
@@ -60,10 +60,10 @@ export async function writeBackupFile(
       await writeAll(handle, piece, partial);
       unsyncedBytes += piece.length;
       if (unsyncedBytes < backupSyncBytes) continue;
-      await onDisk(partial, handle.datasync());
+      await onDisk(partial, syncData(handle));
       unsyncedBytes = 0;
     }
-    await onDisk(partial, handle.sync());
+    await onDisk(partial, syncFile(handle));
     await handle.close();
     handle = null;
     await onDisk(file, rename(partial, file));

@@ -1,6 +1,6 @@
 /** Helpers for files and directories: length, content, free space and sync. */
-import { fstatSync, read } from 'node:fs';
-import { open, stat, statfs } from 'node:fs/promises';
+import { fdatasync, fstatSync, fsync, read, type StatsFs } from 'node:fs';
+import { type FileHandle, open, stat, statfs } from 'node:fs/promises';
 import { readFailed } from '../errors.js';
 
 /**
@@ -41,15 +41,34 @@ export async function freeBytes(folder: string): Promise<number> {
 
 /** Returns null if the file system does not report its space. */
 export async function diskSpace(folder: string) {
-  const { bavail, blocks, bsize } = await statfs(folder);
-  return blocks === 0 ? null : { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+  const stats: StatsFs & { frsize?: number } = await statfs(folder);
+  // Blocks are counted in units of frsize, which older versions of Node.js don't report. bsize is
+  // usually the same, but 256 times as large on Docker Desktop's bind mounts.
+  const unit = stats.frsize || stats.bsize;
+  const { bavail, blocks } = stats;
+  return blocks === 0 ? null : { freeBytes: bavail * unit, totalBytes: blocks * unit };
 }
 
-/** Makes a new or renamed file in this directory durable. */
+/** Use this instead of `handle.sync()`, which Yarn's Plug'n'Play doesn't implement. */
+export function syncFile(handle: FileHandle): Promise<void> {
+  return new Promise((resolve, reject) => {
+    fsync(handle.fd, (error) => (error === null ? resolve() : reject(error)));
+  });
+}
+
+/** Like syncFile(), but skips metadata that isn't needed to read the data. */
+export function syncData(handle: FileHandle): Promise<void> {
+  return new Promise((resolve, reject) => {
+    fdatasync(handle.fd, (error) => (error === null ? resolve() : reject(error)));
+  });
+}
+
+/** Makes a new or renamed file in this directory durable. Windows can't sync a directory. */
 export async function syncDirectory(dir: string): Promise<void> {
+  if (process.platform === 'win32') return;
   const handle = await open(dir, 'r');
   try {
-    await handle.sync();
+    await syncFile(handle);
   } finally {
     await handle.close();
   }

@@ -2,7 +2,7 @@
 import { constants } from 'node:fs';
 import { open, truncate } from 'node:fs/promises';
 import path from 'node:path';
-import { freeBytes, lengthOf, syncDirectory } from './files.js';
+import { freeBytes, lengthOf, syncDirectory, syncFile } from './files.js';
 
 /** The file is extended with zeros in pieces of this size. */
 const pieceBytes = 1024 * 1024;
@@ -35,12 +35,12 @@ export async function lengthen(
         size += (await handle.write(zeros, 0, length, size)).bytesWritten;
       }
       if (progress === undefined) continue;
-      await handle.sync();
+      await syncFile(handle);
       if (!(await progress(size))) return;
     }
     // The sync is necessary even if the file was long enough, because the process that extended it
     // may have been killed before its sync.
-    await handle.sync();
+    await syncFile(handle);
   } finally {
     await handle.close();
   }

@@ -7,7 +7,7 @@ import { type FileHandle, open, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { diskTrouble, readFailed, TgError, writeFailed } from '../errors.js';
-import { exists, syncDirectory } from './files.js';
+import { exists, syncData, syncDirectory } from './files.js';
 import { checkTables, hasData, manifestName, type OnChecked } from './leveldb-tables.js';
 import { createTrial, removeOtherTrials, removeTrial } from './leveldb-trial.js';
 import { storageLimits } from './limits.js';
@@ -172,7 +172,7 @@ export class LevelDb {
       // A chained batch is not used, because its memory is freed only by a garbage collection,
       // which does not know its size. After a snapshot this was about 60 MB.
       await this.db.batch(operations, batchOptions(sync));
-      if (sync) await this.drive?.datasync();
+      if (sync && this.drive !== null) await syncData(this.drive);
       for (const each of operations)
         if (each.type === 'put') this.writtenBytes += each.value.length;
       await this.chooseTableSize();

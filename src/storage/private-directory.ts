@@ -17,6 +17,8 @@ const sticky = 0o1000;
  * may write stays as it is, because the node may be one of them.
  */
 export async function makePrivate(dir: string, isTool = false): Promise<boolean> {
+  // Windows uses access control lists, and reports a mode that allows everything.
+  if (process.platform === 'win32') return true;
   const { mode, uid } = await stat(dir);
   if ((mode & forOthers) === 0) return true;
   if ((mode & sticky) !== 0) return false;

@@ -6,7 +6,7 @@ import { open, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { seal, unseal } from '../codec/sealed.js';
 import { readFailed, writeFailed } from '../errors.js';
-import { syncDirectory } from './files.js';
+import { syncDirectory, syncFile } from './files.js';
 
 /** After a crash the file has either the old or the new content. */
 export async function writeSealedFile(
@@ -21,7 +21,7 @@ export async function writeSealedFile(
     const handle = await open(temporary, 'w');
     try {
       await handle.writeFile(seal(fields));
-      if (fsync) await handle.sync();
+      if (fsync) await syncFile(handle);
     } finally {
       await handle.close();
     }

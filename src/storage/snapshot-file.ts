@@ -6,7 +6,7 @@ import { type FileHandle, open, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { crc32 } from '../codec/checksums.js';
 import { readFailed, writeFailed } from '../errors.js';
-import { readAt, syncDirectory } from './files.js';
+import { readAt, syncData, syncDirectory } from './files.js';
 import type { ChunksWritten, ChunkWriter } from './snapshot-chunks.js';
 
 /** Length and checksum of a chunk. */
@@ -45,7 +45,7 @@ export class SnapshotFileWriter implements ChunkWriter {
       for (let at = 0; at < chunk.length; ) {
         at += (await this.handle.write(chunk, at, chunk.length - at)).bytesWritten;
       }
-      if (this.fsync) await this.handle.datasync();
+      if (this.fsync) await syncData(this.handle);
     } catch (error) {
       throw writeFailed(this.file, error);
     }

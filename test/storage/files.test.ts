@@ -1,12 +1,14 @@
 /** Reading the file of the journal where the kernel gives less than it was asked for. */
 import { closeSync, mkdtempSync, openSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { FileBytes, readAt } from '../../src/storage/files.js';
+import { diskSpace, FileBytes, readAt } from '../../src/storage/files.js';
 
 /** What one read gives at most, and the calls that fail. */
 const kernel = { bytesMax: Number.POSITIVE_INFINITY, failsAt: -1 };
+vi.mock('node:fs/promises', { spy: true });
 vi.mock('node:fs', async (original) => {
   const fs = await original<typeof import('node:fs')>();
   const read = (
@@ -61,4 +63,12 @@ describe('a read of the journal', () => {
     truncateSync(file(), 6000);
     await expect(bytes.read(5000, 3000)).rejects.toThrow('the file ends at 6000');
   });
+});
+
+it.each([
+  ['frsize', { bsize: 1_048_576, frsize: 4096 }],
+  ['bsize, if Node.js reports no frsize', { bsize: 4096 }],
+])('disk space is counted in units of %s', async (_, units) => {
+  vi.mocked(statfs).mockResolvedValueOnce({ blocks: 100, bavail: 10, ...units } as never);
+  expect(await diskSpace(tmpdir())).toEqual({ freeBytes: 40_960, totalBytes: 409_600 });
 });

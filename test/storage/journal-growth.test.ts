@@ -20,7 +20,9 @@ vi.mock('node:fs/promises', async (original) => {
   const fs = await original<typeof import('node:fs/promises')>();
   const statfs = async (name: string) => {
     const found = await fs.statfs(name);
-    return disk.freeBytes === null ? found : { ...found, bsize: 1, bavail: disk.freeBytes };
+    return disk.freeBytes === null
+      ? found
+      : { ...found, bsize: 1, frsize: 1, bavail: disk.freeBytes };
   };
   const open = async (...given: Parameters<typeof fs.open>) => {
     const handle = await fs.open(...given);

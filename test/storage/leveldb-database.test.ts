@@ -1,5 +1,5 @@
-import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { open } from 'node:fs/promises';
+import fs, { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -25,9 +25,8 @@ describe('LevelDb', () => {
     const database = await LevelDb.open(dir, true).finally(() => {
       Object.defineProperty(process, 'platform', { value: here });
     });
-    const handle = await open(path.join(dir, 'CURRENT'));
-    const datasync = vi.spyOn(Object.getPrototypeOf(handle), 'datasync');
-    await handle.close();
+    const datasync = vi.spyOn(fs, 'fdatasync');
+    syncBuiltinESMExports();
     const write = (sync: boolean) =>
       database.batch([{ type: 'put', key: Buffer.from('key'), value: Buffer.from('1') }], sync);
     await write(false);
@@ -35,6 +34,7 @@ describe('LevelDb', () => {
     await write(true);
     expect(datasync).toHaveBeenCalledTimes(1);
     datasync.mockRestore();
+    syncBuiltinESMExports();
     await database.close();
   });
 });

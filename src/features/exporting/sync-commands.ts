@@ -2,7 +2,7 @@
  * SYNC and REPLCONF, with which `redis-cli --rdb` gets an RDB file. No changes follow the file, so
  * servers that want to replicate are refused.
  */
-import { statfs } from 'node:fs/promises';
+
 import type { Group, GroupReport } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import { Code } from '../../move/rdb/codes.js';
@@ -16,6 +16,7 @@ import type { CommandTable } from '../../server/command-table.js';
 import { type LocalSpec, local, type Outcome } from '../../server/local-spec.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';
 import { Crc64 } from '../../statemachine/api/bytes.js';
+import { freeBytes } from '../../storage/files.js';
 import { KeyCopy } from './key-copy.js';
 import { KeySpool } from './key-spool.js';
 import { exportLimits } from './limits.js';
@@ -151,7 +152,7 @@ export class SyncCommands {
 
   private async copyKeys(client: Client, spool: KeySpool, onMoment: () => void) {
     const { clock, dataDir, group, listeners } = this.parts;
-    const { bavail, bsize } = await statfs(dataDir);
+    const free = await freeBytes(dataDir);
     const copy: KeyCopy = new KeyCopy(group, spool, () => {
       listeners.use(copy, false);
       onMoment();
@@ -161,7 +162,7 @@ export class SyncCommands {
       await group.untilKeys();
       while (!copy.step()) {
         // The rest is for the log and the snapshots, without which the node would stop.
-        if (spool.length > (bavail * bsize) / 2) {
+        if (spool.length > free / 2) {
           throw new Error('it would take more than half of the free space in the data directory');
         }
         if (spool.unwrittenBytes >= exportLimits.syncPieceBytes) await spool.flush();
