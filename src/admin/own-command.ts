@@ -36,5 +36,7 @@ function commandFor(dir: string, ...words: readonly string[]): string {
 
 /** Quotes a word for the shell if necessary. */
 export function quoted(word: string): string {
+  // cmd.exe doesn't know single quotes, and a Windows path can't contain double quotes.
+  if (process.platform === 'win32') return /^[\w+:./\\-]+$/.test(word) ? word : `"${word}"`;
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -3,7 +3,7 @@
  * the process id and the start time of the process, so that a reused id is never signalled.
  */
 
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import {
   closeSync,
   mkdirSync,
@@ -15,43 +15,23 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { formatHostPort } from '../../net/host-port.js';
 import { localNodesVariable } from '../../settings/sources.js';
 import type { ProcessState } from '../client/status.js';
+import { CommandError } from '../command-error.js';
 import { ownScript } from '../own-command.js';
 import { type ClusterFile, type NodePlace, nodeArguments } from './cluster-file.js';
+import { inspectProcess, type ProcessInfo, ps, usesPs } from './inspect-process.js';
 import { readShardsFile } from './shards-file.js';
 
 interface PidFile {
   readonly pid: number;
   readonly startedAt: string;
-}
-
-/**
- * Returns the start time (in a unit of the system) and the state of a process, or null if it does
- * not exist.
- */
-function inspectProcess(pid: number): { startedAt: string; state: string } | null {
-  return process.platform === 'linux' ? inspectInProc(pid) : inspectWithPs(pid);
-}
-
-function inspectInProc(pid: number): { startedAt: string; state: string } | null {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    // The name in brackets may contain any characters. The state is the 3rd field and the start
-    // time the 22nd.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return { state: fields[0]!, startedAt: fields[19]! };
-  } catch {
-    return null;
-  }
-}
-
-function inspectWithPs(pid: number): { startedAt: string; state: string } | null {
-  const { stdout } = spawnSync('ps', ['-o', 'state=,lstart=', '-p', String(pid)], {
-    encoding: 'utf8',
-  });
-  const [, state, startedAt] = /^\s*(\S+)\s+(.+?)\s*$/.exec(stdout ?? '') ?? [];
-  return state === undefined || startedAt === undefined ? null : { state, startedAt };
+  /**
+   * Only where we use `ps`. There, `startedAt` is in the local time zone and language, as the tools
+   * of 0.11.0 and earlier expect.
+   */
+  readonly startedAtUtc?: string;
 }
 
 function readPidFile(place: NodePlace): PidFile | null {
@@ -59,33 +39,58 @@ function readPidFile(place: NodePlace): PidFile | null {
     const parsed: unknown = JSON.parse(readFileSync(place.pidFile, 'utf8'));
     const { pid, startedAt } = parsed as Partial<PidFile>;
     if (typeof pid !== 'number' || typeof startedAt !== 'string') return null;
-    return { pid, startedAt };
+    return parsed as PidFile;
   } catch {
     return null;
   }
 }
 
-/** Returns the process id of the node, or null if it is not running. */
-export function pidOf(place: NodePlace): number | null {
-  const file = readPidFile(place);
-  return file !== null && isAlive(file) ? file.pid : null;
+function writePidFile(place: NodePlace, pid: number): void {
+  const startedAt = inspectProcess(pid)?.startedAt;
+  if (startedAt === undefined) return;
+  const file: PidFile = usesPs()
+    ? { pid, startedAt: ps(pid, 'lstart='), startedAtUtc: startedAt }
+    : { pid, startedAt };
+  writeFileSync(place.pidFile, JSON.stringify(file));
 }
 
-function isAlive({ pid, startedAt }: PidFile): boolean {
-  const seen = inspectProcess(pid);
-  return seen !== null && seen.startedAt === startedAt && !/^[ZX]/.test(seen.state);
+/** Returns null if the node is not running. */
+function findProcess(place: NodePlace): (ProcessInfo & { pid: number }) | null {
+  const file = readPidFile(place);
+  const seen = file === null ? null : inspectProcess(file.pid);
+  if (file === null || seen === null) return null;
+  const expected = usesPs() ? file.startedAtUtc : file.startedAt;
+  const isNode = expected === undefined ? runsNode(file.pid, place) : seen.startedAt === expected;
+  return isNode ? { ...seen, pid: file.pid } : null;
+}
+
+/** Recognizes a node by its arguments, for a pid file whose time zone is unknown. */
+function runsNode(pid: number, { id, peer }: NodePlace): boolean {
+  const command = ps(pid, 'command=');
+  const parts = [` start --id ${id} --data-dir `, ` --peer-listen ${formatHostPort(peer)} `];
+  return parts.every((part) => command.includes(part));
+}
+
+/** Returns the process id of the node, or null if it is not running. */
+export function pidOf(place: NodePlace): number | null {
+  return findProcess(place)?.pid ?? null;
 }
 
 export function processState(place: NodePlace): ProcessState {
-  const pid = pidOf(place);
-  if (pid === null) return 'down';
-  return inspectProcess(pid)?.state.startsWith('T') ? 'paused' : 'running';
+  const found = findProcess(place);
+  if (found === null) return 'down';
+  return found.isPaused ? 'paused' : 'running';
 }
 
-/** Returns false if the process does not exist. */
+/** Returns false if the process does not exist. On Windows, SIGTERM kills it immediately. */
 export function signalNode(place: NodePlace, signal: NodeJS.Signals): boolean {
   const pid = pidOf(place);
   if (pid === null) return false;
+  if (process.platform === 'win32') {
+    if (signal === 'SIGSTOP')
+      throw new CommandError("Windows can't pause a node: use WSL for that");
+    if (signal === 'SIGCONT') return true;
+  }
   try {
     return process.kill(pid, signal);
   } catch (error) {
@@ -141,15 +146,19 @@ export function spawnNode(
   const log = openSync(place.logFile, 'a', 0o600);
   const child = spawn(process.execPath, [script, ...nodeArguments(place, places, cluster)], {
     detached: true,
+    windowsHide: true,
     stdio: ['ignore', log, log],
     env: { ...process.env, [localNodesVariable]: String(places.length * shardsAround(place)) },
   });
   closeSync(log);
   child.unref();
   child.on('error', () => {});
-  const seen = child.pid === undefined ? null : inspectProcess(child.pid);
-  if (child.pid !== undefined && seen !== null) {
-    writeFileSync(place.pidFile, JSON.stringify({ pid: child.pid, startedAt: seen.startedAt }));
+  try {
+    if (child.pid !== undefined) writePidFile(place, child.pid);
+  } catch (error) {
+    // Without its pid file, no command could find or stop the node.
+    child.kill('SIGKILL');
+    throw error;
   }
   return child;
 }

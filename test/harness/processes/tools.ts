@@ -32,6 +32,10 @@ export const kubernetes = cached('kubernetes/bin');
 export const newRclone = cached('rclone/bin/rclone');
 /** Debian's Django is too old to have its own Redis backend. */
 export const djangoPython = cached('django/bin/python');
+/** The directory with Node.js and npm for Windows. Node.js 24 crashes in Debian's Wine. */
+export const windowsNode = cached('node-windows');
+export const windowsLinker = 'x86_64-w64-mingw32-ld';
+export const arm64Libraries = '/usr/aarch64-linux-gnu';
 
 const ownMajor = Number.parseInt(process.versions.node, 10);
 /** The path of a Node.js whose major version differs from the one that runs the tests. */
@@ -76,6 +80,15 @@ const tools = {
   kubernetes: ['.ci/tools --all', 'test', '-x', `${kubernetes}/kube-apiserver`],
   'an S3 server': ['.ci/tools --all', 'test', '-x', newRclone],
   rclone: [apt('rclone'), 'test', '-x', '/usr/bin/rclone'],
+  wine: [apt('wine wine64'), 'wine', '--version'],
+  'a linker for Windows': [apt('binutils-mingw-w64-x86-64'), windowsLinker, '--version'],
+  'Node.js for Windows': ['.ci/tools --all', 'test', '-e', `${windowsNode}/node.exe`],
+  qemu: [apt('qemu-user'), 'qemu-aarch64', '--version'],
+  'libraries for arm64': [
+    apt('libstdc++6-arm64-cross libatomic1-arm64-cross'),
+    ...['ls', `${arm64Libraries}/lib/libstdc++.so.6`, `${arm64Libraries}/lib/libatomic.so.1`],
+  ],
+  ps: [apt('procps'), 'ps', '-p', String(process.pid)],
   curl: [apt('curl'), 'curl', '--version'],
   openssl: [apt('openssl'), 'openssl', 'version'],
   prlimit: [apt('util-linux'), 'prlimit', '--version'],
