@@ -3,8 +3,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import http from 'node:http';
 import path from 'node:path';
+import { environment, findNodeJs, program } from './node-command.js';
 
-export const program = path.join(__dirname, '..', '..', 'cmd', 'tgcache-node.js');
 /** Maximum number of lines from the end of a log that an error shows. */
 const logLinesMax = 10;
 const answerMsMax = 5000;
@@ -48,7 +48,7 @@ export class LocalNode {
       ...['--http-listen', `127.0.0.1:${httpPort}`],
       ...flags,
     ];
-    const child = spawn(process.execPath, args, {
+    const child = spawn(findNodeJs(), args, {
       detached: true,
       windowsHide: true,
       stdio: ['ignore', log, log],
@@ -134,14 +134,4 @@ export class LocalNode {
 export interface Answer {
   readonly status: number;
   readonly body: string;
-}
-
-/**
- * Returns the environment of a node. Variables that begin with TGCACHE_ are settings of nodes, and
- * those of the application must not apply here. The options of Node.js are meant for the test
- * process only.
- */
-export function environment(): NodeJS.ProcessEnv {
-  const foreign = /^(TGCACHE_|NODE_OPTIONS$|NODE_V8_COVERAGE$)/;
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !foreign.test(name)));
 }

@@ -1,9 +1,7 @@
 /** The certificates of a local cluster with TLS. */
-import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { promisify } from 'node:util';
-import { environment, program } from './local-node.js';
+import { runCommand } from './node-command.js';
 
 /** TLS options for a client. Pass them as `socket` to node-redis, or as `tls` to ioredis. */
 export interface LocalTls {
@@ -20,8 +18,7 @@ export interface LocalTls {
 /** Creates a certificate for each node and one for clients, in the directory of the cluster. */
 export async function createCertificates(dir: string, nodes: readonly string[]): Promise<LocalTls> {
   const certs = ['certs', '--dir', path.join(dir, 'tls'), ...nodes.map((id) => `${id}=127.0.0.1`)];
-  const options = { env: environment(), windowsHide: true };
-  await promisify(execFile)(process.execPath, [program, ...certs], options);
+  await runCommand(certs);
   const read = (name: string) => readFileSync(fileIn(dir, name), 'utf8');
   return { tls: true, ca: read('ca.crt'), cert: read('client.crt'), key: read('client.key') };
 }

@@ -12,6 +12,7 @@ import { EndedError, LocalCluster } from './local-cluster.js';
 import { LocalNode } from './local-node.js';
 import { formShards } from './local-shards.js';
 import { clientFlags, createCertificates, tlsFlags } from './local-tls.js';
+import { findNodeJs, loaderEnvironment } from './node-command.js';
 import { freePorts } from './ports.js';
 
 /** Options for `startLocal()`. */
@@ -89,10 +90,11 @@ export async function startLocal(options: LocalOptions = {}): Promise<LocalClust
 }
 
 async function launch(nodes: number, shards: number, options: LocalOptions) {
+  const nodeJs = findNodeJs();
   const count = nodes * shards;
   const ports = await freePorts(count * portsPerNode);
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-local-'));
-  const keeper = spawnKeeper(dir);
+  const keeper = spawnKeeper(nodeJs, dir);
   const reportProcess = (pid: number): void => void keeper.stdin!.write(`${pid}\n`);
   const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
   const portOf = (at: number, kind: number): number => ports[at * portsPerNode + kind]!;
@@ -120,15 +122,15 @@ async function launch(nodes: number, shards: number, options: LocalOptions) {
   return { cluster, dir };
 }
 
-function spawnKeeper(dir: string): ChildProcess {
-  const keeper = spawn(process.execPath, [path.join(__dirname, 'keeper.js'), dir], {
+function spawnKeeper(nodeJs: string, dir: string): ChildProcess {
+  const keeper = spawn(nodeJs, [path.join(__dirname, 'keeper.js'), dir], {
     detached: true,
     windowsHide: true,
     stdio: ['pipe', 'ignore', 'ignore'],
-    env: {},
+    env: loaderEnvironment(),
   });
   keeper.unref();
-  // The type of `stdin` does not show that it is a socket.
-  (keeper.stdin as unknown as { unref(): void }).unref();
+  // In Node.js, `stdin` is a socket, which would keep the tests from exiting. In Bun it isn't.
+  (keeper.stdin as { unref?(): void }).unref?.();
   return keeper;
 }
