@@ -33,6 +33,12 @@ export class ClientProject {
     return this.run(process.execPath, compiled('../cmd/pack-client.mjs'), this.dir);
   }
 
+  /** Packs the full package, as it is built, and resolves with the path of the file. */
+  async packProgram(): Promise<string> {
+    const words = ['pack', '--ignore-scripts', '--silent', compiled('..')];
+    return path.join(this.dir, (await this.run('npm', ...words)).split('\n').at(-1)!);
+  }
+
   async install(...packages: string[]): Promise<void> {
     await this.run('npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', ...packages);
   }

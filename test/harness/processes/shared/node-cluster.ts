@@ -343,10 +343,10 @@ export class NodeCluster {
 
   private commandLine(node: ClusterNode): string[] {
     const http = this.httpAddress(node.id);
-    const { launcher, nodeFlags, set = [], setPerNode } = this.options;
+    const { launcher, nodeJs, nodeFlags, set = [], setPerNode } = this.options;
     return [
       ...(launcher?.(node.id) ?? []),
-      process.execPath,
+      ...(nodeJs?.(node.id) ?? [process.execPath]),
       ...(nodeFlags?.(node.id) ?? []),
       this.options.program?.(node.id) ?? program,
       'start',

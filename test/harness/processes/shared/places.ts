@@ -22,6 +22,8 @@ export interface NodeClusterOptions {
   readonly set?: readonly string[];
   /** Returns additional settings for one node. */
   readonly setPerNode?: (id: string) => readonly string[];
+  /** Returns the command that runs Node.js for a node. The default is this process's Node.js. */
+  readonly nodeJs?: (id: string) => readonly string[];
   /** Returns flags for Node.js itself. */
   readonly nodeFlags?: (id: string) => readonly string[];
   /** Returns a node's working directory. By default it is inherited from this process. */
