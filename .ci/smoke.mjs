@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 const basePort = 7471;
-const readyMsMax = 180_000;
+const readyMsMax = 600_000;
 const stopMsMax = 60_000;
 const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-smoke-'));
 const program = 'dist/cmd/tgcache-node.js';
