@@ -95,9 +95,9 @@ const leftOut = [...sources.keys()].filter(
 
 /**
  * The buffers of simulated nodes would have V8 mark the whole heap several times a second, which
- * takes a third of the time. Only the V8 of Node.js 24 has the flag against that.
+ * takes a third of the time. The flag against that exists in Node.js 24 to 26.
  */
-const rareCollections = process.versions.node.startsWith('24.')
+const rareCollections = /^2[456]\./.test(process.versions.node)
   ? ['--external-memory-accounted-in-global-limit', '--initial-old-space-size=1000']
   : [];
 

@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 24]
+        node: [20, 24, 26]
     container:
       # The gate installs Debian 12 packages as root.
       image: node:${{ matrix.node }}-bookworm
@@ -38,3 +38,26 @@ jobs:
           init-shell: none
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
+
+  macos:
+    name: macOS, Node.js ${{ matrix.node }}
+    runs-on: macos-15
+    timeout-minutes: 25
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [24, 26]
+    defaults:
+      run:
+        working-directory: My Projects/tgcache
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          path: My Projects/tgcache
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: ${{ matrix.node }}
+      - name: npm start
+        run: node .ci/smoke.mjs
+      - run: npm test

@@ -27,6 +27,7 @@ it('npm test points to WSL', async () => {
 });
 
 it('npm start installs, builds and starts a cluster', { timeout: installMsMax }, async () => {
+  await wine.download(clone, 'npm ci');
   const port = await freeBasePort(3);
   const ports = [port, port + 1, port + 2];
   const flags = `--detach --base-port ${port} --set snapshot-threshold-bytes=64kb`;
@@ -70,6 +71,8 @@ it('an application uses the packed client and startLocal', { timeout: installMsM
     path.join(project, 'test.cjs'),
     applicationTest('tgcache-client', 'tgcache/testing'),
   );
-  await wine.run(project, 'npm install --prefer-offline client.tgz program.tgz redis@6');
+  const install = 'npm install client.tgz program.tgz redis@6';
+  await wine.download(project, install);
+  await wine.run(project, install);
   expect((await wine.run(project, 'node test.cjs')).trim()).toBe('1 1 OK');
 });

@@ -1,9 +1,10 @@
 /** A private Wine installation with Node.js and npm, in which tests type commands into cmd.exe. */
-import { execFileSync, spawn } from 'node:child_process';
+import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { promisify } from 'node:util';
 import { needs, windowsLinker, windowsNode } from '../../../harness/processes/tools.js';
 
 export interface Outcome {
@@ -11,17 +12,23 @@ export interface Outcome {
   readonly output: string;
 }
 
+const onWindows = (file: string) => `Z:${file.replaceAll('/', '\\')}`;
+
 export class Wine {
   readonly dir = mkdtempSync(path.join(tmpdir(), 'tgcache-wine-'));
   /** The directory that Windows programs see as C:\. */
   readonly drive = path.join(this.dir, 'prefix', 'drive_c');
+  private readonly cache = path.join(this.dir, 'npm-cache');
   private readonly env = {
     // The variables of the npm that runs the tests describe its own installation on Linux.
     ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/.test(name))),
     WINEPREFIX: path.join(this.dir, 'prefix'),
-    WINEPATH: `Z:${windowsNode.replaceAll('/', '\\')}`,
+    WINEPATH: onWindows(windowsNode),
     WINEDEBUG: '-all',
     LC_ALL: 'C.UTF-8',
+    npm_config_cache: onWindows(this.cache),
+    npm_config_offline: 'true',
+    npm_config_registry: execFileSync('npm', ['config', 'get', 'registry']).toString().trim(),
   };
   private commands = 0;
 
@@ -40,6 +47,18 @@ export class Wine {
     writeFileSync(exports, 'EXPORTS\nProcessPrng = advapi32.SystemFunction036\n');
     const library = path.join(this.drive, 'windows/system32/bcryptprimitives.dll');
     execFileSync(windowsLinker, ['--shared', '--entry=0', '-o', library, exports]);
+  }
+
+  /**
+   * Downloads what this npm command will need in `project`. Under Wine 8, npm can't download
+   * anything itself, because it uses a socket option that Wine lacks.
+   */
+  async download(project: string, command: string): Promise<void> {
+    const npm = path.join(windowsNode, 'node_modules/npm/bin/npm-cli.js');
+    const flags = ['--os=win32', '--ignore-scripts', '--cache', this.cache];
+    const words = [npm, ...command.split(' ').slice(1), ...flags];
+    await promisify(execFile)(process.execPath, words, { cwd: project });
+    rmSync(path.join(project, 'node_modules'), { recursive: true });
   }
 
   /** The output goes to a file, because Node.js under Wine can't write to a Linux pipe. */
