@@ -17,7 +17,7 @@ class GuardedCacheProvider extends ServiceProvider
             $store->setLockConnection($config['lock_connection'] ?? $connection);
 
             $repository = new GuardedRepository($store, $config);
-            if ($config['events'] ?? true) {
+            if (($config['events'] ?? true) && $app->bound('events')) {
                 $repository->setEventDispatcher($app['events']);
             }
 

@@ -11,10 +11,23 @@ class GuardedRepository extends Repository
 {
     public function remember($key, $ttl, Closure $callback)
     {
+        return $this->rememberWithWarmth($key, $ttl, $callback)[0];
+    }
+
+    /** Returns the value, and whether it was already cached. */
+    public function rememberWithWarmth($key, $ttl, Closure $callback): array
+    {
         $key = $key instanceof UnitEnum ? $key->value ?? $key->name : $key;
+        $cached = $this->get($key);
+        if ($cached !== null) {
+            return [$cached, true];
+        }
         $write = fn ($value) => $this->put($key, $value, value($ttl, $value));
 
-        return $this->get($key) ?? $this->store->fill($key, $callback, $write);
+        // setStore() may have replaced the store.
+        return $this->store instanceof GuardedStore
+            ? [$this->store->fill((string) $key, $callback, $write), false]
+            : [tap($callback(), $write), false];
     }
 
     public function rememberForever($key, Closure $callback)

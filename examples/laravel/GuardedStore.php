@@ -40,15 +40,15 @@ class GuardedStore extends RedisStore
 
     public function put($key, $value, $seconds)
     {
-        return isset($this->positions[$key])
-            ? $this->putIfUnchanged($key, $value, ['EX', (int) max(1, $seconds)])
+        return isset($this->positions[(string) $key])
+            ? $this->putIfUnchanged((string) $key, $value, ['EX', (int) max(1, $seconds)])
             : parent::put($key, $value, $seconds);
     }
 
     public function forever($key, $value)
     {
-        return isset($this->positions[$key])
-            ? $this->putIfUnchanged($key, $value, [])
+        return isset($this->positions[(string) $key])
+            ? $this->putIfUnchanged((string) $key, $value, [])
             : parent::forever($key, $value);
     }
 
@@ -95,6 +95,10 @@ class GuardedStore extends RedisStore
             $client->clearLastError();
             $reply = $this->connection()->executeRaw($words);
             $error = $client->getLastError();
+            // With the stock driver, phpredis reports a TTL that is too long as a failed write.
+            if (str_starts_with($error ?? '', 'ERR invalid expire time')) {
+                return false;
+            }
         } else {
             $reply = $client->executeRaw($words, $isError);
             $error = $isError ? $reply : null;

@@ -5,6 +5,8 @@ from asgiref.sync import sync_to_async
 from django.core.cache.backends.base import DEFAULT_TIMEOUT
 from django.db import connections
 
+from .renewal import Fill, renewing
+
 MISSING = object()
 
 
@@ -17,27 +19,39 @@ def now_and_on_commit(delete):
 
 
 class GuardedFills:
-    """A mixin for a Redis backend that provides _command, _full_key and _encode."""
+    """A mixin for a Redis backend that provides _send, _full_key, _encode and _milliseconds."""
 
     def get_or_set(self, key, default, timeout=DEFAULT_TIMEOUT, version=None):
-        if timeout is DEFAULT_TIMEOUT:
-            timeout = self.default_timeout
-        if not callable(default) or (timeout is not None and timeout <= 0):
+        if not callable(default):
             return super().get_or_set(key, default, timeout=timeout, version=version)
         value = self.get(key, MISSING, version=version)
         if value is not MISSING:
             return value
 
-        full_key = self._full_key(key, version)
-        # There is no reply if the backend is configured to ignore an outage.
-        position, stored = self._command("TGCACHE", "GET", full_key) or (None, None)
-        value = default()
-        if position is not None and stored is None:
-            ttl = [] if timeout is None else ["PX", max(1, int(timeout * 1000))]
-            # tgcache refuses this if the key was written or deleted since that position.
-            self._command("SET", full_key, self._encode(value), *ttl, "IFUNCHANGED", position)
+        fill = self._begin_fill(self._full_key(key, version))
+        if fill is None:
+            value = default()
+        else:
+            with renewing(fill):
+                value = default()
+                self._store(fill, value, self.default_timeout if timeout is DEFAULT_TIMEOUT else timeout)
         # As in Django, concurrent callers all get the value that was stored first.
         return self.get(key, value, version=version)
+
+    def _begin_fill(self, key):
+        # There is no reply if the backend is configured to ignore an outage.
+        sent = self._send(key, "TGCACHE", "GET", key)
+        if sent is None:
+            return None
+        client, (position, stored) = sent
+        return Fill(client, key, position) if stored is None else None
+
+    def _store(self, fill, value, timeout):
+        milliseconds = None if timeout is None else self._milliseconds(timeout)
+        if milliseconds is None or milliseconds > 0:
+            ttl = [] if milliseconds is None else ["PX", milliseconds]
+            # tgcache refuses this if the key was written or deleted since that position.
+            self._send(fill.key, "SET", fill.key, self._encode(value), *ttl, "IFUNCHANGED", fill.position)
 
     async def aget_or_set(self, *args, **kwargs):
         return await sync_to_async(self.get_or_set)(*args, **kwargs)
@@ -46,7 +60,9 @@ class GuardedFills:
         return now_and_on_commit(partial(super().delete, *args, **kwargs))
 
     def delete_many(self, keys, *args, **kwargs):
-        return now_and_on_commit(partial(super().delete_many, list(keys), *args, **kwargs))
+        # An iterator would be empty the second time.
+        keys = None if keys is None else list(keys)
+        return now_and_on_commit(partial(super().delete_many, keys, *args, **kwargs))
 
     def clear(self):
         return now_and_on_commit(super().clear)

@@ -5,11 +5,16 @@ from . import GuardedFills
 
 
 class GuardedCache(GuardedFills, RedisCache):
-    def _command(self, *words):
-        return self._cache.get_client(write=True).execute_command(*words)
+    def _send(self, key, *words):
+        """Returns the client that answered, and its reply."""
+        client = self._cache.get_client(key, write=True)
+        return client, client.execute_command(*words)
 
     def _full_key(self, key, version):
         return self.make_and_validate_key(key, version=version)
 
     def _encode(self, value):
         return self._cache._serializer.dumps(value)
+
+    def _milliseconds(self, timeout):
+        return self.get_backend_timeout(timeout) * 1000

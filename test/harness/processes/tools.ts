@@ -103,6 +103,11 @@ const tools = {
   'django-5': ['.ci/tools --all', djangoPython, '-c', 'import django, redis'],
   rails: [apt('ruby-activesupport'), 'ruby', '-ractive_support', '-e', '0'],
   'redis-rb': [apt('ruby-redis'), 'ruby', '-rredis', '-e', '0'],
+  railties: [apt('ruby-railties'), 'ruby', '-rrails', '-e', '0'],
+  'redis-namespace': [
+    apt('ruby-redis-namespace ruby-connection-pool'),
+    ...['ruby', '-rredis-namespace', '-rconnection_pool', '-e', '0'],
+  ],
   phpredis: [apt('php-cli php-redis'), 'php', '-r', 'new Redis;'],
   predis: [apt('php-cli php-predis'), 'php', '-r', "require 'Predis/Autoloader.php';"],
   laravel: [

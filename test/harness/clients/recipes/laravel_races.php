@@ -1,25 +1,6 @@
 <?php
 // Runs the races of recipes.test.ts on one Laravel cache driver, and prints the outcomes.
-error_reporting(E_ALL & ~E_DEPRECATED);
-foreach (['Cache', 'Redis', 'Events'] as $part) require "Illuminate/$part/autoload.php";
-require 'Predis/autoload.php';
-foreach (glob(__DIR__.'/../../../../examples/laravel/*.php') as $file) require $file;
-
-function makeCache(string $client, string $driver, string $port)
-{
-    $app = new Illuminate\Container\Container;
-    $app['config'] = ['cache.prefix' => 'cache', 'cache.stores.main' => ['driver' => $driver]];
-    $app['events'] = new Illuminate\Events\Dispatcher($app);
-    $app->alias('events', Illuminate\Contracts\Events\Dispatcher::class);
-    $serializer = $client === 'serializer' ? ['serializer' => Redis::SERIALIZER_PHP] : [];
-    $app['redis'] = new Illuminate\Redis\RedisManager($app, $serializer ? 'phpredis' : $client, [
-        'options' => ['prefix' => 'app_', ...$serializer],
-        'default' => ['host' => '127.0.0.1', 'port' => $port, 'database' => 1],
-    ]);
-    (new Illuminate\Cache\CacheServiceProvider($app))->register();
-    (new App\Cache\GuardedCacheProvider($app))->register();
-    return $app['cache']->store('main');
-}
+require __DIR__.'/laravel_app.php';
 
 function check($actual, $expected)
 {
@@ -41,6 +22,12 @@ $races = [
     'clear' => $race(fn () => $other->flush()),
     'nested' => $race(fn () => [$other->forget('user:7'), $cache->remember('inner', 60, fn () => 1)]),
 ];
+if (method_exists($cache, 'rememberWithWarmth')) {
+    $cache->flush();
+    check($cache->rememberWithWarmth('user:7', 60, fn () => tap('old', fn () => $other->forget('user:7'))), ['old', false]);
+    $races['warmth'] = $cache->rememberWithWarmth('user:7', 60, fn () => 'new')[0];
+    check($cache->rememberWithWarmth('user:7', 60, fn () => 'missing'), [$races['warmth'], true]);
+}
 if (method_exists($other->getStore(), 'fence')) $races['pattern'] = $race(fn () => $other->fence('user:'));
 
 // Everything else must work the same on both drivers.
@@ -62,4 +49,9 @@ check($cache->get('pair'), null);
 $other->forget('pair');
 $cache->put('pair', 'a', 60);
 check($cache->get('pair'), 'a');
+
+// The README's way around the guard stores a fill of any age, and the guarded driver reads it.
+$unguarded = makeCache($argv[1], 'redis', $argv[3]);
+$unguarded->remember('report', 60, fn () => tap('slow', fn () => $other->flush()));
+check($cache->get('report'), 'slow');
 echo json_encode($races);
