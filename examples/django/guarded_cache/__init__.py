@@ -1,5 +1,6 @@
 """Django cache backends whose get_or_set never stores an invalidated value. They need tgcache."""
 from functools import partial
+from numbers import Number
 
 from asgiref.sync import sync_to_async
 from django.core.cache.backends.base import DEFAULT_TIMEOUT
@@ -19,7 +20,7 @@ def now_and_on_commit(delete):
 
 
 class GuardedFills:
-    """A mixin for a Redis backend that provides _send, _full_key, _encode and _milliseconds."""
+    """A mixin for a Redis backend that provides _send, _full_key and _encode."""
 
     def get_or_set(self, key, default, timeout=DEFAULT_TIMEOUT, version=None):
         if not callable(default):
@@ -47,9 +48,10 @@ class GuardedFills:
         return Fill(client, key, position) if stored is None else None
 
     def _store(self, fill, value, timeout):
-        milliseconds = None if timeout is None else self._milliseconds(timeout)
-        if milliseconds is None or milliseconds > 0:
-            ttl = [] if milliseconds is None else ["PX", milliseconds]
+        if timeout is not None and not isinstance(timeout, Number):
+            timeout = int(timeout)  # Django accepts a string, such as one from the environment.
+        if timeout is None or timeout > 0:
+            ttl = [] if timeout is None else ["PX", max(1, int(timeout * 1000))]
             # tgcache refuses this if the key was written or deleted since that position.
             self._send(fill.key, "SET", fill.key, self._encode(value), *ttl, "IFUNCHANGED", fill.position)
 

@@ -15,6 +15,3 @@ class GuardedCache(GuardedFills, RedisCache):
 
     def _encode(self, value):
         return self._cache._serializer.dumps(value)
-
-    def _milliseconds(self, timeout):
-        return self.get_backend_timeout(timeout) * 1000

@@ -63,6 +63,3 @@ class GuardedCache(GuardedFills, RedisCache):
 
     def _encode(self, value):
         return self.client.encode(value)
-
-    def _milliseconds(self, timeout):
-        return int(timeout * 1000)

@@ -62,7 +62,7 @@ def fill(name, key="k", value="v", params={}, is_guarded=True, **arguments):
 
 for key in ["", "é *[", "k" * 300, b"\xff", 7, 1.5, None, True, ("a", 1), uuid.UUID(int=7), lazystr("k"), Color.RED]:
     fill(f"key {type(key).__name__} {key}", key=key)
-for timeout in [None, 600, 600.5, "600", 0, -1, 0.0001, False, decimal.Decimal(600), fractions.Fraction(1201, 2),
+for timeout in [None, 600, 600.5, "600", 0, -1, False, decimal.Decimal(600), fractions.Fraction(1201, 2),
                 datetime.timedelta(minutes=10), float("inf")]:
     fill(f"timeout {timeout!r}", timeout=timeout)
 for value in [None, 0, True, 1.5, 2**70, "", "7", b"\xff", Color.RED, {"a": [1]}]:
@@ -91,7 +91,6 @@ else:
     fill("decoded replies", params={"OPTIONS": {"serializer": JsonSerializer, "decode_responses": True}})
     fill("pool", params={"OPTIONS": {"pool_class": "redis.BlockingConnectionPool", "max_connections": 1}})
     fill("RESP3", params={"OPTIONS": {"protocol": 3}})
-    fill("less than a second", timeout=0.9)
 
 cache = make_cache()
 calls = {

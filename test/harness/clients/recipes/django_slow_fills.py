@@ -18,6 +18,7 @@ renewal.INTERVAL_SECONDS = 0.02
 logging.disable()
 server = redis.Redis.from_url(url)
 renewals = []
+writes = []
 before_renewal = []
 send_command = redis.Connection.send_command
 
@@ -29,6 +30,8 @@ def watch(connection, *words, **options):
                 before_renewal.pop()()
         finally:
             renewals.append(words)
+    if words[0] == "SET":
+        writes.append(words)
     send_command(connection, *words, **options)
 
 
@@ -134,6 +137,10 @@ stored = {
 }
 assert threading.active_count() == 2
 assert not renewal.fills_by_pid[os.getpid()]
+
+# Unlike Django's own backend, the recipe keeps the fraction of a timeout.
+make_cache().get_or_set("brief", lambda: 1, 0.5)
+assert writes[-1][3:5] == ("PX", 500)
 
 if "django_redis" in backend:
     for name, cache in [("by default", make_cache()), ("with the option", make_cache(FENCE_LEADING_WILDCARDS=False))]:
