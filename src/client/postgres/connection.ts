@@ -28,16 +28,19 @@ export function queryRow<Row>(target: Queryable, text: string): Promise<Row> {
   return rowOf(target, `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${text}`);
 }
 
+/** A condition that is false inside a transaction that an earlier query began. */
+export const isOwnTransaction = 'statement_timestamp() = transaction_timestamp()';
+
 /**
  * Like `queryRow`, for one statement on the application's pool. It sends the statement alone if it
  * can, because applications wrap `pool.query` with code that doesn't expect a list of results.
  */
 export async function queryPoolRow<Row>(pool: Queryable, statement: string): Promise<Row> {
-  // The timestamps differ inside the application's transaction, whose level we must not change.
+  // We must not change the level of the application's transaction.
   const canLowerLevel = await rowOf<object | undefined>(
     pool,
     `SELECT 1 WHERE current_setting('transaction_isolation') <> 'read committed'
-      AND statement_timestamp() = transaction_timestamp()`,
+      AND ${isOwnTransaction}`,
   );
   return canLowerLevel ? queryRow(pool, statement) : rowOf(pool, statement);
 }

@@ -1,26 +1,17 @@
 /** Finds out which database a pool leads to, and whether it has the watches that we asked for. */
 import type { DatabaseCheck, Finding } from '../source/source.js';
-import { bounded, timedOut } from '../waiting.js';
-import {
-  type Connection,
-  explain,
-  limitLockWaits,
-  type Queryable,
-  queryRow,
-} from './connection.js';
+import type { Check, CheckQueue } from './check-queue.js';
+import { queryRow } from './connection.js';
 import { installedVersion } from './install-sql.js';
 import { databaseColumn, missingColumn, originColumns } from './origin-sql.js';
 import type { RequestedWatches } from './requested-watches.js';
 
 interface Parts {
   readonly prefix: string;
-  readonly connection: Connection;
-  readonly pool: Queryable & { readonly totalCount: number };
+  readonly queue: CheckQueue;
   readonly requested: RequestedWatches;
   readonly onVersion: (version: number) => void;
 }
-
-const poolWaitMsMax = 30_000;
 
 export class PostgresCheck implements DatabaseCheck {
   constructor(private readonly parts: Parts) {}
@@ -29,25 +20,15 @@ export class PostgresCheck implements DatabaseCheck {
     return this.parts.requested.countChanges(this.parts.prefix);
   }
 
-  async run(): Promise<Finding> {
-    const { connection, pool } = this.parts;
-    try {
-      return await connection.run('check', this.ask).finally(() => connection.close());
-    } catch (error) {
-      // The pool may have used up the connection limit, or its connections may have set a role.
-      const isRefusal = 'severity' in Object((error as Error).cause);
-      if (!isRefusal || pool.totalCount === 0) throw error;
-      const finding = await bounded(this.ask(pool).catch(explain), { ms: poolWaitMsMax });
-      if (finding === timedOut) throw error;
-      return finding;
-    }
+  run(): Promise<Finding> {
+    return this.parts.queue.run(this.ask);
   }
 
   close(): void {
-    void this.parts.connection.close();
+    void this.parts.queue.remove(this.ask);
   }
 
-  private readonly ask = async (target: Queryable): Promise<Finding> => {
+  private readonly ask: Check = async (target, lockLimit) => {
     const { prefix, requested, onVersion } = this.parts;
     const { database, version } = await queryRow<{ database: string; version: string }>(
       target,
@@ -57,7 +38,7 @@ export class PostgresCheck implements DatabaseCheck {
     // A process that has never called watch may have no permission on our schema.
     if (this.revision === 0) return { database, watches: '', missing: null };
     const missing = missingColumn(requested.list(prefix), Number(version));
-    const settings = `${limitLockWaits} SET LOCAL jit = off; SET LOCAL enable_seqscan = off;`;
+    const settings = `${lockLimit} SET LOCAL jit = off; SET LOCAL enable_seqscan = off;`;
     return queryRow(target, `${settings} SELECT ${originColumns(prefix)}, ${missing}`);
   };
 }

@@ -3,8 +3,18 @@
  * statement. It looks at the objects themselves, because tools drop and restore them selectively.
  */
 import { inspectionFunctions } from './inspection-sql.js';
+import { hasLostWatches, rebuildWatches } from './lost-watches-sql.js';
 import { relayFunctions } from './outbox-sql.js';
-import { fixedPath, literal, locks, ourSchema, outboxOwner, schemaVersion } from './sql-text.js';
+import {
+  allowFunction,
+  isPublicFunction,
+  ourPublicFunctions,
+  publicFunctions,
+  sharePublicFunctions,
+  shouldReplaceAllow,
+} from './permissions-sql.js';
+import { warnAboutPublications } from './publications-sql.js';
+import { literal, locks, ourSchema, outboxOwner, schemaVersion } from './sql-text.js';
 import { areTablesComplete, createTables, tableNames } from './tables-sql.js';
 import { triggerFunctions } from './triggers-sql.js';
 import { upgradeFunctions, upgradeOutbox, upgradeTriggers } from './upgrade-sql.js';
@@ -19,16 +29,7 @@ ${triggerFunctions}
 ${inspectionFunctions}
 ${watchFunctions}
 ${relayFunctions}
-
--- Lets a role run the relay, invalidate, watch its own tables and dump ours.
-CREATE OR REPLACE FUNCTION tgcache.allow(who regrole) RETURNS void
-LANGUAGE plpgsql ${fixedPath} AS $$
-BEGIN
-  EXECUTE format('GRANT USAGE ON SCHEMA tgcache TO %1$s;
-    GRANT SELECT ON ALL TABLES IN SCHEMA tgcache TO %1$s;
-    GRANT INSERT, UPDATE, DELETE ON tgcache.outbox, tgcache.prefixes, tgcache.incarnation TO %1$s;
-    GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA tgcache TO %1$s', who);
-END $$;
+${allowFunction}
 
 CREATE OR REPLACE FUNCTION tgcache.version() RETURNS integer
   LANGUAGE sql AS 'SELECT ${schemaVersion}';`;
@@ -39,15 +40,6 @@ const functionNames = Array.from(
 );
 const allTables = tableNames.map((name) => `tgcache.${name}`).join(', ');
 const relationNames = [...tableNames, 'backlog'];
-
-/** They run with the permissions of their caller, and do nothing for a NULL. */
-const publicFunctions = [
-  ['tgcache_invalidate', 'key text', "'key', $1, NULL"],
-  ['tgcache_invalidate_tag', 'prefix text, tag text', "'tag', $1, $2"],
-  ['tgcache_clear', 'start text', "'clear', $1, NULL"],
-] as const;
-const publicNames = publicFunctions.map(([name]) => name);
-const isPublicFunction = `proname = ANY (${literal(publicNames)}::name[])`;
 
 const ourFunctions = (names: readonly string[]) =>
   `pg_proc WHERE pronamespace = ${ourSchema} AND proname = ANY (${literal(names)}::name[])`;
@@ -81,6 +73,10 @@ export const installedVersion = `(CASE
 const lockedOutOwners = `SELECT DISTINCT proowner::regrole FROM pg_proc
     WHERE pronamespace = ${ourSchema} AND prosecdef
     AND NOT has_table_privilege(proowner, (SELECT oid FROM ${ourRelations(['outbox'])}), 'INSERT')`;
+
+const canReadWatches = `has_schema_privilege(${ourSchema}, 'USAGE')
+    AND has_table_privilege((SELECT oid FROM ${ourRelations(['watches'])}), 'SELECT')
+    AND (SELECT bool_and(has_function_privilege(oid, 'EXECUTE')) FROM ${ourFunctions(['digest'])})`;
 
 const createSchema = `
 IF ${ourSchema} IS NULL THEN
@@ -126,7 +122,7 @@ const saveSettings = `saved_timeout text := current_setting('lock_timeout');
 const restoreSettings = `PERFORM set_config('lock_timeout', saved_timeout, true),
   set_config('client_min_messages', saved_messages, true);`;
 
-const installWith = (handler: string) => `DO $install$
+const installWith = (warnings: string, handler: string) => `DO $install$
 DECLARE
   ${saveSettings}
   home text := coalesce((SELECT name FROM unnest(current_schemas(false) || 'public'::name)
@@ -135,6 +131,7 @@ DECLARE
     ORDER BY name = 'public' AND name = ANY (current_schemas(false)) DESC, nth LIMIT 1), 'tgcache');
   installed integer := 0;
   is_complete boolean;
+  has_lost_watches boolean;
   is_locked boolean := false;
   keeper regrole;
   item record;
@@ -142,13 +139,17 @@ BEGIN
 IF current_setting('server_version_num')::integer < 130000 THEN
   RAISE 'tgcache needs PostgreSQL 13 or later';
 END IF;
+${warnings}
 -- Take a lock only if something has to change, and then look again.
 LOOP
   installed := ${installedVersion};
   keeper := coalesce(${outboxOwner}, (SELECT min(proowner) FROM ${ourFunctions(['settle'])}));
   is_complete := installed = ${schemaVersion} AND ${areTablesComplete}
     AND ${hasRelations(relationNames)} AND ${hasFunctions(functionNames)};
+  has_lost_watches := false;
+  IF is_complete AND ${canReadWatches} THEN has_lost_watches := ${hasLostWatches}; END IF;
   IF installed > ${schemaVersion} OR is_complete AND (${hasLabel} OR NOT ${ownsSchema})
+    AND NOT has_lost_watches AND NOT ${shouldReplaceAllow}
     AND (SELECT count(DISTINCT proname) FROM pg_proc WHERE ${isPublicFunction})
       = ${publicFunctions.length}
     AND NOT EXISTS (${lockedOutOwners})
@@ -159,7 +160,7 @@ LOOP
   EXIT WHEN is_locked;
   IF installed = 0 THEN
     PERFORM pg_advisory_xact_lock(${locks.install});
-  ELSIF NOT is_complete AND NOT pg_has_role(keeper, 'USAGE') THEN
+  ELSIF (NOT is_complete OR has_lost_watches) AND NOT pg_has_role(keeper, 'USAGE') THEN
     RAISE insufficient_privilege
       USING MESSAGE = format('the outbox belongs to the role %s', keeper);
   ELSIF NOT ${areTablesComplete} AND EXISTS (SELECT FROM pg_stat_activity
@@ -177,10 +178,17 @@ IF NOT is_complete THEN
 ${createSchema}
 ${createObjects}
 ${shareObjects}
+END IF;
+IF NOT is_complete OR has_lost_watches THEN
+${rebuildWatches}
 ${upgradeTriggers}
+END IF;
+IF ${shouldReplaceAllow} THEN
+${allowFunction}
 END IF;
 IF ${ownsSchema} THEN COMMENT ON SCHEMA tgcache IS '${label}${schemaVersion}'; END IF;
 ${createPublicFunctions.join('')}
+${sharePublicFunctions}
 FOR item IN ${lockedOutOwners} LOOP
   EXECUTE format('GRANT ALL ON SCHEMA tgcache TO %1$s; GRANT INSERT ON tgcache.outbox TO %1$s;
     GRANT SELECT ON ${allTables} TO %1$s;
@@ -193,13 +201,16 @@ END $install$;
 `;
 
 /** Fails if anything is left undone, so that the caller can report why. */
-export const strictInstallSql = installWith('');
+export const strictInstallSql = installWith('', '');
 
 /** Only warns if it can't upgrade or repair an installation that still works. */
-export const installSql = installWith(`EXCEPTION WHEN OTHERS THEN
+export const installSql = installWith(
+  warnAboutPublications,
+  `EXCEPTION WHEN OTHERS THEN
   IF installed = 0 THEN RAISE; END IF;
   RAISE WARNING 'the schema tgcache was not upgraded or repaired: %', SQLERRM
-    USING HINT = 'Run this statement again as the owner of the outbox.';`);
+    USING HINT = 'Run this statement again as the owner of the outbox.';`,
+);
 
 export const uninstallSql = `DO $uninstall$
 DECLARE
@@ -208,9 +219,7 @@ DECLARE
 BEGIN
   PERFORM pg_advisory_xact_lock(${locks.install});
   SET LOCAL lock_timeout = '3s';
-  FOR installed IN SELECT oid FROM pg_proc WHERE ${isPublicFunction}
-    AND prosrc LIKE '%tgcache.outbox%'
-  LOOP
+  FOR installed IN SELECT oid FROM ${ourPublicFunctions} LOOP
     EXECUTE format('DROP FUNCTION %s', installed);
   END LOOP;
   IF ${isOurs} THEN

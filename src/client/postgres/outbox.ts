@@ -8,12 +8,15 @@ import type {
   Progress,
   ReadRequest,
 } from '../source/source.js';
-import { type Connection, limitLockWaits, queryRow } from './connection.js';
+import { type Connection, limitLockWaits, type Queryable, queryRow } from './connection.js';
+import { findLostWatches, type LostWatches } from './lost-watches-sql.js';
 import { originColumns } from './origin-sql.js';
 import { literal, type SqlValue } from './sql-text.js';
 
 export class PostgresOutbox implements Outbox {
   origin: Origin | null = null;
+  /** Losing a row changes the identity and leads to a claim, so other proofs needn't look again. */
+  private mayHaveLostWatches = true;
 
   constructor(
     private readonly connection: Connection,
@@ -23,29 +26,63 @@ export class PostgresOutbox implements Outbox {
 
   async read({ after, rowsMax, isForProof }: ReadRequest): Promise<Batch | null> {
     const args = [after?.receipt, after?.cursor, rowsMax, isForProof];
-    const text = await this.call('read', args, isForProof);
+    const { lost, text } = await this.connection.run('read', async (client) => {
+      const lost = isForProof && this.mayHaveLostWatches ? await this.findLostTable(client) : null;
+      return { lost, text: await this.call(client, 'read', args, isForProof) };
+    });
+    refuseLostTable(lost);
     return text === null ? null : JSON.parse(text);
   }
 
   async claim({ receipt, ownReceipts, holder }: Claim): Promise<string> {
-    return String(await this.call('claim', [receipt, ownReceipts, holder], true));
+    this.mayHaveLostWatches = true;
+    const { cursor, lost } = await this.connection.run('claim', async (client) => ({
+      cursor: String(await this.call(client, 'claim', [receipt, ownReceipts, holder], true)),
+      lost: await this.findLostTable(client),
+    }));
+    refuseLostTable(lost);
+    return cursor;
   }
 
   settle(before: string, { receipt, cursor }: Progress): ReturnType<Outbox['settle']> {
-    return this.call('settle', [before, receipt, cursor], false) as ReturnType<Outbox['settle']>;
+    return this.connection.run('settle', (client) =>
+      this.call(client, 'settle', [before, receipt, cursor], false),
+    ) as ReturnType<Outbox['settle']>;
   }
 
   disconnect(): void {
+    this.mayHaveLostWatches = true;
     void this.connection.close();
   }
 
-  private async call(name: string, args: SqlValue[], needsOrigin: boolean): Promise<string | null> {
+  /** Returns a table whose watch for this prefix has lost its row, or null. */
+  private async findLostTable(client: Queryable): Promise<string | null> {
+    const text = `${limitLockWaits} SET LOCAL jit = off; ${findLostWatches(this.prefix)}`;
+    const { exists, example } = await queryRow<LostWatches>(client, text);
+    // A load that is still running creates the triggers last, so a function may yet get one.
+    this.mayHaveLostWatches = exists === 'true';
+    return example;
+  }
+
+  private async call(
+    client: Queryable,
+    name: string,
+    args: SqlValue[],
+    needsOrigin: boolean,
+  ): Promise<string | null> {
     const columns = [`tgcache.${name}(${[this.prefix, ...args].map(literal)}) AS result`];
     if (needsOrigin) columns.push(originColumns(this.prefix));
-    const { result, ...origin } = await this.connection.run(name, (client) =>
-      queryRow<Origin & { result: string | null }>(client, `${limitLockWaits} SELECT ${columns}`),
-    );
+    const text = `${limitLockWaits} SELECT ${columns}`;
+    const { result, ...origin } = await queryRow<Origin & { result: string | null }>(client, text);
     if (needsOrigin) this.origin = origin;
     return result;
   }
+}
+
+function refuseLostTable(table: string | null): void {
+  if (table === null) return;
+  throw new Error(
+    `the table ${table} has triggers but no row in tgcache.watches, as after a schema-only ` +
+      "load: run install() or postgresSql.install as the outbox's owner",
+  );
 }

@@ -1,10 +1,13 @@
 /** The public API of `postgres`, with which a database invalidates near caches by itself. */
 import { refuseUnknown } from '../option-checks.js';
 import type { InvalidationSource, Outbox } from '../source/source.js';
+import type { LendingPool } from './borrowing.js';
+import { CheckQueue } from './check-queue.js';
 import { Connection, type PostgresClient, queryPoolRow } from './connection.js';
 import { PostgresCheck } from './database-check.js';
 import { installedVersion, installSql, strictInstallSql, uninstallSql } from './install-sql.js';
 import { PostgresOutbox } from './outbox.js';
+import { publicationWarning } from './publications-sql.js';
 import { RequestedWatches } from './requested-watches.js';
 import { literal, schemaVersion } from './sql-text.js';
 import { searchedSchemas } from './watch-sql.js';
@@ -20,8 +23,8 @@ export interface PostgresPool {
   query(text: string, values?: unknown[]): Promise<{ rows: unknown[] }>;
 }
 
-/** The members with which a pool opens its connections. */
-interface PoolInsides {
+/** The members with which a pool opens and lends its connections. */
+interface PoolInsides extends LendingPool {
   readonly Client: new (options: unknown) => PostgresClient;
   readonly options: unknown;
 }
@@ -41,27 +44,42 @@ export interface WatchOptions {
 
 const watchOptions = new Set(['prefix', 'keys', 'tags'] satisfies (keyof WatchOptions)[]);
 
+interface PoolState {
+  readonly newClient: () => PostgresClient;
+  readonly requested: RequestedWatches;
+  readonly checks: CheckQueue;
+  /** Each topic gets one process warning. */
+  readonly warned: Set<'schema' | 'publications'>;
+}
+
 /** All sources for one pool share their state, so `postgres(pool)` can be called in many places. */
-const requestedByPool = new WeakMap<PostgresPool, RequestedWatches>();
-const warnedPools = new WeakSet<PostgresPool>();
+const stateByPool = new WeakMap<PostgresPool, PoolState>();
+
+function createState(pool: PoolInsides): PoolState {
+  const newClient = () => new pool.Client(pool.options);
+  const checks = new CheckQueue(pool, new Connection(newClient, 'this process'));
+  return { newClient, requested: new RequestedWatches(), checks, warned: new Set() };
+}
 
 /** A `source` that lets PostgreSQL invalidate near caches. Create it with `postgres()`. */
 export class PostgresSource implements InvalidationSource {
-  private readonly requested: RequestedWatches;
+  private readonly state: PoolState;
 
   constructor(private readonly pool: PostgresPool) {
     if (typeof (pool as Partial<PoolInsides> | undefined)?.Client !== 'function') {
       throw new TypeError('postgres() needs a Pool of the package pg: use new pg.Pool(...)');
     }
-    this.requested = requestedByPool.get(pool) ?? new RequestedWatches();
-    requestedByPool.set(pool, this.requested);
+    this.state = stateByPool.get(pool) ?? createState(pool as PostgresPool & PoolInsides);
+    stateByPool.set(pool, this.state);
   }
 
   /**
    * Creates the outbox and its functions, or upgrades and repairs them. If it can't change an
-   * existing installation, it emits a process warning and succeeds.
+   * existing installation, it emits a process warning and succeeds. It also warns about
+   * `FOR ALL TABLES` publications, whose subscribers need the outbox too.
    */
   async install(): Promise<void> {
+    await this.warnAboutPublications();
     try {
       await queryPoolRow(this.pool, strictInstallSql);
     } catch (error) {
@@ -71,14 +89,14 @@ export class PostgresSource implements InvalidationSource {
       });
       const version = Number(row.version);
       if (version === 0) throw error;
-      this.warn(version, `install() could not change it: ${(error as Error).message}`);
+      this.warnAboutSchema(version, `install() could not change it: ${(error as Error).message}`);
     }
   }
 
   /** Removes the outbox, its functions and the triggers that `watch` created. */
   async uninstall(): Promise<void> {
     await queryPoolRow(this.pool, uninstallSql);
-    this.requested.clear();
+    this.state.requested.clear();
   }
 
   /**
@@ -107,7 +125,8 @@ export class PostgresSource implements InvalidationSource {
       WHERE c.oid = ${literal(table)}::regclass`,
     );
     const { name, schema, relation } = row;
-    this.requested.add({ name, schema_name: schema, table_name: relation, prefix, templates });
+    const { requested } = this.state;
+    requested.add({ name, schema_name: schema, table_name: relation, prefix, templates });
   }
 
   /**
@@ -124,26 +143,31 @@ export class PostgresSource implements InvalidationSource {
         to_json(${searchedSchemas('parts')})::text AS schemas, parts[cardinality(parts)] AS relation
       FROM parse_ident(${literal(table)}) parts`,
     );
-    this.requested.delete(options.prefix, JSON.parse(row.schemas), row.relation);
+    this.state.requested.delete(options.prefix, JSON.parse(row.schemas), row.relation);
     return row.removed === 'true';
   }
 
   /** Opens the outbox for a near cache's relay. Applications don't need to call this. */
   openOutbox(prefix: string): Outbox {
-    const { pool, requested } = this;
-    const { Client, options } = pool as PostgresPool & PoolInsides;
-    const newClient = () => new Client(options);
-    const connection = new Connection(newClient, 'this process');
+    const { newClient, requested, checks } = this.state;
     const onVersion = (version: number) => {
-      if (version > 0 && version < schemaVersion) this.warn(version);
+      if (version > 0 && version < schemaVersion) this.warnAboutSchema(version);
     };
-    const check = new PostgresCheck({ prefix, connection, pool, requested, onVersion });
+    const check = new PostgresCheck({ prefix, queue: checks, requested, onVersion });
     return new PostgresOutbox(new Connection(newClient, 'the relay'), prefix, check);
   }
 
-  private warn(version: number, detail?: string): void {
-    if (warnedPools.has(this.pool)) return;
-    warnedPools.add(this.pool);
+  private async warnAboutPublications(): Promise<void> {
+    const { rows } = await this.pool.query(`SELECT ${publicationWarning} AS warning`);
+    const warning = (rows as { warning: string | null }[])[0]?.warning;
+    if (!warning || this.state.warned.has('publications')) return;
+    this.state.warned.add('publications');
+    process.emitWarning(warning, { code: 'TGCACHE_PUBLICATION' });
+  }
+
+  private warnAboutSchema(version: number, detail?: string): void {
+    if (this.state.warned.has('schema')) return;
+    this.state.warned.add('schema');
     const [code, problem] =
       version < schemaVersion
         ? ['TGCACHE_UPGRADE_DUE', 'is due for an upgrade, because its triggers change lastval()']

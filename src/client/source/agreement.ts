@@ -90,7 +90,7 @@ export class Agreement {
     const { check } = this.outbox;
     this.verifier =
       check &&
-      new Verifier(check, this.records, () => {
+      new Verifier(check, this.records, maxLagMs, () => {
         this.report();
         this.proofs.wake();
       });

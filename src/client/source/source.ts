@@ -58,7 +58,7 @@ export interface DatabaseCheck {
   /** Counts the changes to the watches that this process has asked for. */
   readonly revision: number;
   run(): Promise<Finding>;
-  /** Closes the connection of a check that is still running. */
+  /** Gives up a check that is waiting or still running. */
   close(): void;
 }
 

@@ -1,9 +1,11 @@
 /**
  * Accepts a proof only if it is about this process's database, and that database has the templates
  * that this process asked for. It queries the database when a proof's origin is new, and otherwise
- * once a minute, so an idle fleet adds hardly any load.
+ * once a minute, so an idle fleet adds hardly any load. Every process sees a proof at the same
+ * moment, so the checks that a proof causes start after a random delay.
  */
 import { elapsedMs } from '../clock.js';
+import { pause } from '../waiting.js';
 import type { Candidate } from './proofs.js';
 import type { Records } from './records.js';
 import type { DatabaseCheck, Finding, Origin } from './source.js';
@@ -12,6 +14,11 @@ import type { DatabaseCheck, Finding, Origin } from './source.js';
 const recheckMs = 60_000;
 /** While proofs are refused, the time between checks doubles within these bounds. */
 const retryMs = { min: 500, max: 16_000 };
+/** A check is delayed by at most this share of `maxLag`, and by at most this time. */
+const delayMax = { share: 0.1, ms: 500 };
+
+/** Processes that have just checked together repeat their checks at different times from now on. */
+const firstRecheckMs = () => recheckMs * (0.5 + Math.random() / 2);
 
 const otherDatabase =
   'the relay and this process use different databases: give each database its own prefix or ' +
@@ -31,6 +38,7 @@ export class Verifier {
   private running: Promise<void> | null = null;
   private checkError: Error | null = null;
   private retryAfterMs = retryMs.min;
+  private recheckAfterMs = firstRecheckMs();
   private isRefusing = false;
   /** Only the newest proof waits for its turn. */
   private waiting: Candidate | null = null;
@@ -42,6 +50,7 @@ export class Verifier {
   constructor(
     private readonly check: DatabaseCheck,
     private readonly records: Pick<Records, 'readReceipts'>,
+    private readonly maxLagMs: number,
     private readonly onVerdict: () => void,
   ) {
     void this.startCheck([]);
@@ -57,9 +66,7 @@ export class Verifier {
     if (this.isJudging) return;
     this.isJudging = true;
     while (this.waiting !== null && !this.isClosed) {
-      const next: Candidate = this.waiting;
-      this.waiting = null;
-      this.failure = await this.judge(next).then(
+      this.failure = await this.judge(this.takeWaiting()!, true).then(
         () => null,
         (error: Error) => error,
       );
@@ -74,17 +81,25 @@ export class Verifier {
   }
 
   /** Accepts the proof, rejects with the reason for refusing it, or leaves it for the next one. */
-  private async judge({ pass, atMs, origin, accept }: Candidate): Promise<void> {
+  private async judge(candidate: Candidate, canDelay: boolean): Promise<void> {
+    const { pass, atMs, origin, accept } = candidate;
     const hasRequests = this.check.revision > 0;
     if (origin === null && !hasRequests) return accept();
     const subject = origin === null ? await this.findSeries(pass) : this.subjectOf(origin);
     if (!this.isChecked(subject)) await this.running;
     if (!this.isChecked(subject)) {
+      // If this process has called watch, it is the only one that has to check.
+      if (canDelay && this.checked.revision === this.check.revision) {
+        await this.delay();
+        return this.judge(this.takeWaiting() ?? candidate, false);
+      }
       this.finding = null;
+      this.recheckAfterMs = firstRecheckMs();
       await this.startCheck([subject]);
     } else if (this.isCheckDue) {
       this.retryAfterMs = Math.min(2 * this.retryAfterMs, retryMs.max);
-      void this.startCheck([subject]);
+      if (!this.isRefusing) this.recheckAfterMs = recheckMs;
+      this.running = this.delay().then(() => this.startCheck([subject]));
     }
 
     const { finding } = this;
@@ -101,6 +116,16 @@ export class Verifier {
     this.isRefusing = false;
     this.retryAfterMs = retryMs.min;
     accept();
+  }
+
+  private takeWaiting(): Candidate | null {
+    const { waiting } = this;
+    this.waiting = null;
+    return waiting;
+  }
+
+  private delay(): Promise<void> {
+    return pause(Math.random() * Math.min(delayMax.share * this.maxLagMs, delayMax.ms), false);
   }
 
   private subjectOf({ database, watches }: Origin): string {
@@ -121,7 +146,7 @@ export class Verifier {
   }
 
   private get isCheckDue(): boolean {
-    const intervalMs = this.isRefusing ? this.retryAfterMs : recheckMs;
+    const intervalMs = this.isRefusing ? this.retryAfterMs : this.recheckAfterMs;
     return this.running === null && elapsedMs() - this.checked.atMs >= intervalMs;
   }
 

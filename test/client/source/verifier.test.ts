@@ -3,7 +3,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import { ModelOutbox } from '../../harness/caching/outbox.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
-import { pass, startNode, until } from '../../harness/scenario/index.js';
+import { now, pass, startNode, until } from '../../harness/scenario/index.js';
 import { cacheAt } from '../application.js';
 import { Fleet, lapsed, proven } from './fleet.js';
 
@@ -114,5 +114,43 @@ it.each(['current', '0.10.0'])(
     outbox.watch('id');
     await pass(30_000);
     expect(checks).toBeLessThan(10);
+  },
+);
+
+it('a fleet spreads its checks, and keeps its proofs meanwhile', { tags: 'release' }, async () => {
+  const { fleet, outbox } = await start();
+  const [times, lapses]: [number[], unknown[]] = [[], []];
+  const record = (step: string) => pass(1).then(() => step === 'before check' && times.push(now()));
+  const add = () => fleet.add({ source: outbox.source(record, ['slug']), maxLag: '2s' });
+  const caches = await Promise.all(Array.from({ length: 10 }, add));
+  for (const cache of caches) cache.on('unproven', (error) => lapses.push(error));
+  const spreadOver = async (ms: number) => {
+    times.length = 0;
+    await pass(ms);
+    expect(times).toHaveLength(caches.length);
+    return Math.max(...times) - Math.min(...times);
+  };
+  outbox.watch('id', 'slug', 'name');
+  const afterChangeMs = await spreadOver(1000);
+  expect(afterChangeMs).toBeGreaterThan(50);
+  expect(afterChangeMs).toBeLessThanOrEqual(200);
+  expect(await spreadOver(61_000)).toBeGreaterThan(10_000);
+  expect(lapses).toEqual([]);
+});
+
+it.each(['current', '0.10.0'])(
+  'caughtUp keeps succeeding while checks are delayed with a %s relay',
+  { tags: 'release' },
+  async (relay) => {
+    const { outbox, add } = await start(relay);
+    const cache = await add();
+    const timer = setInterval(() => outbox.watch('id', 'slug'), 200);
+    setTimeout(() => clearInterval(timer), relay === 'current' ? 8000 : 200);
+    const calls: Promise<unknown>[] = [];
+    for (let nth = 0; nth < 160; nth++) {
+      calls.push(cache.caughtUp().catch((error) => error));
+      await pass(50);
+    }
+    expect(new Set(await Promise.all(calls))).toEqual(new Set([undefined]));
   },
 );

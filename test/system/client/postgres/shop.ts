@@ -1,7 +1,7 @@
 /** A database with products, and near caches in front of it. All of it ends with its test. */
 
 import type pg from 'pg';
-import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, onTestFinished, vi } from 'vitest';
 import {
   connect,
   type NearCache,
@@ -31,14 +31,29 @@ export async function installAndWatch(source: PostgresSource): Promise<void> {
 }
 
 /** Starts one server for all tests of a file. */
-export function sharedServer(): () => PostgresServer {
+export function sharedServer(settings: readonly string[] = []): () => PostgresServer {
   let server: PostgresServer;
   beforeAll(async () => {
     needs('postgresql');
-    server = await PostgresServer.create();
+    server = await PostgresServer.create(['fsync=off', ...settings]);
   });
   afterAll(() => server?.remove());
   return () => server;
+}
+
+/** Returns a function that lists the process warnings of this test. They aren't printed. */
+export function captureWarnings(): () => object[] {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  return () => warn.mock.calls.map(([message, options]) => ({ message, ...options }));
+}
+
+/** Runs statements, and returns the warnings that PostgreSQL sends for them. */
+export async function warningsOf(pool: pg.Pool, text: string): Promise<string[]> {
+  const [client, warnings] = [await pool.connect(), [] as string[]];
+  client.on('notice', ({ message }) => warnings.push(message!));
+  await client.query(text).finally(() => client.release(true));
+  return warnings;
 }
 
 export async function startNode(set: Given = {}): Promise<RealNode> {

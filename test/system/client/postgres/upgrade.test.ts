@@ -2,11 +2,12 @@
 /** The SQL and the library of 0.10.0 work together with the current ones. */
 import fc from 'fast-check';
 import pg from 'pg';
-import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import * as current from '../../../../src/client/index.js';
 import { waitFor } from '../../../harness/processes/clusters.js';
 import { releaseFolder } from '../../cluster/upgrade/releases.js';
 import {
+  captureWarnings,
   caughtUp,
   follow,
   installAndWatch,
@@ -35,9 +36,7 @@ async function start() {
   const [boss, app] = [shop.newPool({ user: 'boss' }), shop.newPool({ user: 'app' })];
   await installAndWatch(released.postgres(boss));
   await boss.query("SELECT tgcache.allow('app')");
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  return { shop, boss, app, warnings: () => warn.mock.calls.map(([, options]) => options) };
+  return { shop, boss, app, warnings: captureWarnings() };
 }
 
 async function startProcess(library: typeof current, pool: pg.Pool, url: string, maxLag = 5000) {
@@ -100,7 +99,7 @@ it.each(['0.10.0', 'current'])(
     expect(pending).toEqual(['1000']);
     await expect(shop.newPool().query(`${update(1)}; SELECT lastval()`)).rejects.toThrow('not yet');
     const detail = expect.stringContaining('belongs to the role boss');
-    expect(warnings()).toEqual([{ code: 'TGCACHE_UPGRADE_DUE', detail }]);
+    expect(warnings()).toMatchObject([{ code: 'TGCACHE_UPGRADE_DUE', detail }]);
   },
 );
 
@@ -113,7 +112,7 @@ it('install succeeds without its lock, and upgrades at a later start', async () 
   await shop.source.install();
   expect(await isUpgraded(shop)).toBe(true);
   const detail = expect.stringContaining('lock timeout');
-  expect(warnings()).toEqual([{ code: 'TGCACHE_UPGRADE_DUE', detail }]);
+  expect(warnings()).toMatchObject([{ code: 'TGCACHE_UPGRADE_DUE', detail }]);
   const owners = await shop.sql(`SELECT DISTINCT proowner::regrole::text FROM pg_proc
     WHERE pronamespace = 'tgcache'::regnamespace`);
   expect(owners).toEqual(['boss']);
@@ -124,7 +123,7 @@ it('install succeeds without its lock, and upgrades at a later start', async () 
 it('a cache reports the old SQL even if nobody calls install', async () => {
   const [{ shop, warnings }, node] = [await start(), await startNode()];
   for (const _ of [1, 2]) await shop.warm(await shop.cacheAt(node), 1);
-  expect(warnings()).toEqual([{ code: 'TGCACHE_UPGRADE_DUE' }]);
+  expect(warnings()).toMatchObject([{ code: 'TGCACHE_UPGRADE_DUE' }]);
 });
 
 it('a process notices missing templates with the old SQL and an old relay', {

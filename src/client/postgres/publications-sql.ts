@@ -1,0 +1,27 @@
+/**
+ * The SQL that warns about publications that can't leave out our tables. A subscriber that lacks
+ * those tables stops, but other consumers such as Debezium don't, so this isn't an error.
+ */
+import { literal } from './sql-text.js';
+
+const problem =
+  'FOR ALL TABLES publishes the tgcache schema too, which stops every PostgreSQL subscriber ' +
+  'that lacks its tables. Run install() or postgresSql.install on each subscriber of ';
+const silencing =
+  '. If no subscriber lacks them, silence this warning with a COMMENT ON PUBLICATION that ' +
+  'mentions tgcache.';
+
+/** An expression for the text of the warning, or NULL if there is nothing to warn about. */
+export const publicationWarning = `(SELECT ${literal(problem)}
+    || string_agg(format('the publication %I', pubname), ' and ' ORDER BY pubname)
+    || ${literal(silencing)}
+  FROM pg_publication WHERE puballtables
+    AND strpos(coalesce(obj_description(oid, 'pg_publication'), ''), 'tgcache') = 0)`;
+
+/** Runs inside a PL/pgSQL block. */
+export const warnAboutPublications = `
+DECLARE
+  advice text := ${publicationWarning};
+BEGIN
+  IF advice IS NOT NULL THEN RAISE WARNING '%', advice; END IF;
+END;`;

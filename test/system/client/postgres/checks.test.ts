@@ -1,0 +1,138 @@
+/** The database checks of a pool's caches need few connections, and don't disturb the pool. */
+import { once } from 'node:events';
+import net from 'node:net';
+import pg from 'pg';
+import { expect, it, onTestFinished } from 'vitest';
+import { postgres } from '../../../../src/client/index.js';
+import { waitFor } from '../../../harness/processes/clusters.js';
+import { startBouncer } from '../../../harness/processes/shared/postgres.js';
+import { needs } from '../../../harness/processes/tools.js';
+import { prefix, products, Shop, sharedServer, update } from './shop.js';
+
+const server = sharedServer();
+
+/** The pool has one connection, which is idle. `clients` counts the connections outside it. */
+async function start(options: pg.PoolConfig = {}, at: { port: number } = server()) {
+  const shop = await Shop.create(at);
+  const clients = { opened: -1, open: -1, most: 0 };
+  class Client extends pg.Client {
+    constructor(config?: pg.ClientConfig) {
+      super(config);
+      clients.opened++;
+      clients.most = Math.max(clients.most, ++clients.open);
+      this.once('end', () => clients.open--);
+    }
+  }
+  const pool = shop.newPool({ max: 1, idleTimeoutMillis: 0, Client, ...options });
+  await postgres(pool).watch('products', products);
+  const newCheck = (name = '') => postgres(pool).openOutbox(prefix + name).check!;
+  const expected = await shop.source.openOutbox(prefix).check!.run();
+  const checkAll = async () => {
+    const findings = await Promise.all(['a', 'b', 'c'].map((name) => newCheck(name).run()));
+    expect(findings).toEqual([expected, expected, expected]);
+  };
+  return { shop, pool, clients, newCheck, checkAll, expected };
+}
+
+const sessionOf = async (pool: pg.Pool) =>
+  (
+    await pool.query(`SELECT pg_backend_pid(), current_user, current_setting('lock_timeout') AS a,
+      current_setting('enable_seqscan') AS b, current_setting('transaction_isolation') AS c`)
+  ).rows;
+
+it('checks borrow an idle connection, and leave its session as it was', async () => {
+  const { pool, clients, checkAll } = await start();
+  await pool.query("SET lock_timeout = '7s'; SET default_transaction_isolation = serializable");
+  const before = await sessionOf(pool);
+  await checkAll();
+  expect([clients.opened, await sessionOf(pool)]).toEqual([0, before]);
+});
+
+it('checks borrow a connection to PgBouncer', async () => {
+  needs('pgbouncer');
+  const bouncer = await startBouncer(server());
+  onTestFinished(() => bouncer.remove());
+  const { clients, checkAll } = await start({}, bouncer);
+  await checkAll();
+  expect(clients.opened).toBe(0);
+});
+
+it('the checks of an exhausted pool share one connection, and close it', async () => {
+  const { pool, clients, checkAll } = await start();
+  const taken = await pool.connect();
+  onTestFinished(() => taken.release());
+  await checkAll();
+  expect(clients).toEqual({ opened: 1, open: 0, most: 1 });
+});
+
+it('a check does not take an idle connection that a query is about to get', async () => {
+  const { pool, clients, checkAll } = await start();
+  const [taken] = await Promise.all([pool.connect(), checkAll()]);
+  expect([clients.opened, pool.waitingCount]).toEqual([1, 0]);
+  taken.release();
+});
+
+it.each(['current', 'older'])(
+  'checks stay out of a transaction on the idle connection, with the %s pg',
+  async (version) => {
+    const { pool, clients, checkAll } = await start();
+    if (version === 'older') {
+      pool.on('acquire', (client) => Object.assign(client, { getTransactionStatus: undefined }));
+    }
+    await checkAll();
+    expect(clients.opened).toBe(0);
+    await pool.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; ${update(1)}`);
+    const before = await sessionOf(pool);
+    await checkAll();
+    expect(await sessionOf(pool)).toEqual(before);
+    expect((await pool.query('COMMIT')).command).toBe('COMMIT');
+  },
+);
+
+it('a check keeps an idle connection whose role may not read the watches', async () => {
+  const { pool, checkAll } = await start();
+  await pool.query('CREATE ROLE tenant; SET ROLE tenant');
+  const before = await sessionOf(pool);
+  await checkAll();
+  expect(await sessionOf(pool)).toEqual(before);
+});
+
+it('a check gives the idle connection back while it waits for a lock', async () => {
+  const { shop, pool, clients, newCheck, expected } = await start();
+  const before = await sessionOf(pool);
+  const migration = await shop.begin('LOCK tgcache.watches');
+  const finding = newCheck().run();
+  await waitFor('another connection', () => clients.open === 1 || null);
+  expect(await sessionOf(pool)).toEqual(before);
+  await migration.query('COMMIT');
+  expect(await finding).toEqual(expected);
+});
+
+it.each(['silent', 'reset'])('checks succeed if the idle connection is %s', async (fault) => {
+  const sockets: net.Socket[] = [];
+  const proxy = net.createServer((near) => {
+    const far = net.connect(server().port, '127.0.0.1');
+    for (const each of [near, far]) sockets.push(each.on('error', () => each.destroy()));
+    near.pipe(far).pipe(near);
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy();
+    proxy.close();
+  });
+  const { pool, checkAll } = await start({ port: (proxy.address() as net.AddressInfo).port });
+  const near = sockets[0]!.unpipe();
+  if (fault === 'reset') near.once('data', () => near.resetAndDestroy()).resume();
+  await checkAll();
+  await waitFor('the pool to drop the connection', () => pool.totalCount === 0 || null);
+});
+
+it('closing a cache cancels only its own check', async () => {
+  const { pool, newCheck, expected } = await start();
+  const taken = await pool.connect();
+  onTestFinished(() => taken.release());
+  const checks = [newCheck(), newCheck(), newCheck()];
+  const findings = Promise.all(checks.map((check) => check.run().catch(({ code }) => code)));
+  checks[1]!.close();
+  expect(await findings).toEqual([expected, 'CLOSED', expected]);
+});

@@ -1,0 +1,94 @@
+/** The guide's steps keep a real subscriber of a `FOR ALL TABLES` publication working. */
+import { expect, it, onTestFinished } from 'vitest';
+import { postgresSql } from '../../../../src/client/index.js';
+import { waitFor } from '../../../harness/processes/clusters.js';
+import {
+  captureWarnings,
+  follow,
+  installAndWatch,
+  Shop,
+  sharedServer,
+  update,
+  warningsOf,
+} from './shop.js';
+
+const publishing = sharedServer(['wal_level=logical']);
+const subscribing = sharedServer(['wal_retrieve_retry_interval=100ms']);
+
+async function start() {
+  const shop = await Shop.createUnwatched(publishing());
+  const reports = await Shop.createUnwatched(subscribing());
+  const key = 'ALTER TABLE products ADD PRIMARY KEY (id)';
+  await shop.sql(`${key}; CREATE PUBLICATION everything FOR ALL TABLES`);
+  await reports.sql(`${key}; TRUNCATE products`);
+  const address = `host=127.0.0.1 port=${publishing().port} user=postgres dbname=${shop.database}`;
+  await reports.sql(`CREATE SUBSCRIPTION reports CONNECTION '${address}' PUBLICATION everything`);
+  onTestFinished(async () => void (await reports.sql('DROP SUBSCRIPTION reports')));
+  const until = (what: string, text: string) =>
+    waitFor(what, async () => (await reports.sql(text))[0] === true || null);
+  const synchronized = () =>
+    until('the copy', "SELECT bool_and(srsubstate IN ('s', 'r')) FROM pg_subscription_rel");
+  const replicated = async () => {
+    const [price] = await shop.sql(`${update(1)} RETURNING price`);
+    await until('the change', `SELECT price = ${price} FROM products WHERE id = 1`);
+  };
+  await synchronized();
+  await replicated();
+  return { shop, reports, until, synchronized, replicated, warnings: captureWarnings() };
+}
+
+it('install and its SQL name the publication and the remedy, until it has a comment', async () => {
+  const [shop, warnings] = [await Shop.createUnwatched(publishing()), captureWarnings()];
+  await shop.sql('CREATE PUBLICATION listed FOR TABLE products');
+  await shop.source.install();
+  expect([warnings(), await warningsOf(shop.pool, postgresSql.install)]).toEqual([[], []]);
+  await shop.sql('CREATE PUBLICATION everything FOR ALL TABLES');
+  for (const _ of [1, 2]) await shop.source.install();
+  const message = expect.stringMatching(/Run install.* subscriber of the publication everything\./);
+  expect(warnings()).toEqual([{ code: 'TGCACHE_PUBLICATION', message }]);
+  expect(await warningsOf(shop.pool, postgresSql.install)).toEqual([message]);
+  await shop.sql("COMMENT ON PUBLICATION everything IS 'ready for tgcache'");
+  expect(await warningsOf(shop.pool, postgresSql.install)).toEqual([]);
+});
+
+it('installing on the subscriber first keeps it running, even after a refresh', async () => {
+  const { shop, reports, until, synchronized, replicated, warnings } = await start();
+  await reports.source.install();
+  await installAndWatch(shop.source);
+  expect(warnings()).toMatchObject([{ code: 'TGCACHE_PUBLICATION' }]);
+  const pass = await follow(shop);
+  await replicated();
+  await reports.sql('ALTER SUBSCRIPTION reports REFRESH PUBLICATION');
+  await synchronized();
+  expect(await pass()).toEqual(['key product:1']);
+  await replicated();
+  await until('the deletions', 'SELECT count(*) = 1 FROM tgcache.outbox');
+});
+
+it('switching to a publication that lists its tables keeps the subscriber running', async () => {
+  const { shop, reports, replicated, warnings } = await start();
+  await shop.sql('CREATE PUBLICATION listed FOR TABLE products');
+  await replicated();
+  await reports.sql('ALTER SUBSCRIPTION reports SET PUBLICATION listed');
+  await replicated();
+  await shop.sql('DROP PUBLICATION everything');
+  await installAndWatch(shop.source);
+  await replicated();
+  expect(warnings()).toEqual([]);
+});
+
+it('a subscriber that has stopped catches up after install', async () => {
+  const { shop, reports, until, replicated } = await start();
+  await installAndWatch(shop.source);
+  await shop.sql(update(2));
+  await (await follow(shop))();
+  await until(
+    'the failure',
+    "SELECT apply_error_count > 0 FROM pg_stat_subscription_stats WHERE subname = 'reports'",
+  );
+  const price = () => reports.sql('SELECT price FROM products WHERE id = 2');
+  expect(await price()).toEqual([0]);
+  await reports.sql(postgresSql.install);
+  await replicated();
+  expect(await price()).toEqual([1]);
+});
