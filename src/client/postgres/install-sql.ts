@@ -118,9 +118,10 @@ END IF;`,
 
 /** The statements may run inside a migration, whose settings must stay as they were. */
 const saveSettings = `saved_timeout text := current_setting('lock_timeout');
+  saved_jit text := current_setting('jit');
   saved_messages text := current_setting('client_min_messages');`;
 const restoreSettings = `PERFORM set_config('lock_timeout', saved_timeout, true),
-  set_config('client_min_messages', saved_messages, true);`;
+  set_config('jit', saved_jit, true), set_config('client_min_messages', saved_messages, true);`;
 
 const installWith = (warnings: string, handler: string) => `DO $install$
 DECLARE
@@ -139,6 +140,7 @@ BEGIN
 IF current_setting('server_version_num')::integer < 130000 THEN
   RAISE 'tgcache needs PostgreSQL 13 or later';
 END IF;
+SET LOCAL jit = off;
 ${warnings}
 -- Take a lock only if something has to change, and then look again.
 LOOP

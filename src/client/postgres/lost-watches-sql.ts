@@ -13,13 +13,14 @@ const quotedPrefix = `substring(code FROM chr(10) || ${literal(clearingLine)})`;
 /**
  * Lists the trigger functions that have no row. `root` is the watched table, or NULL if no trigger
  * calls the function. A table that used to have the watched name keeps its trigger, so the table
- * that the function was named after comes first.
+ * that the function was named after comes first. Unlike `tgfoid`, `pg_depend` has an index.
  */
 const lostWatches = `(SELECT name, code, prefix, (
     SELECT tgrelid FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid
       JOIN pg_namespace n ON n.oid = relnamespace
-    WHERE tgfoid = rowless.oid AND tgname = rowless.name::name AND tgparentid = 0
-      AND relpersistence <> 't'
+    WHERE pg_trigger.oid = ANY (ARRAY(SELECT objid FROM pg_depend
+        WHERE refclassid = 'pg_proc'::regclass AND refobjid = rowless.oid))
+      AND tgname = rowless.name::name AND tgparentid = 0 AND relpersistence <> 't'
     ORDER BY name <> 'tgcache_' || tgcache.digest(format('%I.%I %L', nspname, relname, prefix)),
       EXISTS (SELECT FROM pg_inherits WHERE inhrelid = tgrelid), tgrelid LIMIT 1) AS root
   FROM (SELECT oid, proname::text AS name, prosrc AS code FROM pg_proc
@@ -55,9 +56,7 @@ IF ${hasLostWatches} THEN
     watch record;
     used text;
     types jsonb;
-    saved_path text := current_setting('search_path');
   BEGIN
-    PERFORM set_config('search_path', 'pg_catalog, pg_temp', true);
     FOR watch IN SELECT * FROM ${lostWatches} WHERE root IS NOT NULL LOOP
       types := '{}';
       FOR used IN SELECT DISTINCT column_name
@@ -76,6 +75,5 @@ IF ${hasLostWatches} THEN
         SELECT watch.name, nspname, relname, watch.prefix, types, watch.code
         FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = watch.root;
     END LOOP;
-    PERFORM set_config('search_path', saved_path, true);
   END;
 END IF;`;

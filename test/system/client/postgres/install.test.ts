@@ -106,7 +106,8 @@ it('the SQL contains nothing that migration tools take for a placeholder', () =>
 
 it('an open migration blocks no other table, and keeps its settings', async () => {
   const { shop } = await start();
-  const migration = await shop.begin(`SET LOCAL lock_timeout = '77s'; DROP VIEW tgcache.backlog;
+  const migration = await shop.begin(`SET LOCAL lock_timeout = '77s'; SET LOCAL jit = on;
+    DROP VIEW tgcache.backlog;
     ${postgresSql.install} CREATE TABLE reviews (id integer);
     SELECT tgcache.watch('reviews', 'other:', '{all}')`);
   await installAndWatch(shop.source);
@@ -114,6 +115,7 @@ it('an open migration blocks no other table, and keeps its settings', async () =
   expect(await shop.source.unwatch('products', products)).toBe(true);
   await migration.query(postgresSql.uninstall);
   expect((await migration.query('SHOW lock_timeout')).rows).toEqual([{ lock_timeout: '77s' }]);
+  expect((await migration.query('SHOW jit')).rows).toEqual([{ jit: 'on' }]);
 });
 
 it('processes can start together under a stricter default isolation level', async () => {
