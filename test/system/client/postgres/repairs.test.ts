@@ -1,4 +1,4 @@
-/** `install` repairs lost watches and missing grants, including where a release installed the SQL. */
+/** `install` repairs lost watches and missing grants, whichever release installed the SQL. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import * as current from '../../../../src/client/index.js';
 import { loadReleasedLibrary } from '../../cluster/upgrade/releases.js';
@@ -140,8 +140,9 @@ describe('where PUBLIC has no privileges', () => {
 
   async function start(release: string) {
     const shop = await Shop.createUnwatched(server());
-    await shop.sql(`ALTER DATABASE ${shop.database} OWNER TO boss; ALTER SCHEMA public OWNER TO boss;
-      ALTER TABLE products OWNER TO boss; REVOKE ALL ON SCHEMA public FROM PUBLIC;
+    await shop.sql(`ALTER DATABASE ${shop.database} OWNER TO boss;
+      ALTER SCHEMA public OWNER TO boss; ALTER TABLE products OWNER TO boss;
+      REVOKE ALL ON SCHEMA public FROM PUBLIC;
       REVOKE TEMPORARY ON DATABASE ${shop.database} FROM PUBLIC;
       ALTER DEFAULT PRIVILEGES FOR ROLE boss REVOKE ALL ON FUNCTIONS FROM PUBLIC;
       ALTER DEFAULT PRIVILEGES FOR ROLE boss REVOKE ALL ON TYPES FROM PUBLIC;
