@@ -39,8 +39,8 @@ async function everyCommand(): Promise<string[][]> {
   const containers = new Set(names.filter((name) => name.includes('|')).map(firstWord));
   // Logins need no rights. The last one needs the right to the command behind it.
   const free = ['auth', 'hello', 'tgcache|shard-login', 'quit', 'reset', 'tgcache|once'];
-  // The library asks each node for the id of its cluster, whatever its user may do.
-  free.push('tgcache|identity');
+  // The library asks each node about its cluster and the connection, whatever its user may do.
+  free.push('tgcache|identity', 'tgcache|input');
   return names.flatMap((name, at) => {
     const words = name.split('|');
     if (free.includes(name) || (containers.has(name) && words.length === 1)) return [];

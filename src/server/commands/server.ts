@@ -15,6 +15,7 @@ import type { ShownRole } from '../shown-role.js';
 import { type ClusterCommandParts, slotsForTools } from './cluster.js';
 import { identityCommand } from './identity.js';
 import { redisVersion } from './info.js';
+import { type InputCommandParts, inputCommand } from './input.js';
 import { type MemberCommandParts, memberCommands } from './member.js';
 import { moduleList } from './modules.js';
 import { type OnceCommandParts, onceCommands } from './once.js';
@@ -23,6 +24,7 @@ import { type TokenCommandParts, tokenCommands } from './token.js';
 /** The parts of the server that these commands use. */
 export interface ServerCommandParts
   extends Pick<ClusterCommandParts, 'clusterMap'>,
+    InputCommandParts,
     MemberCommandParts,
     OnceCommandParts,
     TokenCommandParts {
@@ -162,6 +164,7 @@ function stateCommands(parts: ServerCommandParts): LocalSpec[] {
       ...onceCommands(parts),
       forward,
       identityCommand(parts),
+      inputCommand(parts),
       slotsForTools(parts),
       ...memberCommands(parts),
       raiseLevelSpec,

@@ -185,6 +185,13 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
       'comes first, and the list is nil while the node is loading or waiting for other shards.',
   ],
   [
+    'tgcache|input',
+    "It doesn't require any permission. Given a handle, it returns a state and the " +
+      'milliseconds since that connection was last active. The state is `idle`, `partial` in ' +
+      'the middle of a command, `busy` while the node is working on the connection or holding it ' +
+      'back, or `closed`. The reply is nil if the handle belongs to another node or user.',
+  ],
+  [
     'tgcache|forward',
     'This lets a client stay connected to a nearby node. If some of these writes are lost ' +
       "with the leader, the connection is closed so that a later write can't overtake a " +

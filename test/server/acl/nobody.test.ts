@@ -37,13 +37,14 @@ describe('a user without rights', () => {
   });
 
   // TGCACHE ONCE needs the right to the command that it contains. SHARD-LOGIN is a login.
-  // IDENTITY belongs to the handshake of the library, also for users that are older than it.
+  // IDENTITY and INPUT belong to the library's handshake, even for users that predate them.
   const free = [
     'auth',
     'hello',
     'quit',
     'reset',
     'tgcache|identity',
+    'tgcache|input',
     'tgcache|once',
     'tgcache|shard-login',
   ];

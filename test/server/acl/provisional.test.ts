@@ -78,8 +78,8 @@ it('allows only the listed commands, and more while there is no leader', async (
     readwrite reset role select sentinel|get-master-addr-by-name sentinel|masters
     sentinel|master sentinel|replicas sentinel|slaves sentinel|sentinels sentinel|ckquorum
     sentinel|myid slowlog|len sunsubscribe tgcache|applied tgcache|forward tgcache|identity
-    tgcache|slots tgcache|member tgcache|transfer-leader tgcache|near tgcache|shard-login
-    time unsubscribe unwatch wait waitaof
+    tgcache|input tgcache|slots tgcache|member tgcache|transfer-leader tgcache|near
+    tgcache|shard-login time unsubscribe unwatch wait waitaof
     "
   `);
   cluster.isolate(n1);

@@ -12,7 +12,7 @@ const harmless = `asking client|caching client|getname client|getredir client|he
   cluster|shards cluster|slots command|count command|docs command|getkeys
   command|getkeysandflags command|help command|info command|list discard echo
   hello info multi quit readonly readwrite reset role select tgcache|forward
-  tgcache|identity tgcache|slots wait waitaof`;
+  tgcache|identity tgcache|input tgcache|slots wait waitaof`;
 
 async function loadingNode() {
   const node = await startNode();

@@ -1,0 +1,54 @@
+/**
+ * TGCACHE INPUT, by which a client tells a slow upload from a dead connection. It can't see how
+ * much of a command has arrived, so it asks the node on a second connection.
+ */
+
+import { noAuth } from '../../group/refusals.js';
+import type { Clock } from '../../ports.js';
+import type { Client } from '../clients/client.js';
+import { type LocalSpec, local } from '../local-spec.js';
+
+export interface InputCommandParts {
+  readonly clients: ReadonlyMap<number, Client>;
+  /** `base` is random, so it tells this process from other nodes and from earlier starts. */
+  readonly senders: { readonly base: number };
+  readonly clock: Clock;
+}
+
+export function inputCommand({ clients, senders, clock }: InputCommandParts): LocalSpec {
+  return local(
+    'input',
+    -2,
+    {
+      group: 'server',
+      acl: ['connection', 'fast'],
+      // Like IDENTITY, it needs a login but no permission, so it works for all existing users.
+      flags: ['fast', 'loading', 'stale', 'noscript', 'no_multi', 'no_auth'],
+      since: '7.2.4',
+      summary: "Returns this connection's handle, or the state of another connection's input.",
+      syntax: '[handle]',
+    },
+    (client, args, reply) => {
+      if (!client.isAuthenticated) return reply.error(noAuth);
+      if (args.count > 3) return reply.error('ERR syntax error');
+      if (args.count === 2) return reply.text(`${senders.base}-${client.id}`);
+      const [, base, id] = /^(\d+)-(\d+)$/.exec(args.text(2)) ?? [];
+      const other = clients.get(Number(id));
+      const isForeign = other !== undefined && other.user.name !== client.user.name;
+      if (base !== String(senders.base) || isForeign) return reply.nil();
+      reply.array(2);
+      reply.text(other === undefined ? 'closed' : stateOf(other));
+      reply.integer(
+        other === undefined ? 0 : Math.max(0, Math.floor(clock.wallMs() - other.lastActiveMs)),
+      );
+    },
+  );
+}
+
+/** `busy` means that the node itself is the reason why nothing is read or answered. */
+function stateOf(client: Client): 'busy' | 'partial' | 'idle' {
+  const { pending, isReady, memory, unreadBytes, hasSentNoMore } = client;
+  const isHeldBack = memory.isWaiting || !memory.hasSpace;
+  if (pending > 0 || !isReady || isHeldBack || unreadBytes > 0) return 'busy';
+  return hasSentNoMore ? 'idle' : 'partial';
+}
