@@ -260,6 +260,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'node:crypto',
     'node:diagnostics_channel',
     'node:events',
+    'node:timers',
     'node:timers/promises',
     'node:util',
     'node:zlib',

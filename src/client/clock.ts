@@ -10,8 +10,32 @@ const jumpMsMin = 10;
 let wallAheadMs: number | null = null;
 let jumpedMs = 0;
 
+/** Even the monotonic clock goes back when a test installs or removes fake timers. */
+class ForwardOnly {
+  private lastMs = Number.NEGATIVE_INFINITY;
+  private offsetMs = 0;
+
+  adjust(ms: number): number {
+    if (ms < this.lastMs) this.offsetMs += this.lastMs - ms;
+    this.lastMs = ms;
+    return ms + this.offsetMs;
+  }
+}
+
+const monotonicTime = new ForwardOnly();
+const elapsedTime = new ForwardOnly();
+
+/** Returns a time in ms for timeouts. It never goes back, and ignores the wall clock. */
+export function monotonicMs(): number {
+  return monotonicTime.adjust(performance.now());
+}
+
 /** Returns a time in ms that never goes back. Hot paths pass a `performance` that they keep. */
 export function elapsedMs(monotonic: { now(): number } = performance): number {
+  return elapsedTime.adjust(readWithJumps(monotonic));
+}
+
+function readWithJumps(monotonic: { now(): number }): number {
   const beforeMs = monotonic.now();
   const aheadMs = Date.now() - beforeMs;
   if (wallAheadMs !== null && Math.abs(aheadMs - wallAheadMs) <= jumpMsMin) {

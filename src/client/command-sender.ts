@@ -4,6 +4,8 @@
  * with the settings of that client: some clients hang with their node, stay at one that is not the
  * leader, or send a write twice.
  */
+
+import { monotonicMs } from './clock.js';
 import { ClusterMap, shardsIn } from './connect/cluster-map.js';
 import { type Access, identityAt, type NodeClient } from './connect/connection.js';
 import type { ClusterIdentity } from './connect/identity.js';
@@ -68,7 +70,7 @@ export class CommandSender {
     // A closed client rejects the command with its own error.
     if (router === null || !driver.isOpen) return driver.send(command);
     const kind = { name: String(command[0]).toLowerCase(), repeat, mayBlock: false };
-    const deadlineMs = performance.now() + timeoutMsOf(driver);
+    const deadlineMs = monotonicMs() + timeoutMsOf(driver);
     const reply = router.spread(command, (words, to) => {
       const send: Operation['send'] = (connection, attempt) =>
         connection.send([...attempt, ...words]);

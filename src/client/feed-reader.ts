@@ -25,6 +25,7 @@ import { TgcacheError } from './errors.js';
 import { type FeedEntry, parseFeedEntries } from './feed-entries.js';
 import { isOfOtherLog } from './log-position.js';
 import { noRequest } from './no-request.js';
+import { clearTimeout, setImmediate, setTimeout } from './timers.js';
 import { bounded, pause, timedOut } from './waiting.js';
 
 export interface FeedUser {
@@ -305,7 +306,7 @@ export class FeedReader {
     // More entries follow. The next request is sent first, so that the node prepares its answer
     // while this one is processed. Clients write at the end of an event loop iteration.
     this.nextQuestion = this.request(connection, null);
-    await new Promise((resolve) => setImmediate(resolve));
+    await new Promise<void>((resolve) => setImmediate(resolve));
     if (!this.isClosed && generation === this.generation) this.deliver(received, request.sentAtMs);
   }
 

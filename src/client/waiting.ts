@@ -1,4 +1,5 @@
 /** Pauses, and limits on how long a caller waits for a promise. */
+import { clearInterval, setInterval, setTimeout, type Timer } from './timers.js';
 
 /**
  * The longest delay of a timer, nearly 25 days. Node.js takes a longer one as 1 ms, so a duration
@@ -130,7 +131,7 @@ export function bounded<T>(
   });
 }
 
-function afterSteps(ms: number, onEnd: () => void): NodeJS.Timeout {
+function afterSteps(ms: number, onEnd: () => void): Timer {
   const steps = Math.max(stepsMin, Math.ceil(ms / timerMsMax));
   let step = 0;
   return setInterval(() => ++step === steps && onEnd(), ms / steps);

@@ -3,6 +3,8 @@
  * their order by themselves, so a write waits only for those that have not sent their last command
  * yet.
  */
+
+import { monotonicMs } from './clock.js';
 import { isOutage } from './connect/outcome.js';
 import { TgcacheError } from './errors.js';
 
@@ -136,9 +138,9 @@ export class WriteOrder {
 
   /** In an outage, the time limits of the writes in a line must not add up. */
   private async waitFor(before: readonly Promise<boolean>[]): Promise<void> {
-    const beganMs = performance.now();
+    const beganMs = monotonicMs();
     const isUnanswered = (await Promise.all(before)).includes(true);
-    if (!isUnanswered || performance.now() - beganMs < this.timeoutMs) return;
+    if (!isUnanswered || monotonicMs() - beganMs < this.timeoutMs) return;
     const text = 'the write was not executed: an earlier write to the same key timed out';
     throw new TgcacheError('TIMEOUT', text);
   }

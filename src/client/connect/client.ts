@@ -6,6 +6,7 @@
  * that the installed version of node-redis still calls them.
  */
 
+import { monotonicMs } from '../clock.js';
 import { identityOfClient, isSafe } from '../driver/driver.js';
 import { TgcacheError, withCode } from '../errors.js';
 import { notifySafely } from '../listeners.js';
@@ -51,6 +52,7 @@ interface Work extends Pick<Operation, 'kind' | 'send' | 'commands'> {
   readonly to: CommandPipeline | null;
   readonly blockTime?: BlockTime | null;
   readonly onAbandoned?: Operation['onAbandoned'];
+  readonly asksFirst?: Operation['asksFirst'];
 }
 
 /** What a client uses once it is connected. */
@@ -369,16 +371,17 @@ class SafeClient {
 
   private submit(
     router: Router,
-    { kind, send, commands, database, to, blockTime, onAbandoned }: Work,
+    { kind, send, commands, database, to, blockTime, onAbandoned, asksFirst }: Work,
     { timeout, abortSignal, asap }: CommandOptions,
   ): Promise<unknown> {
     if (asap) warnOfAsap();
     const isEndless = kind.mayBlock || !timeout;
-    const deadline = isEndless ? Number.POSITIVE_INFINITY : performance.now() + timeout;
+    const deadline = isEndless ? Number.POSITIVE_INFINITY : monotonicMs() + timeout;
     return new Promise((resolve, reject) => {
       const operation = new Operation(kind, database, deadline, send, resolve, reject, commands);
       operation.blockTime = blockTime ?? null;
       operation.onAbandoned = onAbandoned ?? null;
+      operation.asksFirst = asksFirst ?? null;
       if (abortSignal !== undefined) this.abortOn(abortSignal, operation, router);
       if (!operation.isSettled) router.submit(operation, to);
     });

@@ -1,4 +1,6 @@
 /** The nodes that CLUSTER SHARDS reports, ordered by the preference of this client. */
+
+import { monotonicMs } from '../clock.js';
 import type { Address } from '../driver/driver.js';
 import { nameOf } from './servers.js';
 
@@ -115,7 +117,7 @@ export class ClusterMap {
   }
 
   markFailed(address: Address): void {
-    this.failedUntil.set(nameOf(address), performance.now() + failedMs);
+    this.failedUntil.set(nameOf(address), monotonicMs() + failedMs);
   }
 
   /**
@@ -156,7 +158,7 @@ export class ClusterMap {
   }
 
   private rank(name: string, node: KnownNode): Rank {
-    const hasFailed = (this.failedUntil.get(name) ?? 0) > performance.now();
+    const hasFailed = (this.failedUntil.get(name) ?? 0) > monotonicMs();
     return {
       preference: (hasFailed || !node.isOnline ? unfit : 0) + this.preferenceFor(name, node),
       timeMs: this.responseTimes.get(name) ?? Number.POSITIVE_INFINITY,

@@ -7,12 +7,14 @@
  * keep the first answer (TGCACHE ONCE). So no write is executed twice, however often it is sent.
  */
 
+import { monotonicMs } from '../clock.js';
 import type { Address } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
+import { clearInterval, setInterval, setTimeout, type Timer } from '../timers.js';
 import { pause } from '../waiting.js';
 import type { CommandArguments, Connection } from './connection.js';
 import { InFlight } from './in-flight.js';
-import { Operation } from './operation.js';
+import { firstRank, Operation } from './operation.js';
 import { isRefusal, movedIn, outcomeOf, reasonText, shownName, UncertainError } from './outcome.js';
 import { Route, type RouteParts, type Traffic } from './route.js';
 import { Silence } from './silence.js';
@@ -67,9 +69,13 @@ export interface Redirect {
 
 /** Called when a node has refused a read. Returns true if it has done only that for long. */
 function refusesReads(connection: Connection): boolean {
-  const now = performance.now();
+  const now = monotonicMs();
   connection.refusesReadsSinceMs ??= now;
   return now - connection.refusesReadsSinceMs >= refusingMsMax;
+}
+
+function inSendingOrder(one: Operation, other: Operation): number {
+  return one.rank - other.rank || one.at - other.at;
 }
 
 export class CommandPipeline implements Traffic {
@@ -97,7 +103,7 @@ export class CommandPipeline implements Traffic {
   private newestNumber = 0;
   /** The operations that got the newest numbers, from the oldest one without an answer on. */
   private numbered: Operation[] = [];
-  private ticker: NodeJS.Timeout | null = null;
+  private ticker: Timer | null = null;
   private tickedAtMs = 0;
   /** The number of unfinished recovery steps. Each replaces an operation that was in flight. */
   private recoveries = 0;
@@ -129,9 +135,11 @@ export class CommandPipeline implements Traffic {
   ask(...args: CommandArguments): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const kind = { name: args.join(' '), repeat: 'again', mayBlock: false } as const;
-      const deadline = performance.now() + this.parts.timeoutMs;
+      const deadline = monotonicMs() + this.parts.timeoutMs;
       const send = (connection: Connection) => connection.send(args);
-      this.again.push(new Operation(kind, null, deadline, send, resolve, reject));
+      const question = new Operation(kind, null, deadline, send, resolve, reject);
+      question.rank = firstRank;
+      this.again.push(question);
       if (this.ticker === null) this.startTicker();
       this.flow();
     });
@@ -147,7 +155,7 @@ export class CommandPipeline implements Traffic {
 
   /** Gives recovery steps the usual time limit from now, so that an outage can't block closing. */
   limitRecovery(): void {
-    const deadlineMs = performance.now() + this.parts.timeoutMs;
+    const deadlineMs = monotonicMs() + this.parts.timeoutMs;
     this.recoveryDeadlineMs = Math.min(this.recoveryDeadlineMs, deadlineMs);
   }
 
@@ -199,7 +207,7 @@ export class CommandPipeline implements Traffic {
     this.isFlowing = true;
     do {
       if (this.again.length > 0) {
-        this.waiting = [...this.again, ...this.waiting].sort((a, b) => a.at - b.at);
+        this.waiting = [...this.again, ...this.waiting].sort(inSendingOrder);
         this.again = [];
       }
       let count = 0;
@@ -222,7 +230,8 @@ export class CommandPipeline implements Traffic {
     // No later command may pass an operation that first checks whether MULTI is allowed.
     const checksMulti =
       connection.refusesMulti !== null && /^(exec|watch)$/.test(operation.kind.name);
-    const isAlone = checksMulti || operation.isRecovery || operation.losses >= losses.together;
+    const asksFirst = checksMulti || operation.asksFirst?.() === true;
+    const isAlone = asksFirst || operation.isRecovery || operation.losses >= losses.together;
     this.alone = isAlone ? operation : null;
     this.send(operation, connection, attempt);
     return true;
@@ -390,12 +399,12 @@ export class CommandPipeline implements Traffic {
   // Time limits
 
   private startTicker(): void {
-    this.tickedAtMs = performance.now();
+    this.tickedAtMs = monotonicMs();
     this.ticker = setInterval(() => this.tick(), checkEveryMs);
   }
 
   private tick(): void {
-    const now = performance.now();
+    const now = monotonicMs();
     // A process that was busy or paused could not read answers, so this time does not count.
     const lateMs = now - this.tickedAtMs - checkEveryMs;
     const lostMs = lateMs > checkEveryMs ? lateMs : 0;
@@ -405,7 +414,7 @@ export class CommandPipeline implements Traffic {
     const isReceiving = this.silence.checkInput();
     for (const operations of [this.inFlight, this.again, this.waiting]) {
       for (const operation of operations) {
-        operation.deadlineMs += lostMs;
+        operation.deadlineMs += Math.min(lostMs, now - operation.createdAtMs);
         if (operation.isRecovery) operation.deadlineMs = this.recoveryDeadlineMs;
         // A node starts a timeout once it has answered the earlier commands.
         const isNext = oldest === null || oldest === operation || oldest.isRecovery;
@@ -473,9 +482,9 @@ export class CommandPipeline implements Traffic {
   }
 
   async drained(msMax: number): Promise<boolean> {
-    const deadline = performance.now() + msMax;
+    const deadline = monotonicMs() + msMax;
     while (this.inFlight.size > 0) {
-      if (performance.now() > deadline) return false;
+      if (monotonicMs() > deadline) return false;
       await pause(1);
     }
     return true;

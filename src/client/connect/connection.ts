@@ -3,11 +3,14 @@
  * replaces a lost one.
  */
 
+import { monotonicMs } from '../clock.js';
 import type { ByteCount } from '../driver/byte-count.js';
 import type { Address } from '../driver/driver.js';
 import { discard, type redis } from '../node-redis.js';
+import { clearTimeout, setTimeout } from '../timers.js';
 import { ClusterIdentity, identityCommand, identityIn, type NodeIdentity } from './identity.js';
 import { isRefusal, isRefused, isUnknownCommand } from './outcome.js';
+import { handleIn, inputCommand } from './upload-check.js';
 
 /** Maximum number of response times that are kept. */
 const timesMax = 5;
@@ -59,15 +62,17 @@ export function identityAt(given: () => readonly Address[], access: Access): Clu
 export class Connection {
   /** What the server has said about itself when the connection was opened. */
   node!: NodeIdentity;
+  /** The name by which other connections can ask the node about this one. Null if it has none. */
+  handle: string | null = null;
   /** True after the connection was lost. Commands without an answer reject then. */
   isLost = false;
   lostBy: unknown = null;
   /** True if the node or the network has ended the connection, and not this client. */
   wasEnded = false;
   onLost: () => void = () => {};
-  readonly openedAtMs = performance.now();
+  readonly openedAtMs = monotonicMs();
   /** The monotonic time in ms of the last reply. */
-  lastReplyMs = performance.now();
+  lastReplyMs = monotonicMs();
   /** The monotonic time in ms at which the node last answered, also on another connection. */
   aliveAtMs = Number.NEGATIVE_INFINITY;
   /**
@@ -114,8 +119,9 @@ export class Connection {
     );
     try {
       await client.connect();
-      [connection.node] = await Promise.all([
+      [connection.node, connection.handle] = await Promise.all([
         identityIn(connection.send(identityCommand)),
+        handleIn(connection.send(inputCommand)),
         connection.requestForwarding(),
         connection.tryMulti(),
       ]);
@@ -165,9 +171,9 @@ export class Connection {
 
   /** Sends a command that the node answers itself, and measures the time until the answer. */
   async timed(args: CommandArguments): Promise<unknown> {
-    const sentMs = performance.now();
+    const sentMs = monotonicMs();
     const answer = await this.send(args);
-    this.timesMs = [...this.timesMs, performance.now() - sentMs].slice(-timesMax);
+    this.timesMs = [...this.timesMs, monotonicMs() - sentMs].slice(-timesMax);
     return answer;
   }
 

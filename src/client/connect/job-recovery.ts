@@ -7,8 +7,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { codeOf } from '../driver/driver.js';
 import type { BlockTime } from './block-time.js';
 import type { CommandArguments, Reading } from './connection.js';
-import { type Attempt, Operation, type Send, type SubmitStep } from './operation.js';
+import { type Attempt, firstRank, Operation, type Send, type SubmitStep } from './operation.js';
 import { isRefused, reasonText, shownName } from './outcome.js';
+import { dropHandledEntries } from './pending-entries.js';
 import {
   exactReading,
   hasJobs,
@@ -35,20 +36,46 @@ interface Found {
   readonly reply: unknown;
 }
 
+/** A reply that waits for a call. `nth` is its pop's position among the client's pops. */
+interface Kept {
+  readonly pop: Pop;
+  readonly nth: number;
+  readonly reply: unknown;
+}
+
 export class JobRecovery {
-  private undelivered: { readonly pop: Pop; readonly reply: unknown }[] = [];
+  /** The replies are in the order of their pops. */
+  private undelivered: Kept[] = [];
+  private pops = 0;
 
   /** Returns the parts of an operation that recovers its job, or receives an earlier pop's job. */
-  protect(pop: Pop, send: Send): Pick<Operation, 'send' | 'onAbandoned'> {
+  protect(pop: Pop, send: Send): Pick<Operation, 'send' | 'onAbandoned' | 'asksFirst'> {
+    const nth = ++this.pops;
     let wasSent = false;
-    return {
-      send: (connection, attempt) => {
-        // A pop that has been sent before may have taken a job of its own.
-        const reply = wasSent ? undefined : this.takeUndelivered(pop);
+    let isAbandoned = false;
+    // A pop that has been sent before may have taken a job of its own.
+    const findKept = () => (wasSent ? undefined : this.findUndelivered(pop));
+    const sendOrDeliver: Send = (connection, attempt) => {
+      const kept = findKept();
+      if (kept === undefined) {
         wasSent = true;
-        return reply === undefined ? send(connection, attempt) : Promise.resolve(reply);
+        this.forgetRereadBy(pop);
+        return send(connection, attempt);
+      }
+      return dropHandledEntries(connection, pop.args, kept.reply).then((reply) => {
+        // The call timed out during the check, so the reply stays for the next one.
+        if (isAbandoned) return null;
+        this.undelivered = this.undelivered.filter((each) => each !== kept);
+        return reply ?? sendOrDeliver(connection, attempt);
+      });
+    };
+    return {
+      send: sendOrDeliver,
+      asksFirst: () => findKept() !== undefined,
+      onAbandoned: (attempt, submit) => {
+        isAbandoned = true;
+        if (wasSent) this.recover(pop, nth, attempt, submit);
       },
-      onAbandoned: (attempt, submit) => this.recover(pop, attempt, submit),
     };
   }
 
@@ -56,17 +83,22 @@ export class JobRecovery {
     for (const { pop } of this.undelivered.splice(0)) warnOfLoss(pop, reason);
   }
 
-  /** The steps are chained with callbacks, so that no later command is sent between them. */
-  private recover(pop: Pop, abandoned: Attempt, submit: SubmitStep): void {
+  /**
+   * The steps are chained with callbacks, so that no later command is sent between them. All
+   * lookups come first. The newest pop is then undone first, which restores the order of a list.
+   */
+  private recover(pop: Pop, nth: number, abandoned: Attempt, submit: SubmitStep): void {
     const command = parseJobCommand(pop.name, pop.args);
     if (command === null) return;
     const putBack = ({ exact, reply }: Found) => {
-      if (command.undo === null) return this.keep(pop, reply);
+      const keep = () => this.keep({ pop, nth, reply });
+      if (command.undo === null) return keep();
       const undo = command.undo(exact as never);
       const send: Send = (connection, attempt) => connection.send([...attempt, ...undo]);
-      const failed = (error: unknown) =>
-        isDefinite(error) ? this.keep(pop, reply) : warnOfLoss(pop, error);
-      submit(newStep(pop, undo, send, () => {}, failed));
+      const failed = (error: unknown) => (isDefinite(error) ? keep() : warnOfLoss(pop, error));
+      const step = newStep(pop, undo, send, () => {}, failed);
+      step.rank = -nth;
+      submit(step);
     };
     const lookup = newStep(
       pop,
@@ -77,26 +109,30 @@ export class JobRecovery {
     );
     lookup.attempt = abandoned;
     lookup.isOpen = true;
+    lookup.rank = firstRank;
     submit(lookup);
   }
 
-  private keep(pop: Pop, reply: unknown): void {
-    if (this.undelivered.push({ pop, reply }) <= undeliveredMax) return;
+  private keep(kept: Kept): void {
+    this.undelivered = [...this.undelivered, kept].sort((one, other) => one.nth - other.nth);
+    if (this.undelivered.length <= undeliveredMax) return;
     warnOfLoss(this.undelivered.shift()!.pop, 'no later call asked for it');
   }
 
-  private takeUndelivered({ name, args, database, reading }: Pop): unknown {
-    if (this.undelivered.length === 0) return undefined;
-    this.undelivered = this.undelivered.filter(
-      ({ pop }) => pop.database !== database || !rereadsPending(args, pop.args),
-    );
-    const at = this.undelivered.findIndex(
+  private findUndelivered({ name, args, database, reading }: Pop): Kept | undefined {
+    return this.undelivered.find(
       ({ pop }) =>
         pop.database === database &&
         signatureOf(pop.name, pop.args) === signatureOf(name, args) &&
         isDeepStrictEqual(pop.reading, reading),
     );
-    return at < 0 ? undefined : this.undelivered.splice(at, 1)[0]!.reply;
+  }
+
+  private forgetRereadBy({ args, database }: Pop): void {
+    if (this.undelivered.length === 0) return;
+    this.undelivered = this.undelivered.filter(
+      ({ pop }) => pop.database !== database || !rereadsPending(args, pop.args),
+    );
   }
 }
 

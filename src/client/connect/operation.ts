@@ -1,4 +1,6 @@
 /** A command or transaction that is sent over as many connections as necessary. */
+
+import { monotonicMs } from '../clock.js';
 import type { BlockTime } from './block-time.js';
 import type { CommandArguments, Connection } from './connection.js';
 
@@ -35,7 +37,11 @@ export type Send = (connection: Connection, attempt: readonly string[]) => Promi
 /** Queues a recovery step in place of the operation that was abandoned. */
 export type SubmitStep = (step: Operation) => void;
 
+/** The rank of the operations that all others may depend on. */
+export const firstRank = Number.MIN_SAFE_INTEGER;
+
 export class Operation {
+  readonly createdAtMs = monotonicMs();
   /** Its position in the order of all operations, of all shards. */
   sequence = 0;
   /** What keeps it in order with the others of its hash slot. Null without shards. */
@@ -61,6 +67,10 @@ export class Operation {
   onAbandoned: ((attempt: Attempt, submit: SubmitStep) => void) | null = null;
   /** True if it cleans up after an abandoned operation. Later operations wait for it. */
   isRecovery = false;
+  /** Operations with a lower rank are sent first. Within a rank, `at` decides. */
+  rank = 0;
+  /** Returns true if `send` will ask a question first, which later operations must not overtake. */
+  asksFirst: (() => boolean) | null = null;
   onSettled: () => void = () => {};
   /** The reason for the last failed attempt. */
   reason: unknown = null;

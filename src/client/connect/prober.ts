@@ -2,6 +2,9 @@
  * Finds out why a route's connection is silent, using the shared probe for its node. It holds on to
  * that probe for a while, so a worker that waits for jobs doesn't connect again and again.
  */
+
+import { monotonicMs } from '../clock.js';
+import { clearTimeout, setTimeout, type Timer } from '../timers.js';
 import { bounded, timedOut } from '../waiting.js';
 import { type Access, Connection } from './connection.js';
 import type { ClusterIdentity } from './identity.js';
@@ -15,12 +18,18 @@ const unusedMsMax = 15_000;
 /** The time in ms for which a fragile connection outlasts a network that drops all packets. */
 const fragileMsMax = 5000;
 
+/**
+ * What a silent connection is suspected of: nothing, being `dead`, or being dead unless it is still
+ * `uploading` a large command.
+ */
+export type Suspicion = 'none' | 'uploading' | 'dead';
+
 export class Prober {
   private shared: SharedProbe | null = null;
   /** The spare connection that is known to lead to this client's cluster. */
   private admitted: Connection | null = null;
   private probed: Connection | null = null;
-  private unused: NodeJS.Timeout | undefined;
+  private unused: Timer | undefined;
 
   constructor(
     private readonly access: Access & { readonly identity: ClusterIdentity },
@@ -28,10 +37,11 @@ export class Prober {
   ) {}
 
   /**
-   * Sets `aliveAtMs` if the node answers, and `servesAtMs` if it also answers a wanted read.
+   * Sets `aliveAtMs` if the node answers, and `servesAtMs` if it also answers a read while the
+   * connection appears to be dead.
    * Closing a fragile connection fails its commands, so it isn't judged by another client's probe.
    */
-  async probe(connection: Connection, wantsRead: boolean, isFragile: boolean): Promise<void> {
+  async probe(connection: Connection, suspicion: Suspicion, isFragile: boolean): Promise<void> {
     if (this.probed !== null) return;
     if (this.shared?.isExclusive !== isFragile) this.reset();
     this.probed = connection;
@@ -40,12 +50,15 @@ export class Prober {
     const { shared } = this;
     const { bytesRead } = connection;
     try {
-      const isRecent = performance.now() - shared.aliveAtMs < probeAfterMs;
-      if (wantsRead || !isRecent) await this.ping(shared, connection);
+      const isRecent = monotonicMs() - shared.aliveAtMs < probeAfterMs;
+      if (suspicion !== 'none' || !isRecent) await this.ping(shared, connection);
       if (this.probed !== connection) return;
       await this.admit(shared.connection);
       connection.aliveAtMs = shared.aliveAtMs;
-      if (wantsRead && (await shared.read())) connection.servesAtMs ??= performance.now();
+      const isDead =
+        suspicion === 'uploading' ? await shared.confirmsStall(connection) : suspicion === 'dead';
+      if (!isDead) connection.servesAtMs = null;
+      else if (await shared.read()) connection.servesAtMs ??= monotonicMs();
     } catch (cause) {
       const reason = new Error(`${nameOf(connection.address)} does not answer`, { cause });
       const isStillSilent = this.probed === connection && connection.bytesRead === bytesRead;

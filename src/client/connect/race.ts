@@ -1,4 +1,5 @@
 /** Runs several attempts, each one started when the previous one takes too long. */
+import { clearTimeout, setTimeout, type Timer } from '../timers.js';
 
 /** Maximum pause in ms before a failed attempt is repeated. */
 const retryMsMax = 1000;
@@ -15,10 +16,10 @@ export function race<T>(
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const errors = new Map<number, unknown>();
-    const retries = new Map<number, NodeJS.Timeout>();
+    const retries = new Map<number, Timer>();
     let started = 0;
     let isOver = false;
-    let stagger: NodeJS.Timeout | undefined;
+    let stagger: Timer | undefined;
     const end = (): void => {
       isOver = true;
       for (const timer of [stagger, ...retries.values()]) clearTimeout(timer);

@@ -5,7 +5,10 @@
  *
  * Most clients are near the leader. They measure nothing, because no node can be clearly faster.
  */
+
+import { monotonicMs } from '../clock.js';
 import type { Address } from '../driver/driver.js';
+import { clearTimeout, setTimeout } from '../timers.js';
 import { type ClusterMap, sameTimeMs } from './cluster-map.js';
 import type { Connection } from './connection.js';
 import { nameOf } from './servers.js';
@@ -45,12 +48,12 @@ export class ResponseTimes {
       return;
     }
     const names = equals.map(({ address }) => nameOf(address)).join(' ');
-    const isRecent = performance.now() - this.measuredAtMs < measureEveryMs;
+    const isRecent = monotonicMs() - this.measuredAtMs < measureEveryMs;
     if (this.measuring === null && names === this.measured && isRecent) return;
     this.measuring ??= this.measure(equals).finally(() => {
       this.measuring = null;
       this.measured = names;
-      this.measuredAtMs = performance.now();
+      this.measuredAtMs = monotonicMs();
     });
     await this.measuring;
   }
@@ -92,9 +95,9 @@ export class ResponseTimes {
     let bestMs = Number.POSITIVE_INFINITY;
     try {
       for (let count = 0; count < reads; count++) {
-        const sentMs = performance.now();
+        const sentMs = monotonicMs();
         await connection.read();
-        bestMs = Math.min(bestMs, performance.now() - sentMs);
+        bestMs = Math.min(bestMs, monotonicMs() - sentMs);
       }
     } catch {
       // A node that cannot answer now, or not to this user, has the time of its earlier reads.

@@ -4,9 +4,11 @@
  * available again.
  */
 
+import { monotonicMs } from '../clock.js';
 import type { Address } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 import { noRequest } from '../no-request.js';
+import { clearInterval, clearTimeout, setInterval, setTimeout, type Timer } from '../timers.js';
 import { pause } from '../waiting.js';
 import type { ClusterMap } from './cluster-map.js';
 import { type Access, Connection, openMsMaxOf } from './connection.js';
@@ -59,7 +61,7 @@ export class Route {
   readonly prober: Prober;
   private isMoving = false;
   private isProcessKept = true;
-  private readonly refresher: NodeJS.Timeout;
+  private readonly refresher: Timer;
   private readonly responseTimes: ResponseTimes;
 
   constructor(private readonly parts: RouteParts) {
@@ -67,9 +69,7 @@ export class Route {
     this.prober = new Prober(parts, (connection, reason) => this.abandon(connection, reason));
     parts.identity.listeners.add(this);
     this.responseTimes = new ResponseTimes(parts.map, (address) => this.open(address));
-    this.refresher = noRequest.runInAsyncScope(() =>
-      setInterval(() => void this.refresh(), refreshEveryMs).unref(),
-    );
+    this.refresher = setInterval(() => void this.refresh(), refreshEveryMs).unref();
   }
 
   /** The address of the connection, or of the next one if there is none. */
@@ -89,7 +89,7 @@ export class Route {
    * `msMax`.
    */
   async connect(msMax = Number.POSITIVE_INFINITY): Promise<boolean> {
-    const deadlineMs = performance.now() + msMax;
+    const deadlineMs = monotonicMs() + msMax;
     for (let ms = pauseMs.first; !this.isClosed; ms = Math.min(2 * ms, pauseMs.max)) {
       const connection = await this.openBest().catch((error: unknown) => {
         this.problem = error;
@@ -100,7 +100,7 @@ export class Route {
         return true;
       }
       const isRejected = msMax < Number.POSITIVE_INFINITY && refusesLogin(this.problem);
-      if (isRejected || performance.now() + ms > deadlineMs) return false;
+      if (isRejected || monotonicMs() + ms > deadlineMs) return false;
       await pause(ms, this.isProcessKept);
     }
     return false;
@@ -210,7 +210,7 @@ export class Route {
     this.problem = connection.lostBy;
     this.prober.reset();
     this.parts.notify('reconnecting', connection.lostBy);
-    void this.connect();
+    void noRequest.runInAsyncScope(() => this.connect());
   }
 
   private async open(address: Address): Promise<Connection> {

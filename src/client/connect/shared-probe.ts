@@ -2,11 +2,14 @@
  * A spare connection that checks whether a node is alive. All clients in a process share one per
  * node, so idle workers don't double the number of connections.
  */
+
+import { monotonicMs } from '../clock.js';
 import { codeOf, ownNode } from '../driver/driver.js';
 import { bounded, timedOut } from '../waiting.js';
 import type { Connection } from './connection.js';
 import { isRefused } from './outcome.js';
 import { nameOf } from './servers.js';
+import { hasStalled, inputCommand } from './upload-check.js';
 
 /** The time in ms that a node has for an answer. */
 export const answerMsMax = 1000;
@@ -59,6 +62,13 @@ export class SharedProbe {
     return this.reading;
   }
 
+  /** Resolves with true if the node confirms that nothing is arriving on another connection. */
+  async confirmsStall({ handle }: Connection): Promise<boolean> {
+    if (this.connection === null || handle === null) return false;
+    const answer = this.connection.send([...inputCommand, handle]).then(hasStalled, () => false);
+    return (await bounded(answer, { ms: answerMsMax })) === true;
+  }
+
   private async reach(open: () => Promise<Connection>): Promise<boolean> {
     // A ping that is queued behind a hanging read would make a live node look dead.
     await this.reading;
@@ -71,7 +81,7 @@ export class SharedProbe {
       }
     }
     if (this.users > 0 && this.connection?.isLost !== false) await this.reopen(open);
-    this.aliveAtMs = performance.now();
+    this.aliveAtMs = monotonicMs();
     return true;
   }
 

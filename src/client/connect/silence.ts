@@ -3,19 +3,21 @@
  * command may be slow or blocking, or a NAT may have forgotten the connection. The last looks like
  * a slow command, so a command that was sent again gets much more time.
  */
+
+import { monotonicMs } from '../clock.js';
 import type { Connection } from './connection.js';
 import type { InFlight } from './in-flight.js';
 import type { Operation } from './operation.js';
-import { probeAfterMs } from './prober.js';
+import { probeAfterMs, type Suspicion } from './prober.js';
 import type { Route } from './route.js';
 
 /** The time in ms that a connection has to answer, after its node has answered on another one. */
-const lastChanceMs = 400;
+const lastChanceMs = { dead: 400, uploading: 800 };
 /** Each replacement multiplies the time for which the same command may be silent by this factor. */
 const backOff = 10;
 /** The time in ms for which a slow command makes the client wait longer for others. */
 const slowMemoryMs = 30_000;
-/** The progress of an upload isn't visible, so a command gets the time it needs at this rate. */
+/** Unless its node reports that the upload has stalled, a command gets the time for this rate. */
 const uploadBytesPerMs = 20;
 
 /** Returns true if a blocking command isn't expected to have a reply yet. */
@@ -37,7 +39,7 @@ export class Silence {
 
   /** Begins to measure the silence from now. */
   begin(connection: Connection): void {
-    connection.lastReplyMs = performance.now();
+    connection.lastReplyMs = monotonicMs();
     connection.servesAtMs = null;
     this.bytesRead = connection.bytesRead;
     this.inputAtMs = Number.NEGATIVE_INFINITY;
@@ -47,9 +49,9 @@ export class Silence {
   checkInput(): boolean {
     const { connection } = this.route;
     if (connection === null) return false;
-    if (connection.bytesRead !== this.bytesRead) this.inputAtMs = performance.now();
+    if (connection.bytesRead !== this.bytesRead) this.inputAtMs = monotonicMs();
     this.bytesRead = connection.bytesRead;
-    return performance.now() - this.inputAtMs < probeAfterMs;
+    return monotonicMs() - this.inputAtMs < probeAfterMs;
   }
 
   answered(connection: Connection, { silences, kind }: Operation): void {
@@ -65,8 +67,8 @@ export class Silence {
     const { route, inFlight } = this;
     const { connection } = route;
     if (connection === null || inFlight.size === 0) return;
-    connection.lastReplyMs += lostMs;
-    const nowMs = performance.now();
+    const nowMs = monotonicMs();
+    connection.lastReplyMs = Math.min(connection.lastReplyMs + lostMs, nowMs);
     const silentMs = nowMs - Math.max(connection.lastReplyMs, this.inputAtMs);
     if (silentMs < probeAfterMs || lostMs > 0) connection.servesAtMs = null;
     if (nowMs - connection.lastReplyMs < probeAfterMs) return;
@@ -80,23 +82,29 @@ export class Silence {
     }
     if (silentMs < probeAfterMs) return;
     const isNeeded = connection.isWatching || open.some(({ kind }) => kind.needsConnection);
-    const isSuspect = canRepeat && !isNeeded && this.isOverdue(inFlight.oldest!, silentMs);
-    if (isSuspect && nowMs - (connection.servesAtMs ?? nowMs) >= lastChanceMs) {
+    const suspicion = canRepeat && !isNeeded ? this.judge(inFlight.oldest!, silentMs) : 'none';
+    // A stalled upload may resume during its last chance, so the node is asked until the end.
+    const isStalled = suspicion === 'uploading' && connection.servesAtMs !== null;
+    if (
+      suspicion !== 'none' &&
+      nowMs - (connection.servesAtMs ?? nowMs) >= lastChanceMs[suspicion]
+    ) {
       for (const operation of open) operation.silences++;
       connection.close(new Error('the node answers only on other connections'));
-    } else if (nowMs - connection.aliveAtMs >= probeAfterMs) {
+    } else if (isStalled || nowMs - connection.aliveAtMs >= probeAfterMs) {
       const isFragile = (!canRepeat || isNeeded) && !isWaiting(inFlight.oldest!);
-      void route.prober.probe(connection, isSuspect, isFragile);
+      void route.prober.probe(connection, suspicion, isFragile);
     }
   }
 
-  private isOverdue(operation: Operation, silentMs: number): boolean {
+  private judge(operation: Operation, silentMs: number): Suspicion {
     const { silences } = operation;
     // Without a byte count, a large reply can't be told from silence.
-    if (this.bytesRead === null) return false;
-    if (isWaiting(operation)) return false;
-    const slowMs = performance.now() < this.slow.untilMs ? this.slow.ms : 0;
-    const uploadMs = operation.bytes / uploadBytesPerMs;
-    return silentMs >= Math.max(probeAfterMs * backOff ** silences, 2 * slowMs, uploadMs);
+    if (this.bytesRead === null) return 'none';
+    if (isWaiting(operation)) return 'none';
+    const slowMs = monotonicMs() < this.slow.untilMs ? this.slow.ms : 0;
+    if (silentMs < Math.max(probeAfterMs * backOff ** silences, 2 * slowMs)) return 'none';
+    if (silentMs >= operation.bytes / uploadBytesPerMs) return 'dead';
+    return this.route.connection?.handle === null ? 'none' : 'uploading';
   }
 }

@@ -1,6 +1,7 @@
 /** The first contact of a client with its cluster, from which it learns the commands and shards. */
 import { TgcacheError } from '../errors.js';
 import type { Router } from '../shards/router.js';
+import { clearInterval, setInterval, type Timer } from '../timers.js';
 import { pause } from '../waiting.js';
 import { CommandKinds } from './command-kinds.js';
 import type { CommandPipeline } from './command-pipeline.js';
@@ -81,7 +82,7 @@ function listCommands(pipeline: CommandPipeline): Promise<unknown> {
   });
 }
 
-function warnLater({ route }: CommandPipeline): NodeJS.Timeout {
+function warnLater({ route }: CommandPipeline): Timer {
   const timer = setInterval(() => {
     const { problem } = route;
     if (problem === null || route.isClosed) return;

@@ -4,7 +4,9 @@
  * that were sent in between are lost, as with any Redis client.
  */
 
+import { monotonicMs } from '../clock.js';
 import type { redis } from '../node-redis.js';
+import { clearInterval, setInterval, type Timer } from '../timers.js';
 import { bounded, timedOut } from '../waiting.js';
 import type { Connection } from './connection.js';
 import { Route, type RouteParts, type Traffic } from './route.js';
@@ -36,7 +38,7 @@ export class Subscriptions implements Traffic {
   /** True, because messages could be lost in a move to a better node. */
   readonly mustStay = true;
   readonly route: Route;
-  private readonly pinger: NodeJS.Timeout;
+  private readonly pinger: Timer;
   private pingedBy: Connection | null = null;
   private bytesAtPing: number | null = null;
   /** The last connection on which all subscriptions were made. */
@@ -56,10 +58,10 @@ export class Subscriptions implements Traffic {
   }
 
   async change(method: SubscriptionMethod, args: unknown[]): Promise<void> {
-    const endMs = performance.now() + this.timeoutMs;
+    const endMs = monotonicMs() + this.timeoutMs;
     for (;;) {
       if (this.closedBy !== null) throw this.closedBy;
-      const leftMs = endMs - performance.now();
+      const leftMs = endMs - monotonicMs();
       if (leftMs <= 0)
         throw this.timeoutError(`${method.toUpperCase()} was not executed: no answer in time`);
       const connection = this.subscribed;

@@ -9,6 +9,15 @@ export interface JobCommand {
   readonly undo: ((reply: never) => CommandArguments) | null;
 }
 
+export interface GroupRead {
+  readonly group: CommandArguments[number];
+  readonly consumer: CommandArguments[number];
+  /** False with NOACK. */
+  readonly leavesPending: boolean;
+  /** `isNew` is true for the ID `>`. Other IDs reread the consumer's pending entries. */
+  readonly streams: readonly { readonly key: CommandArguments[number]; readonly isNew: boolean }[];
+}
+
 /** Decodes strings and scores without loss. */
 export const exactReading = { typeMapping: { 36: Buffer, 44: String } };
 
@@ -49,13 +58,29 @@ export function parseJobCommand(name: string, args: CommandArguments): JobComman
       return { noOp, undo: (job: Buffer) => ['EVAL', moveBack, '2', key, args[2]!, job, ...sides] };
     }
     case 'xreadgroup': {
-      const streamsAt = args.findIndex((arg, at) => at > 3 && isWord(arg, 'streams'));
-      if (!args.some((arg) => isWord(arg, '>'))) return null;
-      return { noOp: ['XACK', args[streamsAt + 1]!, args[2]!, '0-0'], undo: null };
+      const { group, streams } = parseGroupRead(args)!;
+      if (!streams.some(({ isNew }) => isNew)) return null;
+      return { noOp: ['XACK', streams[0]!.key, group, '0-0'], undo: null };
     }
     default:
       return null;
   }
+}
+
+/** Returns null if the command isn't XREADGROUP. */
+export function parseGroupRead(args: CommandArguments): GroupRead | null {
+  if (!isWord(args[0], 'xreadgroup')) return null;
+  const groupAt = args.findIndex((arg) => isWord(arg, 'group'));
+  const streamsAt = args.findIndex((arg, at) => at > groupAt + 2 && isWord(arg, 'streams'));
+  const keys = args.slice(streamsAt + 1);
+  const ids = keys.splice(keys.length / 2);
+  const options = [...args.slice(1, groupAt), ...args.slice(groupAt + 3, streamsAt)];
+  return {
+    group: args[groupAt + 1]!,
+    consumer: args[groupAt + 2]!,
+    leavesPending: !options.some((arg) => isWord(arg, 'noack')),
+    streams: keys.map((key, at) => ({ key, isNew: isWord(ids[at], '>') })),
+  };
 }
 
 /** A member that was added again in the meantime keeps its newer score. */

@@ -2,10 +2,13 @@
  * Implements `guardFills`. Keyv does not say which `get` a `set` belongs to, or whether it belongs
  * to any. So a `set` uses the ticket of the oldest open miss of its key, which is safe for all.
  */
+
+import { monotonicMs } from '../clock.js';
 import { checkName } from '../names.js';
 import { Lookup } from '../near/fills/lookup.js';
 import type { Ticket } from '../near/fills/ticket.js';
 import { noRequest } from '../no-request.js';
+import { clearTimeout, setTimeout, type Timer } from '../timers.js';
 import type { Access, PlainAccess } from './access.js';
 import { hasValue, standsFor } from './envelope.js';
 import { Misses, missMsMax } from './misses.js';
@@ -17,7 +20,7 @@ const ticketMsMax = 60_000;
 interface Held {
   readonly lookup: Lookup<string>;
   readonly ticket: Ticket<string>;
-  readonly expiry: NodeJS.Timeout;
+  readonly expiry: Timer;
 }
 
 export class GuardedAccess implements Access {
@@ -50,7 +53,7 @@ export class GuardedAccess implements Access {
 
   async set(key: string, text: string, ttlMs: number | null): Promise<void> {
     const misses = this.misses.get(key);
-    const hasOverflow = performance.now() < this.overflowUntilMs;
+    const hasOverflow = monotonicMs() < this.overflowUntilMs;
     if (misses === undefined || misses.count === 0) {
       await (hasOverflow ? this.deleteOther(key, text) : this.plain.set(key, text, ttlMs));
       return;
@@ -126,7 +129,7 @@ export class GuardedAccess implements Access {
     // The map is in the order of the last misses, so that a busy key causes no overflow.
     this.misses.delete(key);
     for (const old of surplusOf(this.misses, openMax.keys)) {
-      if (!this.misses.get(old)!.areOld) this.overflowUntilMs = performance.now() + missMsMax;
+      if (!this.misses.get(old)!.areOld) this.overflowUntilMs = monotonicMs() + missMsMax;
       this.forget(old);
     }
     this.misses.set(key, misses);

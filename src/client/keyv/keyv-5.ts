@@ -1,27 +1,69 @@
 /**
  * Keyv 5 honors `throwOnErrors` in `has` and `hasMany` only if its store lacks those methods, and a
  * store can't see that option. Applications call the methods too, so only Keyv must not find them.
- * The call site is the only thing that tells the two apart.
+ * Unless the store has its own `throwOnErrors`, only the call site tells the two apart.
  */
 
-/** Hides `has` and `hasMany` from the Keyv 5 methods of the same names, which then use `get`. */
-export function hideHasFromKeyv5(store: object): void {
-  if (Object.hasOwn(store, Symbol.iterator)) return;
-  const keyvFiles = new Set<unknown>();
-  // Keyv looks for an iterator after it has set the namespace. That reveals its file or bundle.
-  const noteFile = () => void keyvFiles.add(callerOf(noteFile)?.getFileName());
-  Object.defineProperty(store, Symbol.iterator, { configurable: true, get: noteFile });
-  for (const name of ['has', 'hasMany']) {
-    let method: unknown = Reflect.get(store, name);
+/** Identifies a Keyv instance's call sites. A bundle has other classes in the same file. */
+interface KeyvSite {
+  readonly file: unknown;
+  /** The name of the instance's class. Undefined if it is unknown. */
+  readonly type: string | null | undefined;
+}
+
+export class HasHider {
+  private readonly sites: KeyvSite[] = [];
+  private nextType: KeyvSite['type'];
+
+  /** Keyv validates a store before it attaches it. That reveals its class, even a minified one. */
+  constructor(private readonly store: object) {
     const get = (): unknown => {
       const caller = callerOf(get);
-      const isKeyv = caller?.getFunctionName() === name && keyvFiles.has(caller.getFileName());
-      return isKeyv ? undefined : method;
+      if (caller?.getFunctionName() === '_isValidStorageAdapter') {
+        this.nextType = caller.getTypeName();
+      }
+      Reflect.deleteProperty(store, 'clear');
+      return Reflect.get(store, 'clear');
     };
     const set = (replacement: unknown) => {
-      method = replacement;
+      Reflect.deleteProperty(store, 'clear');
+      Reflect.set(store, 'clear', replacement);
     };
-    Object.defineProperty(store, name, { configurable: true, get, set });
+    Object.defineProperty(store, 'clear', { configurable: true, get, set });
+  }
+
+  /** Hides `has` and `hasMany` from the Keyv 5 methods of the same names, which then use `get`. */
+  hide(): void {
+    const { store } = this;
+    if (Object.hasOwn(store, Symbol.iterator)) return;
+    // Keyv looks for an iterator after it has set the namespace. That reveals its file or bundle.
+    const noteSite = () => {
+      const site = { file: callerOf(noteSite)?.getFileName(), type: this.nextType };
+      this.nextType = undefined;
+      const isKnown = this.sites.some(({ file, type }) => file === site.file && type === site.type);
+      if (!isKnown) this.sites.push(site);
+    };
+    Object.defineProperty(store, Symbol.iterator, { configurable: true, get: noteSite });
+    for (const name of ['has', 'hasMany']) {
+      let method: unknown = Reflect.get(store, name);
+      const get = (): unknown => {
+        const caller = callerOf(get);
+        return caller?.getFunctionName() === name && this.isKeyv(caller) ? undefined : method;
+      };
+      const set = (replacement: unknown) => {
+        method = replacement;
+      };
+      Object.defineProperty(store, name, { configurable: true, get, set });
+    }
+  }
+
+  private isKeyv(caller: NodeJS.CallSite): boolean {
+    // A proxy conceals the class of its target.
+    const types = [undefined, caller.getTypeName()];
+    return this.sites.some(
+      ({ file, type }) =>
+        file === caller.getFileName() && (types.includes(type) || types.includes('Proxy')),
+    );
   }
 }
 

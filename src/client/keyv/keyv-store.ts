@@ -15,7 +15,7 @@ import { type Access, PlainAccess } from './access.js';
 import { isExpired } from './envelope.js';
 import { GuardedAccess } from './guarded-access.js';
 import { namesForKeyv5, namesForKeyv6 } from './key-names.js';
-import { hideHasFromKeyv5 } from './keyv-5.js';
+import { HasHider } from './keyv-5.js';
 import { acceptDirectCalls, createSetMany, directCapabilities, type SetMany } from './keyv-6.js';
 
 const nearOptions = [
@@ -31,6 +31,7 @@ const knownOptions: ReadonlySet<string> = new Set([
   'codec',
   'guardFills',
   'failFast',
+  'throwOnErrors',
   ...nearOptions,
 ]);
 /** Maximum number of keys in one deletion. */
@@ -55,6 +56,12 @@ export interface KeyvStoreOptions
    * don't use this for sessions. It is always on when `guardFills` is on. Defaults to `guardFills`.
    */
   readonly failFast?: boolean;
+  /**
+   * Whether `has` and `hasMany` throw if a read fails, instead of reporting a miss. Give it the
+   * same value as Keyv's option of this name. Without it, they follow Keyv's option unless
+   * `guardFills` is on, but Keyv 5 then checks the keys of `hasMany` one by one. Defaults to none.
+   */
+  readonly throwOnErrors?: boolean;
 }
 
 /** A storage adapter for one Keyv instance. Create it with `keyvStore()`. */
@@ -79,7 +86,9 @@ export class KeyvStore extends EventEmitter {
   /** The same number for a further Keyv 6 that is being created. Null if there is none. */
   private listenersBeforeNext: number | null = null;
   private isShared = false;
-  private readonly isGuarded: boolean;
+  /** Null if Keyv decides whether `has` throws. */
+  private readonly throwsInHas: boolean | null;
+  private readonly hider: HasHider | null;
   /** True if the options allow deleting a key whose `set` has failed. */
   private readonly canDropValues: boolean;
   private readonly newCache: () => NearCache<string>;
@@ -97,14 +106,18 @@ export class KeyvStore extends EventEmitter {
       codec = codecs.text,
       guardFills = false,
       failFast = guardFills,
+      throwOnErrors,
       ...others
     } = options;
     checkBoolean(guardFills, 'guardFills');
     checkBoolean(failFast, 'failFast');
+    if (throwOnErrors !== undefined) checkBoolean(throwOnErrors, 'throwOnErrors');
     if (guardFills && !failFast) {
       throw new TypeError('keyvStore(): guardFills always fails fast, so remove failFast: false');
     }
-    this.isGuarded = guardFills;
+    // A guarded store answers `has` itself, because its `get` would expect a fill.
+    this.throwsInHas = throwOnErrors ?? (guardFills ? false : null);
+    this.hider = this.throwsInHas === null ? new HasHider(this) : null;
     this.canDropValues = guardFills || others.retryInvalidations === true;
     if (prefix === '') {
       throw new TypeError(
@@ -153,7 +166,7 @@ export class KeyvStore extends EventEmitter {
     const isTaken = this.isShared || (this.name !== null && listeners > this.listenersAtNaming);
     if ((this.isUsed || isTaken) && (this.name ?? '') !== name) throw this.namespaceError(name);
     if (isFurther && name !== '') acceptDirectCalls(this);
-    if (this.listenersBeforeKeyv6 === null && listeners > 0) this.adaptToKeyv5();
+    if (this.listenersBeforeKeyv6 === null && listeners > 0) this.hider?.hide();
     this.names = this.namesFor(name);
     this.name = name;
     this.listenersAtNaming = listeners;
@@ -180,12 +193,16 @@ export class KeyvStore extends EventEmitter {
     return Promise.all(keys.map((key) => this.get<Value>(key)));
   }
 
-  /** Returns true if the key exists. A failed read emits `error` and counts as a miss. */
+  /**
+   * Returns true if the key exists. A failed read emits `error`, and counts as a miss unless
+   * `throwOnErrors` is on.
+   */
   async has(key: string): Promise<boolean> {
     const text = await this.plain.read(this.keyOf(key)).catch((error: unknown) => {
       // Keyv 6 emits the error itself, or throws it if there is no listener.
-      if (this.listenersBeforeKeyv6 !== null && !this.isGuarded) throw error;
+      if (this.listenersBeforeKeyv6 !== null && this.throwsInHas !== false) throw error;
       this.reportError(error);
+      if (this.throwsInHas) throw error;
     });
     return typeof text === 'string' && !isExpired(text);
   }
@@ -240,11 +257,6 @@ export class KeyvStore extends EventEmitter {
     this.access.close();
     this.access = this.plain;
     return this.cache.close();
-  }
-
-  /** A guarded store answers `has` itself, because its `get` would expect a fill. */
-  private adaptToKeyv5(): void {
-    if (!this.isGuarded) hideHasFromKeyv5(this);
   }
 
   private adaptToKeyv6(): void {

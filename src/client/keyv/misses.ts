@@ -2,6 +2,8 @@
  * Counts the misses of one key that no `set` has followed yet. Any of them may be the one that the
  * next `set` belongs to, so the key gets a new ticket only when all are answered or given up.
  */
+
+import { monotonicMs } from '../clock.js';
 import { pause } from '../waiting.js';
 
 /** The time in ms after which a miss may be given up. Its loader has probably failed. */
@@ -24,7 +26,7 @@ export class Misses {
 
   /** The time in ms since the last miss. */
   get ageMs(): number {
-    return performance.now() - this.missedAtMs;
+    return monotonicMs() - this.missedAtMs;
   }
 
   get areOld(): boolean {
@@ -33,12 +35,12 @@ export class Misses {
 
   add(): void {
     this.count++;
-    this.missedAtMs = performance.now();
+    this.missedAtMs = monotonicMs();
   }
 
   answer(): void {
     this.count--;
-    this.answeredAtMs = performance.now();
+    this.answeredAtMs = monotonicMs();
     if (this.silent !== null) this.silent.count = Math.min(this.silent.count, this.count);
   }
 
@@ -48,7 +50,7 @@ export class Misses {
    */
   async reduce(): Promise<void> {
     if (this.areOld) this.count = 0;
-    else if (this.silent !== null && performance.now() >= this.silent.untilMs) {
+    else if (this.silent !== null && monotonicMs() >= this.silent.untilMs) {
       this.count -= this.silent.count;
       this.silent = null;
     }
@@ -60,7 +62,7 @@ export class Misses {
   }
 
   private async drain(): Promise<void> {
-    const isQuiet = () => performance.now() - this.answeredAtMs >= quietMs;
+    const isQuiet = () => monotonicMs() - this.answeredAtMs >= quietMs;
     while (this.count > 0 && !isQuiet() && !this.areOld) await pause(checkMs);
     this.silent = { count: this.count, untilMs: this.missedAtMs + missMsMax };
   }

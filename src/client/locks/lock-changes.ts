@@ -8,6 +8,7 @@ import type { KnownNodes } from '../driver/known-nodes.js';
 import type { FeedEntry } from '../feed-entries.js';
 import type { Keyspace } from '../keyspace.js';
 import { ShardFeeds, type ShardId } from '../shards/shard-feeds.js';
+import { clearTimeout, setTimeout, type Timer } from '../timers.js';
 
 /** One call that waits for a lock. */
 export class Waiter {
@@ -59,7 +60,7 @@ export class LockChanges {
   private reader: ShardFeeds | null = null;
   /** The shards of which each change is reported. */
   private readonly following = new Set<ShardId>();
-  private unused: NodeJS.Timeout | undefined;
+  private unused: Timer | undefined;
 
   constructor(
     private readonly driver: Driver,

@@ -3,6 +3,7 @@
 import { elapsedMs } from '../clock.js';
 import type { IdentityListener } from '../connect/identity.js';
 import { TgcacheError } from '../errors.js';
+import { clearTimeout, setTimeout, type Timer } from '../timers.js';
 
 /** A lock is renewed at least this many times within its TTL. */
 const renewalsPerTtl = 3;
@@ -23,7 +24,7 @@ interface LockCommands {
 /** A lock that this process holds. */
 export class Lock implements AsyncDisposable {
   private readonly lost = new AbortController();
-  private timer: NodeJS.Timeout | undefined;
+  private timer: Timer | undefined;
   /** When the last renewal was sent. */
   private renewalMs = elapsedMs();
   private isReleased = false;

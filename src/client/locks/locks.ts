@@ -7,7 +7,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { elapsedMs } from '../clock.js';
+import { elapsedMs, monotonicMs } from '../clock.js';
 import { CommandSender } from '../command-sender.js';
 import type { IdentityListener } from '../connect/identity.js';
 import type { Driver, Reply } from '../driver/driver.js';
@@ -19,6 +19,7 @@ import { Keyspace } from '../keyspace.js';
 import { parseReadPosition } from '../log-position.js';
 import { refuseUnknown } from '../option-checks.js';
 import { slotOf } from '../shards/hash-slots.js';
+import { setTimeout, type Timer } from '../timers.js';
 import { bounded, timedOut } from '../waiting.js';
 import { Lock } from './lock.js';
 import { LockChanges, Waiter } from './lock-changes.js';
@@ -81,7 +82,7 @@ export class Locks implements AsyncDisposable {
   /** The locks that still need the connections, each with its shard and name. */
   private readonly held = new Map<LockLine, readonly [string | undefined, string]>();
   /** Null while no contact is planned or in progress. */
-  private contact: NodeJS.Timeout | null = null;
+  private contact: Timer | null = null;
   private closedBy: Error | null = null;
 
   constructor(driver: Driver, options: LocksOptions) {
@@ -108,7 +109,7 @@ export class Locks implements AsyncDisposable {
     const waiter = new Waiter(this.keyspace.fullKey(name), randomUUID());
     const line = new LockLine(this.keyspace, name, waiter.id, this.ttlMs);
     const call = new AbortController();
-    const taken = this.takeInTurn(name, line, waiter, performance.now() + waitMs, call.signal);
+    const taken = this.takeInTurn(name, line, waiter, monotonicMs() + waitMs, call.signal);
     const wanted = bounded(bounded(taken, { signal: call.signal }), { signal });
     const given = this.whileWanted(name, wanted, waitMs);
     const left = given
@@ -185,7 +186,7 @@ export class Locks implements AsyncDisposable {
     signal: AbortSignal,
   ): Promise<Lock | null> {
     const lock = await this.take(name, line, waiter.id, false);
-    if (lock !== null || performance.now() >= endMs) return lock;
+    if (lock !== null || monotonicMs() >= endMs) return lock;
     return this.wait(name, line, waiter, endMs, signal);
   }
 
@@ -206,7 +207,7 @@ export class Locks implements AsyncDisposable {
         if (lock !== null) return lock;
         let isTurn = false;
         do {
-          const leftMs = endMs - performance.now();
+          const leftMs = endMs - monotonicMs();
           if (leftMs <= 0) return null;
           const ms = Math.min(this.changes.patienceMs, leftMs, Math.max(0, line.dueInMs));
           isTurn = await bounded(waiter.next(ms), { signal });

@@ -13,6 +13,7 @@ import { notifySafely } from '../listeners.js';
 import { checkName } from '../names.js';
 import type { SourceStats } from '../source/agreement.js';
 import { unproven } from '../source/proven-reads.js';
+import { clearInterval, setInterval, type Timer } from '../timers.js';
 import { bounded } from '../waiting.js';
 import { type EntryOptions, parseEntryOptions, storedMsFor, Writes } from '../writes.js';
 import type { Entry } from './entry.js';
@@ -146,7 +147,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   };
   private closedBy: Error | null = null;
   private isConnected = false;
-  private readonly checkTimer: NodeJS.Timeout;
+  private readonly checkTimer: Timer;
 
   constructor(
     private readonly driver: Driver,
@@ -577,6 +578,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
    * so this has to be checked regularly.
    */
   private check(): void {
+    this.store.refreshClock();
     this.store.reachability.check();
     const { connected } = this.stats;
     if (connected === this.isConnected || (!connected && !this.store.reachability.isLost)) return;

@@ -33,6 +33,7 @@ import { ProvenReads, unproven } from '../source/proven-reads.js';
 import type { InvalidationSource } from '../source/source.js';
 import { TagVersions } from '../tag-versions.js';
 import { noTags, parseStored, type Versions, withTags } from '../tagged.js';
+import { areTimersFaked, nextTick } from '../timers.js';
 import { bounded } from '../waiting.js';
 import { Writes } from '../writes.js';
 import { Entries } from './entries.js';
@@ -155,7 +156,7 @@ export class NearStore<T> implements FeedsUser {
    * The clock, looked up once. Access to the global `performance` calls a getter, which takes half
    * as long as reading the clock.
    */
-  private readonly clock = performance;
+  private clock = performance;
   /**
    * The log position where each feed began, from its first mark on. Earlier changes may not have
    * been reported.
@@ -255,6 +256,11 @@ export class NearStore<T> implements FeedsUser {
     this.entries.clear();
     await lastWork;
     this.sender.close();
+  }
+
+  /** Call it regularly. A cache that was created under fake timers must not keep their clock. */
+  refreshClock(): void {
+    if (!areTimersFaked()) this.clock = performance;
   }
 
   /**
@@ -423,7 +429,7 @@ export class NearStore<T> implements FeedsUser {
    * the two then looks fresh, and the feed removes the older one.
    */
   private async dueMs(key: string): Promise<number> {
-    await new Promise<void>((resolve) => process.nextTick(resolve));
+    await new Promise<void>((resolve) => nextTick(resolve));
     const nowMs = elapsedMs();
     const leftMs = Number(await this.keyspace.read(['PTTL', this.keyspace.fullKey(key)]));
     return leftMs === -1 ? Number.POSITIVE_INFINITY : nowMs + leftMs;

@@ -3,6 +3,9 @@
  * until the cluster acknowledges them.
  */
 
+import { noRequest } from '../no-request.js';
+import { clearTimeout, setTimeout, type Timer } from '../timers.js';
+
 /** Keys to delete, tags to invalidate, or the beginnings of keys to clear. */
 export type InvalidationKind = 'keys' | 'tags' | 'starts';
 type Names = Record<InvalidationKind, Set<string>>;
@@ -20,7 +23,7 @@ export class PendingInvalidations {
   /** An invalidation that fails during an attempt is newer than it, and waits for the next one. */
   private sending = noNames();
   private attempt: Promise<void> | null = null;
-  private timer: NodeJS.Timeout | null = null;
+  private timer: Timer | null = null;
   private isClosed = false;
 
   constructor(
@@ -63,13 +66,14 @@ export class PendingInvalidations {
 
   private schedule(): void {
     if (this.isClosed || this.attempt !== null || this.size === 0) return;
-    this.timer ??= setTimeout(() => {
+    const retry = () => {
       this.timer = null;
       this.attempt = this.sendAll().then(() => {
         if (!this.isClosed) this.attempt = null;
         this.schedule();
       });
-    }, retryMs).unref();
+    };
+    this.timer ??= noRequest.runInAsyncScope(() => setTimeout(retry, retryMs).unref());
   }
 
   private async sendAll(): Promise<void> {

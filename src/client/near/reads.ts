@@ -9,6 +9,7 @@ import { TgcacheError } from '../errors.js';
 import type { Keyspace } from '../keyspace.js';
 import { type LogPosition, parseReadPosition } from '../log-position.js';
 import { checkName } from '../names.js';
+import { nextTick } from '../timers.js';
 
 export interface Answer {
   readonly sentAtMs: number;
@@ -93,7 +94,7 @@ class Batch implements Answer {
 
   private async run(onSend: () => void): Promise<Answer> {
     // Other callers in this event loop iteration may add keys.
-    await new Promise<void>((resolve) => process.nextTick(resolve));
+    await new Promise<void>((resolve) => nextTick(resolve));
     this.sentAtMs = elapsedMs();
     onSend();
     await this.keyspace.bySlot([...this.keys.keys()], async (fullKeys, keys) => {

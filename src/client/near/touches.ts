@@ -5,6 +5,7 @@
 import { isRefused } from '../connect/outcome.js';
 import type { Keyspace } from '../keyspace.js';
 import { loadKey, missKey, tagKey } from '../library-keys.js';
+import { clearInterval, setInterval } from '../timers.js';
 import type { Entry } from './entry.js';
 
 const roundMs = 2000;

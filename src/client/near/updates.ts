@@ -6,6 +6,7 @@ import { TgcacheError } from '../errors.js';
 import { checkName } from '../names.js';
 import type { TagVersions } from '../tag-versions.js';
 import { type Versions, withTags } from '../tagged.js';
+import { clearTimeout, setTimeout } from '../timers.js';
 import { expiryArguments, storedMsFor, type Ttl, type Writes } from '../writes.js';
 import type { NearStore, ReadValue } from './near-store.js';
 import type { LoadSettings } from './options.js';

@@ -7,6 +7,7 @@ import { codeOf } from '../driver/driver.js';
 import { type FeedEntry, parseFeedEntries } from '../feed-entries.js';
 import { FeedReader } from '../feed-reader.js';
 import type { Keyspace } from '../keyspace.js';
+import { nextTick } from '../timers.js';
 import type { ReplicaState } from './state.js';
 
 export interface CatchUpParts {
@@ -27,7 +28,7 @@ export class CatchUp {
   constructor(private readonly parts: CatchUpParts) {}
 
   run(): Promise<void> {
-    this.nextRun ??= new Promise<void>((resolve) => process.nextTick(resolve)).then(() => {
+    this.nextRun ??= new Promise<void>((resolve) => nextTick(resolve)).then(() => {
       this.nextRun = null;
       return this.requestChanges();
     });

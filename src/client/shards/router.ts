@@ -2,11 +2,14 @@
  * Sends each operation to the pipeline of its shard. A write stays there, with its number, until
  * that shard answers. Only the answer MOVED lets it go to another one, where it gets a new number.
  */
+
+import { monotonicMs } from '../clock.js';
 import { shardsIn } from '../connect/cluster-map.js';
 import type { CommandPipeline, Redirect } from '../connect/command-pipeline.js';
 import type { Operation } from '../connect/operation.js';
 import { shownName, UncertainError } from '../connect/outcome.js';
 import type { Command } from '../driver/driver.js';
+import { clearInterval, setInterval, setTimeout, type Timer } from '../timers.js';
 import { bounded, pause, timedOut } from '../waiting.js';
 import { forAllShards } from './all-shards.js';
 import { firstKeyIn } from './command-keys.js';
@@ -37,7 +40,7 @@ export class Router {
   private lookups = 0;
   private endedBy: Error | null = null;
   private readonly identifying = new Set<CommandPipeline>();
-  private checker: NodeJS.Timeout | undefined;
+  private checker: Timer | undefined;
 
   constructor(private readonly parts: ShardPipelinesParts) {
     this.pipelines = new ShardPipelines({ ...parts, redirect: (each) => this.redirect(each) });
@@ -155,7 +158,7 @@ export class Router {
   }
 
   private check(nth: number): void {
-    const nowMs = performance.now();
+    const nowMs = monotonicMs();
     for (const operation of this.waiting.filter(({ deadlineMs }) => deadlineMs <= nowMs)) {
       const text = `${shownName(operation.kind.name)} was not executed: no answer in time`;
       operation.fail(this.parts.timeoutError(text));

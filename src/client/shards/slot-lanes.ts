@@ -89,7 +89,7 @@ export class SlotLanes {
         lane.sent--;
         lane.isConfirmed = true;
         // The pipeline may be iterating over its operations.
-        if (lane.waiting.length > 0) queueMicrotask(() => this.advance(lane));
+        if (lane.waiting.length > 0) void Promise.resolve().then(() => this.advance(lane));
       },
     };
     this.lanes.set(slot, lane);

@@ -1,5 +1,6 @@
 // @module-tag slow
 /** A pop that times out during an outage neither loses nor duplicates its job. */
+import { inspect } from 'node:util';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { connect } from '../../../src/client/index.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
@@ -20,16 +21,17 @@ async function start({ RESP = 3, rules = '+@all' } = {}, given?: Cluster) {
   onTestFinished(() => worker.destroy());
   const send = (line: string) => outcomeOf(worker.sendCommand(line.split(' ')));
   /** Lets a pop take what `push` adds, and cuts the network before the reply arrives. */
-  const abandon = async (pop: string, push: string) => {
+  const abandon = async (pop: string | string[], push: string) => {
     const producer = await node.connect();
-    const outcome = send(pop);
+    const pops = [pop].flat();
+    const outcomes = Promise.all(pops.map(send));
     await pass(100);
     scenario().wires.cut(node.region, 'test');
     // The producer's reply is cut off too.
     void outcomeOf(producer.call(...push.split(' ')));
     await pass(10);
     cluster.cutClients(node);
-    expect(await outcome).toBe('UNCERTAIN');
+    expect(await outcomes).toEqual(pops.map(() => 'UNCERTAIN'));
   };
   return { cluster, worker, run, send, abandon, warnings: takeWarnings() };
 }
@@ -94,6 +96,102 @@ it.each([
   cluster.heal();
   expect(String(await send(`${read} ${id}`))).toBe('s,1-1,job,a');
   expect(await send(`${read} >`)).toBeNull();
+});
+
+it.each([
+  [['BLPOP q 2', 'BLPOP q 2', 'BLPOP q 2']],
+  [['BRPOP q 2', 'BLPOP q 2', 'BRPOP q 1', 'BLMPOP 2 1 q LEFT COUNT 2']],
+  [['BLMOVE q active LEFT LEFT 2', 'BLMOVE q active LEFT LEFT 2']],
+])('the jobs of %j return in their original order', async (pops) => {
+  const { cluster, run, abandon } = await start();
+  await abandon(pops, 'RPUSH q a b c d e f');
+  cluster.heal();
+  await pass(3000);
+  expect(await run('LRANGE q 0 -1')).toEqual([...'abcdef']);
+});
+
+it("jobs that can't be put back are delivered in their original order", async () => {
+  const { cluster, send, abandon } = await start({ rules: '+@all -lpush' });
+  const pops = ['BLPOP q 2', 'BLPOP q 2', 'BLPOP q 2'];
+  await abandon(pops, 'RPUSH q a b c');
+  cluster.heal();
+  expect(String(await Promise.all(pops.map(send)))).toBe('q,a,q,b,q,c');
+});
+
+const readNew = 'XREADGROUP GROUP g c BLOCK 2000 STREAMS s >';
+
+async function withKeptEntry(options = {}) {
+  const started = await start({ RESP: 2, ...options });
+  await started.run('XGROUP CREATE s g $ MKSTREAM');
+  await started.abandon(readNew, 'XADD s 1-1 job a');
+  started.cluster.heal();
+  await started.send('EXISTS s');
+  return started;
+}
+
+it.each([
+  'XACK s g 1-1',
+  'XAUTOCLAIM s g c 0 0',
+  'XCLAIM s g other 0 1-1 JUSTID',
+  'XGROUP DELCONSUMER s g c',
+])('a recovered entry is not delivered after %s', async (line) => {
+  const { run, send, warnings } = await withKeptEntry();
+  await run(line);
+  await run('XADD s 2-1 job b');
+  // The check must not let the second command overtake the first.
+  const [read, pending] = await Promise.all([readNew, 'XPENDING s g 2-1 + 9'].map(send));
+  expect([String(read), pending, warnings]).toEqual(['s,2-1,job,b', [expect.anything()], []]);
+});
+
+it('a recovered entry is not delivered after its group was deleted', async () => {
+  const { worker, run } = await withKeptEntry();
+  await run('XGROUP DESTROY s g');
+  await expect(worker.sendCommand(readNew.split(' '))).rejects.toThrow('NOGROUP');
+});
+
+it("a recovered entry is delivered if the user can't check it", async () => {
+  const { send } = await withKeptEntry({ rules: '+@all -xpending' });
+  expect([String(await send(readNew)), await send(readNew)]).toEqual(['s,1-1,job,a', null]);
+});
+
+it.each(['pause', 'cut'])('a recovered entry stays if its check times out: %s', async (fault) => {
+  const { cluster, send } = await withKeptEntry();
+  if (fault === 'pause') cluster.leader.pause();
+  else cluster.cutClients(cluster.leader);
+  expect(await send(readNew)).toBe('UNCERTAIN');
+  if (fault === 'pause') cluster.leader.resume();
+  else cluster.heal();
+  expect([String(await send(readNew)), await send(readNew)]).toEqual(['s,1-1,job,a', null]);
+});
+
+it.each([
+  ['RESP2', 2, {}, ''],
+  ['an object', 3, {}, ''],
+  ['a Map', 3, { 37: Map, 36: Buffer }, ''],
+  ['an array', 3, { 37: Array }, ''],
+  ['claimed entries', 3, {}, 'CLAIM 0 '],
+])('only the unhandled entries of a reply are delivered: %s', async (_, RESP, mapping, claim) => {
+  const { cluster, worker, run } = await start({ RESP });
+  const client = worker.withTypeMapping(mapping);
+  const read = () =>
+    client.sendCommand(`XREADGROUP GROUP g c BLOCK 2000 ${claim}STREAMS s t > >`.split(' '));
+  const add = async (...entries: string[]) => {
+    await run('FLUSHDB');
+    for (const key of 'st') await run(`XGROUP CREATE ${key} g $ MKSTREAM`);
+    for (const entry of entries) await run(`XADD ${entry} job a`);
+    if (claim !== '') await run('XREADGROUP GROUP g other STREAMS s t > >');
+  };
+  const shown = (reply: unknown) => inspect(reply, { depth: null }).replace(/\b\d+,/g, 'idle,');
+  await client.set('session', 'open');
+  await add('t 2-1');
+  const expected = shown(await read());
+
+  await add('s 1-1', 't 1-1', 't 2-1');
+  scenario().wires.cut(cluster.leader.region, 'test');
+  expect(await outcomeOf(read())).toBe('UNCERTAIN');
+  cluster.heal();
+  for (const key of 'st') await run(`XACK ${key} g 1-1`);
+  expect(shown(await read())).toBe(expected);
 });
 
 it('a job follows its slot to another shard', async () => {

@@ -1,6 +1,7 @@
 // @module-tag slow
 /** What `connect` does with each answer, and when there is none: on nodes that are made up. */
 import { describe, expect, it } from 'vitest';
+import { monotonicMs } from '../../../src/client/clock.js';
 import { ClusterMap } from '../../../src/client/connect/cluster-map.js';
 import { CommandPipeline } from '../../../src/client/connect/command-pipeline.js';
 import { identityAt, type NodeClient } from '../../../src/client/connect/connection.js';
@@ -26,7 +27,7 @@ function lineTo(answer: Answer, numbersWrites = true) {
     });
     const sendCommand = async (words: readonly string[]) => {
       // What each connection begins with.
-      if (['FORWARD', 'IDENTITY', undefined].includes(words[1])) return 'OK';
+      if (['FORWARD', 'IDENTITY', 'INPUT', undefined].includes(words[1])) return 'OK';
       if (words[1] === 'SESSION') return `s${port}`;
       seen.push(words.join(' '));
       const said = await Promise.race([answer(words, port, nth), destroyed]);
@@ -57,7 +58,7 @@ function lineTo(answer: Answer, numbersWrites = true) {
   const run = (words: string, repeat: Kind['repeat'], timeoutMs = 5000) =>
     new Promise((resolve, reject) => {
       const kind = { name: words, repeat, mayBlock: false };
-      const deadline = performance.now() + timeoutMs;
+      const deadline = monotonicMs() + timeoutMs;
       const send: Operation['send'] = (connection, attempt) =>
         connection.send([...attempt, ...words.split(' ')]);
       line.submit(new Operation(kind, 0, deadline, send, resolve, reject));

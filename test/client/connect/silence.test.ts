@@ -45,6 +45,71 @@ it('a forgotten connection is replaced within two seconds, each time', async () 
   }
 });
 
+const page = 'x'.repeat(400_000);
+
+it.each(['open', 'closed'])(
+  'a large write finds a dead connection that is %s at the node',
+  async (end) => {
+    const { node } = await started();
+    await node.command('ACL', 'SETUSER', 'app', 'on', '>pw', '~*', '+@read', '+@write');
+    const client = await connect({ servers: [node.url], username: 'app', password: 'pw' });
+    onTestFinished(() => client.destroy());
+    await client.set('page', '');
+    forgetConnections();
+    if (end === 'closed') {
+      // The client doesn't learn that the node has closed its end.
+      for (const socket of scenario().wires.sockets) if (socket.peer) socket.peer.peer = null;
+      await node.command('CLIENT', 'KILL', 'USER', 'app');
+    }
+    const calls = Promise.all([client.append('page', page), client.get('k')]);
+    expect(await timed(calls)).toEqual([[page.length, 'v'], 1]);
+  },
+);
+
+it('a connection that dies during an upload is replaced', async () => {
+  const { client } = await started();
+  scenario().wires.bytesPerMs = 200;
+  const written = timed(client.append('page', page));
+  await pass(500);
+  for (const socket of scenario().wires.sockets) socket.peer = null;
+  expect(await written).toEqual([page.length, 7]);
+});
+
+it('a large write that has arrived is not sent again while the node holds it', async () => {
+  const { node, client, losses } = await started();
+  await node.command('CLIENT', 'PAUSE', 8000, 'WRITE');
+  expect([await client.append('page', page), losses]).toEqual([page.length, []]);
+});
+
+it("a large write keeps its time if the node can't report on its upload", async () => {
+  const { node, client } = await started();
+  await node.command('ACL', 'SETUSER', 'other', 'on', '>pw', '~*', '+@all');
+  const other = await connect({ servers: [node.url], username: 'other', password: 'pw' });
+  onTestFinished(() => other.destroy());
+  forgetConnections();
+  // The shared probe now belongs to another user.
+  await other.get('k');
+  void outcomeOf(other.blPop('jobs', 0));
+  await pass(2000);
+  expect(await timed(client.set('page', 'x'.repeat(100_000)))).toEqual(['OK', 5]);
+});
+
+it('a pause of the process does not extend the timeout of a later command', async () => {
+  const { node } = await started();
+  const client = await connectTo(node, 2000);
+  await client.get('k');
+  node.pause();
+  await scenario().keepClientsBusy(10_000);
+  expect(await timed(client.get('k'))).toEqual(['TIMEOUT', 2]);
+});
+
+it('a pause of the process does not hide a connection that was forgotten meanwhile', async () => {
+  const { client } = await started();
+  await scenario().keepClientsBusy(10_000);
+  forgetConnections();
+  expect(await timed(client.get('k'))).toEqual(['v', 1]);
+});
+
 it('a slow command is sent again once, and the next slow one is not', async () => {
   const { node, client, losses } = await started();
   for (const count of [1, 2]) {

@@ -8,6 +8,7 @@ import { pendingMax } from '../../../src/client/near/pending-invalidations.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { now, pass, startNode, until } from '../../harness/scenario/index.js';
 import { connectTo, outcomeOf } from '../application.js';
+import { bundle } from './bundle.js';
 
 beforeEach(hostApplications);
 
@@ -140,6 +141,33 @@ it('answers direct calls to has and hasMany while Keyv 5 is attached', async () 
   const wrapper = { has: (key: string) => keyv.store.has(key) };
   expect(await wrapper.has('keyv:k')).toBe(true);
   expect(await keyv.store.hasMany(['keyv:k', 'keyv:other'])).toEqual([true, false]);
+});
+
+it.each([true, false])('with throwOnErrors: %s, hasMany is batched', async (throwOnErrors) => {
+  const node = await startNode();
+  const keyv = await keyvAt(node, { throwOnErrors }, { throwOnErrors });
+  const inspection = vi.spyOn(Error, 'captureStackTrace');
+  onTestFinished(() => inspection.mockRestore());
+  await keyv.set('a', 1);
+  expect(await keyv.hasMany(['a', 'b'])).toEqual([true, false]);
+  expect(inspection).not.toHaveBeenCalled();
+  node.crash();
+  const beganMs = now();
+  const outcomes = await Promise.all([keyv.has('k'), keyv.hasMany([...'xyz'])].map(outcomeOf));
+  expect(outcomes).toEqual(throwOnErrors ? ['TIMEOUT', 'TIMEOUT'] : [false, [false, false, false]]);
+  expect(now() - beganMs).toBeLessThan(11_000);
+});
+
+it.each(['Keyv', 'Subclass'])('a bundle with a %s can call has and hasMany', async (name) => {
+  const node = await startNode();
+  const store = keyvStore(await connectTo(node));
+  onTestFinished(() => store.disconnect());
+  const tokens = new bundle.Tokens(store, name);
+  await tokens.keyv.set('k', 1);
+  expect([await tokens.has('k'), await tokens.hasMany(['k'])]).toEqual([true, [true]]);
+  node.crash();
+  const calls = [tokens.keyv.has('other'), new Proxy(tokens.keyv, {}).has('other')];
+  expect(await Promise.all(calls.map(outcomeOf))).toEqual(['TIMEOUT', 'TIMEOUT']);
 });
 
 const forCaches = ['guardFills', 'retryInvalidations'];

@@ -3,7 +3,7 @@ import { beforeEach, expect, it } from 'vitest';
 import { codecs, type NearCache, nearCache } from '../../../src/client/index.js';
 import { fillQueueLimits } from '../../../src/client/near/fills/fill-queue.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
-import { now, pass, startNode } from '../../harness/scenario/index.js';
+import { now, pass, scenario, startNode } from '../../harness/scenario/index.js';
 import { cacheAt, clientKinds, clientOf } from '../application.js';
 
 beforeEach(hostApplications);
@@ -29,6 +29,21 @@ it('returns values at once, loads them once, and stores them in one entry', asyn
   await pass(25);
   expect(await node.command('EXISTS', 'p:a', 'p:b', 'p:c')).toBe(3);
   expect([await index(), cache.peek('a')]).toEqual([before + 1, expect.any(Number)]);
+});
+
+it('counts the TTL from when the loader returned, even if the process is then frozen', async () => {
+  const { node, cache } = await start({ maxStaleness: '1m' });
+  await Promise.all([
+    cache.getOrLoad('long', () => 'old', { ttl: '10s' }),
+    cache.getOrLoad('short', () => 'old', { ttl: '3s' }),
+    cache.getOrLoad('missing', () => undefined, { missTtl: '3s' }),
+  ]);
+  await scenario().keepClientsBusy(8000);
+  expect(await cache.getOrLoad('short', () => 'new')).toBe('new');
+  await pass(50);
+  expect(await node.command('GET', 'p:short')).toBe('"new"');
+  expect(await node.command('TTL', 'p:long')).toBe(2);
+  expect(await cache.getOrLoad('missing', () => 'row', { missTtl: '3s' })).toBe('row');
 });
 
 it('lets get and update see a value that is not stored yet', async () => {

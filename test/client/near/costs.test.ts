@@ -29,6 +29,13 @@ const plain = [
   'TGCACHE GET p:k p:\0fills',
   'SET p:k "row" PX 3600000 IFUNCHANGED * GUARD p:\0fills * WITHPOSITION',
 ];
+/** The fill has spent up to 20 ms of its TTL in the queue. */
+const queued = [
+  plain[0],
+  expect.stringMatching(
+    /^SET p:k "row" PX 35999[89]\d IFUNCHANGED \* GUARD p:\0fills \* WITHPOSITION$/,
+  ),
+];
 const tagged = [
   'TGCACHE GET p:k p:\0tag:t p:\0fills',
   'SET p:k "row"+tags PX 3600000 IFUNCHANGED * GUARD p:\0fills * GUARD p:\0tag:t * WITHPOSITION',
@@ -36,7 +43,7 @@ const tagged = [
 
 it.each([
   [{}, plain],
-  [{ backgroundStore: true }, plain],
+  [{ backgroundStore: true }, queued],
   [{ tags: ['t'] }, tagged],
 ])(
   'with %j a miss is a read and a write, a hit a read, and a near hit nothing',

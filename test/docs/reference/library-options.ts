@@ -20,6 +20,8 @@ const indirectDefaults: Readonly<Record<string, unknown>> = {
   'LoadOptions.hardTimeout': loads.hardTimeoutMs,
   'LoadOptions.singleFlight': loads.isClusterWide ? 'cluster' : 'process',
   'LoadOptions.backgroundStore': loads.storesInBackground,
+  // Unset differs from false, because it leaves the decision to Keyv.
+  'KeyvStoreOptions.throwOnErrors': null,
   // Its initializer of 1 only counts the nodes to start. Sharding is off unless the option is set.
   'LocalOptions.shards': null,
 };

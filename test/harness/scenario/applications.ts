@@ -59,7 +59,8 @@ function virtualTimers(scenario: Scenario) {
   const clear = (real: (timer: never) => void) => (timer: unknown) =>
     timer instanceof VirtualTimer ? timer.cancel() : real(timer as never);
   return {
-    setTimeout: start(false),
+    // Without this mark, the library would revive the leftover timers after the scenario.
+    setTimeout: Object.assign(start(false), { [Symbol.for('tgcache.isSimulated')]: true }),
     setInterval: start(true),
     setImmediate: (run: Run, ...args: unknown[]) =>
       new VirtualTimer(scenario, () => run(...args), 0, false),

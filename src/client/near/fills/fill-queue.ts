@@ -3,6 +3,7 @@
  * They leave at multiples of `gatherMs` on the wall clock, which lets those of all processes with
  * similar clocks arrive together.
  */
+import { clearTimeout, setTimeout, type Timer } from '../../timers.js';
 
 const gatherMs = 20;
 /** Maximum number and size of the fills that wait or are in flight. */
@@ -12,7 +13,7 @@ export class FillQueue {
   private waiting: (() => void)[] = [];
   private readonly unanswered = new Set<Promise<unknown>>();
   private bytes = 0;
-  private timer: NodeJS.Timeout | undefined;
+  private timer: Timer | undefined;
 
   /** Resolves as `send` does, which must not reject. Returns null if the queue is full. */
   add(bytes: number, send: () => Promise<unknown>): Promise<unknown> | null {

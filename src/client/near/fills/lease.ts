@@ -8,6 +8,7 @@ import { randomBytes } from 'node:crypto';
 import type { Reply } from '../../driver/driver.js';
 import type { Keyspace } from '../../keyspace.js';
 import { loadKey, noValueMarker } from '../../library-keys.js';
+import { clearInterval, setInterval, type Timer } from '../../timers.js';
 import type { EvictionShield } from './eviction-shield.js';
 
 /**
@@ -25,7 +26,7 @@ export class Lease {
   private releasing: Promise<unknown> = Promise.resolve();
   /** The shield that protects the lease from eviction, if one does. */
   private shield: EvictionShield | null = null;
-  private renewing: NodeJS.Timeout | undefined;
+  private renewing: Timer | undefined;
 
   constructor(
     private readonly keyspace: Keyspace,

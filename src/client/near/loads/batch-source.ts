@@ -4,6 +4,7 @@
  * one. A key that the other loader then fails to deliver gets a further call.
  */
 
+import { nextTick } from '../../timers.js';
 import { Stop } from '../../waiting.js';
 import { callLoader, type LoaderCounts, type Source } from './loader-calls.js';
 import { LoaderNode } from './wait-graph.js';
@@ -68,7 +69,7 @@ export class BatchSource<T> implements Source<T> {
   private schedule(): void {
     if (this.isScheduled || this.expected.size > 0) return;
     this.isScheduled = true;
-    process.nextTick(() => {
+    nextTick(() => {
       this.isScheduled = false;
       if (this.expected.size === 0 && this.next.requests.size > 0) void this.run(this.next);
     });

@@ -77,6 +77,8 @@ export class Load<T> {
   private ticket: Ticket<T> | null = null;
   /** The result as soon as it is known, which is before it is stored. */
   private loaded: { readonly value: T | undefined } | null = null;
+  /** When a queued result expires, on the clock of `elapsedMs()`. */
+  private expiresAtMs = Number.POSITIVE_INFINITY;
   private readonly result: Promise<T | undefined>;
   /** Resolves after the first read. */
   private readonly read = new Milestone();
@@ -114,6 +116,7 @@ export class Load<T> {
   /** Returns false if a new caller needs another load, as far as this process knows. */
   takesCaller(settings: LoadSettings): boolean {
     if (this.isQueued && this.isUnwantedBy(settings)) return false;
+    if (this.isQueued && elapsedMs() >= this.expiresAtMs) return false;
     if (this.state === 'ended' || this.stop.aborted) return false;
     return !this.ticket?.checkRevoked() && !this.lookup.isWritten;
   }
@@ -241,7 +244,7 @@ export class Load<T> {
     if (given === undefined) {
       if (missMs === null) return this.storeNothing(undefined);
       this.loaded = { value: undefined };
-      await this.send(0, (ticket) => ticket.fillNothing(missMs));
+      await this.send(0, missMs, (ticket, leftMs) => ticket.fillNothing(leftMs));
       return undefined;
     }
     const ttlMs = isMiss(given, settings) ? missMs : storedMsFor(settings, settings.staleMs, given);
@@ -260,7 +263,9 @@ export class Load<T> {
     const value = parts.store.decode(key, settings.storesInBackground ? Buffer.from(bytes) : bytes);
     if (ttlMs === 0) return this.storeNothing(value);
     this.loaded = { value };
-    await this.send(bytes.length, (ticket) => ticket.fill({ value, bytes, ttlMs }));
+    await this.send(bytes.length, ttlMs, (ticket, leftMs) =>
+      ticket.fill({ value, bytes, ttlMs: leftMs }),
+    );
     return value;
   }
 
@@ -275,7 +280,8 @@ export class Load<T> {
 
   private send(
     bytes: number,
-    fill: (ticket: Ticket<T>) => Promise<unknown>,
+    ttlMs: number | null,
+    fill: (ticket: Ticket<T>, ttlMs: number | null) => Promise<unknown>,
   ): Promise<unknown> | null {
     const { ticket, settings } = this;
     const { queue, store } = this.parts;
@@ -284,14 +290,21 @@ export class Load<T> {
       return null;
     }
     const mayWait = settings.storesInBackground && !ticket.checkRevoked();
-    const queued = mayWait ? queue.add(bytes, () => fill(ticket)) : null;
+    // The process may be frozen before the queue is sent, so the TTL counts from now.
+    if (mayWait && ttlMs !== null) this.expiresAtMs = elapsedMs() + ttlMs;
+    const fillLater = () => {
+      if (ttlMs === null) return fill(ticket, null);
+      const leftMs = Math.min(ttlMs, Math.ceil(this.expiresAtMs - elapsedMs()));
+      return leftMs > 0 ? fill(ticket, leftMs) : ticket.fillNothing(null);
+    };
+    const queued = mayWait ? queue.add(bytes, fillLater) : null;
     this.moveTo(queued === null ? 'storing' : 'queued');
     if (queued !== null) {
       // The near cache still has the miss, or the stale value.
       store.forget(this.key);
       if (ticket.hasLease) queue.flush();
     }
-    return this.untilStopped(queued ?? fill(ticket));
+    return this.untilStopped(queued ?? fill(ticket, ttlMs));
   }
 
   /** The callers get the result of the loader even if the cache is closed during the fill. */

@@ -1,5 +1,6 @@
 /** Calls the loaders of the application, and counts their time and errors. */
 
+import { monotonicMs } from '../../clock.js';
 import { TgcacheError } from '../../errors.js';
 import { bounded, type Stop } from '../../waiting.js';
 import { LoaderNode } from './wait-graph.js';
@@ -44,7 +45,7 @@ export async function callLoader<T>(
   stop: Stop,
   counts: LoaderCounts,
 ): Promise<T> {
-  const beganMs = performance.now();
+  const beganMs = monotonicMs();
   counts.loads++;
   try {
     // A loader that ignores the signal would otherwise keep its lease forever.
@@ -53,7 +54,7 @@ export async function callLoader<T>(
     if (!stop.aborted || isLoadTimeout(stop.reason)) counts.loadErrors++;
     throw error;
   } finally {
-    counts.loadMs += performance.now() - beganMs;
+    counts.loadMs += monotonicMs() - beganMs;
   }
 }
 

@@ -6,6 +6,7 @@
 
 import { elapsedMs } from '../../clock.js';
 import { checkName } from '../../names.js';
+import { clearInterval, setInterval, type Timer } from '../../timers.js';
 import { bounded, timedOut } from '../../waiting.js';
 import type { Entry } from '../entry.js';
 import { FillQueue } from '../fills/fill-queue.js';
@@ -38,7 +39,7 @@ export class Loads<T> {
   private readonly all = new Set<Load<T>>();
   private readonly pausedUntilMs = new Map<string, number>();
   private readonly queue = new FillQueue();
-  private ticker: NodeJS.Timeout | undefined;
+  private ticker: Timer | undefined;
   private closedBy: Error | null = null;
 
   constructor(private readonly parts: LoadsParts<T>) {

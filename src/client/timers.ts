@@ -1,0 +1,129 @@
+/**
+ * The library's timers. They run on the global ones, so a test with fake timers can drive them.
+ * Such a test discards its pending timers when it ends, which would stop a feed or a timeout for
+ * good. So a timer that was started on a fake clock starts again once that clock is gone.
+ */
+import * as nodeTimers from 'node:timers';
+import { noRequest } from './no-request.js';
+
+/** Jest doesn't replace this module, and other tools replace it only after this file is loaded. */
+const { setTimeout: realTimeout, setInterval: realInterval, clearInterval: realClear } = nodeTimers;
+const real = {
+  setTimeout: realTimeout,
+  setInterval: realInterval,
+  setImmediate: nodeTimers.setImmediate,
+  nextTick: process.nextTick,
+};
+
+/** A simulation marks its `setTimeout` with this symbol, because its timers must end with it. */
+const isSimulated = Symbol.for('tgcache.isSimulated');
+const clearedBy = {
+  setTimeout: 'clearTimeout',
+  setInterval: 'clearInterval',
+  setImmediate: 'clearImmediate',
+} as const;
+const watchEveryMs = 100;
+
+type Kind = keyof typeof real;
+/** The fake timers of some test environments return numbers. */
+type Handle = Partial<Pick<NodeJS.Timeout, 'ref' | 'unref'>> | undefined;
+type Start = (run: () => void, ms?: number) => Handle;
+
+/** The pending timers that are on a fake clock. */
+const faked = new Set<Timer>();
+let watcher: NodeJS.Timeout | null = null;
+
+function currentStart(kind: Kind): Start {
+  return (kind === 'nextTick' ? process.nextTick : globalThis[kind]) as Start;
+}
+
+export function areTimersFaked(kind: Kind = 'setTimeout'): boolean {
+  const { setTimeout } = globalThis;
+  return (
+    (setTimeout !== realTimeout || currentStart(kind) !== real[kind]) &&
+    !(isSimulated in setTimeout)
+  );
+}
+
+function watch(): void {
+  for (const timer of [...faked]) timer.followClock();
+  if (faked.size > 0 || watcher === null) return;
+  realClear(watcher);
+  watcher = null;
+}
+
+export class Timer {
+  private startedBy!: Start;
+  /** The function that belongs to `startedBy`, which may no longer be the global one. */
+  private clear: ((handle: never) => void) | null = null;
+  private handle: Handle;
+  private keepsProcess = true;
+  private isPending = true;
+
+  constructor(
+    private readonly kind: Kind,
+    private readonly run: () => void,
+    private readonly ms?: number,
+  ) {
+    this.start();
+  }
+
+  ref(): this {
+    this.keepsProcess = true;
+    this.handle?.ref?.();
+    return this;
+  }
+
+  unref(): this {
+    this.keepsProcess = false;
+    this.handle?.unref?.();
+    return this;
+  }
+
+  cancel(): void {
+    const { clear } = this;
+    this.end();
+    clear?.(this.handle as never);
+  }
+
+  /** Starts the timer again if the function that started it has been replaced. */
+  followClock(): void {
+    if (currentStart(this.kind) === this.startedBy) return;
+    this.cancel();
+    this.isPending = true;
+    this.start();
+  }
+
+  private start(): void {
+    const { kind, ms, fire } = this;
+    const start = currentStart(kind);
+    this.startedBy = start;
+    this.clear = kind === 'nextTick' ? null : globalThis[clearedBy[kind]];
+    // An interval outlives the request that happens to start it.
+    if (kind === 'setInterval') this.handle = noRequest.runInAsyncScope(start, undefined, fire, ms);
+    else this.handle = start(fire, ms);
+    if (!this.keepsProcess) this.unref();
+    if (!areTimersFaked(kind)) return;
+    faked.add(this);
+    watcher ??= noRequest.runInAsyncScope(() => realInterval(watch, watchEveryMs).unref());
+  }
+
+  private readonly fire = (): void => {
+    if (!this.isPending) return;
+    if (this.kind !== 'setInterval') this.end();
+    this.run();
+  };
+
+  private end(): void {
+    this.isPending = false;
+    if (faked.size > 0) faked.delete(this);
+  }
+}
+
+export const setTimeout = (run: () => void, ms: number): Timer => new Timer('setTimeout', run, ms);
+export const setInterval = (run: () => void, ms: number): Timer =>
+  new Timer('setInterval', run, ms);
+export const setImmediate = (run: () => void): Timer => new Timer('setImmediate', run);
+export const nextTick = (run: () => void): Timer => new Timer('nextTick', run);
+export const clearTimeout = (timer: Timer | undefined): void => timer?.cancel();
+export const clearInterval = clearTimeout;
