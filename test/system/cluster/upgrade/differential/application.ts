@@ -20,6 +20,8 @@ export interface Application {
   /** Workers keep asking for jobs until this is set. */
   isFinishing: boolean;
   newStore(): current.KeyvStore;
+  /** A store with `throwOnErrors: false`, or a default one in releases that lack this option. */
+  newBatchingStore(): current.KeyvStore;
   newClient(): Promise<RedisClientType>;
   /** Executes a write exactly once, from a machine whose network stays up. */
   write(...words: string[]): Promise<void>;
@@ -40,8 +42,8 @@ export async function startApplication(
   const [cache, locks] = [library.nearCache(client, { prefix: 'near:' }), library.locks(client)];
   const clients = [client];
   const stores: current.KeyvStore[] = [];
-  const newStore = () => {
-    stores.push(library.keyvStore(client));
+  const newStore = (options: current.KeyvStoreOptions = {}) => {
+    stores.push(library.keyvStore(client, options));
     return stores.at(-1)!;
   };
   const store = newStore();
@@ -57,6 +59,14 @@ export async function startApplication(
     // Without a listener, an outage crashes a process that uses 0.9.0.
     keyv6: new Keyv6(newStore()).on('error', () => {}),
     newStore,
+    newBatchingStore() {
+      try {
+        return newStore({ throwOnErrors: false });
+      } catch (error) {
+        if (!String(error).includes('unknown option')) throw error;
+        return newStore();
+      }
+    },
     write: await startWriter(cluster),
     isFinishing: false,
     async newClient() {

@@ -1,7 +1,8 @@
 /** Small programs that cover the library's public calls. A name begins with the call it covers. */
 import { Keyv } from 'keyv';
 import { outcomeOf } from '../../../../client/application.js';
-import { pass } from '../../../../harness/scenario/index.js';
+import { bundle } from '../../../../client/keyv/bundle.js';
+import { pass, until } from '../../../../harness/scenario/index.js';
 import type { Application, Program } from './application.js';
 
 type Client = Application['client'];
@@ -93,7 +94,26 @@ function worker(push: string, take: (client: Client, key: string) => Promise<unk
   };
 }
 
+/** After an error, this consumer claims and acknowledges whatever is pending. */
+function claimingConsumer(): (client: Client, key: string) => Promise<unknown> {
+  const failed = new Set<Client>();
+  return async (client, key) => {
+    const messages = failed.has(client)
+      ? (await client.xAutoClaim(key, 'group', 'consumer', 0, '0')).messages
+      : [];
+    failed.add(client);
+    if (messages.length === 0) {
+      const reply = await client.xReadGroup('group', 'consumer', { key, id: '>' }, { BLOCK: 2000 });
+      messages.push(...(reply?.[0]?.messages ?? []));
+    }
+    for (const message of messages) await client.xAck(key, 'group', message!.id);
+    failed.delete(client);
+    return messages.length > 0;
+  };
+}
+
 const workers = Object.entries({
+  'worker.xAutoClaim': worker('XADD 1-1 job 1', claimingConsumer()),
   'worker.blPop': worker('RPUSH job', (client, key) => client.blPop(key, 2)),
   'worker.bzPopMin': worker('ZADD 1 job', (client, key) => client.bzPopMin(key, 2)),
   'worker.blMove': worker('RPUSH job', (client, key) =>
@@ -169,7 +189,33 @@ async function withSession(keyv: Keyv, key: string): Promise<Keyv> {
   return withValue(keyv, key);
 }
 
-const keyv = [
+/** Faults don't matter here, so the keys are checked beforehand. */
+const hasManyInBatches: Program = async (app, key) => {
+  const keyv = new Keyv(app.newBatchingStore());
+  const keys = Array.from({ length: 50 }, (_, at) => key + at);
+  const { store } = keyv;
+  const found = keyv.hasMany(keys);
+  await until(() => store.stats.misses > 0);
+  const isBatched = store.stats.misses === keys.length;
+  await found;
+  return () => isBatched;
+};
+
+const keyv: [string, Program][] = [
+  ['Keyv.hasMany in batches', hasManyInBatches],
+  ...group(
+    'Keyv',
+    async (app, key) => {
+      const tokens = new bundle.Tokens(app.newStore());
+      await tokens.keyv.set(key, true);
+      return tokens;
+    },
+    {
+      // Only a missing method is of interest here. The other programs cover the results.
+      'store.has in a bundle': async (tokens, key) =>
+        (await outcomeOf(tokens.has(key))) !== 'TypeError',
+    },
+  ),
   ...group('Keyv', (app, key) => withSession(app.keyv, key), keyvCalls),
   ...group('StrictKeyv', (app, key) => withSession(app.strictKeyv, key), keyvCalls),
   ...group('Keyv6', (app, key) => withSession(app.keyv6, key), keyvCalls),

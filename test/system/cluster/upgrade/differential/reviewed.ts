@@ -38,6 +38,12 @@ export const reviewedChanges: readonly ReviewedChange[] = [
     ],
   },
   {
+    release: '0.10.0',
+    changelog: 'A connection that was silently dropped, for example by a NAT, stalled commands',
+    // Nearly every call failed in 0.9.0. The later releases are still compared call by call.
+    differences: [/^forgotten connections/],
+  },
+  {
     release: '0.11.0',
     changelog: 'Jobs could be lost when an outage outlasted a blocking pop',
     differences: [/worker.\w+ returns 0 => 1$/],
@@ -75,5 +81,27 @@ export const reviewedChanges: readonly ReviewedChange[] = [
     release: '0.11.0',
     changelog: 'Two Keyv 6 instances on one store shared their keys',
     differences: [/Keyv6.namespace (a and none|none and a) .* => ('TypeError'|nothing)$/],
+  },
+  {
+    release: '0.12.0',
+    changelog: 'Job recovery delivered a stream entry again',
+    differences: [/worker.xAutoClaim returns 2 => 1$/],
+  },
+  {
+    release: '0.12.0',
+    changelog: 'A large write hid a dead connection',
+    differences: [
+      /^forgotten.*set of a large value (returns 'UNCERTAIN' => 'OK'|stores KEY = '1' => KEY = 'x)/,
+    ],
+  },
+  {
+    release: '0.12.0',
+    changelog: "the store's `has` and `hasMany` methods could be missing",
+    differences: [/Keyv.store.has in a bundle returns false => true$/],
+  },
+  {
+    release: '0.12.0',
+    changelog: '`hasMany` then reads its keys in batches again',
+    differences: [/Keyv.hasMany in batches returns false => true$/],
   },
 ];

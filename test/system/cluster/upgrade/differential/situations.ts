@@ -1,4 +1,5 @@
 /** The faults during which the programs make their calls. */
+import { forgetConnections } from '../../../../harness/scenario/applications.js';
 import { type Cluster, pass, scenario } from '../../../../harness/scenario/index.js';
 import type { Application } from './application.js';
 
@@ -52,6 +53,19 @@ export const situations: Readonly<Record<string, Situation>> = {
       late();
       await pass(12_000);
       await leader.start();
+    },
+  },
+  // The node's ends stay open, as they do behind a NAT.
+  'forgotten connections': {
+    nodes: 1,
+    async play({ cluster, early, late }) {
+      forgetConnections();
+      early();
+      await pass(5000);
+      late();
+      // Blocking commands in 0.9.0 wait until TCP gives up on their connection.
+      await pass(12_000);
+      scenario().wires.reset('test', cluster.leader.region);
     },
   },
   'slow link': {
