@@ -2,7 +2,7 @@
 import { Keyv } from 'keyv';
 import { outcomeOf } from '../../../../client/application.js';
 import { bundle } from '../../../../client/keyv/bundle.js';
-import { pass, until } from '../../../../harness/scenario/index.js';
+import { pass } from '../../../../harness/scenario/index.js';
 import type { Application, Program } from './application.js';
 
 type Client = Application['client'];
@@ -189,16 +189,17 @@ async function withSession(keyv: Keyv, key: string): Promise<Keyv> {
   return withValue(keyv, key);
 }
 
-/** Faults don't matter here, so the keys are checked beforehand. */
+/** Returns true if all reads begin before the first one is answered. */
 const hasManyInBatches: Program = async (app, key) => {
-  const keyv = new Keyv(app.newBatchingStore());
-  const keys = Array.from({ length: 50 }, (_, at) => key + at);
-  const { store } = keyv;
-  const found = keyv.hasMany(keys);
-  await until(() => store.stats.misses > 0);
-  const isBatched = store.stats.misses === keys.length;
-  await found;
-  return () => isBatched;
+  const store = app.newBatchingStore();
+  const keyv = new Keyv(store).on('error', () => {});
+  const keys = [...'abcdefghijklmnopqrst'].map((letter) => key + letter);
+  return async () => {
+    const found = keyv.hasMany(keys);
+    const isBatched = store.stats.misses === keys.length;
+    await found;
+    return isBatched;
+  };
 };
 
 const keyv: [string, Program][] = [
