@@ -15,7 +15,7 @@
  *
  * The `start` script in package.json has to work in two shells. A POSIX shell must replace itself
  * with Node.js, or else the signals that npm forwards would stop at the shell. cmd.exe has no
- * `exec`, so the script hides it in a shell function, which cmd.exe reads as the value of a variable.
+ * `exec`, so the script hides it in a shell function, which cmd.exe reads as a variable's value.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';

@@ -1,5 +1,4 @@
 /** Builds the files of the console: `vite build web`. */
-import { fileURLToPath } from 'node:url';
 import { createGenerator } from 'ts-json-schema-generator';
 import { defineConfig, type Plugin } from 'vite';
 
@@ -20,7 +19,7 @@ const answerSchemas: Plugin = {
   generateBundle() {
     const generator = createGenerator({
       // The option `path` would treat characters in the clone's own path as part of a pattern.
-      tsconfig: fileURLToPath(new URL('tsconfig.schemas.json', import.meta.url)),
+      tsconfig: `${import.meta.dirname}/tsconfig.schemas.json`,
       type: '*',
       expose: 'export',
       jsDoc: 'basic',

@@ -8,7 +8,7 @@ import { AsyncResource } from 'node:async_hooks';
 export const noRequest = new AsyncResource('tgcache', { requireManualDestroy: true }).emitDestroy();
 
 // The library itself may be loaded during a request. Node.js has no API for an empty context, so
-// this removes the inherited one from the properties in which Node.js 20 to 24 keep it.
+// this removes the inherited one from the properties in which Node.js 20 to 26 keep it.
 for (const key of Object.getOwnPropertySymbols(noRequest)) {
   if (/^(kResourceStore|context_frame)$/.test(key.description ?? '')) {
     Reflect.set(noRequest, key, undefined);

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { compiledUrl } from '../harness/processes/shared/compiled.js';
 
-it('a small buffer of a node keeps about 8 KiB in memory, whatever pool Node.js starts with', () => {
+it('a small buffer keeps about 8 KiB in memory, whatever pool size Node.js starts with', () => {
   const program = `
     import { processHeap } from ${JSON.stringify(compiledUrl('src/runtime/process-heap.js'))};
     Buffer.poolSize = 65_536;

@@ -7,6 +7,7 @@ import { TgcacheError } from '../errors.js';
 import type { FeedEntry } from '../feed-entries.js';
 import { Reads } from '../near/reads.js';
 import type { ShardId } from '../shards/shard-feeds.js';
+import { clearInterval, setInterval, type Timer } from '../timers.js';
 import { type Proof, Proofs } from './proofs.js';
 import { type Message, newId, Records } from './records.js';
 import { echoMsMax, Relay, type RelayParts } from './relay.js';
@@ -53,7 +54,7 @@ export class Agreement {
   private readonly verifier: Verifier | undefined;
   private readonly renewMs: number;
   private readonly tickMs: number;
-  private readonly timer: NodeJS.Timeout;
+  private readonly timer: Timer;
   private relay: Relay | null = null;
   private isAsking = false;
   /** True if a request for a pass must be sent as soon as that is possible. */

@@ -9,7 +9,7 @@ export function compiled(file: string): string {
   return path.resolve(path.dirname(own), '../../../..', own.endsWith('.ts') ? 'dist' : '.', file);
 }
 
-/** Returns the URL of a file in dist/, for `import` and `--import`, which don't accept all paths. */
+/** Returns the URL of a file in dist/, because `import` doesn't accept every path. */
 export function compiledUrl(file: string): string {
   return pathToFileURL(compiled(file)).href;
 }

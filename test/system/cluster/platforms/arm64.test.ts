@@ -44,7 +44,9 @@ afterAll(async () => {
 const script = `
   local x = tonumber(ARGV[1])
   local results = { math.sin(x), math.exp(x / 7), math.log(x), x ^ 0.37, x * 0.1 + 0.2, -x % 0.3 }
-  for _, result in ipairs(results) do redis.call('RPUSH', KEYS[1], string.format('%.17g', result)) end`;
+  for _, result in ipairs(results) do
+    redis.call('RPUSH', KEYS[1], string.format('%.17g', result))
+  end`;
 
 /** Runs commands whose results could depend on the processor, and writes enough for a snapshot. */
 async function compute(key: string): Promise<void> {
@@ -67,7 +69,7 @@ async function compute(key: string): Promise<void> {
   }
 }
 
-it('the arm64 node agrees with the others as a follower, as the leader and after a crash', async () => {
+it('the arm64 node agrees with the others as follower, as leader and after a crash', async () => {
   expect(cluster.log('n1')).not.toMatch(/could not be loaded/);
   expect((await cluster.info('n1', 'server')).get('os')).toMatch(/arm64|aarch64/);
   await compute('following');

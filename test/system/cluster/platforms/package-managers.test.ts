@@ -38,7 +38,7 @@ async function type(cwd: string, command: string): Promise<string> {
   return stdout.trim();
 }
 
-const manual = readFileSync(compiled('../docs/install.md'), 'utf8');
+const manual = readFileSync(path.join(compiled('..'), 'docs/install.md'), 'utf8');
 const pnpmAdd = /`(pnpm add [^`]+)`/.exec(manual)![1]!.replace('tgcache-*.tgz', 'tgcache.tgz');
 
 describe.each([
