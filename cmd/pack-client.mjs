@@ -5,7 +5,8 @@
  *   node cmd/pack-client.mjs [FOLDER]     the folder for the file; the default is dist
  */
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -35,9 +36,10 @@ const manifest = {
 
 const folder = mkdtempSync(path.join(tmpdir(), 'tgcache-client-'));
 try {
-  cpSync(path.join(root, 'dist', 'src', 'client'), folder, { recursive: true });
-  cpSync(path.join(root, 'LICENSE'), path.join(folder, 'LICENSE'));
-  cpSync(path.join(root, 'cmd', 'client-readme.md'), path.join(folder, 'README.md'));
+  // On Windows, cpSync crashes Node.js 22 if the path has an accent.
+  await cp(path.join(root, 'dist', 'src', 'client'), folder, { recursive: true });
+  await cp(path.join(root, 'LICENSE'), path.join(folder, 'LICENSE'));
+  await cp(path.join(root, 'cmd', 'client-readme.md'), path.join(folder, 'README.md'));
   writeFileSync(path.join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   mkdirSync(destination, { recursive: true });
   const [npm, ...words] = npmCommand();

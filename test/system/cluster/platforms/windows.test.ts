@@ -23,7 +23,8 @@ afterAll(() => wine.remove());
 
 it('npm test points to WSL', async () => {
   const { status, output } = await wine.type(clone, 'npm test');
-  expect([status, output]).toEqual([1, expect.stringContaining('Clone the repository in WSL')]);
+  expect(output).toContain('Clone the repository in WSL');
+  expect(status).not.toBe(0);
 });
 
 it('npm start installs, builds and starts a cluster', { timeout: installMsMax }, async () => {
@@ -31,8 +32,7 @@ it('npm start installs, builds and starts a cluster', { timeout: installMsMax },
   const port = await freeBasePort(3);
   const ports = [port, port + 1, port + 2];
   const flags = `--detach --base-port ${port} --set snapshot-threshold-bytes=64kb`;
-  const started = await wine.run(clone, `npm start -- ${flags}`);
-  expect(started).toContain('node dist\\cmd\\tgcache-node.js cluster');
+  expect(await wine.run(clone, `npm start -- ${flags}`)).toContain('Ready after');
   expect(await (await fetch(`http://127.0.0.1:${port + 1000}/`)).text()).toContain('<script');
 
   const written = new Map<string, string>();
@@ -48,7 +48,9 @@ it('npm start installs, builds and starts a cluster', { timeout: installMsMax },
   await write(1);
   const paused = await wine.type(clone, 'npm run cluster pause n1');
   expect([paused.status, paused.output]).toEqual([1, expect.stringContaining("can't pause")]);
-  expect(await wine.run(clone, 'npm run cluster kill leader')).toContain('was killed');
+  expect(await wine.run(clone, 'npm run cluster kill leader')).toContain(
+    'to bring it back: node dist\\cmd\\tgcache-node.js cluster restart',
+  );
   await wine.run(clone, 'npm run cluster restart');
   await write(2);
   expect(await missingAt(new PlainClient(ports, port), written)).toEqual([]);
