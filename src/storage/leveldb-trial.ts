@@ -39,17 +39,25 @@ async function giveToOwnerOf(database: string, trial: string): Promise<void> {
 
 async function linkOrCopy(database: string, trial: string, name: string): Promise<void> {
   const file = path.join(trial, name);
+  // Windows lets few users create links.
+  if (process.platform !== 'win32' && (await link(name, file))) return;
+  if (name !== 'LOCK') await copyFile(path.join(database, name), file);
+}
+
+/** Returns false if the file system doesn't support links. */
+async function link(name: string, file: string): Promise<boolean> {
   try {
     await symlink(path.join('..', name), file);
     // A mount may create links that it does not follow.
     await stat(file);
+    return true;
   } catch (error) {
     const { code = '', syscall } = error as NodeJS.ErrnoException;
     // LevelDB creates a missing lock, and reports other missing files itself.
-    if (code === 'ENOENT' && syscall === 'stat') return;
+    if (code === 'ENOENT' && syscall === 'stat') return true;
     if (!withoutLinks.includes(code)) throw error;
     await rm(file, { force: true });
-    if (name !== 'LOCK') await copyFile(path.join(database, name), file);
+    return false;
   }
 }
 
