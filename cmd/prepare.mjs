@@ -5,6 +5,7 @@
  * installed yet.
  *
  *   node cmd/prepare.mjs                  install and build everything
+ *   node cmd/prepare.mjs test             the same, but first check that the tests can run here
  *   node cmd/prepare.mjs start [FLAGS]    install, build the program, and run `cluster start`
  *   node cmd/prepare.mjs package          the script `prepare`: build the program for `npm pack`
  *   node cmd/prepare.mjs client           install, and build only the client library
@@ -108,7 +109,7 @@ function run(program, ...words) {
 
 checkNode();
 const [mode, ...flags] = process.argv.slice(2);
-if (mode === undefined) checkTestsCanRun();
+if (mode === 'test') checkTestsCanRun();
 if (mode !== 'client') checkPath(/[?\\]/, 'The bundler');
 if (process.env._PACOTE_NO_PREPARE_ && process.env.npm_config_global) {
   // npm would link a folder that it deletes afterwards.

@@ -29,6 +29,8 @@ export function findNodeJs(): string {
  * options are meant for the test process only.
  */
 export function loaderEnvironment(): NodeJS.ProcessEnv {
+  // A linked clone has its own dependencies, and Yarn's loader would only slow its nodes down.
+  if (existsSync(path.join(__dirname, '../../../node_modules/classic-level'))) return {};
   const loaders = process.env.NODE_OPTIONS?.match(yarnLoader);
   return loaders ? { NODE_OPTIONS: loaders.join(' ') } : {};
 }

@@ -6,7 +6,7 @@ const { startLocal } = require(${JSON.stringify(testing)});
 
 async function main() {
   // With TLS, startLocal also runs a command of the program.
-  const cluster = await startLocal({ nodes: 3, tls: true });
+  const cluster = await startLocal({ nodes: 3, tls: true, waitMsMax: 300_000 });
   const client = await connect({ servers: cluster.urls, socket: cluster.tls });
   const cache = nearCache(client, { prefix: 'p:' });
   const loaded = await cache.getOrLoad('k', async () => 1);

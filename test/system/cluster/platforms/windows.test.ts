@@ -36,22 +36,27 @@ it('npm start installs, builds and starts a cluster', { timeout: installMsMax },
   expect(await (await fetch(`http://127.0.0.1:${port + 1000}/`)).text()).toContain('<script');
 
   const written = new Map<string, string>();
-  const write = async (round: number) => {
+  const ask = (...words: string[]) => {
     const client = new PlainClient(ports, port);
+    return client.command(...words).finally(() => client.close());
+  };
+  const write = async (round: number) => {
     for (let at = 0; at < 100; at++) {
       const [key, value] = [`${round}:${at}`, String(at).repeat(2000)];
-      expect(await client.command('SET', key, value)).toBe('OK');
+      expect(await ask('SET', key, value)).toBe('OK');
       written.set(key, value);
     }
-    client.close();
   };
   await write(1);
+  expect(await ask('SAVE')).toBe('OK');
   const paused = await wine.type(clone, 'npm run cluster pause n1');
   expect([paused.status, paused.output]).toEqual([1, expect.stringContaining("can't pause")]);
   expect(await wine.run(clone, 'npm run cluster kill leader')).toContain(
     'to bring it back: node dist\\cmd\\tgcache-node.js cluster restart',
   );
   await wine.run(clone, 'npm run cluster restart');
+  const info = await ask('INFO', 'raft');
+  expect(String(info)).toMatch(/^snapshot_index:[1-9]/m);
   await write(2);
   expect(await missingAt(new PlainClient(ports, port), written)).toEqual([]);
 
