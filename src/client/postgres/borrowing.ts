@@ -15,6 +15,8 @@ export interface LendingPool extends Queryable {
   readonly totalCount: number;
   readonly idleCount: number;
   readonly waitingCount: number;
+  readonly options: { readonly max?: number };
+  listenerCount(event: string): number;
   connect(): Promise<PooledClient>;
 }
 
@@ -34,17 +36,30 @@ export class Borrower {
    * connection, which reports any error that wasn't specific to this one.
    */
   async run<Result>(work: (client: Queryable) => Promise<Result>): Promise<Result | null> {
-    const { idleCount, waitingCount } = this.pool;
-    const canBorrow = idleCount > waitingCount && !this.isBorrowing;
-    if (!canBorrow) return null;
+    if (this.isBorrowing || !this.canBorrowUnnoticed()) return null;
     const result = await bounded(this.borrow(work), { ms: answerMsMax }).catch(() => null);
     return result === timedOut ? null : result;
+  }
+
+  private canBorrowUnnoticed(): boolean {
+    const { pool } = this;
+    // These hooks may expect to run during one of the application's requests.
+    if (pool.listenerCount('acquire') + pool.listenerCount('release') > 0) return false;
+    const spare = pool.idleCount - pool.waitingCount;
+    // A program that sends one query at a time may rely on its only connection's session. If we
+    // took that connection, the pool would open another one for the next query.
+    return spare > (pool.totalCount < (pool.options.max ?? 0) ? 1 : 0);
   }
 
   private async borrow<Result>(
     work: (client: Queryable) => Promise<Result>,
   ): Promise<Result | null> {
     const client = await this.pool.connect();
+    // The application has wrapped this method, and its wrapper may not expect a list of results.
+    if (Object.hasOwn(client, 'query')) {
+      client.release(false);
+      return null;
+    }
     this.isBorrowing = true;
     // The pool doesn't listen while a connection is lent. The running query gets the error too.
     const ignore = () => {};

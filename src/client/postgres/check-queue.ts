@@ -1,6 +1,6 @@
 /**
  * Runs the database checks of all caches on one pool, one at a time. Together they need at most one
- * connection outside the pool, and none while the pool has an idle one.
+ * connection outside the pool, and none while the pool can spare an idle one.
  */
 import { TgcacheError } from '../errors.js';
 import type { Finding } from '../source/source.js';

@@ -45,7 +45,8 @@ export async function queryPoolRow<Row>(pool: Queryable, statement: string): Pro
   return canLowerLevel ? queryRow(pool, statement) : rowOf(pool, statement);
 }
 
-async function rowOf<Row>(target: Queryable, text: string): Promise<Row> {
+/** Returns the first row of the last statement. */
+export async function rowOf<Row>(target: Queryable, text: string): Promise<Row> {
   return [await target.query(text)].flat().at(-1)!.rows[0] as Row;
 }
 

@@ -1,9 +1,9 @@
 /**
  * The SQL that finds and rebuilds lost watches. A schema-only dump has a watch's function and
  * triggers, but not its row in `tgcache.watches`, and without that row nothing inspects the table.
- * None of this is installed, so it also works on a dump that an earlier release made.
+ * It relies on nothing new in the schema, so it also works on a dump that an earlier release made.
  */
-import { literal, ourSchema } from './sql-text.js';
+import { fixedPath, literal, ourSchema } from './sql-text.js';
 
 /** Every version of the trigger code has this line, and no name or template can imitate it. */
 const clearingLine =
@@ -45,6 +45,22 @@ export function findLostWatches(prefix: string): string {
 export const hasLostWatches = `EXISTS (SELECT FROM ${lostWatches} WHERE root IS NOT NULL)`;
 
 /**
+ * A database that was loaded from a schema dump may become a subscriber. Its initial copy then
+ * brings the original rows, which must replace the rebuilt ones instead of conflicting with them.
+ */
+const yieldToReplicatedRows = `
+IF has_schema_privilege(keeper, 'tgcache', 'CREATE') AND NOT EXISTS (SELECT FROM pg_proc
+  WHERE pronamespace = ${ourSchema} AND proname = 'replace_rebuilt_watch')
+THEN
+  CREATE FUNCTION tgcache.replace_rebuilt_watch() RETURNS trigger LANGUAGE plpgsql ${fixedPath}
+    AS $$ BEGIN DELETE FROM tgcache.watches WHERE name = NEW.name; RETURN NEW; END $$;
+  EXECUTE format('ALTER FUNCTION tgcache.replace_rebuilt_watch OWNER TO %s', keeper);
+  CREATE TRIGGER replace_rebuilt_watch BEFORE INSERT ON tgcache.watches
+    FOR EACH ROW EXECUTE FUNCTION tgcache.replace_rebuilt_watch();
+  ALTER TABLE tgcache.watches ENABLE REPLICA TRIGGER replace_rebuilt_watch;
+END IF;`;
+
+/**
  * Runs inside a PL/pgSQL block, and locks no watched table. A column that can no longer be part of
  * a key gets no type, so the relay reports it just as it did in the original database.
  */
@@ -52,6 +68,7 @@ export const rebuildWatches = `
 IF ${hasLostWatches} THEN
   -- This keeps a concurrent watch or unwatch from changing a function after we have read it.
   LOCK tgcache.watches IN SHARE ROW EXCLUSIVE MODE;
+  ${yieldToReplicatedRows}
   DECLARE
     watch record;
     used text;

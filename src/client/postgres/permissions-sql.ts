@@ -52,10 +52,13 @@ export const shouldReplaceAllow = `EXISTS (SELECT FROM pg_proc
     AND has_schema_privilege(pronamespace, 'CREATE') AND has_schema_privilege(pronamespace, 'USAGE')
     AND NOT current_setting('transaction_read_only')::boolean)`;
 
-/** Only roles that may write to the outbox can use them, so earlier `allow` calls stay valid. */
+/**
+ * Only roles that may write to the outbox can use them, so earlier `allow` calls stay valid. That
+ * isn't true of a function that the owner has changed to SECURITY DEFINER.
+ */
 export const sharePublicFunctions = `
 FOR item IN SELECT oid::regprocedure AS signature FROM ${ourPublicFunctions}
-  AND NOT has_function_privilege('public', oid, 'EXECUTE') AND ${canShareFunction}
+  AND NOT prosecdef AND NOT has_function_privilege('public', oid, 'EXECUTE') AND ${canShareFunction}
 LOOP
   EXECUTE format('GRANT EXECUTE ON FUNCTION %s TO PUBLIC', item.signature);
 END LOOP;`;

@@ -3,11 +3,11 @@ import { refuseUnknown } from '../option-checks.js';
 import type { InvalidationSource, Outbox } from '../source/source.js';
 import type { LendingPool } from './borrowing.js';
 import { CheckQueue } from './check-queue.js';
-import { Connection, type PostgresClient, queryPoolRow } from './connection.js';
+import { Connection, type PostgresClient, queryPoolRow, rowOf } from './connection.js';
 import { PostgresCheck } from './database-check.js';
 import { installedVersion, installSql, strictInstallSql, uninstallSql } from './install-sql.js';
 import { PostgresOutbox } from './outbox.js';
-import { publicationWarning } from './publications-sql.js';
+import { canSeePublications, publicationWarning } from './publications-sql.js';
 import { RequestedWatches } from './requested-watches.js';
 import { literal, schemaVersion } from './sql-text.js';
 import { searchedSchemas } from './watch-sql.js';
@@ -26,7 +26,6 @@ export interface PostgresPool {
 /** The members with which a pool opens and lends its connections. */
 interface PoolInsides extends LendingPool {
   readonly Client: new (options: unknown) => PostgresClient;
-  readonly options: unknown;
 }
 
 /**
@@ -158,8 +157,10 @@ export class PostgresSource implements InvalidationSource {
   }
 
   private async warnAboutPublications(): Promise<void> {
-    const { rows } = await this.pool.query(`SELECT ${publicationWarning} AS warning`);
-    const warning = (rows as { warning: string | null }[])[0]?.warning;
+    if (!(await rowOf<object | undefined>(this.pool, `SELECT 1 WHERE ${canSeePublications}`)))
+      return;
+    const text = `SELECT ${publicationWarning} AS warning`;
+    const { warning } = await rowOf<{ warning: string | null }>(this.pool, text);
     if (!warning || this.state.warned.has('publications')) return;
     this.state.warned.add('publications');
     process.emitWarning(warning, { code: 'TGCACHE_PUBLICATION' });

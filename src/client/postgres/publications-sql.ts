@@ -11,6 +11,8 @@ const silencing =
   '. If no subscriber lacks them, silence this warning with a COMMENT ON PUBLICATION that ' +
   'mentions tgcache.';
 
+export const canSeePublications = "has_table_privilege('pg_catalog.pg_publication', 'SELECT')";
+
 /** An expression for the text of the warning, or NULL if there is nothing to warn about. */
 export const publicationWarning = `(SELECT ${literal(problem)}
     || string_agg(format('the publication %I', pubname), ' and ' ORDER BY pubname)
@@ -20,8 +22,10 @@ export const publicationWarning = `(SELECT ${literal(problem)}
 
 /** Runs inside a PL/pgSQL block. */
 export const warnAboutPublications = `
-DECLARE
-  advice text := ${publicationWarning};
-BEGIN
-  IF advice IS NOT NULL THEN RAISE WARNING '%', advice; END IF;
-END;`;
+IF ${canSeePublications} THEN
+  DECLARE
+    advice text := ${publicationWarning};
+  BEGIN
+    IF advice IS NOT NULL THEN RAISE WARNING '%', advice; END IF;
+  END;
+END IF;`;

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import pg from 'pg';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { postgres } from '../../../../src/client/index.js';
 import { waitFor } from '../../../harness/processes/clusters.js';
 import { startBouncer } from '../../../harness/processes/shared/postgres.js';
@@ -48,6 +48,29 @@ it('checks borrow an idle connection, and leave its session as it was', async ()
   expect([clients.opened, await sessionOf(pool)]).toEqual([0, before]);
 });
 
+it('checks leave the only connection of a growing pool alone, but borrow one of two', async () => {
+  const { pool, clients, checkAll } = await start({ max: 10 });
+  const before = await sessionOf(pool);
+  const checking = checkAll();
+  for (let query = 0; query < 20; query++) expect(await sessionOf(pool)).toEqual(before);
+  await checking;
+  await Promise.all([sessionOf(pool), sessionOf(pool)]);
+  const { opened } = clients;
+  await checkAll();
+  expect(clients.opened).toBe(opened);
+});
+
+it.each(['acquire', 'release', 'query'] as const)('checks avoid a hook on %s', async (hook) => {
+  const { pool, checkAll } = await start();
+  const called = vi.fn();
+  if (hook === 'query') {
+    const client = await pool.connect();
+    Object.assign(client, { query: called }).release();
+  } else pool.on(hook as 'acquire', called);
+  await checkAll();
+  expect(called).not.toHaveBeenCalled();
+});
+
 it('checks borrow a connection to PgBouncer', async () => {
   needs('pgbouncer');
   const bouncer = await startBouncer(server());
@@ -77,7 +100,9 @@ it.each(['current', 'older'])(
   async (version) => {
     const { pool, clients, checkAll } = await start();
     if (version === 'older') {
-      pool.on('acquire', (client) => Object.assign(client, { getTransactionStatus: undefined }));
+      const client = await pool.connect();
+      Object.assign(client, { getTransactionStatus: undefined });
+      client.release();
     }
     await checkAll();
     expect(clients.opened).toBe(0);

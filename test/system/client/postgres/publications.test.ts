@@ -1,6 +1,6 @@
 /** The guide's steps keep a real subscriber of a `FOR ALL TABLES` publication working. */
 import { expect, it, onTestFinished } from 'vitest';
-import { postgresSql } from '../../../../src/client/index.js';
+import { postgres, postgresSql } from '../../../../src/client/index.js';
 import { waitFor } from '../../../harness/processes/clusters.js';
 import {
   captureWarnings,
@@ -91,4 +91,37 @@ it('a subscriber that has stopped catches up after install', async () => {
   await reports.sql(postgresSql.install);
   await replicated();
   expect(await price()).toEqual([1]);
+});
+
+it('a schema dump that was repaired by install can still become a subscriber', async () => {
+  const [shop, reports] = [await Shop.create(publishing()), await Shop.createEmpty(publishing())];
+  const server = publishing();
+  await server.run('pg_dump', ...server.flags, '-sxO', '-f', 'dump', shop.database);
+  await server.run('psql', ...server.flags, '-Xf', 'dump', reports.database);
+  await reports.source.install();
+  await shop.sql('CREATE PUBLICATION everything FOR ALL TABLES');
+  // On the publisher's own server, a subscription can't create its slot.
+  await shop.sql("SELECT pg_create_logical_replication_slot('copy', 'pgoutput')");
+  const address = `host=127.0.0.1 port=${server.port} user=postgres dbname=${shop.database}`;
+  await reports.sql(`CREATE SUBSCRIPTION copy CONNECTION '${address}' PUBLICATION everything
+    WITH (create_slot = false)`);
+  onTestFinished(async () => void (await reports.sql('DROP SUBSCRIPTION copy')));
+  const isCopied = "SELECT bool_and(srsubstate IN ('s', 'r')) FROM pg_subscription_rel";
+  await waitFor('the copy', async () => (await reports.sql(isCopied))[0] === true || null);
+  const watches = 'SELECT to_json(w) FROM tgcache.watches w';
+  expect(await reports.sql(watches)).toEqual(await shop.sql(watches));
+});
+
+it('install works through a wrapper, and for a role that cannot see publications', async () => {
+  const shop = await Shop.createEmpty(publishing());
+  await shop.sql(`CREATE USER blind; GRANT CREATE ON DATABASE ${shop.database} TO blind;
+    REVOKE SELECT ON pg_publication FROM PUBLIC`);
+  const pool = shop.newPool({ user: 'blind' });
+  await pool.query(postgresSql.install);
+  await postgres(pool).install();
+  const wrapped = shop.newPool();
+  const query = wrapped.query.bind(wrapped);
+  Object.assign(wrapped, { query: (text: string) => query(`SET LOCAL jit = off; ${text}`) });
+  await postgres(wrapped).install();
+  expect(await shop.sql('SELECT tgcache.version()')).toEqual([2]);
 });

@@ -213,3 +213,13 @@ describe('where PUBLIC has no privileges', () => {
     expect([await shop.sql("SELECT to_regnamespace('tgcache')"), warnings()]).toEqual([[null], []]);
   });
 });
+
+it('install does not share a function that the owner has made SECURITY DEFINER', async () => {
+  const shop = await Shop.createUnwatched(server());
+  await libraries['0.11.0']!.postgres(shop.pool).install();
+  await shop.sql(`ALTER FUNCTION tgcache_clear(text) SECURITY DEFINER;
+    REVOKE EXECUTE ON FUNCTION tgcache_clear(text) FROM PUBLIC`);
+  await shop.source.install();
+  const canClear = "SELECT has_function_privilege('app', 'tgcache_clear(text)', 'EXECUTE')";
+  expect(await shop.sql(canClear)).toEqual([false]);
+});
