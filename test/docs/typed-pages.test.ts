@@ -42,3 +42,13 @@ describe('commands that no test runs', () => {
     expect(() => page.take('a')).toThrow('no further command');
   });
 });
+
+it.each([
+  ['docs/operate/backups.md', '## Restore', "empty every node's data directory"],
+  ['examples/kubernetes/README.md', '## Restore a backup', 'kubectl delete pvc'],
+])('%s checks a backup before it deletes the data', (name, heading, deletion) => {
+  const { text } = TypedPage.read(name);
+  const section = text.slice(text.indexOf(heading));
+  expect(section).toContain(deletion);
+  expect(section.slice(0, section.indexOf(deletion))).toContain('tgcache-node backup check');
+});

@@ -26,6 +26,8 @@ export const valkey9 = path.join(compiled('..'), valkey9Folder, 'bin/valkey-serv
 
 const cached = (file: string) => path.join(compiled('..'), 'node_modules/.cache', file);
 export const helm = cached('helm/bin/helm');
+/** Debian's Compose is too old to print the project's name. */
+export const compose = cached('compose/bin/docker-compose');
 /** The folder with etcd, kubectl and the servers of Kubernetes. */
 export const kubernetes = cached('kubernetes/bin');
 /** The image has Debian's rclone, which is too old to be an S3 server. */
@@ -72,10 +74,10 @@ const tools = {
   nginx: [apt('nginx libnginx-mod-stream'), 'nginx', '-v'],
   prometheus: [apt('prometheus'), 'prometheus', '--version'],
   promtool: [apt('prometheus'), 'promtool', '--version'],
-  'docker-compose': [apt('docker-compose'), 'docker-compose', '--version'],
   'systemd-analyze': [apt('systemd'), 'systemd-analyze', '--version'],
   ip: [apt('iproute2'), 'ip', 'netns', 'list'],
   // These run only in a sandbox, where they cannot find the user's clusters and accounts.
+  compose: ['.ci/tools --all', 'test', '-x', compose],
   helm: ['.ci/tools --all', 'test', '-x', helm],
   kubernetes: ['.ci/tools --all', 'test', '-x', `${kubernetes}/kube-apiserver`],
   'an S3 server': ['.ci/tools --all', 'test', '-x', newRclone],

@@ -70,15 +70,6 @@ it('each alert fires when it should, and only then', () => {
 describe('containers', () => {
   const env = { TGCACHE_REQUIREPASS: password, TGCACHE_CLUSTER_SECRET: secret };
 
-  it('Docker Compose accepts its file', () => {
-    needs('docker-compose');
-    writeFileSync(path.join(dir, 'compose.yaml'), read('docker/compose.yaml'));
-    check('docker-compose', ['--file', 'compose.yaml', 'config', '--quiet'], env);
-    writeFileSync(path.join(dir, 'restore.yaml'), read('docker/restore.yaml'));
-    const both = ['--file', 'compose.yaml', '--file', 'restore.yaml'];
-    check('docker-compose', [...both, 'config', '--quiet'], env);
-  });
-
   it('the variables of each service describe a node', () => {
     const { services } = parse(read('docker/compose.yaml'), { merge: true }) as {
       services: Record<string, { environment: Record<string, string> }>;

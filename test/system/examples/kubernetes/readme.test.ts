@@ -19,7 +19,7 @@ it('installs, secures, restores and recovers a cluster, and undoes a flush', asy
   };
   const type = async (lines: readonly string[], word = '') => {
     let output = '';
-    for (const line of lines) output = await cache.type(line.replace(/NAME|INDEX/, word));
+    for (const line of lines) output = await cache.type(line.replace(/NAME|INDEX/g, word));
     return output;
   };
   const useValues = (count: number) => box.write('values.yaml', values.slice(0, count).join(''));
