@@ -55,7 +55,7 @@ const backupVerbs: readonly Verb<NodesOptions & HistoryOptions>[] = [
     about: "create a point-in-time backup from a stopped node's data directory",
     argument: ['FILE', 'the file to write; - for standard output'],
     options: [
-      withNodeFiles,
+      withNodeLog,
       (verb) =>
         verb.option('--before <INDEX|TIME>', "the first entry to leave out; see 'log list'"),
     ],
@@ -71,7 +71,7 @@ export function addDataCommands(program: Command): void {
       file === undefined ? null : [check ? 'check' : 'create', file],
   });
   const log = program.command('log').description("inspect a stopped node's Raft log");
-  withNodeFiles(
+  withNodeLog(
     log.command('list').description('list the logged commands and their keys, without values'),
   )
     .option('--command <PATTERN>', 'show only matching commands, such as flush*')
@@ -93,7 +93,7 @@ export function addDataCommands(program: Command): void {
       await restore(file, options);
     });
   const text = 'turn a surviving node into a new cluster after losing the majority';
-  withNodeFiles(program.command('recover').description(text))
+  withNodeLog(program.command('recover').description(text))
     .option('--yes', 'do not ask for confirmation')
     .addHelpText('after', recoverNotes)
     .action(async (options: OfflineOptions) => {
@@ -119,4 +119,11 @@ function withNodeFiles(command: Command): Command {
     .option('--data-dir <DIR>', "the node's data directory")
     .option('--config <FILE>', "YAML file with the node's options and settings")
     .addOption(settingOption('a node setting, such as cluster-secret; repeatable'));
+}
+
+function withNodeLog(command: Command): Command {
+  return withNodeFiles(command).option(
+    '--accept-shorter-log',
+    'continue if the log has lost its last entries, such as in a power failure',
+  );
 }

@@ -1,16 +1,17 @@
 /** Implements `log list` and `backup extract`, which read the directory of a stopped node. */
 import { withHistory } from '../src/admin/restore/data-directories.js';
 import { extractBackup, parseBefore } from '../src/admin/restore/extract.js';
+import type { History } from '../src/admin/restore/history.js';
 import { formatRow, type LogFilter, listLog } from '../src/admin/restore/log-list.js';
 import { checkOutputFile, outputOf } from './data-files.js';
-import { type OfflineOptions, offlineConfig } from './offline-node.js';
+import { type OfflineOptions, offlineConfig, ShorterLog } from './offline-node.js';
 import { say } from './terminal.js';
 
 export type HistoryOptions = OfflineOptions & LogFilter & { before?: string; json?: true };
 
 export async function list(options: HistoryOptions): Promise<void> {
   const format = options.json ? JSON.stringify : formatRow;
-  await withHistory(await offlineConfig(options, "a node's data directory"), async (history) => {
+  await readHistory(options, async (history) => {
     for await (const rows of listLog(history, options, say)) {
       const text = rows.map((row) => `${format(row)}\n`).join('');
       // A reader such as head may have left.
@@ -22,9 +23,17 @@ export async function list(options: HistoryOptions): Promise<void> {
 export async function extract(file: string, options: HistoryOptions): Promise<void> {
   const before = parseBefore(options.before);
   await checkOutputFile(file);
-  await withHistory(await offlineConfig(options, "a node's data directory"), async (history) => {
+  await readHistory(options, async (history) => {
     const { pieces, notes } = await extractBackup(history, before);
     await outputOf(file).write(pieces);
     for (const note of notes) say(note);
   });
+}
+
+async function readHistory(
+  options: OfflineOptions,
+  read: (history: History) => Promise<void>,
+): Promise<void> {
+  const config = await offlineConfig(options, "a node's data directory");
+  await withHistory(config, read, new ShorterLog(options).accept);
 }

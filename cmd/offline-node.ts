@@ -5,7 +5,9 @@ import { nodeIn } from '../src/admin/restore/data-directories.js';
 import { machineAddresses } from '../src/settings/advertised-addresses.js';
 import { type NodeConfig, nodeConfig } from '../src/settings/node-config.js';
 import type { Given } from '../src/settings/settings.js';
+import type { OnShorterLog } from '../src/storage/leveldb-log-store.js';
 import { gatherOptions } from './start.js';
+import { say } from './terminal.js';
 
 /** The options that name the directory and the settings of a node that does not run. */
 export interface OfflineOptions {
@@ -14,6 +16,29 @@ export interface OfflineOptions {
   readonly config?: string;
   readonly set: readonly string[];
   readonly yes?: true;
+  readonly acceptShorterLog?: true;
+}
+
+/** Implements --accept-shorter-log. */
+export class ShorterLog {
+  /** True once the log has turned out to have lost its end. */
+  isFound = false;
+  /** Undefined without the flag, so that such a log is refused. */
+  readonly accept: OnShorterLog | undefined;
+
+  constructor({ acceptShorterLog }: OfflineOptions) {
+    this.accept = acceptShorterLog && ((last, promised) => this.report(last, promised));
+  }
+
+  private report(last: number, promised: number): void {
+    // A recovery reads the log a second time.
+    if (this.isFound) return;
+    this.isFound = true;
+    say(
+      `This node's log has lost entries ${last + 1} to ${promised}, and possibly later ones. ` +
+        'Their writes may have been acknowledged',
+    );
+  }
 }
 
 /**

@@ -9,19 +9,21 @@ import { repairNote } from '../src/admin/shards/one-shard.js';
 import { loneTransport } from '../src/assembly/lone-transport.js';
 import type { NodeConfig } from '../src/settings/node-config.js';
 import { confirm } from './confirm.js';
-import { type OfflineOptions, offlineConfig } from './offline-node.js';
+import { type OfflineOptions, offlineConfig, ShorterLog } from './offline-node.js';
 import { nextSteps } from './restore.js';
 import { say } from './terminal.js';
 
 export async function recover(options: OfflineOptions): Promise<void> {
   const config = await offlineConfig(options, "a node's data directory");
-  const survivor = await openSurvivor(config);
+  const shorterLog = new ShorterLog(options);
+  const survivor = await openSurvivor(config, shorterLog.accept);
   try {
     const others = survivor.members.filter(({ id }) => id !== config.id);
     await refuseLiving(survivor, config);
     const names = others.map(({ id }) => id).join(', ');
     if (survivor.warning !== null) say(survivor.warning);
-    await confirm(whatWillHappen(survivor, config, names), options.yes === true);
+    const outcome = whatWillHappen(survivor, config, names, shorterLog.isFound);
+    await confirm(outcome, options.yes === true);
     // The operator may have taken some time.
     await refuseLiving(survivor, config);
     await survivor.recover();
@@ -49,12 +51,13 @@ function whatWillHappen(
   { machine, term }: OpenSurvivor,
   { id, dataDir }: NodeConfig,
   others: string,
+  hasLostEntries: boolean,
 ): string {
   const { appliedIndex, keyspace, nowMs } = machine;
   const time = new Date(nowMs + keyspace.wallAheadMs).toISOString();
   const lost =
     others === ''
-      ? `${id} was the only member, so nothing is missing.`
+      ? `${id} was the only member, so ${hasLostEntries ? 'no other node has the lost entries' : 'nothing is missing'}.`
       : `Writes that other members (${others}) acknowledged after that may be missing.`;
   return (
     `${dataDir} has ${keyspace.size} keys. Its log ends at entry ${appliedIndex} of term ` +

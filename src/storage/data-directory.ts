@@ -22,6 +22,7 @@ import { type Identity, IdentityFile, newIncarnation } from './identity-file.js'
 import { JournaledLogStore } from './journaled-log-store.js';
 import type { Layout } from './layout.js';
 import { isLocked, LevelDb, usedByAnother } from './leveldb-database.js';
+import type { OnShorterLog } from './leveldb-log-store.js';
 import { LevelDbSnapshotStore } from './leveldb-snapshot-store.js';
 import { type OnChecked, tableBytes } from './leveldb-tables.js';
 import { makePrivate } from './private-directory.js';
@@ -169,7 +170,8 @@ export class DataDirectory {
     return this.options.layout ?? this.identityFile.layout;
   }
 
-  logStore(group: GroupId): LogStore {
+  /** A node must never pass `onShorterLog`, because its peers rely on the entries it promised. */
+  logStore(group: GroupId, onShorterLog?: OnShorterLog): LogStore {
     this.durable = DurableIndex.open(path.join(this.dir, `durable-${group}`));
     this.store = new JournaledLogStore({
       database: this.opened.log,
@@ -180,6 +182,7 @@ export class DataDirectory {
       outlineFile: path.join(this.dir, `outline-${group}`),
       fsync: this.fsync,
       layout: this.layout,
+      onShorterLog,
     });
     return this.store;
   }

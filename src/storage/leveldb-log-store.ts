@@ -64,6 +64,8 @@ const freedBytesMin = 8 * 1024;
  */
 type Part = 'vote' | 'removed' | 'appended' | 'marks';
 
+export type OnShorterLog = (last: LogIndex, promised: LogIndex) => void;
+
 export interface LevelDbLogStoreOptions {
   readonly database: LevelDb;
   readonly group: GroupId;
@@ -71,6 +73,8 @@ export interface LevelDbLogStoreOptions {
   readonly durableIndex: DurableIndex;
   readonly fsync: boolean;
   readonly layout: Layout;
+  /** If present, a log that has lost its end is reported here instead of being refused. */
+  readonly onShorterLog?: OnShorterLog | undefined;
 }
 
 /** A range from `from` to below `end`. */
@@ -204,11 +208,14 @@ export class LevelDbLogStore {
   }
 
   private checkPromise(last: LogIndex): void {
-    const { database, durableIndex } = this.options;
+    const { database, durableIndex, onShorterLog } = this.options;
     if (last >= durableIndex.index) return;
+    if (onShorterLog !== undefined) return onShorterLog(last, durableIndex.index);
     throw new TgError(
       'CORRUPT',
-      `${database.path} ends at entry ${last} but had promised ${durableIndex.index}`,
+      `${database.path} ends at entry ${last} but had promised ${durableIndex.index}. A power ` +
+        "failure can cause this with 'durability os'. If no other node has the data, run " +
+        "'tgcache-node recover' or 'backup extract' with --accept-shorter-log to use what is left",
     );
   }
 

@@ -6,6 +6,7 @@ import { wantedLayout } from '../../node/wanted-layout.js';
 import type { NodeConfig } from '../../settings/node-config.js';
 import { DataDirectory } from '../../storage/data-directory.js';
 import { readIdentity, readLayout } from '../../storage/identity-file.js';
+import type { OnShorterLog } from '../../storage/leveldb-log-store.js';
 import {
   beginRebuild,
   deleteContents,
@@ -87,7 +88,10 @@ export interface OpenSurvivor extends Survivor {
 }
 
 /** @throws TgError BAD_CONFIG if the node never belonged to a cluster. */
-export async function openSurvivor(config: NodeConfig): Promise<OpenSurvivor> {
+export async function openSurvivor(
+  config: NodeConfig,
+  onShorterLog?: OnShorterLog,
+): Promise<OpenSurvivor> {
   const { id: nodeId, dataDir } = config;
   const unfinished = await unfinishedRebuild(dataDir);
   if (unfinished?.by === 'restore') await refuseUnfinished(dataDir);
@@ -105,7 +109,7 @@ export async function openSurvivor(config: NodeConfig): Promise<OpenSurvivor> {
     end: () => endRebuild(dataDir),
   };
   try {
-    const log = directory.logStore(groupId);
+    const log = directory.logStore(groupId, onShorterLog);
     const snapshots = await directory.snapshotStore(groupId);
     const found = await readSurvivor(log, snapshots);
     // An interrupted recovery may have replaced the members in the log.
@@ -134,13 +138,14 @@ function noData(dataDir: string): TgError {
 export function withHistory(
   { id: node, dataDir }: Pick<NodeConfig, 'id' | 'dataDir'>,
   read: (history: History) => Promise<void>,
+  onShorterLog?: OnShorterLog,
 ): Promise<void> {
   return withShadow(dataDir, async (shadow) => {
     const directory = await DataDirectory.open(shadow, { nodeId: node, durability: 'fsync' });
     try {
       const { clusterId, incarnation } = directory.identity;
       if (clusterId === null) throw noData(dataDir);
-      const log = directory.logStore(groupId);
+      const log = directory.logStore(groupId, onShorterLog);
       const snapshots = await directory.snapshotStore(groupId);
       const trust = await directory.readTrust();
       await read({
