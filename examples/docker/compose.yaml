@@ -1,4 +1,5 @@
 # Three nodes. Applications join the network `tgcache` and connect to n1:7001, n2:7001 and n3:7001.
+# The project's name belongs in .env (see README.md). A `name` here would rename existing volumes.
 
 x-node: &node
   build: { context: ../.., dockerfile: examples/docker/Dockerfile }

@@ -58,8 +58,6 @@ function runCompose(verb: string | undefined): void {
     const words = args.slice(args.indexOf('n1') + 1).filter((word) => word !== 'tgcache-node');
     if (verb === 'exec' && !existsSync(container)) throw new Error('n1 is not running');
     exitWith('tgcache-node', words.map(onHost), env);
-  } else if (verb === 'ps') {
-    if (existsSync(container)) console.log(container);
   } else if (verb === 'down') {
     stop();
     if (args.includes('--volumes')) rmSync(onHost('/data'), { recursive: true });
@@ -77,9 +75,14 @@ function runCompose(verb: string | undefined): void {
   } else throw new Error(`docker compose ${verb} is not simulated`);
 }
 
-for (const dir of [volumes, containers]) mkdirSync(dir, { recursive: true });
-if (args.join(' ') === 'volume ls --quiet') console.log(readdirSync(volumes).join('\n'));
-else if (args.shift() === 'compose') {
+mkdirSync(containers, { recursive: true });
+if (args.join(' ') === 'volume ls --quiet') {
+  if (existsSync(volumes)) console.log(readdirSync(volumes).join('\n'));
+} else if (args[0] === 'ps') {
+  const label = (name: string) => new RegExp(`compose.${name}=(\\S+)`).exec(args.join(' '))?.[1];
+  const container = `${containers}/${label('project')}-${label('service')}`;
+  if (existsSync(container)) console.log(container);
+} else if (args.shift() === 'compose') {
   while (args[0] === '--file') files.push(...args.splice(0, 2));
   runCompose(args.shift());
 } else throw new Error('this docker command is not simulated');

@@ -1,6 +1,7 @@
 /** Runs the Docker README's commands against a stand-in for Docker. */
-import { cpSync } from 'node:fs';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { execSync } from 'node:child_process';
+import { cpSync, existsSync, readFileSync, statSync } from 'node:fs';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { blocksOf, commandsOf, TypedPage } from '../../../docs/typed-page.js';
 import { root, Sandbox, type Variables } from '../../../harness/deployment/sandbox.js';
 import { compiled } from '../../../harness/processes/shared/compiled.js';
@@ -47,7 +48,8 @@ it('keeps the data if the backup is unusable, and the backup if a new one fails'
     expect(await ask('get key')).toBe('first');
   }
 
-  await succeed(backUp, passwords);
+  // This is a new shell, which doesn't have the passwords.
+  await succeed(backUp);
   await ask('set key second');
   await succeed('docker compose down', passwords);
   expect((await paste(backUp, passwords)).code).not.toBe(0);
@@ -63,4 +65,66 @@ it("keeps the previous compressed backup if the manual's pipe fails", async () =
   await succeed(pipe, passwords);
   expect((await paste(pipe, { TGCACHE_REQUIREPASS: 'wrong' })).code).not.toBe(0);
   await succeed('tgcache-node backup check tgcache.backup.gz');
+});
+
+describe("the project's name", () => {
+  const resolve = async () => JSON.parse(await succeed('docker compose config --format json'));
+
+  it('is tgcache for a new installation, whose .env is private and never overwritten', async () => {
+    const password = 'a $b #c "d" `e`';
+    await box.run('mkdir -p volumes/docker_database');
+    await succeed('sh setup.sh', { ...passwords, TGCACHE_REQUIREPASS: password });
+    expect(statSync(`${box.dir}/docker/.env`).mode & 0o777).toBe(0o600);
+    await succeed('sh setup.sh', passwords);
+    const { name, volumes, services } = await resolve();
+    expect([name, volumes.n1.name]).toEqual(['tgcache', 'tgcache_n1']);
+    // Compose prints each dollar sign twice.
+    expect(services.n1.environment.TGCACHE_REQUIREPASS.replace('$$', '$')).toBe(password);
+  });
+
+  it('stays for an installation without .env that repeats the setup, and so does its data', async () => {
+    await succeed('docker compose up --detach', passwords);
+    await ask('set key kept');
+    await succeed(`docker compose down\n${setUp}`, passwords);
+    expect(await ask('get key')).toBe('kept');
+    expect((await resolve()).name).toBe('docker');
+    expect(await box.run('ls volumes')).toBe('docker_n1');
+  });
+
+  it.each([
+    [
+      'has containers but no volumes',
+      'mkdir ../containers; touch ../containers/docker-n1',
+      'docker',
+    ],
+    ['set it in an override file', "echo 'name: shop' > compose.override.yaml", 'shop'],
+    ['exported it', 'export COMPOSE_PROJECT_NAME=shop', 'shop'],
+  ])('stays for an installation that %s', async (_, prepare, name) => {
+    await succeed(`${prepare}\nsh setup.sh`, passwords);
+    expect((await resolve()).name).toBe(name);
+  });
+
+  it.each([
+    ['Docker cannot list its volumes', 'touch ../volumes'],
+    ['both names are in use', 'mkdir -p ../volumes/docker_n1 ../volumes/tgcache_n1'],
+    ['a password is missing', 'unset TGCACHE_REQUIREPASS'],
+    ['a password cannot be quoted', `TGCACHE_REQUIREPASS="it's"`],
+  ])('is not chosen if %s', async (_, prepare) => {
+    expect((await paste(`${prepare}\nsh setup.sh`, passwords)).code).not.toBe(0);
+    expect(existsSync(`${box.dir}/docker/.env`)).toBe(false);
+  });
+});
+
+it('keeps passwords and backups out of Git and the package', async () => {
+  cpSync(`${root}/.gitignore`, `${box.dir}/clone/.gitignore`);
+  cpSync(`${box.dir}/docker`, `${box.dir}/clone/examples/docker`, { recursive: true });
+  const { files } = JSON.parse(readFileSync(`${root}/package.json`, 'utf8'));
+  box.write('clone/package.json', JSON.stringify({ name: 'clone', version: '1.0.0', files }));
+  for (const name of ['.env', 'tgcache.backup']) box.write(`clone/examples/docker/${name}`, 'x');
+  const options = { cwd: `${box.dir}/clone`, encoding: 'utf8', stdio: 'pipe' } as const;
+  for (const command of ['git init --quiet && git status -uall', 'npm pack --dry-run --json']) {
+    const listed = execSync(command, options);
+    expect(listed).toContain('compose.yaml');
+    expect(listed).not.toMatch(/\.env|\.backup/);
+  }
 });
