@@ -54,6 +54,15 @@ it('systemd accepts the units, and finds them hardened', () => {
   }
 });
 
+it.each(['tgcache.service', 'tgcache-backup.service'])(
+  '%s makes a filtered system call fail instead of killing Node.js',
+  (name) => {
+    const unit = read(`systemd/${name}`);
+    expect(unit).toMatch(/^SystemCallFilter=/m);
+    expect(unit).toMatch(/^SystemCallErrorNumber=EPERM$/m);
+  },
+);
+
 it('each alert fires when it should, and only then', () => {
   needs('promtool');
   for (const name of ['alerts.yml', 'alerts.test.yml']) {
