@@ -11,6 +11,25 @@ x-node: &node
   networks: [tgcache]
   ulimits:
     nofile: 65536
+  # A container is healthy when its node can serve. The image's own check only tests liveness.
+  healthcheck:
+    test:
+      - CMD
+      - bash
+      - -c
+      # Starting Node.js is expensive, so only TLS uses it.
+      - |
+        if [ "$$TGCACHE_HTTP_TLS" = yes ]; then
+          exec node -e "require('https').get('https://127.0.0.1:8001/readyz', { rejectUnauthorized: false }, (reply) => process.exit(reply.statusCode === 200 ? 0 : 1))"
+        fi
+        exec 3<>/dev/tcp/127.0.0.1/8001 || exit 1
+        printf 'GET /readyz HTTP/1.0\r\nHost: 127.0.0.1:8001\r\n\r\n' >&3
+        read -r -d '' _ status _ <&3
+        [ "$$status" = 200 ]
+    interval: 5s
+    timeout: 3s
+    # Loading a large cache takes minutes. The first successful check ends this period.
+    start_period: 10m
 
 x-settings: &settings
   TGCACHE_INITIAL_CLUSTER: n1=n1:17001,n2=n2:17001,n3=n3:17001

@@ -6,6 +6,7 @@ import { blocksOf, commandsOf, TypedPage } from '../../../docs/typed-page.js';
 import { root, Sandbox, type Variables } from '../../../harness/deployment/sandbox.js';
 import { compiled } from '../../../harness/processes/shared/compiled.js';
 import { needs } from '../../../harness/processes/tools.js';
+import { makeAuthority } from '../../../net/certificates.js';
 
 const blocks = blocksOf(TypedPage.read('examples/docker/README.md').text, 'bash');
 const blockWith = (part: string) => blocks.find((block) => block.includes(part))!;
@@ -128,3 +129,33 @@ it('keeps passwords and backups out of Git and the package', async () => {
     expect(listed).not.toMatch(/\.env|\.backup/);
   }
 });
+
+it.each(['no', 'yes'])(
+  'reports a node as healthy only while it can serve (TLS: %s)',
+  async (tls) => {
+    const { services } = JSON.parse(
+      await succeed('docker compose config --format json', passwords),
+    );
+    const [form, shell, flag, script] = services.n1.healthcheck.test;
+    expect(form).toBe('CMD');
+    const env = { SCRIPT: script.replaceAll('$$', '$'), TGCACHE_HTTP_TLS: tls };
+    const check = `${shell} ${flag} "$SCRIPT"`;
+    expect((await box.attempt(check, env)).code).toBe(1);
+
+    const { cert, key } = await (await makeAuthority()).issue();
+    box.write('node.crt', String(cert));
+    box.write('node.key', String(key));
+    const start = (nth: number) =>
+      box.start(`n${nth}`, [
+        `tgcache-node start --id n${nth} --data-dir n${nth} --client-listen 127.0.0.1:700${nth}`,
+        '--initial-cluster n1=127.0.0.1:17001,n2=127.0.0.1:17002 --set listen-when-ready=yes',
+        `--set http-tls=${tls} --set tls-cert-file=node.crt --set tls-key-file=node.key`,
+      ]);
+    await start(1);
+    await box.until('grep "waiting for the other" n1.log');
+    expect((await box.attempt(check, env)).code).toBe(1);
+    await start(2);
+    await box.until(check, env);
+    expect(await box.run('redis-cli -e -p 7001 set key value')).toBe('OK');
+  },
+);
