@@ -2,10 +2,10 @@
 import path from 'node:path';
 import { CommandError } from '../src/admin/command-error.js';
 import { nodeIn } from '../src/admin/restore/data-directories.js';
+import type { OnShorterLog } from '../src/ports.js';
 import { machineAddresses } from '../src/settings/advertised-addresses.js';
 import { type NodeConfig, nodeConfig } from '../src/settings/node-config.js';
 import type { Given } from '../src/settings/settings.js';
-import type { OnShorterLog } from '../src/storage/leveldb-log-store.js';
 import { gatherOptions } from './start.js';
 import { say } from './terminal.js';
 

@@ -55,9 +55,10 @@ function whatWillHappen(
 ): string {
   const { appliedIndex, keyspace, nowMs } = machine;
   const time = new Date(nowMs + keyspace.wallAheadMs).toISOString();
+  const ifAlone = hasLostEntries ? 'no other node has the lost entries' : 'nothing is missing';
   const lost =
     others === ''
-      ? `${id} was the only member, so ${hasLostEntries ? 'no other node has the lost entries' : 'nothing is missing'}.`
+      ? `${id} was the only member, so ${ifAlone}.`
       : `Writes that other members (${others}) acknowledged after that may be missing.`;
   return (
     `${dataDir} has ${keyspace.size} keys. Its log ends at entry ${appliedIndex} of term ` +

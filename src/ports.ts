@@ -64,6 +64,9 @@ export interface LogStore {
   close(): Promise<void>;
 }
 
+/** Receives the end of a log that has lost entries, and the end that it had promised. */
+export type OnShorterLog = (last: LogIndex, promised: LogIndex) => void;
+
 /**
  * Stores snapshots. A staged snapshot is invisible until commit(), and abort() removes all of it.
  */

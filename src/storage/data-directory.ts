@@ -14,7 +14,7 @@ import { utimes } from 'node:fs';
 import { mkdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { assert, TgError, writeFailed } from '../errors.js';
-import type { LogStore, SnapshotStore, Trust, UndoStore } from '../ports.js';
+import type { LogStore, OnShorterLog, SnapshotStore, Trust, UndoStore } from '../ports.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import { DurableIndex } from './durable-index.js';
 import { exists } from './files.js';
@@ -22,7 +22,6 @@ import { type Identity, IdentityFile, newIncarnation } from './identity-file.js'
 import { JournaledLogStore } from './journaled-log-store.js';
 import type { Layout } from './layout.js';
 import { isLocked, LevelDb, usedByAnother } from './leveldb-database.js';
-import type { OnShorterLog } from './leveldb-log-store.js';
 import { LevelDbSnapshotStore } from './leveldb-snapshot-store.js';
 import { type OnChecked, tableBytes } from './leveldb-tables.js';
 import { makePrivate } from './private-directory.js';

@@ -9,6 +9,7 @@ import { decodeConfiguration, encodeConfiguration } from '../codec/configuration
 import { decodeEntry, encodeEntry } from '../codec/log-record.js';
 import { seal, unseal } from '../codec/sealed.js';
 import { assert, assertFollows, TgError } from '../errors.js';
+import type { OnShorterLog } from '../ports.js';
 import type { LogWrite } from '../raft/effects.js';
 import type {
   Entry,
@@ -63,8 +64,6 @@ const freedBytesMin = 8 * 1024;
  * newest entries, and the base and the generations.
  */
 type Part = 'vote' | 'removed' | 'appended' | 'marks';
-
-export type OnShorterLog = (last: LogIndex, promised: LogIndex) => void;
 
 export interface LevelDbLogStoreOptions {
   readonly database: LevelDb;

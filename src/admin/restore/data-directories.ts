@@ -3,10 +3,10 @@
 import { TgError } from '../../errors.js';
 import { formatHostPort } from '../../net/host-port.js';
 import { wantedLayout } from '../../node/wanted-layout.js';
+import type { OnShorterLog } from '../../ports.js';
 import type { NodeConfig } from '../../settings/node-config.js';
 import { DataDirectory } from '../../storage/data-directory.js';
 import { readIdentity, readLayout } from '../../storage/identity-file.js';
-import type { OnShorterLog } from '../../storage/leveldb-log-store.js';
 import {
   beginRebuild,
   deleteContents,
