@@ -28,6 +28,8 @@ export class DurableIndex {
   #index = 0;
   #commit = 0;
   #applying = 0;
+  /** True while the hint is the one that the previous process left. */
+  #isInherited = false;
   readonly #hint = Buffer.alloc(hintBytes);
   readonly #slot = Buffer.alloc(slotBytes);
 
@@ -78,7 +80,9 @@ export class DurableIndex {
   recordApplying(index: LogIndex): void {
     if (index > this.#index || index === this.#applying) return;
     this.#applying = index;
-    this.writeHint(index, applyingAt, false);
+    // Without this one sync, a power failure could bring back a hint that was already reported.
+    this.writeHint(index, applyingAt, this.#isInherited);
+    this.#isInherited = false;
   }
 
   private writeHint(index: LogIndex, at: number, sync: boolean): void {
@@ -144,6 +148,7 @@ export class DurableIndex {
     }
     this.#commit = readHint(bytes, hintAt);
     this.#applying = readHint(bytes, applyingAt);
+    this.#isInherited = this.#applying > 0;
     // A crash during a write can damage one slot. After the first record the other slot is still
     // empty.
     const onlyFirst = sound === 1 && this.#sequence === 1;

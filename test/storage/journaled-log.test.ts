@@ -3,12 +3,13 @@
  * middle of them that tear what is on its way into pieces; what was acknowledged is there, and
  * nothing that was not asked.
  */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, fdatasyncSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { LogStore } from '../../src/ports.js';
 import type { Entry, RestoredLog } from '../../src/raft/types.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
+import { DurableIndex } from '../../src/storage/durable-index.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
 import { append, appendOnly, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
@@ -51,7 +52,7 @@ vi.mock('node:fs', async (original) => {
     };
     setImmediate(end, disk.random(6));
   };
-  return { ...fs, writev };
+  return { ...fs, writev, fdatasyncSync: vi.fn(fs.fdatasyncSync) };
 });
 
 const options = { nodeId: 'n1', durability: 'fsync' } as const;
@@ -327,4 +328,20 @@ describe('a log behind a journal', () => {
     await expect(store.write(appendOnly(range(2, 2, 1)))).rejects.toThrow('entry 3 after 1');
     await directory.close();
   });
+});
+
+it("syncs the removal of the previous process's slow entry, and no other change to it", () => {
+  const file = path.join(root, 'slow-entry');
+  const previous = DurableIndex.open(file);
+  previous.record(9);
+  previous.recordApplying(7);
+  previous.close();
+  const durable = DurableIndex.open(file);
+  const syncs = [7, 0, 8, 0].map((index) => {
+    vi.mocked(fdatasyncSync).mockClear();
+    durable.recordApplying(index);
+    return vi.mocked(fdatasyncSync).mock.calls.length;
+  });
+  durable.close();
+  expect(syncs).toEqual([0, 1, 0, 0]);
 });
