@@ -8,6 +8,7 @@ import * as listed from '../features/features.js';
 import type { Logger } from '../log.js';
 import type { IoProcesses } from '../net/io/io-processes.js';
 import { respRefusal } from '../net/refuse.js';
+import { checkPort } from '../net/sockets.js';
 import { RefusalLog } from '../net/tls/refusal-log.js';
 import type { TlsPort } from '../net/tls/server-tls.js';
 import type { ClientServer, NodeHooks, NodeServices } from '../node/node-ports.js';
@@ -102,6 +103,7 @@ export function createClientServer(
     use,
     start: (onFailed) =>
       served.start(listeners, ({ message }) => onFailed(badConfig('client-listen', message))),
+    checkPorts: () => checkDeferredPorts(config, environment),
     stop: async (drainMs) => {
       tls()?.stop();
       await served.stop(drainMs);
@@ -116,6 +118,20 @@ export function createClientServer(
         served.faults.report(`the request '${about}' of another node`, error);
       }),
   };
+}
+
+async function checkDeferredPorts(
+  { settings, clientListen, clientTlsListen }: NodeConfig,
+  { network }: ServerEnvironment,
+): Promise<void> {
+  if (settings.get('listen-when-ready') !== 'yes') return;
+  for (const address of [clientListen, clientTlsListen]) {
+    if (address === null) continue;
+    await checkPort(address, network).catch((error: NodeJS.ErrnoException) => {
+      // An address can appear late during a boot, and systemd doesn't retry after BAD_CONFIG.
+      throw error.code === 'EADDRNOTAVAIL' ? error : badConfig('client-listen', error.message);
+    });
+  }
 }
 
 /** Returns one listener for each client port: plain text, TLS or both. */

@@ -216,6 +216,22 @@ export class Listener {
   }
 }
 
+/** Binds a port and releases it immediately. Rejects like Listener.start(). */
+export async function checkPort({ host, port }: HostPort, network?: Network): Promise<void> {
+  const listener = new Listener({
+    network,
+    buffer: null,
+    allowHalfOpen: false,
+    keepAlive: false,
+    refusal: () => '',
+    onSocket: () => null,
+    // The port closes before it could accept a connection.
+    onError: () => {},
+  });
+  await listener.start(host, port);
+  await listener.close();
+}
+
 /**
  * Opens a connection. The caller must set a timeout, because only the caller knows the first answer
  * to expect: a port that accepts connections but stays silent is as bad as a closed one. For TLS,

@@ -326,6 +326,9 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.parts.lastLeader.restore(lastLeaderMs, () => directory.recordLeader(theGroupId));
     // By default, clients get LOADING instead of a refused connection.
     await server.start((error) => this.fail(error));
+    // A node that joins and then exits can cost the majority. A member already counts as a voter,
+    // and its port may become free while it loads.
+    if (directory.identity.clusterId === null) await server.checkPorts();
     await directory.openDatabases(this.parts.state.loadingProgress);
     await server.openFiles();
     const logStore = directory.logStore(theGroupId);

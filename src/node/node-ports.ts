@@ -41,6 +41,8 @@ export interface NodeServices {
 export interface ClientServer {
   /** `onFailed` is called if a port that opens later is unavailable. */
   start(onFailed: (error: TgError) => void): Promise<unknown>;
+  /** Rejects if a port that opens later is unavailable now. */
+  checkPorts(): Promise<void>;
   /** Lets it use the data directory, which is not locked yet at start(). */
   openFiles(): Promise<void>;
   stop(drainMs: number): Promise<void>;

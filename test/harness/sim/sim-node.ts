@@ -95,6 +95,8 @@ class SimTransport extends MemoryTransport {
 export class SimNode {
   /** The memory that the node detects at its next start. */
   memoryBytes = 2 ** 40;
+  /** A further error with which the test expects this node to exit. */
+  expectedFailure: TgError['code'] | undefined;
   /** The limit of a parent cgroup. */
   parentMemoryBytes = 2 ** 40;
   heapBytes = 2 ** 32;
@@ -372,7 +374,7 @@ export class SimNode {
     const damage = this.disk.flipped && (code === 'CORRUPT' || code === 'UNKNOWN_FORMAT');
     const expected =
       code === 'STORAGE_FAILED' || code === 'REMOVED' || damage || error === noBackup;
-    if (expected) this.options.onFailed?.(error as TgError);
+    if (expected || code === this.expectedFailure) this.options.onFailed?.(error as TgError);
     else this.options.scheduler.fail(error);
     if (damage) this.wipe();
     else this.crash(false);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { startingHeader } from '../../../src/group/starting-node.js';
 import { serverLimits } from '../../../src/server/limits.js';
-import { pass, startCluster, waitFor } from '../../harness/scenario/index.js';
+import { pass, scenario, startCluster, waitFor } from '../../harness/scenario/index.js';
 import { cutOff } from '../../harness/scenario/situations.js';
 
 /** Restarts a follower, which then takes `loadMs` to load its data. */
@@ -49,4 +49,36 @@ it('stops a node whose port is still closed', async () => {
   await pass(1000);
   await node.stop();
   expect(node.failure).toBeNull();
+});
+
+/** Listens on a port, as another program would. */
+async function occupy(port: number) {
+  const other = scenario().network.createServer({}, (socket) => socket.destroy());
+  await new Promise<void>((resolve) => other.listen(port, '127.0.0.1', resolve));
+  return other;
+}
+
+it('exits before it joins if its client port is taken, so the majority survives', async () => {
+  const cluster = await startCluster({ nodes: 1 });
+  const { leader } = cluster;
+  const joiner = cluster.place({ join: leader.peerAddress, 'listen-when-ready': 'yes' });
+  await occupy(joiner.port);
+  joiner.sim.expectedFailure = 'BAD_CONFIG';
+  joiner.sim.start();
+  await pass(10_000);
+  expect(joiner.failure).toMatchObject({
+    code: 'BAD_CONFIG',
+    message: expect.stringMatching(/client-listen.*EADDRINUSE/),
+  });
+  expect(await leader.command('INFO', 'raft')).not.toContain('n2');
+  expect(await leader.command('SET', 'k', 'v')).toBe('OK');
+});
+
+it('starts a member whose client port becomes free while it loads', async () => {
+  const { node } = await restartFollower(5000);
+  const other = await occupy(node.port);
+  await pass(2000);
+  other.close(() => {});
+  await pass(5000);
+  expect(await node.command('GET', 'k')).toBe('v');
 });
