@@ -24,7 +24,7 @@ import {
 import { Restorer, type RestorerOptions } from './members/restorer.js';
 import type { NodeAdapters } from './node-ports.js';
 import { firstTerm } from './snapshots/first-state.js';
-import { type Recovered, recover } from './snapshots/recovery.js';
+import { type OnSizes, type Recovered, recover } from './snapshots/recovery.js';
 
 export interface LogOpenerOptions extends RestorerOptions {
   readonly config: NodeConfig;
@@ -34,6 +34,8 @@ export interface LogOpenerOptions extends RestorerOptions {
   readonly onFormed: (recovered: Recovered) => void;
   /** Called when `isFilling` has changed, which the peers must learn. */
   readonly onFilling: () => void;
+  /** Called before the data that the directory had at the start is loaded. */
+  readonly onSizes: OnSizes;
   readonly onFailed: (error: TgError) => void;
 }
 
@@ -57,12 +59,12 @@ export class LogOpener {
   /** Reads the data directory. */
   async open(): Promise<Recovered> {
     if (this.options.directory.identity.clusterId !== null) this.warnOfUnusedBackup();
-    return this.read();
+    return this.read(this.options.onSizes);
   }
 
   /** Also completes the formation if the directory has only its first entry or first snapshot. */
-  private async read(): Promise<Recovered> {
-    let recovered = await this.recover();
+  private async read(onSizes?: OnSizes): Promise<Recovered> {
+    let recovered = await this.recover(onSizes);
     const { snapshot, configurations } = recovered.log;
     const first = configurations[0]?.configuration;
     const { directory, logStore } = this.options;
@@ -230,8 +232,8 @@ export class LogOpener {
     onFormed(await this.recover());
   }
 
-  private recover(): Promise<Recovered> {
+  private recover(onSizes?: OnSizes): Promise<Recovered> {
     const { logStore, snapshotStore, state } = this.options;
-    return recover(logStore, snapshotStore, state.loadingProgress);
+    return recover(logStore, snapshotStore, state.loadingProgress, onSizes);
   }
 }

@@ -32,6 +32,7 @@ import { Questions } from './members/questions.js';
 import { RemovalDetector } from './members/removal-detector.js';
 import { Spares } from './members/spares.js';
 import { Governor } from './memory/governor.js';
+import { RealLimit } from './memory/real-limit.js';
 import { NodeParts, type NodePartsOptions } from './node-parts.js';
 import type { ClientServer, NodeAdapters, NodeHooks } from './node-ports.js';
 import { PeerEvents } from './peer-events.js';
@@ -90,6 +91,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   private readonly leaderZone: LeaderZone;
   private endZoneChecks: () => void = () => {};
   private endIdleChecks: () => void = () => {};
+  private readonly realLimit: RealLimit;
   private governor: Governor | null = null;
   private readonly peerManager: PeerManager;
   private runner: LogRunner | null = null;
@@ -110,6 +112,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.directory = directory;
     this.transport = adapters.transport;
     this.loadBackup = adapters.loadBackup;
+    this.realLimit = new RealLimit(adapters.detectedMemory.hardBytes, settings, hooks.logger);
     this.wallClocks = new WallClocks(this.clockOptions());
     this.logClock = this.makeLogClock();
     this.clockStarter = this.makeClockStarter();
@@ -322,6 +325,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const { directory, transport, server, config } = this;
     const fromMs = this.clock.monotonicMs();
     this.governor = this.makeGovernor();
+    this.realLimit.checkSetting();
     const lastLeaderMs = await directory.lastLeaderMs(theGroupId);
     this.parts.lastLeader.restore(lastLeaderMs, () => directory.recordLeader(theGroupId));
     // By default, clients get LOADING instead of a refused connection.
@@ -342,7 +346,10 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     await transport.start(this.makePeerEvents(this.logOpener));
     config.settings.onChange('memory-limit', () =>
       // CONFIG SET takes the value back at once if another one of its values is invalid.
-      this.clock.nextIteration(() => transport.refreshHello()),
+      this.clock.nextIteration(() => {
+        transport.refreshHello();
+        this.realLimit.checkSetting();
+      }),
     );
     if (hasMembership || directory.identity.clusterId !== null) this.run(recovered, stores);
     else {
@@ -391,6 +398,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
         this.run(recovered, stores);
         this.transport.refreshHello();
       },
+      onSizes: (snapshotBytes, logBytes) => this.realLimit.announceLoad(snapshotBytes, logBytes),
       onFilling: () => this.transport.refreshHello(),
       onFailed: (error) => this.fail(error),
     });

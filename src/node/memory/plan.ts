@@ -40,6 +40,11 @@ export function limitBytesMin({ ioProcesses }: Size): number {
   return limits.memoryLimitBytesMin + ioProcesses * ioProcessBytes;
 }
 
+/** Returns the least that a node takes with this much data. */
+export function leastBytes(ioProcesses: number, dataBytes: number): number {
+  return programBytes + ioProcesses * ioProcessBytes + workingBytesMin + dataBytes;
+}
+
 /** Returns the most that a node with this `maxmemory` takes, however high its limit is. */
 function ampleBytes({ ioProcesses }: Size, maxmemory: number): number {
   if (maxmemory === 0) return Number.POSITIVE_INFINITY;

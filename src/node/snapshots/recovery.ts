@@ -22,13 +22,17 @@ export interface Inspected extends Recovered {
   readonly replacing: SnapshotMeta | null;
 }
 
+/** Called before the data takes any memory. `logBytes` counts the log after the snapshot. */
+export type OnSizes = (snapshotBytes: number, logBytes: number) => void;
+
 /** The stores change only after everything was read and found intact. */
 export async function recover(
   logStore: LogStore,
   snapshots: SnapshotStore,
   loading: Loading,
+  onSizes?: OnSizes,
 ): Promise<Recovered> {
-  const found = await inspect(logStore, snapshots, loading);
+  const found = await inspect(logStore, snapshots, loading, onSizes);
   // This comes first, because it may free the space that the log needs.
   await snapshots.accept?.();
   await logStore.accept?.();
@@ -42,17 +46,21 @@ export async function inspect(
   logStore: LogStore,
   snapshots: SnapshotStore,
   loading: Loading,
+  onSizes?: OnSizes,
 ): Promise<Inspected> {
   const latest = await snapshots.latest();
   const snapshotBytes = latest === null ? 0 : await snapshots.byteLength(latest);
   loading.expect(snapshotBytes);
   const read = (logStore.inspect ?? logStore.load).bind(logStore);
+  let logBytes = 0;
   let log = await read(nodeLimits.logWindowBytesMax, (index, bytes) => {
     const isApplied = index > (latest?.lastIncludedIndex ?? 0);
+    if (isApplied) logBytes += bytes;
     loading.expect(isApplied ? 2 * bytes : bytes);
     loading.took(bytes);
   });
   checkBase(log, latest);
+  onSizes?.(snapshotBytes, logBytes);
   let replacing: SnapshotMeta | null = null;
   if (latest !== null && latest.lastIncludedIndex > (log.snapshot?.lastIncludedIndex ?? 0)) {
     if (matches(log, latest)) log = { ...log, snapshot: latest };
