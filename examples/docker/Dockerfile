@@ -7,10 +7,11 @@ RUN node .ci/release.mjs --package-only \
 
 FROM node:24-bookworm-slim
 # Backups need rclone, and the jobs of the Helm chart also redis-cli.
+# Docker puts an unknown `--user` into the group root, so that group may also write to /data.
 RUN apt-get update \
   && apt-get install --yes --no-install-recommends ca-certificates rclone redis-tools \
   && rm -rf /var/lib/apt/lists/* \
-  && install -d -o node -g node -m 700 /data
+  && install -d -o node -g root -m 770 /data
 COPY --from=build /installed /usr/local
 COPY examples/rclone/tgcache-backup /usr/local/bin/
 # This is the user node. Kubernetes can check runAsNonRoot only by its number.

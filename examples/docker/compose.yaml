@@ -9,6 +9,8 @@ x-node: &node
   # The node ends itself after at most 30 seconds.
   stop_grace_period: 40s
   networks: [tgcache]
+  # Docker's default driver doesn't rotate logs. This one does, but it overrides the daemon's choice.
+  # logging: { driver: local }
   ulimits:
     nofile: 65536
   # A container is healthy when its node can serve. The image's own check only tests liveness.

@@ -3,6 +3,7 @@ import { execSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { blocksOf, commandsOf, TypedPage } from '../../../docs/typed-page.js';
+import { dockerfile } from '../../../harness/deployment/image.js';
 import { root, Sandbox, type Variables } from '../../../harness/deployment/sandbox.js';
 import { compiled } from '../../../harness/processes/shared/compiled.js';
 import { needs } from '../../../harness/processes/tools.js';
@@ -83,7 +84,7 @@ describe("the project's name", () => {
     expect(services.n1.environment.TGCACHE_REQUIREPASS.replace('$$', '$')).toBe(password);
   });
 
-  it('stays for an installation without .env that repeats the setup, and so does its data', async () => {
+  it('stays, with the data, if an installation without .env repeats the setup', async () => {
     await succeed('docker compose up --detach', passwords);
     await ask('set key kept');
     await succeed(`docker compose down\n${setUp}`, passwords);
@@ -159,3 +160,27 @@ it.each(['no', 'yes'])(
     expect(await box.run('redis-cli -e -p 7001 set key value')).toBe('OK');
   },
 );
+
+describe('a user who does not own /data', () => {
+  const start = 'tgcache-node start --id n1 --data-dir data --initial-cluster n1=127.0.0.1:17001';
+
+  it('can write to it through the group root, and a node keeps it that way', async () => {
+    const [, mode] = /install -d -o node -g root -m (77\d) \/data/.exec(dockerfile) ?? [];
+    await box.run(`install -d -m ${mode} data`);
+    await box.start('n1', [start]);
+    await box.until('redis-cli -e -p 7001 set key value');
+    expect(await box.run('stat -c %a data')).toBe('770');
+    expect(box.read('n1.log')).not.toContain('other users');
+  });
+
+  it.each(['000', '500'])(
+    'is told to change the owner if it gets the permissions %s',
+    async (mode) => {
+      const { code, stderr } = await box.attempt(
+        `install -d -m ${mode} data; setpriv --bounding-set=-all ${start}`,
+      );
+      await box.run('chmod 700 data');
+      expect([code, stderr]).toEqual([3, expect.stringContaining('the node the owner of')]);
+    },
+  );
+});
