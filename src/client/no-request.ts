@@ -4,8 +4,9 @@
  */
 import { AsyncResource } from 'node:async_hooks';
 
+export const noRequest = new AsyncResource('tgcache', { requireManualDestroy: true });
 // A destroyed resource can still run functions, and Jest doesn't report it as an open handle.
-export const noRequest = new AsyncResource('tgcache', { requireManualDestroy: true }).emitDestroy();
+noRequest.emitDestroy();
 
 // The library itself may be loaded during a request. Node.js has no API for an empty context, so
 // this removes the inherited one from the properties in which Node.js 20 to 26 keep it.
