@@ -16,9 +16,10 @@ class ForwardOnly {
   private offsetMs = 0;
 
   adjust(ms: number): number {
-    if (ms < this.lastMs) this.offsetMs += this.lastMs - ms;
-    this.lastMs = ms;
-    return ms + this.offsetMs;
+    const adjustedMs = ms + this.offsetMs;
+    if (adjustedMs < this.lastMs) this.offsetMs = this.lastMs - ms;
+    else this.lastMs = adjustedMs;
+    return this.lastMs;
   }
 }
 
@@ -49,4 +50,13 @@ function readWithJumps(monotonic: { now(): number }): number {
   jumpedMs += Math.abs(nearestMs - wallAheadMs);
   wallAheadMs = nearestMs;
   return afterMs + jumpedMs;
+}
+
+/**
+ * Returns a function that reports the time in ms since this call. It includes a suspend, but unlike
+ * `elapsedMs()`, it ignores a wall clock that is set back.
+ */
+export function startStopwatch(): () => number {
+  const [fromMs, fromWallMs] = [monotonicMs(), Date.now()];
+  return () => Math.max(monotonicMs() - fromMs, Date.now() - fromWallMs);
 }

@@ -1,13 +1,18 @@
 /**
  * The library's timers. They run on the global ones, so a test with fake timers can drive them.
  * Such a test discards its pending timers when it ends, which would stop a feed or a timeout for
- * good. So a timer that was started on a fake clock starts again once that clock is gone.
+ * good. So a timer that was started on a fake clock moves to the real one once the fake is gone.
  */
 import * as nodeTimers from 'node:timers';
 import { noRequest } from './no-request.js';
 
 /** Jest doesn't replace this module, and other tools replace it only after this file is loaded. */
 const { setTimeout: realTimeout, setInterval: realInterval, clearInterval: realClear } = nodeTimers;
+const realClears = {
+  clearTimeout: realClear,
+  clearInterval: realClear,
+  clearImmediate: nodeTimers.clearImmediate,
+};
 const real = {
   setTimeout: realTimeout,
   setInterval: realInterval,
@@ -58,14 +63,18 @@ export class Timer {
   private clear: ((handle: never) => void) | null = null;
   private handle: Handle;
   private keepsProcess = true;
-  private isPending = true;
+  /** The callback of the latest start, until the timer has fired or been cancelled. */
+  private pending: (() => void) | null = null;
 
   constructor(
     private readonly kind: Kind,
     private readonly run: () => void,
     private readonly ms?: number,
   ) {
-    this.start();
+    this.start(currentStart(kind), globalThis);
+    if (!areTimersFaked(kind)) return;
+    faked.add(this);
+    watcher ??= noRequest.runInAsyncScope(() => realInterval(watch, watchEveryMs).unref());
   }
 
   ref(): this {
@@ -81,48 +90,47 @@ export class Timer {
   }
 
   cancel(): void {
-    const { clear } = this;
+    const { clear, handle, kind } = this;
+    const isAbandoned = faked.has(this) && currentStart(kind) !== this.startedBy;
     this.end();
-    clear?.(this.handle as never);
+    // Clearing a timer on a discarded fake clock can corrupt that clock for the next test. But what
+    // looked like a fake may have been a wrapper around a real timer.
+    if (!isAbandoned) clear?.(handle as never);
+    else if (kind !== 'setImmediate' && typeof handle === 'object') realClear(handle as never);
   }
 
-  /** Starts the timer again if the function that started it has been replaced. */
+  /** Moves the timer to the real clock if the function that started it has been replaced. */
   followClock(): void {
     if (currentStart(this.kind) === this.startedBy) return;
     this.cancel();
-    this.isPending = true;
-    this.start();
+    this.start(real[this.kind] as Start, realClears);
   }
 
-  private start(): void {
-    const { kind, ms, fire } = this;
-    const start = currentStart(kind);
+  private start(start: Start, clears: typeof realClears): void {
+    const { kind, ms } = this;
+    // A timer that couldn't be cleared must not fire in place of its successor.
+    const fire = () => {
+      if (this.pending !== fire) return;
+      if (kind !== 'setInterval') this.end();
+      this.run();
+    };
+    this.pending = fire;
     this.startedBy = start;
-    this.clear = kind === 'nextTick' ? null : globalThis[clearedBy[kind]];
-    // An interval outlives the request that happens to start it.
-    if (kind === 'setInterval') this.handle = noRequest.runInAsyncScope(start, undefined, fire, ms);
-    else this.handle = start(fire, ms);
+    this.clear = kind === 'nextTick' ? null : clears[clearedBy[kind]];
+    this.handle = start(fire, ms);
     if (!this.keepsProcess) this.unref();
-    if (!areTimersFaked(kind)) return;
-    faked.add(this);
-    watcher ??= noRequest.runInAsyncScope(() => realInterval(watch, watchEveryMs).unref());
   }
-
-  private readonly fire = (): void => {
-    if (!this.isPending) return;
-    if (this.kind !== 'setInterval') this.end();
-    this.run();
-  };
 
   private end(): void {
-    this.isPending = false;
+    this.pending = null;
     if (faked.size > 0) faked.delete(this);
   }
 }
 
 export const setTimeout = (run: () => void, ms: number): Timer => new Timer('setTimeout', run, ms);
+/** An interval outlives the request that happens to start it, so it doesn't keep its context. */
 export const setInterval = (run: () => void, ms: number): Timer =>
-  new Timer('setInterval', run, ms);
+  noRequest.runInAsyncScope(() => new Timer('setInterval', run, ms));
 export const setImmediate = (run: () => void): Timer => new Timer('setImmediate', run);
 export const nextTick = (run: () => void): Timer => new Timer('nextTick', run);
 export const clearTimeout = (timer: Timer | undefined): void => timer?.cancel();

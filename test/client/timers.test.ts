@@ -1,6 +1,6 @@
 /** The library under the fake timers of an application's tests, and after them. */
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { elapsedMs, monotonicMs } from '../../src/client/clock.js';
+import { elapsedMs, monotonicMs, startStopwatch } from '../../src/client/clock.js';
 import { nearCache } from '../../src/client/index.js';
 import * as timers from '../../src/client/timers.js';
 import { waitFor } from '../harness/processes/shared/wait-for.js';
@@ -43,6 +43,30 @@ it('only the pending timers of a fake clock run when real timers return', async 
   useRealTimers();
   await waitFor('the timers', () => ran.length >= 5 || null);
   expect(ran.sort()).toEqual(['fired', 'immediate', 'interval', 'tick', 'timeout']);
+});
+
+it('a timer of one fake clock moves to the real clock, and leaves both fakes alone', async () => {
+  vi.useFakeTimers();
+  const [clear, fakeClear] = [vi.fn(), clearInterval];
+  globalThis.clearInterval = clear;
+  const ran = new Promise<void>((resolve) => {
+    const interval = timers.setInterval(resolve, 1);
+    onTestFinished(() => interval.cancel());
+  });
+  globalThis.clearInterval = fakeClear;
+  vi.useRealTimers();
+  vi.useFakeTimers();
+  await ran;
+  expect([clear.mock.calls, vi.getTimerCount()]).toEqual([[], 0]);
+});
+
+it('a stopwatch counts a jump of the wall clock only if it goes forward', () => {
+  vi.useFakeTimers();
+  const read = startStopwatch();
+  vi.setSystemTime(Date.now() - 60_000);
+  expect(read()).toBe(0);
+  vi.setSystemTime(Date.now() + 180_000);
+  expect(read()).toBe(120_000);
 });
 
 it.each([elapsedMs, monotonicMs])('%o does not go back when real timers return', (read) => {

@@ -4,7 +4,7 @@
  */
 import { codeOf } from '../driver/driver.js';
 import type { CommandArguments, Connection } from './connection.js';
-import { isRefused } from './outcome.js';
+import { isRefused, isUnknownCommand } from './outcome.js';
 import { parseGroupRead } from './taken-jobs.js';
 
 /** An entry that was read with CLAIM also has its idle time and its earlier deliveries. */
@@ -24,7 +24,7 @@ export async function dropHandledEntries(
   const read = parseGroupRead(args);
   if (read === null || !read.leavesPending) return reply;
   const check = async ([name, entries]: Stream) => {
-    const { key, isNew } = read.streams.find((each) => String(each.key) === String(name))!;
+    const { key, isNew } = read.streams.find((each) => isSameKey(each.key, name))!;
     const isWaiting = async ([id, , , earlier = 0]: Entry) => {
       const range = [String(id), String(id), '1', read.consumer];
       const found = await connection.send(['XPENDING', key, read.group, ...range]).catch(orNone);
@@ -43,9 +43,14 @@ export async function dropHandledEntries(
       left.map(({ name, entries }) => [name, entries]),
     );
   } catch (error) {
-    if (isRefused(error)) return reply;
+    // If the command will never be available, the reply would otherwise block its consumer.
+    if (isRefused(error) || isUnknownCommand(error)) return reply;
     throw error;
   }
+}
+
+function isSameKey(key: CommandArguments[number], replied: unknown): boolean {
+  return Buffer.isBuffer(replied) ? replied.equals(Buffer.from(key)) : String(key) === replied;
 }
 
 /** Nothing is pending in a stream or group that no longer exists. */

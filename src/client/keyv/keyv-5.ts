@@ -14,22 +14,27 @@ interface KeyvSite {
 export class HasHider {
   private readonly sites: KeyvSite[] = [];
   private nextType: KeyvSite['type'];
+  private readonly prototype: object;
 
-  /** Keyv validates a store before it attaches it. That reveals its class, even a minified one. */
+  /**
+   * Keyv checks whether a store is a Map before it attaches it, in a method that reveals its class,
+   * even a minified one. Until then, an empty prototype watches for that check. An accessor on the
+   * store would do too, but tools that stub its methods would stumble over it.
+   */
   constructor(private readonly store: object) {
-    const get = (): unknown => {
-      const caller = callerOf(get);
-      if (caller?.getFunctionName() === '_isValidStorageAdapter') {
-        this.nextType = caller.getTypeName();
-      }
-      Reflect.deleteProperty(store, 'clear');
-      return Reflect.get(store, 'clear');
+    this.prototype = Object.getPrototypeOf(store);
+    const getPrototypeOf = (): object => {
+      const isCheck = (site: NodeJS.CallSite) =>
+        site.getFunctionName() === '_isValidStorageAdapter';
+      this.nextType = callersOf(getPrototypeOf, 2).find(isCheck)?.getTypeName() ?? this.nextType;
+      return this.prototype;
     };
-    const set = (replacement: unknown) => {
-      Reflect.deleteProperty(store, 'clear');
-      Reflect.set(store, 'clear', replacement);
-    };
-    Object.defineProperty(store, 'clear', { configurable: true, get, set });
+    Object.setPrototypeOf(store, new Proxy(Object.create(this.prototype), { getPrototypeOf }));
+  }
+
+  /** Call it when the store has been attached. */
+  stopWatching(): void {
+    Reflect.setPrototypeOf(this.store, this.prototype);
   }
 
   /** Hides `has` and `hasMany` from the Keyv 5 methods of the same names, which then use `get`. */
@@ -38,7 +43,7 @@ export class HasHider {
     if (Object.hasOwn(store, Symbol.iterator)) return;
     // Keyv looks for an iterator after it has set the namespace. That reveals its file or bundle.
     const noteSite = () => {
-      const site = { file: callerOf(noteSite)?.getFileName(), type: this.nextType };
+      const site = { file: callersOf(noteSite, 1)[0]?.getFileName(), type: this.nextType };
       this.nextType = undefined;
       const isKnown = this.sites.some(({ file, type }) => file === site.file && type === site.type);
       if (!isKnown) this.sites.push(site);
@@ -47,7 +52,7 @@ export class HasHider {
     for (const name of ['has', 'hasMany']) {
       let method: unknown = Reflect.get(store, name);
       const get = (): unknown => {
-        const caller = callerOf(get);
+        const [caller] = callersOf(get, 1);
         return caller?.getFunctionName() === name && this.isKeyv(caller) ? undefined : method;
       };
       const set = (replacement: unknown) => {
@@ -67,15 +72,15 @@ export class HasHider {
   }
 }
 
-/** Returns `undefined` if call sites are unavailable, for example because `Error` is frozen. */
-function callerOf(callee: () => unknown): NodeJS.CallSite | undefined {
+/** Returns nothing if call sites are unavailable, for example because `Error` is frozen. */
+function callersOf(callee: () => unknown, count: number): NodeJS.CallSite[] {
   const { prepareStackTrace, stackTraceLimit } = Error;
   const trace: { stack?: unknown } = {};
   try {
     Reflect.set(Error, 'prepareStackTrace', (_: Error, sites: unknown) => sites);
-    Reflect.set(Error, 'stackTraceLimit', 1);
+    Reflect.set(Error, 'stackTraceLimit', count);
     Error.captureStackTrace(trace, callee);
-    return Array.isArray(trace.stack) ? trace.stack[0] : undefined;
+    return Array.isArray(trace.stack) ? trace.stack : [];
   } finally {
     Reflect.set(Error, 'prepareStackTrace', prepareStackTrace);
     Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);

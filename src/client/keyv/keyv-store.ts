@@ -166,6 +166,7 @@ export class KeyvStore extends EventEmitter {
     const isTaken = this.isShared || (this.name !== null && listeners > this.listenersAtNaming);
     if ((this.isUsed || isTaken) && (this.name ?? '') !== name) throw this.namespaceError(name);
     if (isFurther && name !== '') acceptDirectCalls(this);
+    if (listeners > 0) this.hider?.stopWatching();
     if (this.listenersBeforeKeyv6 === null && listeners > 0) this.hider?.hide();
     this.names = this.namesFor(name);
     this.name = name;

@@ -11,9 +11,10 @@ import { driverOf, type RedisClient } from '../driver/driver-of.js';
 import { TgcacheError } from '../errors.js';
 import { notifySafely } from '../listeners.js';
 import { checkName } from '../names.js';
+import { noRequest } from '../no-request.js';
 import type { SourceStats } from '../source/agreement.js';
 import { unproven } from '../source/proven-reads.js';
-import { clearInterval, setInterval, type Timer } from '../timers.js';
+import { clearInterval, Timer } from '../timers.js';
 import { bounded } from '../waiting.js';
 import { type EntryOptions, parseEntryOptions, storedMsFor, Writes } from '../writes.js';
 import type { Entry } from './entry.js';
@@ -177,7 +178,9 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
       onStale: () => this.counts.stale++,
       onLoaderError: onError,
     });
-    this.checkTimer = setInterval(
+    // Unlike other intervals, it keeps the creator's context, for the listeners that it calls.
+    this.checkTimer = new Timer(
+      'setInterval',
       () => this.check(),
       Math.min(this.settings.maxStalenessMs / checksPerMaxStaleness, checkMsMax),
     );
@@ -579,7 +582,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
    */
   private check(): void {
     this.store.refreshClock();
-    this.store.reachability.check();
+    noRequest.runInAsyncScope(() => this.store.reachability.check());
     const { connected } = this.stats;
     if (connected === this.isConnected || (!connected && !this.store.reachability.isLost)) return;
     this.isConnected = connected;

@@ -1,5 +1,6 @@
 // @module-tag slow
 /** The store for Keyv, alone and under cache-manager. Keyv's own suite is a system test. */
+import { mock } from 'node:test';
 import { createCache } from 'cache-manager';
 import { Keyv, type KeyvOptions } from 'keyv';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
@@ -168,6 +169,16 @@ it.each(['Keyv', 'Subclass'])('a bundle with a %s can call has and hasMany', asy
   node.crash();
   const calls = [tokens.keyv.has('other'), new Proxy(tokens.keyv, {}).has('other')];
   expect(await Promise.all(calls.map(outcomeOf))).toEqual(['TIMEOUT', 'TIMEOUT']);
+});
+
+it("a test can stub a store's method before Keyv attaches it", async () => {
+  const store = keyvStore(await connectTo(await startNode()));
+  onTestFinished(() => store.disconnect());
+  const clear = mock.method(store, 'clear', async () => {});
+  const keyv = new Keyv(store);
+  await keyv.set('k', 1);
+  await keyv.clear();
+  expect([clear.mock.callCount(), await keyv.get('k')]).toEqual([1, 1]);
 });
 
 const forCaches = ['guardFills', 'retryInvalidations'];

@@ -11,7 +11,7 @@
  */
 
 import assert from 'node:assert';
-import { elapsedMs } from '../../clock.js';
+import { elapsedMs, startStopwatch } from '../../clock.js';
 import { TooLargeError } from '../../compression.js';
 import { bounded, Stop, timedOut } from '../../waiting.js';
 import { storedMsFor, withJitter } from '../../writes.js';
@@ -77,8 +77,8 @@ export class Load<T> {
   private ticket: Ticket<T> | null = null;
   /** The result as soon as it is known, which is before it is stored. */
   private loaded: { readonly value: T | undefined } | null = null;
-  /** When a queued result expires, on the clock of `elapsedMs()`. */
-  private expiresAtMs = Number.POSITIVE_INFINITY;
+  /** Returns how much of a queued result's TTL is left. Null if there is no such TTL. */
+  private ttlLeftMs: (() => number) | null = null;
   private readonly result: Promise<T | undefined>;
   /** Resolves after the first read. */
   private readonly read = new Milestone();
@@ -116,7 +116,7 @@ export class Load<T> {
   /** Returns false if a new caller needs another load, as far as this process knows. */
   takesCaller(settings: LoadSettings): boolean {
     if (this.isQueued && this.isUnwantedBy(settings)) return false;
-    if (this.isQueued && elapsedMs() >= this.expiresAtMs) return false;
+    if (this.isQueued && this.ttlLeftMs !== null && this.ttlLeftMs() <= 0) return false;
     if (this.state === 'ended' || this.stop.aborted) return false;
     return !this.ticket?.checkRevoked() && !this.lookup.isWritten;
   }
@@ -291,11 +291,13 @@ export class Load<T> {
     }
     const mayWait = settings.storesInBackground && !ticket.checkRevoked();
     // The process may be frozen before the queue is sent, so the TTL counts from now.
-    if (mayWait && ttlMs !== null) this.expiresAtMs = elapsedMs() + ttlMs;
+    if (mayWait && ttlMs !== null) {
+      const ageMs = startStopwatch();
+      this.ttlLeftMs = () => Math.ceil(ttlMs - ageMs());
+    }
     const fillLater = () => {
-      if (ttlMs === null) return fill(ticket, null);
-      const leftMs = Math.min(ttlMs, Math.ceil(this.expiresAtMs - elapsedMs()));
-      return leftMs > 0 ? fill(ticket, leftMs) : ticket.fillNothing(null);
+      const leftMs = this.ttlLeftMs?.() ?? null;
+      return leftMs === null || leftMs > 0 ? fill(ticket, leftMs) : ticket.fillNothing(null);
     };
     const queued = mayWait ? queue.add(bytes, fillLater) : null;
     this.moveTo(queued === null ? 'storing' : 'queued');
