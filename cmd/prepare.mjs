@@ -41,7 +41,7 @@ const features = readdirSync(path.join(root, 'src', 'features'), { withFileTypes
 function checkNode() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
   if (major > 20 || (major === 20 && minor >= 19)) return;
-  console.error(`tgcache needs Node.js 20.19 or newer, best 24; this is ${process.versions.node}`);
+  console.error(`tgcache needs Node.js 20.19 or newer, best 26; this is ${process.versions.node}`);
   process.exit(1);
 }
 

@@ -42,7 +42,7 @@ export const arm64Libraries = '/usr/aarch64-linux-gnu';
 const ownMajor = Number.parseInt(process.versions.node, 10);
 /** The path of a Node.js whose major version differs from the one that runs the tests. */
 export const otherNode =
-  process.env.OTHER_NODE ?? cached(`node-${ownMajor === 24 ? 20 : 24}/bin/node`);
+  process.env.OTHER_NODE ?? cached(`node-${ownMajor === 20 ? 24 : 20}/bin/node`);
 
 const apt = (packages: string) => `apt-get install ${packages}`;
 const laravel = (...parts: string[]) =>
