@@ -289,13 +289,17 @@ describe('renewal', () => {
   it('closes connections whose certificate a changed CA no longer accepts', async () => {
     const socket = await openConnection();
     const resumed = new Promise<Buffer>((resolve) => socket.once('session', resolve));
-    socket.write('hello');
+    // Closing a connection with unread input would reset it, so each text must have its own reply.
+    const echo = async (text: string) => {
+      socket.write(text);
+      return String(await once(socket, 'data'));
+    };
+    expect(await echo('hello')).toBe('echo hello');
     const session = await resumed;
     const next = await other.issue();
     writePem(folder, { ca: authority.cert + other.cert, cert: next.cert, key: next.key });
     await credentials.check();
-    socket.write('again');
-    await once(socket, 'data');
+    expect(await echo('again')).toBe('echo again');
     expect(socket.destroyed).toBe(false);
     writePem(folder, { ca: other.cert });
     const closed = once(socket, 'close');
