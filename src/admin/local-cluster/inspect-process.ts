@@ -52,12 +52,10 @@ function infoOf(state: string, startedAt: string): ProcessInfo | null {
 /** Returns these columns of `ps`, or an empty string if the process doesn't exist. */
 export function ps(pid: number, columns: string, env = process.env): string {
   const words = ['-ww', '-o', columns, '-p', String(pid)];
-  const { stdout, stderr, error, signal } = spawnSync('ps', words, {
-    encoding: 'utf8',
-    // A Ctrl-C that is meant for this process must not kill ps.
-    ...{ detached: true },
-    env,
-  });
+  const run = () => spawnSync('ps', words, { encoding: 'utf8', env });
+  const first = run();
+  // A Ctrl-C that is meant for this process also reaches ps.
+  const { stdout, stderr, error, signal } = first.signal === 'SIGINT' ? run() : first;
   const problem = error?.message ?? signal ?? (stdout === '' ? stderr.trim() : '');
   if (problem === '') return stdout.trim();
   throw new CommandError(`can't tell whether process ${pid} is running: ps failed (${problem})`);

@@ -1,7 +1,7 @@
 // @module-tag system
 /** On macOS, a local cluster recognizes its nodes with `ps`. Linux has a `ps` that works alike. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
@@ -95,6 +95,17 @@ it('another process that has taken over the pid is left alone', () => {
   } finally {
     other.kill('SIGKILL');
   }
+});
+
+it('a node is still found if Ctrl-C interrupts ps', () => {
+  const real = execFileSync('sh', ['-c', 'command -v ps'], { encoding: 'utf8' }).trim();
+  const script = `#!/bin/sh
+    if [ ! -e "$0.ran" ]; then : >"$0.ran"; kill -INT $$; fi
+    exec ${real} "$@"`;
+  writeFileSync(path.join(dir, 'ps'), script, { mode: 0o755 });
+  vi.stubEnv('PATH', dir);
+  expect(pidOf(place)).toBe(node.pid);
+  expect(existsSync(path.join(dir, 'ps.ran'))).toBe(true);
 });
 
 it('a node is not reported as down when ps fails', () => {
