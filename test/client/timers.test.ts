@@ -77,7 +77,7 @@ it.each([elapsedMs, monotonicMs])('%o does not go back when real timers return',
   expect(read()).toBeGreaterThanOrEqual(beforeMs);
 });
 
-describe.each(clientKinds)('a near cache on %s', { tags: 'release' }, (kind) => {
+describe.each(clientKinds)('a near cache on %s', { tags: 'slow' }, (kind) => {
   it('recovers by itself after a test with fake timers', async () => {
     const node = await startRealNode();
     onTestFinished(() => node.stop());

@@ -117,7 +117,7 @@ it.each(['current', '0.10.0'])(
   },
 );
 
-it('a fleet spreads its checks, and keeps its proofs meanwhile', { tags: 'release' }, async () => {
+it('a fleet spreads its checks, and keeps its proofs meanwhile', { tags: 'slow' }, async () => {
   const { fleet, outbox } = await start();
   const [times, lapses]: [number[], unknown[]] = [[], []];
   const record = (step: string) => pass(1).then(() => step === 'before check' && times.push(now()));
@@ -140,7 +140,7 @@ it('a fleet spreads its checks, and keeps its proofs meanwhile', { tags: 'releas
 
 it.each(['current', '0.10.0'])(
   'caughtUp keeps succeeding while checks are delayed with a %s relay',
-  { tags: 'release' },
+  { tags: 'slow' },
   async (relay) => {
     const { outbox, add } = await start(relay);
     const cache = await add();
