@@ -158,8 +158,15 @@ export class Relay {
     const { proofs, keyspace } = this.parts;
     const { version } = keyspace.directory;
     const isBroken = () => proofs.breaks !== this.breaks || keyspace.directory.version !== version;
-    if (await proofs.until(() => isBroken() || hasArrived(), echoMsMax, false)) return !isBroken();
-    void keyspace.directory.refresh();
+    let leftMs = echoMsMax;
+    // If a record's slot has moved without our knowledge, its message comes from another shard than
+    // we expect. So with shards, we check the map at growing intervals while we wait.
+    for (let ms = keyspace.directory.isSharded ? pollMs : leftMs; leftMs > 0; ms *= 2) {
+      const waitMs = Math.min(ms, leftMs);
+      if (await proofs.until(() => isBroken() || hasArrived(), waitMs, false)) return !isBroken();
+      leftMs -= waitMs;
+      void keyspace.directory.refresh().then(() => proofs.wake());
+    }
     throw new TgcacheError('UNREACHABLE', 'the relay is not receiving changes from the cluster');
   }
 
