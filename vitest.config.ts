@@ -73,6 +73,7 @@ const patient = inSystem(
 const paired = [...systemSimulations, ...computing, ...patient];
 const system = ['test/system/**/*.test.ts'];
 const soak = ['test/soak/**/*.test.ts'];
+const vm = ['test/vm/**/*.test.ts'];
 /**
  * The other files share processes, and so load all modules once, not once per file. What a test
  * replaces in them is restored after its file (test/harness/restore.ts).
@@ -146,7 +147,16 @@ const alone = { ...oneAtATime(2), testTimeout: longTimeoutMs / 2 };
 const inPairs = { ...alone, maxWorkers: usesBuild ? 2 : 1, sequence: { groupOrder: 1 } };
 const inVirtualTime = { ...inPairs, execArgv: rareCollections };
 
-const elsewhere = [...mocking, ...apart, ...core, ...simulations, ...system, ...soak];
+const elsewhere = [...mocking, ...apart, ...core, ...simulations, ...system, ...soak, ...vm];
+
+/** Only `npm run test:vm` can run these, because it prepares the guest and its network. */
+const inGuest = fromSource({
+  name: 'vm',
+  include: vm,
+  maxWorkers: 1,
+  testTimeout: 4 * longTimeoutMs,
+  hookTimeout: 2 * longTimeoutMs,
+});
 
 export default defineConfig({
   test: {
@@ -180,6 +190,7 @@ export default defineConfig({
       fromSource({ name: 'system-patient', include: patient, ...inPairs }),
       fromSource({ name: 'system', include: system, exclude: paired, ...alone }),
       fromSource({ name: 'soak', include: soak, ...oneAtATime(3), testTimeout: longTimeoutMs }),
+      ...(form === 'vm' ? [inGuest] : []),
     ],
   },
 });

@@ -12,7 +12,7 @@ const files = projectFiles(fileURLToPath(root), 'test')
 
 /** Whether the folder of this file, without its tier, exists in src or beside it. */
 function followsSource(file: string): boolean {
-  const folder = path.posix.dirname(file.replace(/^(system|soak)\//, ''));
+  const folder = path.posix.dirname(file.replace(/^(system|soak|vm)\//, ''));
   return [`src/${folder}`, folder].some((each) => existsSync(new URL(each, root)));
 }
 
@@ -23,6 +23,6 @@ it('each test follows its source, unless it is about a whole cluster or a harnes
 });
 
 it('only the rules about the repository lie at the top of a tier', () => {
-  const loose = files.filter((name) => /^((system|soak)\/)?[^/]+$/.test(name));
+  const loose = files.filter((name) => /^((system|soak|vm)\/)?[^/]+$/.test(name));
   expect(loose.sort()).toEqual(['layout.test.ts', 'requirements.test.ts', 'tidy.test.ts']);
 });

@@ -10,9 +10,9 @@ const server = 'https://127.0.0.1:6443';
 const [ca, cert, key] = ['pki/ca.crt', 'pki/api.crt', 'pki/api.key'];
 
 /** Returns a sandbox with helm, whose configuration names an API server that does not run yet. */
-export async function openWithHelm(): Promise<Sandbox> {
+export async function openWithHelm({ sharesNetwork = false } = {}): Promise<Sandbox> {
   needs('helm');
-  const box = await Sandbox.open();
+  const box = await Sandbox.open({ sharesNetwork });
   box.link(helm);
   await box.run('tgcache-node certs --dir pki api=127.0.0.1');
   const token = randomUUID();
@@ -29,7 +29,16 @@ export async function openWithHelm(): Promise<Sandbox> {
   return box;
 }
 
-export async function startControlPlane(box: Sandbox): Promise<void> {
+/** The defaults suit the simulated kubelet, whose pods and Services have loopback addresses. */
+const defaults = {
+  serviceRange: '127.2.0.0/16',
+  bindAddress: '127.0.0.1',
+  apiFlags: '',
+  controllerFlags:
+    '--controllers statefulset,job,garbagecollector,pvc-protection,serviceaccount,resourcequota',
+};
+
+export async function startControlPlane(box: Sandbox, options = defaults): Promise<void> {
   needs('kubernetes');
   for (const name of ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kubectl']) {
     box.link(`${kubernetes}/${name}`);
@@ -43,8 +52,9 @@ export async function startControlPlane(box: Sandbox): Promise<void> {
   ]);
   box.write('tokens', `${box.env.API_TOKEN},test,test,system:masters\n`);
   await box.start('api', [
-    'kube-apiserver --bind-address 127.0.0.1 --advertise-address 127.0.0.1 --secure-port 6443',
-    '--endpoint-reconciler-type none --service-cluster-ip-range 127.2.0.0/16',
+    `kube-apiserver --bind-address ${options.bindAddress} --secure-port 6443 ${options.apiFlags}`,
+    '--advertise-address 127.0.0.1 --endpoint-reconciler-type none',
+    `--service-cluster-ip-range ${options.serviceRange}`,
     `--etcd-servers ${clients} --etcd-cafile ${ca} --etcd-certfile ${cert} --etcd-keyfile ${key}`,
     `--tls-cert-file ${cert} --tls-private-key-file ${key} --token-auth-file tokens`,
     `--anonymous-auth=false --authorization-mode RBAC --service-account-issuer ${server}`,
@@ -55,7 +65,7 @@ export async function startControlPlane(box: Sandbox): Promise<void> {
   await box.start('controllers', [
     'kube-controller-manager --kubeconfig kubeconfig --bind-address 127.0.0.1 --secure-port 0',
     '--leader-elect=false',
-    '--controllers statefulset,job,garbagecollector,pvc-protection,serviceaccount,resourcequota',
+    options.controllerFlags,
   ]);
 }
 

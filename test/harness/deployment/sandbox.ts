@@ -38,11 +38,13 @@ export class Sandbox {
     symlinkSync(path.join(root, 'examples'), path.join(this.dir, 'examples'));
   }
 
-  static async open(): Promise<Sandbox> {
+  /** `sharesNetwork` is for tests that already run in a network namespace of their own. */
+  static async open({ sharesNetwork = false } = {}): Promise<Sandbox> {
     needs('user namespaces', 'ip');
-    const spaces = ['--map-root-user', '--net', '--pid', '--fork', '--mount-proc'];
+    const spaces = ['--map-root-user', '--pid', '--fork', '--mount-proc'];
+    if (!sharesNetwork) spaces.push('--net');
     // The shell is the first process of its namespace, and ends when its input is closed.
-    const script = 'ip link set lo up && echo up && cat; exit';
+    const script = `${sharesNetwork ? 'true' : 'ip link set lo up'} && echo up && cat; exit`;
     const holder = spawn('unshare', [...spaces, 'sh', '-c', script], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });

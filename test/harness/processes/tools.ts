@@ -25,11 +25,14 @@ const valkey9Folder = 'node_modules/.cache/valkey-9';
 export const valkey9 = path.join(compiled('..'), valkey9Folder, 'bin/valkey-server');
 
 const cached = (file: string) => path.join(compiled('..'), 'node_modules/.cache', file);
+/** Returns the directory that has this version of Node.js from conda-forge. */
+export const nodePrefix = (major: number) => cached(`node-${major}`);
 export const helm = cached('helm/bin/helm');
 /** Debian's Compose is too old to print the project's name. */
 export const compose = cached('compose/bin/docker-compose');
 /** The folder with etcd, kubectl and the servers of Kubernetes. */
 export const kubernetes = cached('kubernetes/bin');
+export const coreDns = cached('coredns/bin/coredns');
 /** The image has Debian's rclone, which is too old to be an S3 server. */
 export const newRclone = cached('rclone/bin/rclone');
 /** Debian's Django is too old to have its own Redis backend. */
@@ -42,7 +45,7 @@ export const arm64Libraries = '/usr/aarch64-linux-gnu';
 const ownMajor = Number.parseInt(process.versions.node, 10);
 /** The path of a Node.js whose major version differs from the one that runs the tests. */
 export const otherNode =
-  process.env.OTHER_NODE ?? cached(`node-${ownMajor === 20 ? 24 : 20}/bin/node`);
+  process.env.OTHER_NODE ?? `${nodePrefix(ownMajor === 20 ? 24 : 20)}/bin/node`;
 
 const apt = (packages: string) => `apt-get install ${packages}`;
 const laravel = (...parts: string[]) =>
@@ -119,6 +122,11 @@ const tools = {
     laravel('Cache', 'Redis'),
   ],
   'laravel-events': [apt('php-illuminate-events'), 'php', '-r', laravel('Events')],
+  // Only test/vm needs these.
+  'a virtual machine': ['.ci/tools --vm', 'qemu-system-x86_64', '--version'],
+  mmdebstrap: ['.ci/tools --vm', 'mmdebstrap', '--version'],
+  ssh: ['.ci/tools --vm', 'ssh', '-V'],
+  coredns: ['.ci/tools --vm', 'test', '-x', coreDns],
   // Only test/soak and `npm run queues` need the following ones.
   root: ['run the tests as root', 'sh', '-c', '[ $(id -u) = 0 ]'],
   pip: [apt('python3-pip'), pipPython, '-m', 'pip', '--version'],

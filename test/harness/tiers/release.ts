@@ -1,4 +1,4 @@
-/** Implements `npm run test:release`, which runs all tests and records the result of each file. */
+/** Implements `npm run test:release`, which runs all tests outside `vm/` and records the results. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import path from 'node:path';
@@ -69,7 +69,8 @@ function printDurations(files: readonly string[]): void {
 }
 
 async function run(places: string[], options: { resume?: true; durations?: true }): Promise<void> {
-  const files = selectFiles([...sources.keys(), installs], places);
+  const known = [...sources].filter(([file, text]) => !tiersOf(file, text).includes('vm'));
+  const files = selectFiles([...known.map(([file]) => file), installs], places);
   if (options.durations) return printDurations(files);
   if (!options.resume) results.reset(files);
   if (results.unpassed(files).includes(installs)) runInstalls();

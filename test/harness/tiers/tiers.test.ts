@@ -28,7 +28,8 @@ it('each test file belongs to a tier, whose command runs it once', async () => {
   expect(await listRun('quick', 'quick*')).toEqual(inTier('quick'));
   expect(await listRun('slow', 'quick*')).toEqual(inTier('slow'));
   expect(await listRun('system', 'system*')).toEqual(inTier('system'));
-  expect(await listRun('release', '*')).toEqual(files);
+  expect(await listRun('vm', 'vm')).toEqual(inTier('vm'));
+  expect([...(await listRun('release', '*')), ...inTier('vm')].sort()).toEqual(files);
 });
 
 it('the gate runs each test of the client library, with all its cases', () => {

@@ -1,12 +1,13 @@
 /**
  * Says which command runs a test first. A test or its file has the name of that tier as a tag.
- * Without one it is in `quick`, or in `release` if it is in `system/` or `soak/`.
+ * Without one it is in `quick`, or in `release` if it is in `system/` or `soak/`. The
+ * files in `vm/` are a tier of their own, which `release` doesn't include.
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { projectFiles } from '../project-files.js';
 
-export type Tier = 'quick' | 'slow' | 'system' | 'release';
+export type Tier = 'quick' | 'slow' | 'system' | 'release' | 'vm';
 
 export const tags = [
   { name: 'slow', description: 'Runs in `test:slow`, a part of the gate, and not in `npm test`.' },
@@ -19,6 +20,7 @@ export const tags = [
  * vitest would load each file to find that none of its tests is selected.
  */
 export function tiersOf(file: string, source: string): Tier[] {
+  if (file.startsWith('test/vm/')) return ['vm'];
   const byFolder = /^test\/(system|soak)\//.test(file) ? 'release' : 'quick';
   const ofFile = /^\/\/ @module-tag (\w+)$/m.exec(source)?.[1] ?? byFolder;
   const ofTests = [...source.matchAll(/\btags: \[?'(slow|system|release)'/g)].map(([, tag]) => tag);
