@@ -1,6 +1,6 @@
 /**
- * Rules about the source itself: who may import what, what pure folders may touch, and
- * documents that must name what exists.
+ * The project's own rules for its source and documents. Biome checks the rules that it can express,
+ * such as the globals that the core may not use (see biome.json).
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -478,6 +478,7 @@ describe('imports', () => {
     expect(wrong).toEqual([]);
   });
 
+  // Biome has this rule too, but it would then scan the whole project even to check one file.
   it('no files import each other in a cycle, not even for types', () => {
     const files = new Set(sources.map(({ name }) => name));
     const fileOf = (target: string) =>
@@ -656,35 +657,6 @@ describe('limits', () => {
 
 describe('pure folders', () => {
   const pure = inFolder('src/raft', 'src/statemachine');
-  const banned = [
-    'Buffer',
-    'Date',
-    'console',
-    'crypto',
-    'fetch',
-    'globalThis',
-    'performance',
-    'process',
-    'queueMicrotask',
-    'setImmediate',
-    'setInterval',
-    'setTimeout',
-  ];
-
-  it('requirement 61: touch no clock, no chance, no process', () => {
-    const find = (node: ts.Node): string | null => {
-      if (ts.isPropertyAccessExpression(node) && node.getText() === 'Math.random') {
-        return 'Math.random';
-      }
-      if (!ts.isIdentifier(node) || !banned.includes(node.text)) return null;
-      const { parent } = node;
-      // A property or member of that name is something else.
-      if (ts.isPropertyAccessExpression(parent) && parent.name === node) return null;
-      const isName = 'name' in parent && parent.name === node;
-      return isName ? null : node.text;
-    };
-    expect(pure.flatMap((file) => complaints(file, find))).toEqual([]);
-  });
 
   it('are joined by server/ and features/ in taking clock and chance as arguments', () => {
     const ofProcess = /^(Date\.now|Math\.random|performance\.now|process\.hrtime|new Date\(\))$/;
@@ -723,8 +695,8 @@ describe('sizes', () => {
 describe('habits', () => {
   const own = 'test/tidy.test.ts';
 
-  it('no test is singled out, skipped or retried', () => {
-    const pattern = /\b(it|test|describe|context)\.(only|skip|todo|skipIf|runIf)\b|\bretry: \d/;
+  it('no test is postponed, skipped conditionally or retried', () => {
+    const pattern = /\b(it|test|describe)\.(todo|skipIf|runIf|skip\.\w+)\b|\bcontext\.skip\b|\bretry: \d/;
     const wrong = inFolder('test').filter(({ name, text }) => name !== own && pattern.test(text));
     expect(wrong.map(({ name }) => name)).toEqual([]);
   });
@@ -734,23 +706,6 @@ describe('habits', () => {
       [...text.matchAll(/new ClassicLevel/g)].map(() => name),
     );
     expect(places).toEqual(['src/storage/leveldb-database.ts']);
-  });
-
-  it('src writes to its log, not to the console', () => {
-    const find = (node: ts.Node) =>
-      ts.isPropertyAccessExpression(node) && node.expression.getText() === 'console'
-        ? node.getText()
-        : null;
-    expect(inFolder('src').flatMap((file) => complaints(file, find))).toEqual([]);
-  });
-
-  it('admin and move leave the terminal, signals and the end of the process to cmd', () => {
-    const find = (node: ts.Node) =>
-      ts.isPropertyAccessExpression(node) && /^process\.(exit|std|on)/.test(node.getText())
-        ? node.getText()
-        : null;
-    const files = inFolder('src/admin', 'src/move');
-    expect(files.flatMap((file) => complaints(file, find))).toEqual([]);
   });
 
   it('nothing is left to be done later', () => {
