@@ -23,7 +23,7 @@ export const networkSetup = [
 ].join('; ');
 
 /** The directory in the guest that holds the clone's examples. Commands start there. */
-export const cloneDir = '/root/clone';
+const cloneDir = '/srv/clone';
 
 /** Like `waitFor`, but leaves enough time for an emulated guest on a busy host. */
 export function eventually<T>(what: string, probe: () => Promise<T | null> | T | null): Promise<T> {
@@ -77,7 +77,7 @@ export class Guest {
       await guest.boot();
       copyClone(`${guest.dir}/clone`, 'examples', '.dockerignore');
       const archive = execFileSync('tar', ['-cC', guest.dir, 'clone'], { maxBuffer: 1 << 26 });
-      await guest.run('tar -xmC /root', archive);
+      await guest.run('tar -xmC /srv', archive);
     } catch (error) {
       await guest.close();
       throw error;

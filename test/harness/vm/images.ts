@@ -114,7 +114,8 @@ function buildSystem(): void {
   selectNode(26);
   run('cp', `${kubernetes}/kubelet`, `${kubernetes}/kube-proxy`, 'tree/usr/local/bin');
   run('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-C', 'guest', '-f', 'key');
-  run('install', '-D', '-m', '600', 'key.pub', 'tree/root/.ssh/authorized_keys');
+  run('install', '-m', '644', 'key.pub', 'tree/etc/ssh/test_key');
+  write('tree/etc/ssh/sshd_config.d/test.conf', ['AuthorizedKeysFile /etc/ssh/test_key']);
   write('tree/etc/fstab', [
     '/dev/vda / ext4 defaults 0 0',
     '/dev/vdb /srv/base ext4 ro 0 0',
@@ -210,5 +211,6 @@ export function buildImages(): void {
   const recipe = 'test/harness/vm/images.ts';
   buildOnce('system', [recipe], buildSystem);
   buildOnce('base', [recipe], buildBase);
-  buildOnce('package', [recipe, ...filesIn(...programSources)], buildPackage);
+  const code = filesIn(...programSources).filter((name) => !name.endsWith('.md'));
+  buildOnce('package', [recipe, ...code], buildPackage);
 }

@@ -49,8 +49,8 @@ const infoOf = async (at: number, field: string) => {
 };
 
 it('keeps the name of an installation that already has volumes', async () => {
-  await guest.run('cp -r examples /root/earlier; docker volume create docker_n1');
-  const script = `cd /root/earlier/docker\n${setUp.replace(/ && docker compose up.*/, '')}`;
+  await guest.run('cp -r examples /srv/earlier; docker volume create docker_n1');
+  const script = `cd /srv/earlier/docker\n${setUp.replace(/ && docker compose up.*/, '')}`;
   expect(await guest.run(script)).toContain("project 'docker'");
   await guest.run('docker volume rm docker_n1');
 });
@@ -66,8 +66,8 @@ it('builds the image, and starts a cluster that is healthy once it serves', asyn
 
 it('survives an unrelated project in another directory named docker', async () => {
   const web = { image: 'node:24-bookworm-slim', command: 'true', network_mode: 'none' };
-  await guest.write('/root/shop/docker/compose.yaml', JSON.stringify({ services: { web } }));
-  await guest.run('cd /root/shop/docker; docker compose up --remove-orphans; docker compose down');
+  await guest.write('/srv/shop/docker/compose.yaml', JSON.stringify({ services: { web } }));
+  await guest.run('cd /srv/shop/docker; docker compose up --remove-orphans; docker compose down');
   for (const name of names) expect(await inspect(name, 'State.Status')).toBe('running');
 });
 

@@ -67,8 +67,8 @@ it("runs Node.js 20 and 26 under the unit's system call filter", async () => {
 
 it("warns only where memory-limit exceeds the unit's real limit", async () => {
   const logOf = (unit: Unit) => guest.run(`journalctl --output cat --unit ${unit.name}`);
-  expect(await logOf(n3)).toMatch(/"warn".*memory-limit/);
-  expect(await logOf(n1)).not.toMatch(/"warn".*memory-limit/);
+  expect(await logOf(n3)).toMatch(/"level":40.*memory-limit/);
+  expect(await logOf(n1)).not.toMatch(/"level":40.*memory-limit/);
 });
 
 it('restarts a killed leader, and loses no write', async () => {
@@ -97,7 +97,9 @@ it('uploads a backup through the backup unit, and enables its timer', async () =
     const [name] = (await box.run(page.take('rclone lsf'), storeVariables)).split('/complete');
     await box.run(page.take('rclone copy').replace('NAME', name!), storeVariables);
     const keys = await withServer(n1.server, (redis) => redis.dbsize());
-    expect(await box.run(page.take('backup check'))).toMatch(new RegExp(`^keys +${keys}\\b`, 'm'));
+    expect(await box.run(page.take('backup check'))).toMatch(
+      new RegExp(`^keys +db0: ${keys}$`, 'm'),
+    );
   } finally {
     await box.close();
   }

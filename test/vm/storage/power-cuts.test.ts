@@ -46,16 +46,25 @@ function sample(epochs: readonly Epoch[], count: number): Epoch[] {
 
 /** A majority would hide one node's loss, so the replays use a cluster of one. */
 const single = new Unit(4);
+/** The test has to know when a snapshot is being written. */
+const onlyManualSnapshots = { 'snapshot-threshold-bytes': '1gb' };
 
 /** Runs the single node on an empty disk, and returns what it wrote during `work`. */
 async function record(disk: RecordedDisk, work: (ledger: Ledger) => Promise<void>) {
-  await install(single, disk, 'ext4', singleNode);
-  const ledger = new Ledger(Array(4).fill(single.server), { sizes, now: () => disk.position });
+  await install(single, disk, 'ext4', { ...singleNode, ...onlyManualSnapshots });
+  const ledger = new Ledger(Array(4).fill(single.server), {
+    sizes,
+    pauseMs: 1000,
+    now: () => disk.position,
+  });
   const start = disk.position;
   await guest.run(`systemctl start ${single.name}`);
-  await untilServing(single.server);
-  await ledger.during(() => work(ledger));
-  await guest.run(`systemctl stop ${single.name}; umount ${single.dataDir}`);
+  try {
+    await untilServing(single.server);
+    await ledger.during(() => work(ledger));
+  } finally {
+    await guest.run(`systemctl stop ${single.name}; umount ${single.dataDir}`);
+  }
   const epochs = await eventually('a complete log', () => disk.readEpochs());
   const between = (from: number, to: number) => epochs.filter(({ end }) => from < end && end < to);
   return { ledger, epochs, between, start, all: between(start, disk.position) };
@@ -68,7 +77,7 @@ it('keeps every acknowledged write through at least 200 replayed cuts', async ()
   const { ledger, epochs, between, start, all } = await record(disk, async (ledger) => {
     firstWrite = disk.position;
     for (let round = 0; round < 4; round++) {
-      await ledger.advance(150);
+      await ledger.advance(120);
       const from = disk.position;
       await withServer(single.server, (redis) => redis.save());
       saves.push([from, disk.position]);
