@@ -7,8 +7,11 @@ const blockBytes = 4096;
 
 /** Returns the epochs that overwrite an older record in the journal. */
 export function findJournalReuse(epochs: readonly Epoch[], image: string): Epoch[] {
-  const listed = execFileSync('debugfs', ['-c', '-R', 'blocks journal', image], { stdio: 'pipe' });
+  const listed = execFileSync('debugfs', ['-c', '-R', 'blocks journal-1', image], {
+    stdio: 'pipe',
+  });
   const journal = new Set(String(listed).trim().split(' ').map(Number));
+  if (journal.size < 2) throw new Error('the disk has no journal');
   const used = new Set<number>();
   return epochs.filter(({ writes }) => {
     let isReused = false;
