@@ -22,8 +22,8 @@ const longMessageTimeouts = 10;
  * Other nodes get this multiple of the time that an entry kept this node busy, because their
  * machines may be slower or have more to do. The second number limits it, in election timeouts.
  */
-const patienceShare = 4;
-const patienceTimeoutsMax = 10;
+const graceFactor = 4;
+const graceTimeoutsMax = 10;
 
 export class ElectionTimer {
   /** Ticks since the start of this core. It is the time base of the whole core. */
@@ -36,9 +36,9 @@ export class ElectionTimer {
   private votedAt = Number.NEGATIVE_INFINITY;
   private askedAt = Number.NEGATIVE_INFINITY;
   /** Until this tick other nodes may be busy, so their silence does not mean that they are down. */
-  private patientUntil = Number.NEGATIVE_INFINITY;
+  private graceEndTick = Number.NEGATIVE_INFINITY;
   /** Tick at which this node began to tolerate the silence of others. */
-  patientSince = Number.NEGATIVE_INFINITY;
+  graceStartTick = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly config: RaftConfig) {
     this.firesAt = this.draw();
@@ -54,7 +54,7 @@ export class ElectionTimer {
 
   /** Ticks until the timeout. */
   get left(): number {
-    return Math.max(this.firesAt, this.patientUntil) - this.now;
+    return Math.max(this.firesAt, this.graceEndTick) - this.now;
   }
 
   reset(): void {
@@ -121,31 +121,28 @@ export class ElectionTimer {
    * Tolerates the silence of other nodes for some time. This node was busy for `ticks` ticks, which
    * it did not count, and the others may still be busy.
    */
-  waitForBusyOthers(ticks: number): void {
-    const most = patienceTimeoutsMax * this.config.electionTicks;
-    this.patientSince = this.now;
-    this.patientUntil = Math.max(
-      this.patientUntil,
-      this.now + Math.min(patienceShare * ticks, most),
-    );
+  startGracePeriod(ticks: number): void {
+    const most = graceTimeoutsMax * this.config.electionTicks;
+    this.graceStartTick = this.now;
+    this.graceEndTick = Math.max(this.graceEndTick, this.now + Math.min(graceFactor * ticks, most));
   }
 
-  get isPatient(): boolean {
-    return this.now < this.patientUntil;
+  get isInGracePeriod(): boolean {
+    return this.now < this.graceEndTick;
   }
 
   /** Called when the others are known to be no longer busy, or when it no longer matters. */
-  endPatience(): void {
-    this.patientUntil = Number.NEGATIVE_INFINITY;
+  endGracePeriod(): void {
+    this.graceEndTick = Number.NEGATIVE_INFINITY;
   }
 
   /** True while votes are refused (dissertation 4.2.3, requirement 18). */
   get hasRecentLeaderContact(): boolean {
-    return this.isPatient || this.now - this.leaderContactAt < this.config.electionTicks;
+    return this.isInGracePeriod || this.now - this.leaderContactAt < this.config.electionTicks;
   }
 
   forgetLeader(): void {
-    this.endPatience();
+    this.endGracePeriod();
     this.leaderContactAt = this.now - this.config.electionTicks;
   }
 

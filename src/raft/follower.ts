@@ -134,7 +134,7 @@ export class Follower {
     state.leaderStatus = message;
     // The leader received an answer that this node gave after its long work, so it is no longer
     // busy either.
-    if (message.answered > state.answeredBeforeBusy) state.timer.endPatience();
+    if (message.answered > state.answeredBeforeBusy) state.timer.endGracePeriod();
     // leaderCommit never exceeds the part of this log that the leader knows to match.
     if (state.restoring === null) {
       state.commitTo(Math.min(message.leaderCommit, state.log.lastIndex));

@@ -92,8 +92,8 @@ export class Leader {
       this.heartbeatWanted = true;
     }
     if (this.roundDue) this.flushWanted = true;
-    if (timer.isPatient && this.answeredTick > timer.patientSince) timer.endPatience();
-    if (timer.now - this.lastContactTick >= config.electionTicks && !timer.isPatient) {
+    if (timer.isInGracePeriod && this.answeredTick > timer.graceStartTick) timer.endGracePeriod();
+    if (timer.now - this.lastContactTick >= config.electionTicks && !timer.isInGracePeriod) {
       this.roles.becomeFollower(this.state.term, null);
     } else if (this.promises.tick()) this.advanceCommit();
   }
@@ -308,7 +308,7 @@ export class Leader {
   unreachable(peer: NodeId): void {
     const progress = this.replicator.peers.get(peer);
     if (progress?.state === 'replicate') progress.becomeProbe(progress.matchIndex + 1, true);
-    this.replicator.resetPrompt();
+    this.replicator.resetEagerFollowers();
     this.flushWanted = true;
   }
 
@@ -351,7 +351,7 @@ export class Leader {
     state.appendEntry(entry);
     if (configuration !== null) {
       this.replicator.updatePeers(entry.index);
-      this.replicator.resetPrompt();
+      this.replicator.resetEagerFollowers();
       this.quick.forget();
     }
     this.uncommittedBytes += entryBytes(entry);

@@ -220,7 +220,7 @@ export class RaftCore {
    * does not yet mean that they are down.
    */
   get peersMayBeBusy(): boolean {
-    return this.state.timer.isPatient;
+    return this.state.timer.isInGracePeriod;
   }
 
   status(): RaftStatus {
@@ -361,14 +361,14 @@ export class RaftCore {
   applyTook(ticks: number): void {
     const { state } = this;
     if (ticks < state.config.heartbeatTicks || state.leader === null) return;
-    state.timer.waitForBusyOthers(ticks);
+    state.timer.startGracePeriod(ticks);
     state.answeredBeforeBusy = state.answeredRound;
     this.paused(ticks);
   }
 
   /**
    * Sends all entries to all followers now. Normally some followers get them with the next tick
-   * (prompt-followers.ts). Call it when an operation waits for other nodes.
+   * (eager-followers.ts). Call it when an operation waits for other nodes.
    */
   replicateNow(): void {
     this.roles.leader?.replicateNow();
@@ -449,7 +449,7 @@ export class RaftCore {
    * more. A follower no longer assumes that its leader is busy.
    */
   unreachable(peer: NodeId): void {
-    if (peer === this.state.leader) this.state.timer.endPatience();
+    if (peer === this.state.leader) this.state.timer.endGracePeriod();
     this.roles.leader?.unreachable(peer);
   }
 

@@ -8,10 +8,10 @@
  */
 
 import { idsOf, incarnationOf, isVoter } from './configuration.js';
+import { EagerFollowers } from './eager-followers.js';
 import { entryBytes } from './log.js';
 import type { HeartbeatRequest } from './messages.js';
 import { Progress } from './progress.js';
-import { PromptFollowers } from './prompt-followers.js';
 import type { CoreState } from './state.js';
 import type { Entry, LogIndex, NodeId, Term } from './types.js';
 
@@ -47,10 +47,10 @@ export class Replicator {
 
   /** Newest commit index sent to any follower, which may serve reads up to it. */
   announcedCommit: LogIndex = 0;
-  private readonly prompt: PromptFollowers;
+  private readonly eager: EagerFollowers;
 
   constructor(private readonly state: CoreState) {
-    this.prompt = new PromptFollowers(state, this.peers);
+    this.eager = new EagerFollowers(state, this.peers);
     this.inheritedIndex = state.log.lastIndex;
     this.updatePeers(state.log.lastIndex + 1);
   }
@@ -84,7 +84,7 @@ export class Replicator {
   /** Returns true if there are entries to send that waited for this tick. */
   tick(): boolean {
     this.removeLeft();
-    this.prompt.tick();
+    this.eager.tick();
     return this.markAllDue();
   }
 
@@ -126,8 +126,8 @@ export class Replicator {
   /**
    * Chooses again which followers get entries at once, because a commit may now need other ones.
    */
-  resetPrompt(): void {
-    this.prompt.forget();
+  resetEagerFollowers(): void {
+    this.eager.forget();
   }
 
   private removeLeft(): void {
@@ -145,9 +145,9 @@ export class Replicator {
    */
   flush(heartbeats: HeartbeatRound | null, commitMax: LogIndex): void {
     const { log, configurations } = this.state;
-    const usesPrompt = !this.prompt.areReplaced;
+    const usesEager = !this.eager.areReplaced;
     for (const progress of this.peers.values()) {
-      const maySend = this.maySendNow(progress) || (usesPrompt && this.prompt.has(progress.id));
+      const maySend = this.maySendNow(progress) || (usesEager && this.eager.has(progress.id));
       const sent = maySend && this.sendEntries(progress);
       if (heartbeats !== null && this.isAsked(progress.id, heartbeats)) {
         this.sendHeartbeat(progress, heartbeats.round);

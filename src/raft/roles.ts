@@ -27,7 +27,7 @@ export class Roles implements Transitions {
     if (this.leader !== null) state.ledTick = this.leader.lastContactTick;
     this.leader = null;
     this.candidate = null;
-    if (leader !== state.leader) state.timer.endPatience();
+    if (leader !== state.leader) state.timer.endGracePeriod();
     state.leader = leader;
     state.lastLeader = leader ?? state.lastLeader;
     state.leaderStatus = null;

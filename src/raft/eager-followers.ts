@@ -9,7 +9,7 @@ import type { Progress } from './progress.js';
 import type { CoreState } from './state.js';
 import type { LogIndex, NodeId } from './types.js';
 
-export class PromptFollowers {
+export class EagerFollowers {
   /**
    * Null while all followers get entries at once, until enough of them have shown that they keep
    * up.
