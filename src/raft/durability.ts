@@ -16,7 +16,7 @@ import type { Entry, HardState, LogIndex, NodeId, Term } from './types.js';
 const noEntries: readonly Entry[] = [];
 const noMessages: readonly Message[] = [];
 
-/** While a disk hangs, the oldest messages above this number are lost, as in a network. */
+/** While the disk hangs, we drop the oldest messages beyond this many, which Raft tolerates. */
 const heldMessagesMax = 4096;
 
 interface InFlight {
@@ -29,20 +29,30 @@ interface InFlight {
 }
 
 export class Durability {
-  /** The term and vote that are certainly durable. */
+  /**
+   * The term and vote that are on disk, which may lag behind those in CoreState. If we sent a vote
+   * before it got here, a restart could forget it, and this node could vote twice in one term.
+   */
   term: Term;
   votedFor: NodeId | null;
+  /** The term and vote that the next write will store. */
   private wantedTerm: Term;
   private wantedVote: NodeId | null;
   private hardStateChanged = false;
+  /**
+   * The commit index that was last passed to a write. It is only a hint, which lets a restarted
+   * node apply its log before it hears from a leader, so it is safe to lose.
+   */
   private commitWritten: LogIndex;
   private commitWanted = false;
+  /** The next write must first remove the stored entries from this index on. */
   private truncateFrom: LogIndex | null = null;
-  /** First index whose entry in memory is neither on disk nor in a write in flight. */
+  /** The first entry that is neither on disk nor part of a write in flight. */
   private unwrittenFrom: LogIndex;
   /** Writes in flight, oldest first. */
   private readonly inFlight: InFlight[] = [];
   private lastSeq = 0;
+  /** Messages that depend on changes that aren't durable yet. */
   private held: Message[] = [];
 
   constructor(

@@ -19,8 +19,8 @@ const storeShare = 3;
 const longMessageTimeouts = 10;
 
 /**
- * Other nodes get this multiple of the time that an entry kept this node busy, because their
- * machines may be slower or have more to do. The second number limits it, in election timeouts.
+ * The grace period is this multiple of the time that an entry kept this node busy, because other
+ * machines may be slower. The second number caps it, in election timeouts.
  */
 const graceFactor = 4;
 const graceTimeoutsMax = 10;
@@ -29,15 +29,26 @@ export class ElectionTimer {
   /** Ticks since the start of this core. It is the time base of the whole core. */
   now = 0;
   private firesAt: number;
+  /**
+   * When the leader last showed any sign of life, including part of a long message. This node
+   * refuses votes for one election timeout afterwards.
+   */
   private leaderContactAt = Number.NEGATIVE_INFINITY;
-  /** Tick of the last real message from a leader. */
+  /**
+   * When the leader's last complete heartbeat or append arrived. It limits how long partial
+   * messages can postpone an election, because a deposed leader may still be sending them.
+   */
   leaderMessageAt = Number.NEGATIVE_INFINITY;
   private quickRetriesLeft = 0;
   private votedAt = Number.NEGATIVE_INFINITY;
   private askedAt = Number.NEGATIVE_INFINITY;
-  /** Until this tick other nodes may be busy, so their silence does not mean that they are down. */
+  /**
+   * After this node has applied a slow entry, its peers may still be blocked by the same one. Until
+   * this tick, their silence doesn't mean that they are down. Without that allowance, every slow
+   * entry would cause an election.
+   */
   private graceEndTick = Number.NEGATIVE_INFINITY;
-  /** Tick at which this node began to tolerate the silence of others. */
+  /** A response to anything sent after this tick shows that its sender is no longer busy. */
   graceStartTick = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly config: RaftConfig) {
@@ -118,8 +129,7 @@ export class ElectionTimer {
   }
 
   /**
-   * Tolerates the silence of other nodes for some time. This node was busy for `ticks` ticks, which
-   * it did not count, and the others may still be busy.
+   * Call this after an entry has blocked the node for `ticks` ticks, which `now` doesn't include.
    */
   startGracePeriod(ticks: number): void {
     const most = graceTimeoutsMax * this.config.electionTicks;

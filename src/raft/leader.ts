@@ -34,9 +34,12 @@ export class Leader {
   readonly replicator: Replicator;
   readonly transfer: Transfer;
   readonly promises: LeasePromises;
-  /** Size of the entries that are not committed. */
+  /** Proposals are refused above a limit, so that a leader without a majority can't fill memory. */
   uncommittedBytes = 0;
-  /** True once an entry of this term is committed. Reads and membership changes wait for it. */
+  /**
+   * True once an entry from this term is committed. Until then, this node's commit index may be
+   * behind what earlier leaders acknowledged, so reads and membership changes have to wait.
+   */
   readyToServe = false;
   private readonly reads: LeaderReads;
   private readonly rounds: RoundClock;
@@ -45,8 +48,8 @@ export class Leader {
   private askedQuickOnly = false;
   private flushWanted = false;
   /**
-   * Commit index that is sent even if there is no other message. A newer one waits for the next
-   * append.
+   * Followers are told about commits up to this index even if that takes an extra message. Later
+   * commits travel with the next append, or wait for the next tick.
    */
   private commitDue: LogIndex = 0;
   private heartbeatWanted = true;

@@ -23,20 +23,31 @@ export function entryBytes(entry: Entry): number {
 }
 
 export class RaftLog {
+  /** The entries in memory start at `slots[head]`. Earlier slots have been evicted. */
   private slots: (Entry | undefined)[] = [];
   private head = 0;
   private windowBytes = 0;
-  /** Index and term of the entry before the oldest one in memory. */
+  /**
+   * The entry just before the oldest one in memory. An append that starts at the oldest entry needs
+   * this term for its consistency check.
+   */
   beforeIndex: LogIndex;
   beforeTerm: Term;
   snapshotIndex: LogIndex;
   snapshotTerm: Term;
-  /** Index of the first entry that is still on disk. */
+  /** The oldest entry that is still on disk. A follower that needs older ones gets a snapshot. */
   firstOnDisk: LogIndex;
-  /** Index up to which the log is durable. */
+  /**
+   * The log is durable on this node up to this index. A leader counts this rather than `lastIndex`
+   * toward a commit, or a crash could lose an entry that only a minority had stored.
+   */
   stable: LogIndex;
+  /** This can exceed `stable`, because the other nodes may form a majority without this disk. */
   committed: LogIndex;
-  /** Index up to which entries were given to the driver to apply. */
+  /**
+   * The driver has been given the entries up to this index. It applies them later, so this keeps
+   * them from being handed out twice before `applied` catches up.
+   */
   handedOut: LogIndex;
   applied: LogIndex;
 
@@ -133,8 +144,8 @@ export class RaftLog {
   }
 
   /**
-   * Records that a write up to this entry is durable. If the entry was truncated in the meantime,
-   * the write proves nothing.
+   * Records that a write up to this entry is durable. The term matters because a new leader may
+   * have replaced the entry while the write was in flight, and the replacement isn't on disk yet.
    */
   stableTo(index: LogIndex, term: Term): void {
     if (index > this.stable && this.termAt(index) === term) this.stable = index;
@@ -152,8 +163,9 @@ export class RaftLog {
   }
 
   /**
-   * Evicts committed and durable entries, applied or not, after which more than `bytesMax` follows.
-   * They are read from the disk when it is their turn, as after a restart.
+   * Limits the memory of a follower that applies entries more slowly than it receives them. This
+   * keeps about the newest `bytesMax`, and evicts older entries once they are committed and
+   * durable, even if they aren't applied. They are read back from disk when their turn comes.
    */
   evictBacklog(bytesMax: number): void {
     const through = Math.min(this.committed, this.stable);

@@ -18,39 +18,68 @@ export interface ProgressBounds {
 
 export class Progress {
   state: 'probe' | 'replicate' | 'snapshot' = 'probe';
+  /** The follower has acknowledged that its log is durable and matches ours up to this index. */
   matchIndex: LogIndex = 0;
   readonly inflights: Inflights;
-  /** Newest commit index sent to this follower, as far as its log is known to match. */
+  /**
+   * The highest commit index that this follower can act on from the messages sent so far. It stops
+   * us from sending the same commit index again.
+   */
   commitSent: LogIndex = 0;
-  /** True if the next flush sends all missing entries, even if other followers get them first. */
+  /** Makes the next flush send all missing entries, even if this isn't an eager follower. */
   isDue = false;
   /**
-   * Index of the newest entry for which clients of this follower wait. It gets the commit index up
-   * to there as soon as there is one.
+   * The newest entry that this follower's clients are waiting for. The follower answers them when
+   * it applies the entry, so it is told about that commit immediately instead of at the next tick.
    */
   awaited: LogIndex = 0;
-  /** Commit index of the newest append, and the index of its last entry. */
+  /** The commit index that the newest append carried, and the index of its last entry. */
   private lastAppend = { commit: 0, through: 0 };
-  /**
-   * Newest ReadIndex round that the follower answered, and the tick at which that round was sent.
-   */
+  /** The newest ReadIndex round that the follower has answered. */
   round = 0;
-  roundSentTick = Number.NEGATIVE_INFINITY;
   /**
-   * True while old entries for this follower are read from disk. There is one such read at a time.
+   * When that round was sent. A response may have been delayed, so it only proves that the follower
+   * accepted this leader at some point after this tick, however recently it arrived.
    */
+  roundSentTick = Number.NEGATIVE_INFINITY;
+  /** True while we read old entries from disk for this follower. Only one read runs at a time. */
   oldEntriesWanted = false;
-  /** Position of the newest entry that was sent from disk. The next append continues after it. */
+  /**
+   * The last entry that was sent from disk. Its term is no longer in memory, but the next append
+   * needs it as `prevLogTerm`.
+   */
   lastOldEntry: { readonly index: LogIndex; readonly term: Term } | null = null;
+  /**
+   * Whether the follower has responded in this term. `lastContactTick` can't tell, because it
+   * starts out recent, and we don't want to start a snapshot transfer to a node that is down.
+   */
   hasAnswered = false;
+  /**
+   * While we wait for a snapshot transfer, this is the index just before the oldest entry on disk.
+   * Once the follower acknowledges it, the log is enough to catch up. A lower acknowledgement is a
+   * late one, and resuming on it would just request another snapshot.
+   */
   private snapshotFloor: LogIndex = 0;
+  /**
+   * Stops further appends while probing, until the follower responds. Otherwise, every flush would
+   * resend the same entries to a follower that may reject them or be down.
+   */
   private paused = false;
+  /**
+   * Set by each regular heartbeat, and cleared by the next response. ReadIndex rounds produce far
+   * more responses, so this limits retries to one per heartbeat interval.
+   */
   private probeDue = false;
+  /**
+   * The value of `matchIndex` at the previous retry. If it hasn't moved although the follower is
+   * responding, an append or its acknowledgement may be lost. `nextIndex` is already past those
+   * entries, so without this check, nothing would resend them until the next write.
+   */
   private matchAtProbe: LogIndex = -1;
 
   /**
-   * `lastContactTick` is the current tick at first, so a new follower has one election timeout to
-   * answer.
+   * `lastContactTick` starts at the current tick, which gives a new follower one election timeout
+   * to respond before it counts against the leader's majority.
    */
   constructor(
     readonly id: NodeId,
@@ -128,10 +157,6 @@ export class Progress {
     this.inflights.reset();
   }
 
-  /**
-   * Waits for a snapshot transfer. An acknowledgement from index `floor` on shows that the log is
-   * sufficient again.
-   */
   becomeSnapshot(floor: LogIndex): void {
     this.state = 'snapshot';
     this.snapshotFloor = floor;

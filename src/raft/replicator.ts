@@ -32,7 +32,10 @@ interface Piece {
 
 export class Replicator {
   readonly peers = new Map<NodeId, Progress>();
-  /** The data directory for which each entry of `peers` is valid. */
+  /**
+   * The incarnation that each peer's progress refers to. A peer with a new directory has lost its
+   * log, so its old `matchIndex` must not count toward a commit.
+   */
   private readonly directories = new Map<NodeId, string>();
   /** Removed peers and the tick until which they still get messages. */
   private readonly leaving = new Map<NodeId, number>();
@@ -45,7 +48,10 @@ export class Replicator {
    */
   private readonly inheritedIndex: LogIndex;
 
-  /** Newest commit index sent to any follower, which may serve reads up to it. */
+  /**
+   * The highest commit index sent to any follower. Clients may already have read those entries
+   * there, so the leader must apply them before it serves a read under its own lease.
+   */
   announcedCommit: LogIndex = 0;
   private readonly eager: EagerFollowers;
 

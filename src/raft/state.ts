@@ -47,7 +47,10 @@ export class CoreState {
   leaderStatus: Pick<HeartbeatRequest, 'committed' | 'answered'> | null = null;
   /** Newest heartbeat round of the current leader that this node answered, or 0. */
   answeredRound = 0;
-  /** Value of `answeredRound` when this node last finished an entry that took long to apply. */
+  /**
+   * The value of `answeredRound` when this node last finished a slow entry. Once the leader
+   * confirms a later round, it can't be busy with that entry any more, and the grace period ends.
+   */
   answeredBeforeBusy = 0;
   readonly log: RaftLog;
   readonly configurations: ConfigurationHistory;
@@ -68,6 +71,10 @@ export class CoreState {
   snapshots: NodeId[] = [];
   /** True if any configuration in the log named this node. */
   wasMember: boolean;
+  /**
+   * The newest acknowledgement that hasn't been sent. It stays here until takeWrite() knows which
+   * write it has to wait for, so several appends in one iteration get a single response.
+   */
   private ack: AppendResponse | null = null;
 
   constructor(

@@ -28,8 +28,9 @@ const searchedBytes = 16 * blockBytes;
 const padding = new Uint8Array(blockBytes);
 
 /**
- * The entries that were written with one salt: from a start or a truncation of the log until the
- * next one.
+ * The entries that were written with one salt, between one restart or truncation and the next.
+ * Truncated records stay in the ring with valid checksums, so without the salt, recovery couldn't
+ * tell them from the entries that replaced them.
  */
 export interface Generation {
   readonly salt: Uint8Array;
@@ -119,8 +120,9 @@ export async function journalRecordsAfter(
       end = record.lastIndex;
     }
   }
-  // A write starts only if at most this many earlier ones are in progress. All valid entries of an
-  // older generation were durable when the generation ended.
+  // A crash can leave a gap, because concurrent writes may finish out of order. But only so many
+  // run at once, so more records beyond the gap prove that the missing one had been reported as
+  // durable. The same goes for every valid entry of an older generation.
   const promised = Math.max(0, ...generations.slice(0, -1).map(({ through }) => through));
   if (beyond < limits.logWritesMax && end >= promised) return after;
   throw new TgError('CORRUPT', `entry ${end + 1} is missing`);

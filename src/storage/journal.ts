@@ -1,10 +1,11 @@
 /**
- * A ring of records in one file. It makes entries durable and keeps them until they are in LevelDB
- * or compacted. This is faster than the log of LevelDB: a file that grows must also sync its length
- * with every write, while the ring has a fixed length, and several writes can be in progress at
- * once. Writes complete in the order in which they started. After a failed write the state of the
- * file is unknown, so all later ones fail too. A record that is too long for the ring temporarily
- * extends the file, because LevelDB would copy it several times and block the node.
+ * A ring of records in one preallocated file, which makes entries durable and keeps them until they
+ * are in LevelDB or compacted. README.md explains why LevelDB's own log isn't enough.
+ *
+ * Several writes can be in flight, but they are reported in the order in which they started. After
+ * a failed write, the file's state is unknown, so all later writes fail too. A record that is too
+ * large for the ring extends the file temporarily, because LevelDB would copy it several times and
+ * block the node.
  */
 import { closeSync, constants, fdatasync, openSync, writev } from 'node:fs';
 import { decodeEntry, encodeEntry } from '../codec/log-record.js';
@@ -36,12 +37,20 @@ export interface JournalOptions {
 
 /** A record that is still needed. */
 interface Kept extends JournalRecord {
+  /** A truncation lowers this, and leaves the record's bytes as they are. */
   lastIndex: LogIndex;
+  /** Until this is set, the file may still hold older bytes here, so we don't read the record. */
   durable: boolean;
+  /** Tells a read in progress that its bytes may have been overwritten. */
   released: boolean;
 }
 
 interface Write {
+  /**
+   * This write has reached the disk, but it isn't reported until all earlier ones have too.
+   * Recovery stops at the first gap, so reporting it sooner could acknowledge an entry that a crash
+   * loses.
+   */
   done: boolean;
   readonly record: Kept;
   readonly resolve: () => void;
@@ -49,8 +58,8 @@ interface Write {
 }
 
 /**
- * On Linux this flag syncs the data of each write. On other systems the data may not reach the
- * disk.
+ * On Linux, O_DSYNC makes each write durable without a second call. Elsewhere, it may leave the
+ * data in the drive's cache, so we call fdatasync instead.
  */
 const syncsByFlag = process.platform === 'linux';
 const syncFlag = syncsByFlag ? constants.O_DSYNC : 0;
@@ -62,22 +71,28 @@ const growthRestMs = 2;
 export class Journal {
   /** The position of the next record. */
   private head = 0;
-  /** The last generation is that of new records. */
+  /** The salts whose records are part of the log. New records use the last one. */
   private generations: readonly Generation[] = [];
-  /** The oldest record comes first. */
+  /** The records that must not be overwritten, oldest first. The first is the ring's tail. */
   private readonly kept: Kept[] = [];
   private readonly writes: Write[] = [];
   private failed: TgError | null = null;
   private mayGrow = true;
-  /** Length of the ring while it contains a long record, otherwise 0. */
+  /** The ring's temporary length while it holds a large record, and otherwise 0. */
   private extended = 0;
-  /** Whether the file is longer than the ring. */
+  /**
+   * Whether the file may be longer than `capacity`. This outlasts `extended`, because the file
+   * can't be shortened while any record that we need lies beyond the normal end.
+   */
   private isFileExtended = false;
   private shortening: Promise<void> = Promise.resolve();
   private growing: Promise<void> = Promise.resolve();
-  /** Stops the growth after the current piece. */
+  /** Interrupts grow() after its current piece, so that a large record needn't wait for it. */
   private growthWaits = false;
-  /** The length of the file does not change before this is true. */
+  /**
+   * Set once the log has passed its checks. Until then, we don't resize the file, because that
+   * could cut off records that an operator needs to recover a damaged log.
+   */
   private isAccepted = false;
 
   private constructor(
@@ -105,7 +120,7 @@ export class Journal {
     }
   }
 
-  /** Lets the file get the length of the ring. In a damaged log, that would cut off records. */
+  /** Preallocates the ring, and allows the file to be resized from now on. */
   async accept(): Promise<void> {
     const { file, fsync } = this.options;
     try {
