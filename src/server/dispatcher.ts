@@ -23,7 +23,7 @@ import type { Maintenance } from './clients/maintenance.js';
 import type { Session } from './clients/session.js';
 import { hasLongKey, keyTooLong, resolve, unknownCommand } from './command-checks.js';
 import type { AnySpec, CommandTable } from './command-table.js';
-import type { BlockingWrites } from './extension.js';
+import type { BlockingWrites, Diversion } from './extension.js';
 import type { Extensions } from './extensions.js';
 import type { Faults } from './faults.js';
 import type { LiveSettings } from './live-settings.js';
@@ -170,8 +170,8 @@ export class Dispatcher {
       client.finish();
       return null;
     }
-    const elsewhere = this.parts.extensions.router?.route(client, spec, args) ?? null;
-    if (elsewhere !== null) return this.redirect(client, spec, args, elsewhere);
+    const diversion = this.parts.extensions.router?.route(client, spec, args) ?? null;
+    if (diversion !== null) return this.divert(client, spec, args, diversion);
     if (client.session.queued !== null && !notQueued.has(spec.name)) {
       return this.enqueue(client, spec, args);
     }
@@ -205,10 +205,10 @@ export class Dispatcher {
     return this.refuse(client, this.textOf(why, client, spec, args), spec);
   }
 
-  /** Handles a command that the router has stopped. */
-  private redirect(client: Client, spec: AnySpec, args: Args, error: string): Stall | null {
+  private divert(client: Client, spec: AnySpec, args: Args, diversion: Diversion): Stall | null {
+    if (diversion.kind === 'wait') return 'wait';
     const { session } = client;
-    if (error === 'wait') return 'wait';
+    const { kind, error } = diversion;
     if (spec.name === 'exec') {
       if (session.watchMissing && client.pending > 0) return 'drain';
       client.undoExecution();
@@ -217,7 +217,7 @@ export class Dispatcher {
       return this.replyError(client, error);
     }
     const isQueued = session.queued !== null && !notQueued.has(spec.name);
-    if (isQueued && error.startsWith('MOVED ')) return this.enqueue(client, spec, args, error);
+    if (isQueued && kind === 'moved') return this.enqueue(client, spec, args, error);
     return this.refuse(client, error, spec);
   }
 

@@ -51,13 +51,18 @@ export interface BlockingWrites {
   settleAll(ms: number): Promise<void>;
 }
 
+/** What the dispatcher must do with a command instead of running it. */
+export type Diversion =
+  /** The router has parked the client, and the command will be dispatched again. */
+  | { readonly kind: 'wait' }
+  /** Another shard serves the keys. Inside MULTI, the command is queued despite the error. */
+  | { readonly kind: 'moved'; readonly error: string }
+  | { readonly kind: 'refused'; readonly error: string };
+
 /** Sends clients to the shards that have their keys. */
 export interface ShardRouter {
-  /**
-   * Called after the rights were checked. Returns null if the command may go on, `wait` if the
-   * client was parked, or else an error.
-   */
-  route(client: Client, spec: ClientCommand, args: Args): string | null;
+  /** Called after the permission check. Returns null if the command may run here. */
+  route(client: Client, spec: ClientCommand, args: Args): Diversion | null;
   /** The error for clients that ask for the slots, while the cluster cannot know them; or null. */
   readonly mapRefusal: string | null;
   /** Returns the error MOVED with the address for clients with TLS. */

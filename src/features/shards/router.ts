@@ -6,7 +6,7 @@
 import type { Args } from '../../resp/args.js';
 import type { Client } from '../../server/clients/client.js';
 import type { ClientCommand } from '../../server/clients/session.js';
-import type { ShardRouter } from '../../server/extension.js';
+import type { Diversion, ShardRouter } from '../../server/extension.js';
 import type { LocalSpec } from '../../server/local-spec.js';
 import type { Server } from '../../server/server.js';
 import {
@@ -26,6 +26,8 @@ import { unsupported } from './unsupported.js';
 const heldTooLong =
   'CLUSTERDOWN Hash slot not served: it is being moved, and one of the two shards does not answer';
 
+const isMoved = (error: string): boolean => error.startsWith('MOVED ');
+
 export function slotOfCommand(spec: SpecBase & { readonly kind?: string }, args: Args): number {
   // The name of an index has the slot of its keys.
   if (spec.name === 'ft.cursor') return slotOfKeys({ keys: oneKey }, args.from(1));
@@ -33,6 +35,12 @@ export function slotOfCommand(spec: SpecBase & { readonly kind?: string }, args:
   const channels = spec.kind === 'local' ? (spec as LocalSpec).shardChannels : undefined;
   if (channels === undefined) return slotOfKeys(spec, args);
   return spec.name === 'sunsubscribe' ? NO_SLOT : slotOfKeys({ keys: channels }, args);
+}
+
+export const wait: Diversion = { kind: 'wait' };
+
+export function refuse(error: string | null): Diversion | null {
+  return error === null ? null : { kind: 'refused', error };
 }
 
 export class Router implements ShardRouter {
@@ -62,31 +70,32 @@ export class Router implements ShardRouter {
     this.parts.clientScheduler.wakeSoon();
   }
 
-  route(client: Client, spec: ClientCommand, args: Args): string | null {
+  route(client: Client, spec: ClientCommand, args: Args): Diversion | null {
     const { shard } = this.parts.group.keyspace().slots;
     if (shard === null) return null;
     const slot = spec.name === 'exec' ? slotOfTransaction(client, args) : slotOfCommand(spec, args);
-    if (slot === NO_SLOT) return unsupported(spec, args);
+    if (slot === NO_SLOT) return refuse(unsupported(spec, args));
     const refusal = refusalOfSlot(shard, slot);
-    if (refusal === null || slot < 0) return refusal;
+    if (refusal === null || slot < 0) return refuse(refusal);
     if (this.held[slot] === 1 && !client.hasLeft) return this.hold(client);
     // The log may have the answer to an earlier attempt. Otherwise it stores MOVED as the answer.
     if (args.attempt !== null) return null;
     // A client would follow MOVED without its watches. So EXEC fails as if a key had changed.
     const { queued, watchCount } = client.session;
-    return queued !== null && watchCount > 0 && spec.kind !== 'local' ? null : refusal;
+    if (queued !== null && watchCount > 0 && spec.kind !== 'local') return null;
+    return { kind: isMoved(refusal) ? 'moved' : 'refused', error: refusal };
   }
 
-  private hold(client: Client): string {
+  private hold(client: Client): Diversion | null {
     const { clock, clientScheduler } = this.parts;
     const sinceMs = Math.max(...this.handOvers.values());
-    if (clock.monotonicMs() - sinceMs > shardLimits.heldCommandMsMax) return heldTooLong;
+    if (clock.monotonicMs() - sinceMs > shardLimits.heldCommandMsMax) return refuse(heldTooLong);
     clientScheduler.park(client);
-    return 'wait';
+    return wait;
   }
 
   movedWithTls(error: string): string {
-    if (!error.startsWith('MOVED ')) return error;
+    if (!isMoved(error)) return error;
     return error.replace(/\S+$/, (address) => this.tlsAddresses.get(address) ?? address);
   }
 }

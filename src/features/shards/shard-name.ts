@@ -9,10 +9,10 @@ import { changeRefusal, refusalText } from '../../group/refusals.js';
 import { Args } from '../../resp/args.js';
 import type { Client } from '../../server/clients/client.js';
 import type { ClientCommand } from '../../server/clients/session.js';
-import type { ShardRouter } from '../../server/extension.js';
+import type { Diversion, ShardRouter } from '../../server/extension.js';
 import type { Server } from '../../server/server.js';
 import { disableError, NO_SLOT, ownShard, shardEndSpec } from '../../statemachine/api/shards.js';
-import { slotOfCommand } from './router.js';
+import { refuse, slotOfCommand, wait } from './router.js';
 import { ShardError, type ShardLog } from './shard-log.js';
 import { unsupported } from './unsupported.js';
 
@@ -93,16 +93,17 @@ export class ShardName implements ShardRouter {
     return log.state === null ? 'OK' : log.write(shardEndSpec);
   }
 
-  route(client: Client, spec: ClientCommand, args: Args): string | null {
+  route(client: Client, spec: ClientCommand, args: Args): Diversion | null {
     const usesKeys = (command: { spec: ClientCommand; args: Args }) =>
       slotOfCommand(command.spec, command.args) !== NO_SLOT || runsScript.test(command.spec.name);
     const commands = spec.name === 'exec' ? (client.session.queued ?? []) : [{ spec, args }];
-    if (!commands.some(usesKeys)) return unsupported(spec, args);
+    if (!commands.some(usesKeys)) return refuse(unsupported(spec, args));
     const { sharedSettings, dispatcher, group } = this.parts;
-    if (sharedSettings.settingsKnown === 'current') return this.mapRefusal;
+    if (sharedSettings.settingsKnown === 'current') return refuse(this.mapRefusal);
     // The state of the shard may still come, from the disk or from the leader.
     const refusal = sharedSettings.settingsKnown === 'loading' ? 'loading' : 'no-leader';
-    return dispatcher.mayWait(client, refusal) ? 'wait' : refusalText(refusal, group, spec, args);
+    if (dispatcher.mayWait(client, refusal)) return wait;
+    return refuse(refusalText(refusal, group, spec, args));
   }
 
   movedWithTls(error: string): string {
