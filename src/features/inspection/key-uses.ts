@@ -11,6 +11,7 @@ import type { Origin } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { CommandSampler } from '../../server/metrics/usage.js';
+import { isLibraryKey } from '../../statemachine/api/library-keys.js';
 import { keyPositions, type SpecBase, useOfKey } from '../../statemachine/api/specs.js';
 import { inspectionLimits } from './limits.js';
 
@@ -91,6 +92,7 @@ export class KeyUses implements CommandSampler {
     for (let nth = Math.floor(this.random() * step); nth < positions.length; nth += step) {
       // What needs no permission is no key, such as the stream of changes that near caches read.
       if (spec.keys.isFree?.(args, positions[nth]!)) continue;
+      if (isLibraryKey(args, positions[nth]!)) continue;
       const isRead = useOfKey(spec, args, nth).startsWith('RO');
       // The console reads keys to show them, which does not make them busy.
       if (isRead && origin.isOfConsole === true) continue;

@@ -6,6 +6,7 @@
 import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import { ByteRange } from '../bytes/byte-ranges.js';
+import { isLibraryKey } from '../bytes/library-keys.js';
 import type { Prng } from '../bytes/prng.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
 import { ABSENT, type StreamedView } from '../keyspace/keyspace-view.js';
@@ -18,6 +19,14 @@ import type { ApplyContext, KnownParts, ReadContext } from '../specs/command-spe
 
 /** Receives a key that a local read has missed, as an argument of that read. */
 export type MissListener = (args: Args, index: number, database: number) => void;
+
+/**
+ * Returns whether the client library is looking up one of its own keys. It only does so with
+ * TGCACHE GET and TOUCH, so other commands such as GET don't pay for a look at the key.
+ */
+function isBookkeeping(args: Args, index: number): boolean {
+  return (args.is(0, 'TGCACHE') || args.is(0, 'TOUCH')) && isLibraryKey(args, index);
+}
 
 /**
  * The context of a local read. It records the use of keys and changes nothing. One object serves
@@ -51,11 +60,12 @@ export class LocalReadContext implements ReadContext {
 
   find(args: Args, index: number, wantsValue = true): number {
     const slot = this.peek(args, index);
+    const isCounted = !isBookkeeping(args, index);
     if (slot === ABSENT) {
-      this.misses++;
+      if (isCounted) this.misses++;
       this.missed(args, index, wantsValue);
     } else {
-      this.hits++;
+      if (isCounted) this.hits++;
       if (this.counts) this.onTouch?.(slot);
     }
     return slot;
