@@ -4,6 +4,7 @@
  */
 
 import { type Command, Option } from 'commander';
+import { CommandError } from '../src/admin/command-error.js';
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
 import { type JsonOptions, withNodes, withNodesAndJson } from './connection-options.js';
 import type { HistoryOptions } from './history.js';
@@ -67,8 +68,16 @@ export function addDataCommands(program: Command): void {
   const backup = program.command('backup').description('back up a cluster, or check a backup');
   addVerbs(backup, backupVerbs, {
     options: [new Option('--check')],
-    verbFor: (file, { check }: { check?: true }) =>
-      file === undefined ? null : [check ? 'check' : 'create', file],
+    verbFor: (file, { check }: { check?: true }) => {
+      if (file === undefined) return null;
+      if (check) return ['check', file];
+      if (file !== 'check') return ['create', file];
+      // Saving a backup here would exit with 0, which a script would take for a successful check.
+      throw new CommandError(
+        "'backup check' needs a FILE. To save a backup to a file named check, use 'backup ./check'",
+        2,
+      );
+    },
   });
   const log = program.command('log').description("inspect a stopped node's Raft log");
   withNodeLog(

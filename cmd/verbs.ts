@@ -4,6 +4,7 @@
  */
 import type { Command, Option } from 'commander';
 import { CommandError } from '../src/admin/command-error.js';
+import { say } from './terminal.js';
 
 export interface Verb<Options> {
   readonly name: string;
@@ -22,6 +23,13 @@ export interface WithoutVerb<Choosing> {
   verbFor(argument: string | undefined, options: Choosing): readonly [string, string] | null;
 }
 
+/** Words that people try as verbs. Without a verb before them, they are file names. */
+const likelyVerbs = (
+  'cancel check compare create delete dump export extract file follow help import info inspect ' +
+  'list load ls now remove restore resume run save serve show start status stop test ' +
+  'validate verify'
+).split(' ');
+
 export function addVerbs<Options, Choosing>(
   parent: Command,
   verbs: readonly Verb<Options>[],
@@ -31,6 +39,13 @@ export function addVerbs<Options, Choosing>(
   const given = () => parent.opts() as Options & Choosing;
   const runReleased = (word: string | undefined) => {
     const [name, argument] = released.verbFor(word, given()) ?? parent.help({ error: true });
+    if (word !== undefined && likelyVerbs.includes(word)) {
+      const command = `${parent.name()} ${name}`;
+      say(
+        `Warning: '${word}' is treated as a file name, as in '${command} ./${word}'. ` +
+          `See '${parent.name()} --help' for the verbs and their arguments.`,
+      );
+    }
     return verbs.find((verb) => verb.name === name)!.run(argument, given());
   };
   for (const option of released.options) parent.addOption(option.hideHelp());
