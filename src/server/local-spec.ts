@@ -150,8 +150,8 @@ function helpOf(
   for (const spec of subcommands) {
     lines.push(`${spec.name.toUpperCase()} ${spec.syntax}`.trim(), `    ${spec.summary}`);
   }
-  lines.push('HELP', '    Prints this help.');
-  const described = { ...shared, summary: 'Returns helpful text about the subcommands.' };
+  lines.push('HELP', '    Lists the subcommands.');
+  const described = { ...shared, summary: 'Lists the subcommands and their syntax.' };
   return local('help', 2, described, (_client, _args, reply) => {
     reply.array(lines.length);
     for (const line of lines) reply.simple(line);

@@ -13,11 +13,11 @@ const texts: Readonly<Record<AclFault, string>> = {
   'unknown-command': 'Unknown command or category name in ACL',
   syntax: 'Syntax error',
   'after-all-keys':
-    "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have " +
-    "any effect. Try 'resetkeys' to start with an empty list of patterns",
+    "Adding a pattern after the * pattern is redundant. To restrict the user's keys, put " +
+    "'resetkeys' before it",
   'after-all-channels':
-    "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not " +
-    "have any effect. Try 'resetchannels' to start with an empty list of channels",
+    "Adding a pattern after the * pattern is redundant. To restrict the user's channels, put " +
+    "'resetchannels' before it",
   'no-such-password': 'The password you are trying to remove from the user does not exist',
   'bad-hash':
     'The password hash must be exactly 64 characters and contain only lowercase hexadecimal ' +

@@ -29,11 +29,7 @@ const reasonsAtExec: Readonly<Record<Denial['reason'], string>> = {
 
 /** Returns the error that replaces the reply of a queued command. */
 export function execDenialText(denial: Denial): string {
-  return (
-    'NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC ' +
-    'call. This command is no longer allowed for the following reason: ' +
-    reasonsAtExec[denial.reason]
-  );
+  return `NOPERM ACLs rules changed after this command was queued: ${reasonsAtExec[denial.reason]}`;
 }
 
 /** If MULTI were refused, commands that were sent with it could run outside of a transaction. */

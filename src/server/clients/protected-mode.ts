@@ -9,15 +9,8 @@ export function isLocalAddress(remoteAddress: string | undefined): boolean {
   return remoteAddress === undefined || isLoopback(withoutMapping(remoteAddress));
 }
 
-/** The text of Redis, reduced to the solutions that apply here. */
+/** Clients recognize this error by its opening words, which is why they mention Redis. */
 export const protectedModeText =
-  'DENIED Redis is running in protected mode because protected mode is enabled and no password ' +
-  'is set for the default user. In this mode connections are only accepted from the loopback ' +
-  'interface. If you want to connect from external computers to Redis you may adopt one of the ' +
-  "following solutions: 1) Just disable protected mode sending the command 'CONFIG SET " +
-  "protected-mode no' from the loopback interface by connecting to Redis from the same host the " +
-  'server is running, however MAKE SURE Redis is not publicly accessible from internet if you do ' +
-  'so. 2) Alternatively you can just disable the protected mode by setting the protected-mode ' +
-  "option to 'no' when the server is started. 3) Setup a default user password. NOTE: You only " +
-  'need to do one of the above things in order for the server to start accepting connections ' +
-  'from the outside.';
+  'DENIED Redis is running in protected mode: this tgcache node has no password, so it only ' +
+  'accepts clients on its own machine. To allow other clients, set requirepass on every node. If ' +
+  'everyone who can reach this port is trusted, you can set protected-mode to no instead.';

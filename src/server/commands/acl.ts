@@ -62,7 +62,7 @@ const genpassBits = 256;
 const genpassBitsMax = 4096;
 
 export function aclCommands(parts: AclCommandParts): LocalSpec[] {
-  const described = { ...shared, summary: 'A container for Access List Control commands.' };
+  const described = { ...shared, summary: 'Manages users and their permissions.' };
   const subcommands = [...readingCommands(parts), ...changingCommands(parts)];
   return [container('acl', described, subcommands)];
 }
@@ -165,9 +165,8 @@ function changingCommands(parts: AclCommandParts): LocalSpec[] {
 }
 
 const noAclFile =
-  'ERR This Redis instance is not configured to use an ACL file. You may want to specify users ' +
-  'via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis ' +
-  'configuration file set) in order to store users in the Redis configuration.';
+  'ERR This Redis instance is not configured to use an ACL file. tgcache stores users in the ' +
+  'replicated log, so every ACL SETUSER is already saved on all nodes.';
 
 function cat(parts: AclCommandParts, args: Args, reply: ReplySink): void {
   if (args.count > 3) return reply.error(wrongSubcommand('acl', args));

@@ -27,7 +27,7 @@ export function clientCommands(parts: ClientCommandParts): LocalSpec[] {
     acl: ['slow', 'connection'],
     flags: ['noscript', 'loading', 'stale'],
     since: '2.4.0',
-    summary: 'A container for client connection commands.',
+    summary: 'Inspects and controls client connections.',
   } as const;
   return [
     container('client', described, [
@@ -53,7 +53,7 @@ export function clientCommands(parts: ClientCommandParts): LocalSpec[] {
         -2,
         {
           ...admin,
-          summary: 'Lists open connections.',
+          summary: 'Describes each client connected to this node.',
           syntax: filterSyntax,
         },
         (client, args, reply) => list(parts, client, args, reply),

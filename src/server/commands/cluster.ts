@@ -69,7 +69,7 @@ export function slotsForTools(parts: MapParts): LocalSpec {
 }
 
 export function clusterCommands(parts: ClusterCommandParts): LocalSpec[] {
-  const described = { ...shared, summary: 'A container for cluster commands.' };
+  const described = { ...shared, summary: 'Describes the cluster to Redis Cluster clients.' };
   const added = parts.extensions.all.flatMap(({ clusterSubcommands = [] }) => clusterSubcommands);
   const guarded = [...subcommands(parts), ...added].map((spec) => unlessStandalone(parts, spec));
   return [container('cluster', described, guarded)];

@@ -90,7 +90,7 @@ export function commandCommands(parts: CommandCommandParts): LocalSpec[] {
       (_c, args, reply) => getKeysAndFlags(parts, args, reply),
     ),
   ];
-  const described = { ...shared, summary: 'Returns detailed information about all commands.' };
+  const described = { ...shared, summary: 'Describes the commands that this node supports.' };
   return [
     container('command', described, subcommands, (_c, _a, reply) => describeAll(parts, reply)),
   ];

@@ -84,7 +84,7 @@ function factsOf({ listensAt }: ConfigCommandParts): ReadonlyMap<string, string>
 export function configCommands(parts: ConfigCommandParts): LocalSpec[] {
   followKeyEvents(parts);
   return [
-    container('config', { ...shared, summary: 'A container for server configuration commands.' }, [
+    container('config', { ...shared, summary: 'Reads and changes settings.' }, [
       local(
         'get',
         -3,
@@ -108,7 +108,7 @@ export function configCommands(parts: ConfigCommandParts): LocalSpec[] {
       local(
         'resetstat',
         2,
-        { ...shared, summary: "Resets the server's statistics." },
+        { ...shared, summary: "Sets this node's counters back to zero." },
         (_client, _args, reply) => {
           parts.stats.reset();
           parts.usage.reset();

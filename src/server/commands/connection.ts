@@ -56,23 +56,28 @@ export function connectionCommands(parts: ConnectionCommandParts): LocalSpec[] {
     local(
       'echo',
       2,
-      { anytime: true, summary: 'Returns the given string.', syntax: 'message' },
+      { anytime: true, summary: 'Replies with its argument.', syntax: 'message' },
       (_client, args, reply) => reply.bulk(args.bytes, args.start(1), args.end(1)),
     ),
     local(
       'select',
       2,
-      { summary: 'Changes the selected database.', syntax: 'index' },
+      { summary: 'Switches this connection to another database.', syntax: 'index' },
       (client, args, reply) => select(parts, client, args, reply),
     ),
-    local('quit', -1, { ...noAuth, summary: 'Closes the connection.' }, (client, _args, reply) => {
-      reply.ok();
-      client.finish();
-    }),
+    local(
+      'quit',
+      -1,
+      { ...noAuth, summary: 'Replies, and then disconnects the client.' },
+      (client, _args, reply) => {
+        reply.ok();
+        client.finish();
+      },
+    ),
     local(
       'reset',
       1,
-      { ...noAuth, since: '6.2.0', summary: 'Resets the connection.' },
+      { ...noAuth, since: '6.2.0', summary: 'Puts this connection back in its initial state.' },
       (client) => {
         client.session.reset();
         parts.pubsub.forget(client);
@@ -91,7 +96,7 @@ export function connectionCommands(parts: ConnectionCommandParts): LocalSpec[] {
     local(
       'auth',
       -2,
-      { ...noAuth, summary: 'Authenticates the connection.', syntax: '[username] password' },
+      { ...noAuth, summary: 'Logs in with a password or token.', syntax: '[username] password' },
       (client, args, reply) => auth(parts, client, args, reply),
     ),
     local(
@@ -100,7 +105,7 @@ export function connectionCommands(parts: ConnectionCommandParts): LocalSpec[] {
       {
         ...noAuth,
         since: '6.0.0',
-        summary: 'Handshakes with the server.',
+        summary: 'Chooses the protocol version, and optionally logs in.',
         syntax: '[protover [AUTH username password] [SETNAME clientname]]',
       },
       (client, args, reply) => hello(parts, client, args, reply),
@@ -258,9 +263,8 @@ function hello(
   }
   if (!client.isAuthenticated) {
     return reply.error(
-      'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO ' +
-        '<proto> AUTH <user> <pass> option can be used to authenticate the client and select ' +
-        'the RESP protocol version at the same time',
+      'NOAUTH HELLO must be called with the client already authenticated. Send AUTH first, ' +
+        'or add AUTH with a user name and password to HELLO',
     );
   }
   if (options.name !== null) {

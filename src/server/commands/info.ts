@@ -10,6 +10,7 @@ import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { bytesOfSetting, type SettingsAccess } from '../../settings/settings-access.js';
 import { ownShard } from '../../statemachine/api/shards.js';
+import { version } from '../../version.js';
 import type { Acl } from '../acl/acl.js';
 import type { ActiveClients } from '../clients/active-clients.js';
 import type { Client } from '../clients/client.js';
@@ -110,7 +111,7 @@ export function infoCommands(parts: InfoCommandParts): LocalSpec[] {
     group: 'server',
     acl: ['slow', 'dangerous'],
     flags: ['loading', 'stale'],
-    summary: 'Returns information and statistics about the server.',
+    summary: "Reports this node's state and counters, by section.",
     syntax: '[section [section ...]]',
   } as const;
   const sections = withAdditions(parts.extensions.all.flatMap(({ info = [] }) => info));
@@ -215,6 +216,7 @@ function server(parts: InfoCommandParts): Fields {
     ['availability_zone', selfNode(parts.group)?.zone ?? ''],
     ['node_version', process.version],
     ['tgcache_node', parts.nodeId],
+    ['tgcache_version', version],
   ];
 }
 

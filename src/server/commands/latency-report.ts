@@ -1,19 +1,15 @@
-/** The reports of LATENCY DOCTOR and LATENCY GRAPH about the recorded events (Redis: latency.c). */
+/** The reports of LATENCY DOCTOR and LATENCY GRAPH about the recorded events. */
 import type { LatencyEvent, LatencySample } from '../metrics/latency-events.js';
 
 const monitorIsOff =
-  "I'm sorry, Dave, I can't do that. Latency monitoring is disabled in this Redis instance. You " +
-  'may use "CONFIG SET latency-monitor-threshold <milliseconds>." in order to enable it. If we ' +
-  "weren't in a deep space mission I'd suggest to take a look at " +
-  'https://redis.io/topics/latency-monitor.\n';
-const nothingSeen =
-  'Dave, no latency spike was observed during the lifetime of this Redis instance, not in the ' +
-  'slightest bit. I honestly think you ought to sit down calmly, take a stress pill, and think ' +
-  'things over.\n';
+  'Latency monitoring is off. To record commands that take 100 ms or more on this node, run ' +
+  'CONFIG SET latency-monitor-threshold 100.\n';
+const nothingSeen = 'No command on this node has reached latency-monitor-threshold.\n';
 const advice =
-  '\nI have a few advices for you:\n\n' +
-  '- Check your Slow Log to understand what are the commands you are running which are too slow ' +
-  'to execute. Please check https://redis.io/commands/slowlog for more information.\n';
+  '\nRun SLOWLOG GET to identify these commands. Every node applies every write, so a slow write ' +
+  'or script delays the whole cluster.\n' +
+  "These times don't include waiting for the disk or for other nodes. To check those, run " +
+  "'tgcache-node cluster status'.\n";
 
 export function latencyDiagnosis(
   events: ReadonlyMap<string, LatencyEvent>,
@@ -21,27 +17,14 @@ export function latencyDiagnosis(
 ): string {
   if (isOff && events.size === 0) return monitorIsOff;
   if (events.size === 0) return nothingSeen;
-  const head =
-    'Dave, I have observed latency spikes in this Redis instance. ' +
-    "You don't mind talking about it, do you Dave?\n\n";
-  const lines = [...events].map(([name, event], at) => `${at + 1}. ${name}: ${summary(event)}\n`);
-  return head + lines.join('') + advice;
+  const lines = [...events].map(([name, event]) => `- ${name}: ${summary(event)}\n`);
+  return `Slow events on this node:\n${lines.join('')}${advice}`;
 }
 
 function summary({ samples, maxMs }: LatencyEvent): string {
-  const times = samples.map(({ ms }) => ms);
-  const average = mean(times);
-  const deviation = mean(times.map((ms) => Math.abs(ms - average)));
-  const seconds = samples.at(-1)!.atSeconds - samples[0]!.atSeconds;
-  return (
-    `${samples.length} latency spikes (average ${Math.floor(average)}ms, mean deviation ` +
-    `${Math.floor(deviation)}ms, period ${(seconds / samples.length).toFixed(2)} sec). ` +
-    `Worst all time event ${maxMs}ms.`
-  );
-}
-
-function mean(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
+  const averageMs = samples.reduce((sum, { ms }) => sum + ms, 0) / samples.length;
+  const count = samples.length === 1 ? '1 recent sample' : `${samples.length} recent samples`;
+  return `${count}, averaging ${Math.round(averageMs)} ms. The slowest so far took ${maxMs} ms.`;
 }
 
 const rows = 4;

@@ -31,17 +31,21 @@ const shared = {
 export function latencyCommands(parts: LatencyCommandParts): LocalSpec[] {
   const { latency } = parts;
   return [
-    container('latency', { ...shared, summary: 'A container for latency diagnostics commands.' }, [
+    container('latency', { ...shared, summary: 'Reports on slow events at this node.' }, [
       local(
         'latest',
         2,
-        { ...shared, summary: 'Returns the latest latency samples for all events.' },
+        { ...shared, summary: "Shows each event's newest and worst latency." },
         (_client, _args, reply) => latest(parts, reply),
       ),
       local(
         'history',
         3,
-        { ...shared, summary: 'Returns timestamp-latency samples for an event.', syntax: 'event' },
+        {
+          ...shared,
+          summary: 'Lists when an event was slow, and how long it took.',
+          syntax: 'event',
+        },
         (_client, args, reply) => history(parts, args, reply),
       ),
       local(
@@ -53,7 +57,7 @@ export function latencyCommands(parts: LatencyCommandParts): LocalSpec[] {
       local(
         'doctor',
         2,
-        { ...shared, summary: 'Returns a human-readable latency analysis report.' },
+        { ...shared, summary: 'Summarizes slow events, and suggests what to check.' },
         (_client, _args, reply) => {
           const isOff = parts.live.latencyThresholdMs === 0;
           reply.verbatim('txt', latencyDiagnosis(latency.all, isOff));
@@ -62,7 +66,11 @@ export function latencyCommands(parts: LatencyCommandParts): LocalSpec[] {
       local(
         'graph',
         3,
-        { ...shared, summary: 'Returns a latency graph for an event.', syntax: 'event' },
+        {
+          ...shared,
+          summary: "Draws an event's recent latencies as a text chart.",
+          syntax: 'event',
+        },
         (_client, args, reply) => graph(parts, args, reply),
       ),
       local(

@@ -15,19 +15,19 @@ export interface MemoryCommandParts extends MemoryParts {
 
 const shared = { group: 'server', acl: ['slow'], flags: [], since: '4.0.0' } as const;
 const MiB = 1024 * 1024;
-/** As in Redis, smaller datasets are not analyzed. */
+/** With less data than this, the process's fixed overhead would dominate the ratios. */
 const smallBytes = 5 * MiB;
-/** Ratio of resident to used memory above which the report contains a warning. */
-const fragmentationMax = 1.5;
+/** The report mentions peak or resident memory above this multiple of the memory in use. */
+const ratioMax = 1.5;
 
 export function memoryCommands(parts: MemoryCommandParts): LocalSpec[] {
   const plain = (name: string, summary: string, run: (reply: ReplySink) => void) =>
     local(name, 2, { ...shared, summary }, (_client, _args, reply) => run(reply));
   return [
-    container('memory', { ...shared, summary: 'A container for memory diagnostics commands.' }, [
+    container('memory', { ...shared, summary: 'Reports how much memory keys and this node use.' }, [
       ...keyspaceSubcommands.filter((spec) => spec.container === 'memory'),
-      plain('stats', 'Returns details about memory usage.', (reply) => stats(parts, reply)),
-      plain('doctor', 'Outputs a memory problems report.', (reply) =>
+      plain('stats', "Breaks down this node's memory use.", (reply) => stats(parts, reply)),
+      plain('doctor', "Checks this node's memory use, and suggests what to do.", (reply) =>
         reply.verbatim('txt', diagnosis(parts)),
       ),
       plain('malloc-stats', 'Returns the memory statistics of the JavaScript engine.', (reply) =>
@@ -76,38 +76,29 @@ function stats(parts: MemoryCommandParts, reply: ReplySink): void {
   });
 }
 
-/** Implements MEMORY DOCTOR with those checks of Redis that apply here (getMemoryDoctorReport). */
+/** Returns the report of MEMORY DOCTOR. */
 function diagnosis(parts: MemoryCommandParts): string {
   const { used, peak, resident, dataset } = memoryStats(parts);
-  if (dataset < smallBytes) {
-    return (
-      'Hi Sam, this instance is empty or is using very little memory, my issues detector ' +
-      "can't be used in these conditions. Please, leave for your mission on Earth and fill it " +
-      'with some data. The new Sam and I will be back to our programming as soon as I finished ' +
-      'rebooting.\n'
-    );
-  }
-  const found: string[] = [];
-  if (peak / used > fragmentationMax) {
+  const { warning } = parts.report.memory.facts();
+  const found = warning ? [`Warning: ${warning}.`] : [];
+  const isMeasurable = dataset >= smallBytes;
+  if (isMeasurable && peak / used > ratioMax) {
     found.push(
-      ' * Peak memory: In the past this instance used more than 150% the memory that is ' +
-        'currently using. The memory is kept for later growth.',
+      `Memory use peaked at ${(peak / used).toFixed(1)} times its current level. ` +
+        "Allow for such peaks when you choose the node's memory-limit.",
     );
   }
-  if (resident / used > fragmentationMax) {
+  if (isMeasurable && resident / used > ratioMax) {
     found.push(
-      ' * High total RSS: This instance has a memory fragmentation and RSS overhead greater ' +
-        'than 1.5: the JavaScript engine holds memory that it does not use at the moment.',
+      `The process occupies ${(resident / used).toFixed(1)} times the memory that it is using. ` +
+        'Nodes return unused memory automatically, so this only matters if used_memory_rss in ' +
+        'INFO stays close to memory_limit. In that case, lower maxmemory or add memory.',
     );
   }
-  if (found.length === 0) {
-    return (
-      "Hi Sam, I can't find any memory issue in your instance. I can only account for what " +
-      'occurs on this base.\n'
-    );
-  }
-  const head = 'Sam, I detected a few issues in this Redis instance memory implants:\n\n';
-  return `${head}${found.join('\n\n')}\n\nI'm here to keep you safe, Sam. I want to help you.\n`;
+  if (found.length > 0) return found.map((line) => `- ${line}\n`).join('');
+  return isMeasurable
+    ? 'No memory problems found.\n'
+    : `This node holds less than ${smallBytes / MiB} MiB of data, too little to analyze.\n`;
 }
 
 function engineReport(): string {

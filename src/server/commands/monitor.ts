@@ -14,7 +14,7 @@ export function monitorCommands({ monitors }: MonitorCommandParts): LocalSpec[] 
     // Inside a transaction its messages would be mixed with the replies.
     flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi'],
     since: '1.0.0',
-    summary: 'Listens for all requests received by the server in real-time.',
+    summary: 'Streams commands to this connection as they run.',
   } as const;
   return [
     local('monitor', 1, described, (client, _args, reply) => {

@@ -8,7 +8,7 @@ export function objectCommands(): LocalSpec[] {
     acl: ['keyspace', 'slow'],
     flags: ['readonly'],
     since: '2.2.3',
-    summary: 'A container for object introspection commands.',
+    summary: 'Shows how a key is stored and used.',
   } as const;
   const reads = keyspaceSubcommands.filter((spec) => spec.container === 'object');
   return [container('object', described, reads)];

@@ -124,8 +124,8 @@ function saveLater(
   if (!rewrite.isRunning) return reply.error(refusal(parts, args, 'Background save'));
   if (!canWait) {
     return reply.error(
-      "ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE " +
-        'in an attempt to schedule a BGSAVE whenever possible.',
+      "ERR Another child process is active (AOF?): can't BGSAVE right now. This node is already " +
+        'writing a snapshot; BGSAVE SCHEDULE queues another one.',
     );
   }
   rewrite.savesNext = true;

@@ -46,7 +46,7 @@ export function pubsubCommands(parts: PubSubCommandParts): LocalSpec[] {
     publishSpec(pubsub, 'spublish', 'shard', '7.0.0'),
     container(
       'pubsub',
-      { ...shared, since: '2.8.0', summary: 'A container for Pub/Sub commands.' },
+      { ...shared, since: '2.8.0', summary: 'Reports on channels and their subscribers.' },
       [
         channelsSpec(pubsub, 'channels', 'channels'),
         countsSpec(parts, 'numsub', 'channels'),

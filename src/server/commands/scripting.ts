@@ -14,7 +14,7 @@ const ofContainer = (name: string) => keyspaceSubcommands.filter((spec) => spec.
 
 /** A script can never be killed, because a node processes no other command while it runs. */
 function kill(since: string): LocalSpec {
-  const summary = 'Terminates a server-side Lua script during execution.';
+  const summary = 'Always fails with NOTBUSY, because scripts are never interrupted.';
   const flags = [...shared.flags, 'allow_busy'] as const;
   return local('kill', 2, { ...shared, flags, since, summary }, (_client, _args, reply) =>
     reply.error('NOTBUSY No scripts in execution right now.'),
@@ -27,7 +27,7 @@ const debug = local(
   {
     ...shared,
     since: '3.2.0',
-    summary: 'Sets the debug mode of server-side Lua scripts.',
+    summary: 'Only accepts NO, because scripts run on all nodes.',
     syntax: 'YES | SYNC | NO',
   },
   (_client, args, reply) => {
@@ -37,14 +37,13 @@ const debug = local(
 );
 
 export const scriptingCommands: readonly LocalSpec[] = [
-  container(
-    'script',
-    { ...shared, since: '2.6.0', summary: 'A container for Lua scripts management commands.' },
-    [...ofContainer('script'), kill('2.6.0'), debug],
-  ),
-  container(
-    'function',
-    { ...shared, since: '7.0.0', summary: 'A container for function commands.' },
-    [...ofContainer('function'), kill('7.0.0')],
-  ),
+  container('script', { ...shared, since: '2.6.0', summary: 'Manages cached Lua scripts.' }, [
+    ...ofContainer('script'),
+    kill('2.6.0'),
+    debug,
+  ]),
+  container('function', { ...shared, since: '7.0.0', summary: 'Manages Lua function libraries.' }, [
+    ...ofContainer('function'),
+    kill('7.0.0'),
+  ]),
 ];

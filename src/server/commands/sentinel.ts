@@ -52,7 +52,7 @@ export function sentinelCommands(parts: SentinelCommandParts): LocalSpec[] {
       listReplicas(parts, client, seen, reply),
     );
   return [
-    container('sentinel', { ...shared, summary: 'A container for Sentinel commands.' }, [
+    container('sentinel', { ...shared, summary: 'Tells Sentinel clients where the leader is.' }, [
       about(
         'get-master-addr-by-name',
         'Returns the address of a master.',

@@ -66,7 +66,7 @@ export function serverCommands(parts: ServerCommandParts): LocalSpec[] {
         acl: ['admin', 'fast', 'dangerous'],
         flags: ['noscript', 'loading', 'stale', 'fast'],
         since: '2.8.12',
-        summary: 'Returns the replication role.',
+        summary: 'Reports whether clients see this node as a master or a replica.',
       },
       (client, _args, reply) => role(parts, client, reply),
     ),
@@ -88,7 +88,7 @@ export function serverCommands(parts: ServerCommandParts): LocalSpec[] {
     ...stateCommands(parts),
     container(
       'module',
-      { ...server, since: '4.0.0', summary: 'A container for module commands.' },
+      { ...server, since: '4.0.0', summary: 'Reports on the built-in modules.' },
       [
         local(
           'list',

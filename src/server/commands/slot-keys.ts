@@ -28,7 +28,11 @@ const shared = {
 } as const;
 
 export function countKeysInSlot(parts: SlotKeysParts): LocalSpec {
-  const described = { ...shared, summary: 'Returns the number of keys in a slot.', syntax: 'slot' };
+  const described = {
+    ...shared,
+    summary: 'Counts the keys that belong to a hash slot.',
+    syntax: 'slot',
+  };
   return local('countkeysinslot', 3, described, (client, args, reply): Outcome => {
     const slot = slotArgument(args);
     if (Number.isNaN(slot)) return reply.error('ERR Invalid slot');

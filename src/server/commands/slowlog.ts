@@ -25,14 +25,14 @@ const defaultCount = 10;
 export function slowLogCommands(parts: SlowLogCommandParts): LocalSpec[] {
   const { slowLog } = parts;
   return [
-    container('slowlog', { ...shared, summary: 'A container for slow log commands.' }, [
+    container('slowlog', { ...shared, summary: "Reads and clears this node's slow log." }, [
       local(
         'get',
         -2,
         {
           ...shared,
           complexity: 'O(N) where N is the number of entries returned',
-          summary: "Returns the slow log's entries.",
+          summary: 'Lists recent slow commands, newest first.',
           syntax: '[count]',
         },
         (client, args, reply) => get(parts, client.user, args, reply),
@@ -40,13 +40,13 @@ export function slowLogCommands(parts: SlowLogCommandParts): LocalSpec[] {
       local(
         'len',
         2,
-        { ...shared, summary: 'Returns the number of entries in the slow log.' },
+        { ...shared, summary: "Counts the commands in this node's slow log." },
         (_client, _args, reply) => reply.integer(slowLog.length),
       ),
       local(
         'reset',
         2,
-        { ...shared, summary: 'Clears all entries from the slow log.' },
+        { ...shared, summary: "Empties this node's slow log." },
         (_client, _args, reply) => {
           slowLog.reset();
           reply.ok();

@@ -22,7 +22,7 @@ export function trackingCommands(parts: TrackingCommandParts): LocalSpec[] {
       -3,
       {
         since,
-        summary: 'Controls server-assisted client-side caching for the connection.',
+        summary: 'Turns invalidation messages on or off for this connection.',
         syntax:
           '<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] ' +
           '[OPTOUT] [NOLOOP]',

@@ -56,20 +56,20 @@ export function transactionCommands(
     local(
       'multi',
       1,
-      { ...shared, anytime: true, since: '1.2.0', summary: 'Starts a transaction.' },
+      { ...shared, anytime: true, since: '1.2.0', summary: 'Begins queuing commands for EXEC.' },
       multi,
     ),
     local(
       'discard',
       1,
       // Waits for pending commands, because a pending WATCH would be recorded after the end.
-      { ...shared, since: '2.0.0', summary: 'Discards a transaction.' },
+      { ...shared, since: '2.0.0', summary: 'Drops the queued commands without running them.' },
       discard,
     ),
     local(
       'unwatch',
       1,
-      { ...shared, since: '2.2.0', summary: 'Forgets about watched keys of a transaction.' },
+      { ...shared, since: '2.2.0', summary: 'Stops watching all keys.' },
       (client, _args, reply) => {
         // Inside MULTI it runs at EXEC, which needs the watches and then ends them itself.
         if (client.session.queued === null) client.session.unwatch();
@@ -88,7 +88,7 @@ export function transactionCommands(
         delegates: true,
         takesAttempt: true,
         since: '1.2.0',
-        summary: 'Executes all commands in a transaction.',
+        summary: 'Runs the queued commands atomically.',
       },
       (client, args, reply) => exec(parts, client, args, reply),
     ),
@@ -122,7 +122,7 @@ function watchSpec(parts: TransactionCommandParts): SessionReadSpec {
     ...shared,
     keys: withKeyUses(allKeys, 'RO'),
     since: '2.2.0',
-    summary: 'Monitors changes to keys to determine the execution of a transaction.',
+    summary: 'Makes the next EXEC fail if any of these keys changes.',
     complexity: 'O(1) for every key.',
     syntax: 'key [key ...]',
     begin(origin: Origin, args: Args): string | null {

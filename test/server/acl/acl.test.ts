@@ -218,9 +218,7 @@ describe('rights', () => {
     const bob = await logIn(node, 'bob', '~* +@all');
     await ask(bob, 'MULTI', 'SET a 1', 'PING', 'SET b 1');
     await ask(admin, 'ACL SETUSER bob resetkeys ~b -ping');
-    const changed =
-      '-NOPERM ACLs rules changed between the moment the transaction was accumulated and the ' +
-      'EXEC call. This command is no longer allowed for the following reason: ';
+    const changed = '-NOPERM ACLs rules changed after this command was queued: ';
     expect(await ask(bob, 'EXEC')).toEqual([
       `[${changed}no permission to touch the specified keys ` +
         `${changed}no permission to execute the command or subcommand +OK]`,

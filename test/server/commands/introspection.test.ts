@@ -102,9 +102,9 @@ describe('SLOWLOG', () => {
 
 describe('LATENCY', () => {
   it('notes what is beyond the threshold', async () => {
-    expect(await call('LATENCY', 'DOCTOR')).toMatch(/^I'm sorry, Dave/);
+    expect(await call('LATENCY', 'DOCTOR')).toMatch(/^Latency monitoring is off/);
     await set('latency-monitor-threshold', '500');
-    expect(await call('LATENCY', 'DOCTOR')).toMatch(/^Dave, no latency spike/);
+    expect(await call('LATENCY', 'DOCTOR')).toMatch(/^No command on this node has reached/);
     slowNextKeys(600);
     await call('KEYS', '*');
     const [event] = (await call('LATENCY', 'LATEST')) as [string, number, number, number][];
@@ -113,7 +113,7 @@ describe('LATENCY', () => {
     expect(event![3]).toBe(event![2]);
     expect(await call('LATENCY', 'HISTORY', 'command')).toEqual([[event![1], event![2]]]);
     expect(await call('LATENCY', 'GRAPH', 'command')).toMatch(/^command - high \d+ ms, low \d+ ms/);
-    expect(await call('LATENCY', 'DOCTOR')).toMatch(/1\. command: 1 latency spikes \(average/);
+    expect(await call('LATENCY', 'DOCTOR')).toMatch(/- command: 1 recent sample, averaging \d+ ms/);
     expect(await call('LATENCY', 'RESET', 'fast-command', 'command')).toBe(1);
     expect(await call('LATENCY', 'LATEST')).toEqual([]);
   });
@@ -325,7 +325,7 @@ describe('OBJECT and MEMORY', () => {
     expect(stats[stats.indexOf('total.allocated') + 1]).toBeGreaterThan(1_000_000);
     const share = stats[stats.indexOf('allocator-fragmentation.ratio') + 1];
     expect(Number(share)).toBeGreaterThan(0);
-    expect(await call('MEMORY', 'DOCTOR')).toMatch(/^Hi Sam, this instance is empty/);
+    expect(await call('MEMORY', 'DOCTOR')).toMatch(/^This node holds less than 5 MiB/);
     expect(await call('MEMORY', 'PURGE')).toBe('OK');
     const modules = ['search', ...moduleNames].map((name) => [
       'name',

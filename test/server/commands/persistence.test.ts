@@ -54,7 +54,7 @@ it('BGSAVE SCHEDULE waits for the end of BGREWRITEAOF', async () => {
   expect(await ask(client, ...commands)).toEqual([
     `+${rewriting} started`,
     `-ERR ${rewriting} already in progress`,
-    expect.stringMatching(/^-ERR Another child process is active .* Use BGSAVE SCHEDULE/),
+    expect.stringMatching(/^-ERR Another child process is active .* BGSAVE SCHEDULE queues/),
     '+Background saving scheduled',
   ]);
   await written(2);

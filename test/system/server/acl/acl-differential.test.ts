@@ -165,11 +165,13 @@ const attempts: readonly Command[] = [
 /**
  * 7.0 words denials in another way, does not name the default of sanitize-payload, and makes up
  * its own list of rules on commands; 7.2 gives them back as they were given (acl.test.ts).
+ * The advice about a redundant pattern is in our own words.
  */
 function plain(reply: Reply): string {
   return text(reply)
     .replace(/\b(skip-)?sanitize-payload ?/g, '')
     .replace(/^This user has/, 'User u has')
+    .replace(/(Adding a pattern after the \* pattern) .*('reset\w+').*/, '$1 $2')
     .replace(/(?<=^|[ (])[+-]@?[^\s)]+ ?/g, '')
     .replace(/ (?=\))/g, '')
     .trim();
@@ -272,6 +274,8 @@ describe('beside redis-server', () => {
   ])('%s', async (line) => {
     const words = line.match(/"[^"]*"|\S+/g)!.map((word) => word.replaceAll('"', ''));
     const [[them], [us]] = await Promise.all([theirs.ask([words]), ours.ask([words])]);
-    expect(text(us!)).toBe(text(them!));
+    // The advice after this sentence is our own.
+    const opening = (reply: Reply) => text(reply).replace(/(to use an ACL file\.) .*/, '$1');
+    expect(opening(us!)).toBe(opening(them!));
   });
 });
