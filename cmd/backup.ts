@@ -45,7 +45,7 @@ export async function backup(file: string, options: NodesOptions): Promise<void>
   const shard = await shardNameAt(nodesOf(options));
   if (shard !== null)
     say(
-      `This backup covers only the shard ${shard}. Use 'tgcache-node shard backup DIR' to ` +
-        'back up all shards',
+      `This backup only covers shard ${shard}. To back up all shards, use 'tgcache-node ` +
+        "shard backup DIR'",
     );
 }

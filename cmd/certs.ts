@@ -71,7 +71,7 @@ function usage(states: readonly CertificateState[], dir: string): string {
   const ofNode = credentialFiles(dir, node);
   const ofClient = credentialFiles(dir, client);
   return [
-    `Settings of ${node}, in its file or with --set:`,
+    `Add these settings to ${node}'s configuration file, or pass them with --set:`,
     `  tls-ca-cert-file: ${path.resolve(credentialFiles(dir, authorityName).certificate)}`,
     `  tls-cert-file: ${path.resolve(ofNode.certificate)}`,
     `  tls-key-file: ${path.resolve(ofNode.privateKey)}`,

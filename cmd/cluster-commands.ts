@@ -1,11 +1,11 @@
-/** Defines the commands `tgcache-node cluster ...`, which manage a cluster on this machine. */
+/** Defines the commands `tgcache-node cluster ...`, which check any cluster or run a local one. */
 
 import path from 'node:path';
 import type { Command } from 'commander';
-import { type LoginOptions, loginOf } from '../src/admin/client/login.js';
+import { type Login, type LoginOptions, loginOf } from '../src/admin/client/login.js';
 import type { Nodes } from '../src/admin/client/nodes.js';
 import { parseConnect } from '../src/admin/client/nodes.js';
-import { statusOfMembers } from '../src/admin/client/status.js';
+import { type NodeStatus, statusOfMembers, unjoinedMembers } from '../src/admin/client/status.js';
 import { verifyCluster } from '../src/admin/client/verify.js';
 import { CommandError } from '../src/admin/command-error.js';
 import {
@@ -46,12 +46,14 @@ interface ClusterOptions extends LoginOptions {
 const nodeNames = 'n1, n2, ... or leader';
 
 export function addClusterCommands(program: Command): void {
-  const cluster = program.command('cluster').description('run a cluster on this machine');
+  const cluster = program
+    .command('cluster')
+    .description("check a cluster's status and data, or run a cluster on this machine");
   addStart(cluster);
   withDir(
     cluster
       .command('status')
-      .description('show nodes and problems; exit with code 1 if there is no leader'),
+      .description('show nodes and problems; exit with code 1 unless the leader responds'),
   )
     .option('--connect <HOST:PORT,...>', 'query these nodes and every member they know about')
     .option('--json', 'as JSON')
@@ -179,8 +181,9 @@ interface StatusOptions extends ClusterOptions {
 async function showStatus(options: StatusOptions): Promise<void> {
   if (options.connect === undefined && shardDirs(options.dir) !== null) return showShards(options);
   const local = options.connect === undefined ? localCluster(options) : null;
-  const nodes = await (local?.status() ??
-    statusOfMembers(parseConnect(options.connect!), loginOf(options)));
+  const login = local?.login ?? loginOf(options);
+  const asked = await (local?.status() ?? statusOfMembers(parseConnect(options.connect!), login));
+  const nodes = await withUnjoined(asked, login);
   const summary = summaryOf(nodes);
   print(options.json ? JSON.stringify(summary, null, 2) : withProblems(statusTable(nodes), nodes));
   if (summary.leader === null) local?.awake();
@@ -190,12 +193,16 @@ async function showStatus(options: StatusOptions): Promise<void> {
 async function showShards(options: StatusOptions): Promise<void> {
   const shards = [];
   for (const cluster of openAll(options)) {
-    const nodes = await cluster.status();
+    const nodes = await withUnjoined(await cluster.status(), cluster.login);
     if (!options.json) cluster.say(withProblems(statusTable(nodes), nodes));
     shards.push({ name: path.basename(cluster.dir), ...summaryOf(nodes) });
   }
   if (options.json) print(JSON.stringify({ shards }, null, 2));
   judgeStatus(shards, options.check);
+}
+
+async function withUnjoined(nodes: readonly NodeStatus[], login: Login): Promise<NodeStatus[]> {
+  return [...nodes, ...(await unjoinedMembers(nodes, login))];
 }
 
 function localCluster(options: StatusOptions): LocalCluster {

@@ -31,11 +31,11 @@ export async function exportFile(file: string, options: ExportOptions): Promise<
   const verdict = new Verdict(say);
   const { index, keys, indexes } = await readRdb(order, verdict, outputOf(file).write);
   for (const line of indexes) verdict.lose({ kind: 'other', name: line }, line);
-  say(`Wrote ${keys} keys, as they were at log index ${index}, for ${target}`);
+  say(`Exported ${keys} keys for ${target} (log index ${index})`);
   const shard = await shardNameAt(nodesOf(options));
   if (shard !== null)
-    say(`This export covers only the shard ${shard}. Use --all-shards to export all shards`);
-  verdict.check(`${lostKeysText(verdict) || 'indexes were left out'}, as listed`, {
+    say(`This export only covers shard ${shard}. To export all shards, use --all-shards`);
+  verdict.check(`${lostKeysText(verdict) || 'indexes were left out'}; see the list above`, {
     isListed: true,
   });
 }
@@ -44,12 +44,13 @@ async function exportShards(file: string, options: ExportOptions, target: Target
   const order = { nodes: anyShardOf(options), operator: terminal(), target };
   const { keys, names, atMs, verdict } = await readShardsRdb(order, outputOf(file));
   const time = new Date(atMs).toISOString();
-  say(
-    `Wrote ${keys} keys of the shards ${names.join(', ')}, as they were at ${time}, for ${target}`,
+  say(`Exported ${keys} keys from shards ${names.join(', ')} for ${target} (as of ${time})`);
+  verdict.check(
+    `${lostKeysText(verdict) || 'indexes or functions were left out'}; see the list above`,
+    {
+      isListed: true,
+    },
   );
-  verdict.check(`${lostKeysText(verdict) || 'indexes or functions were left out'}, as listed`, {
-    isListed: true,
-  });
 }
 
 export function serveKeys(listen: string, options: ExportOptions): Promise<void> {

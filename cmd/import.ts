@@ -22,7 +22,8 @@ export interface ImportOptions
 }
 
 export async function importFromFile(name: string, options: ImportOptions): Promise<void> {
-  if (isSource(name)) throw new CommandError("for a running server use 'import follow'", 2);
+  if (isSource(name))
+    throw new CommandError("to import from a running server, use 'import follow'", 2);
   checkInputFile(name);
   const order = { ...options, nodes: anyShardOf(options), operator: terminal(options) };
   await importKeys(inputOf(name), order);
@@ -46,7 +47,7 @@ export async function checkFile(name: string, options: ImportOptions): Promise<v
   }
   print(`The file is ${verdict.isEmpty ? 'complete and ' : ''}undamaged.`);
   printContent(content, choice.isAll);
-  verdict.check('an import would skip the items listed', { isListed: true });
+  verdict.check('an import would skip the items listed above', { isListed: true });
 }
 
 function printContent(content: RdbContent, takesFunctions: boolean): void {
@@ -60,10 +61,13 @@ function printContent(content: RdbContent, takesFunctions: boolean): void {
     ...(savedAt === 0 ? [] : [['saved at', new Date(savedAt * 1000).toISOString()]]),
     ['keys', databases.join(', ') || '0'],
     ['types', [...types].map(([type, count]) => `${count} ${type}`).join(', ') || '-'],
-    ['with expiry', `${keys - lasting}, and ${expired} that have expired`],
+    ['with expiry', `${keys - lasting}, plus ${expired} that have already expired`],
     ['memory', `about ${sizeText(bytes)} of maxmemory`],
-    ['functions', `${libraries} libraries${takesFunctions ? '' : ', not with --match or --db'}`],
-    ['left out', `${leftOut} keys${leftOut === 0 ? '' : ', as listed'}`],
+    [
+      'functions',
+      `${libraries} libraries${takesFunctions ? '' : ' (skipped with --match or --db)'}`,
+    ],
+    ['left out', `${leftOut} keys${leftOut === 0 ? '' : ' (listed above)'}`],
   ];
   const text = lines.map(([title, value]) => `${title!.padEnd(11)}  ${value}`).join('\n');
   print(text);

@@ -120,18 +120,25 @@ async function add(given: string, options: JsonOptions & LinkOptions): Promise<v
   if (row.state === 'waits') {
     const why = row.error === null ? '' : `: ${asTyped(row.error)}`;
     print(
-      `the link is stored, but ${row.server === null ? 'has no contact yet' : 'is refused'}${why}`,
+      'the link was saved, but ' +
+        `${row.server === null ? "it hasn't connected yet" : 'the other cluster refused it'}${why}`,
     );
-  } else
-    print(`the link works: it ${row.state === 'idle' ? 'has nothing to copy now' : row.state}`);
+  } else print(`the link works: ${activities[row.state] ?? row.state}`);
   for (const prefix of row.pending) print(pendingText(prefix));
 }
 
+const activities: Readonly<Record<string, string>> = {
+  idle: 'it has nothing to copy now',
+  copies: 'it is copying the keys',
+  follows: 'it is following changes',
+  paused: 'it is paused',
+};
+
 const pendingText = (prefix: string) =>
-  `'${prefix}' is pending: it cannot be written here, and no link has found its home yet`;
+  `'${prefix}' is pending: it can't be written here until a link finds its home`;
 const withoutLine =
-  'has no lineage, as it was linked below level 7: a new reader with another home is refused, ' +
-  'but do not add a link here from such a cluster';
+  'has no lineage, because it was linked below level 7. A new reader with a different home ' +
+  "is refused, but don't add a link from such a cluster to this one";
 
 function seconds(ms: number | null): string {
   return ms === null ? '-' : `${(ms / 1000).toFixed(1)} s`;

@@ -71,9 +71,13 @@ async function list(options: JsonOptions): Promise<void> {
   if (options.json) print(JSON.stringify({ leader, members, replaced }, null, 2));
   else print(layTable(columns, members, leftColumns, colourOf));
   if (!options.json && replaced.length > 0) {
-    print(`Replaced by spares, which they become when they return: ${replaced.join(', ')}`);
+    print(`Replaced by spares (each becomes a spare when it returns): ${replaced.join(', ')}`);
   }
-  if (leader === null) throw new CommandError('there is no leader now');
+  if (leader !== null) return;
+  throw new CommandError(
+    "the node that responded has no leader, so this list may be out of date. Run 'cluster " +
+      "status' to check the other nodes",
+  );
 }
 
 function colourOf({ role, connected }: MemberRow) {

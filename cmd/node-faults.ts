@@ -18,7 +18,9 @@ export function commandErrorOf(error: TgError, config: NodeConfig): CommandError
   // Operators may paste the path into a command that deletes it, so it is quoted.
   const dataDir = quoted(config.dataDir);
   const say = (what: string) =>
-    new CommandError(`node ${id} stops: ${oneLine(error.message)}. ${what}`, 3, { cause: error });
+    new CommandError(`node ${id} is stopping: ${oneLine(error.message)}. ${what}`, 3, {
+      cause: error,
+    });
   switch (error.code) {
     case 'CORRUPT':
       return say(afterDamage({ ...config, dataDir }));
@@ -46,8 +48,9 @@ export function commandErrorOf(error: TgError, config: NodeConfig): CommandError
       return say(`This is a bug: keep the log and ${dataDir} for the report, then start it again.`);
     case 'REMOVED':
       return new CommandError(
-        `node ${id} stops: ${oneLine(error.message)}. To add it again, delete ${dataDir} and ` +
-          "start it with --join, or run 'tgcache-node member add' and start it as it is.",
+        `node ${id} is stopping: ${oneLine(error.message)}. To add it again, delete ` +
+          `${dataDir} and start it with --join, or run 'tgcache-node member add' and start it ` +
+          'with its existing data.',
       );
     case 'UNFINISHED':
       return new CommandError(oneLine(error.message));

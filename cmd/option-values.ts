@@ -1,6 +1,5 @@
 /** Parses values of options. Errors name the option and the valid values. */
 import { InvalidArgumentError } from 'commander';
-import { sizeText } from '../src/admin/operator.js';
 import { parseBytes } from '../src/settings/settings-table.js';
 
 /** Returns a function that accepts whole numbers from `min` to `max`. */
@@ -20,7 +19,6 @@ export function size(min: number, max: number, plainBytes = 1): (text: string) =
   return (text) => {
     const bytes = parseBytes(text) * (/^\d+$/.test(text) ? plainBytes : 1);
     if (bytes >= min && bytes <= max) return bytes;
-    const range = `from ${sizeText(min)} to ${sizeText(max)}`;
-    throw new InvalidArgumentError(`It must be a size ${range}, such as 20mb.`);
+    throw new InvalidArgumentError(`It must be a size from ${min} to ${max} bytes, such as 20mb.`);
   };
 }

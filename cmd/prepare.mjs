@@ -41,7 +41,10 @@ const features = readdirSync(path.join(root, 'src', 'features'), { withFileTypes
 function checkNode() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
   if (major > 20 || (major === 20 && minor >= 19)) return;
-  console.error(`tgcache needs Node.js 20.19 or newer, best 26; this is ${process.versions.node}`);
+  console.error(
+    'tgcache needs Node.js 20.19 or newer (26 is recommended), but this is ' +
+      `${process.versions.node}`,
+  );
   process.exit(1);
 }
 
@@ -122,13 +125,13 @@ if (process.env._PACOTE_NO_PREPARE_ && process.env.npm_config_global) {
  */
 const isFollowing = mode === 'package' && /^(ci|install)$/.test(process.env.npm_command ?? '');
 if (isFollowing ? !existsSync(installedFile) : !isInstalled()) {
-  console.log('Installing the packages of package-lock.json ...');
+  console.log('Installing the packages in package-lock.json ...');
   run(...npmCommand(), 'ci', '--include=dev', '--no-global');
 }
 /** TypeScript 7 compiles several times as fast as 6, whose API the tests use. */
 const compiler = path.join(root, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
 if (isFollowing && !existsSync(compiler)) {
-  console.log('The packages for development were left out: nothing is built');
+  console.log('Skipping the build, because the development dependencies were not installed');
   process.exit(0);
 }
 /** The projects to build: all of them, those in a package, or those that start a cluster. */

@@ -103,7 +103,8 @@ function systemTrouble({ code, address, port, message }: NodeJS.ErrnoException &
   if (address === undefined || port === undefined) return message;
   const place = formatHostPort({ host: address, port });
   if (code === 'EADDRINUSE') return `${place} is in use`;
-  if (code === 'EADDRNOTAVAIL') return `${place}: this machine does not have this address`;
+  if (code === 'EADDRNOTAVAIL')
+    return `can't listen on ${place}, because this machine doesn't have that address`;
   return message;
 }
 

@@ -59,9 +59,12 @@ function whatWillHappen(
   const lost =
     others === ''
       ? `${id} was the only member, so ${ifAlone}.`
-      : `Writes that other members (${others}) acknowledged after that may be missing.`;
+      : `Writes that other members (${others}) acknowledged after that may be missing.\n` +
+        "Those members can't be reached from here, but that doesn't prove that they have " +
+        'stopped. Check their machines before you continue.';
   return (
     `${dataDir} has ${keyspace.size} keys. Its log ends at entry ${appliedIndex} of term ` +
-    `${term}, written at ${time}.\n${lost}\n${id} will be a new cluster of one with this data.`
+    `${term}, written at ${time}.\n${lost}\n${id} will become a new single-node cluster ` +
+    'with this data.'
   );
 }

@@ -39,7 +39,7 @@ export async function restore(name: string, options: RestoreOptions): Promise<vo
   const { dataDir } = config;
   if (await hasDataToLose(dataDir)) {
     const owner = await nodeIn(dataDir);
-    const whose = owner === null ? "a node's data" : `the data of node ${owner}`;
+    const whose = owner === null ? "a node's data" : `node ${owner}'s data`;
     await confirm(`${dataDir} contains ${whose}. Restoring will delete it.`, options.yes === true);
   }
   // Nothing is deleted before the whole backup was read and checked.
@@ -50,14 +50,15 @@ export async function restore(name: string, options: RestoreOptions): Promise<vo
   const pausedLinks = await restoreInto(directoryToRestore(config), backup, address);
   const { index, takenAtMs, bytes } = backup.head;
   const time = new Date(takenAtMs).toISOString();
-  say(`Restored the state at log index ${index} of ${time}, ${sizeText(bytes)}, to ${dataDir}`);
+  say(`Restored the backup from ${time} to ${dataDir} (${sizeText(bytes)}, log index ${index})`);
   say(nextSteps(config, options.config));
   if (part !== null) say(afterAllNote(part.manifest, part.entry));
   else if (backup.machine.shards.state !== null) say(repairNote);
   if (pausedLinks.length > 0) {
     say(
-      `The links from ${pausedLinks.join(', ')} are paused. If this cluster replaces the old ` +
-        `one, run \`${ownCommand()} link resume NAME\` for each, before applications write`,
+      `The links from ${pausedLinks.join(', ')} are paused. If this cluster replaces the ` +
+        `old one, run \`${ownCommand()} link resume NAME\` for each link before applications ` +
+        'start writing',
     );
   }
 }
@@ -67,8 +68,8 @@ function afterAllNote({ shards }: Manifest, { name }: ShardEntry): string {
   const via =
     others.length === 0 ? '' : ` --via ${others.map((other) => `NODE-OF-${other}`).join(' ')}`;
   return (
-    `This is the shard ${name}. It serves nothing until all lost shards run again, and you run:\n` +
-    `  ${ownCommand()} shard repair --connect NODE-OF-${name}${via}`
+    `This is shard ${name}. It won't serve any keys until all lost shards are running again ` +
+    `and you run:\n  ${ownCommand()} shard repair --connect NODE-OF-${name}${via}`
   );
 }
 
@@ -80,15 +81,16 @@ export function nextSteps(
   const dir = letOthersJoin(dataDir);
   if (dir !== null) {
     return (
-      `${id} is now a new cluster of one. Start it, and let nodes with empty directories join:\n` +
-      `  ${clusterCommand(dir, 'restart', id)}\n  ${clusterCommand(dir, 'scale', '3')}`
+      `${id} is now a new single-node cluster. Start it, and then add nodes with empty ` +
+      `directories:\n  ${clusterCommand(dir, 'restart', id)}\n  ` +
+      `${clusterCommand(dir, 'scale', '3')}`
     );
   }
   const config = file === undefined ? '' : ` --config ${quoted(file)}`;
   const start = `${ownCommand()} start${config} --id ${id} --data-dir ${quoted(dataDir)}`;
   return (
-    `${id} is now a new cluster of one. Start it with its usual options:\n  ${start} ...\n` +
-    'Then start other nodes with empty directories and --join HOST:PEERPORT, its peer address, ' +
-    'in place of --initial-cluster'
+    `${id} is now a new single-node cluster. Start it with its usual options:\n  ${start} ` +
+    '...\nThen start the other nodes with empty directories, and replace their ' +
+    "--initial-cluster with --join HOST:PEERPORT, using this node's peer address"
   );
 }

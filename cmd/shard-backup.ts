@@ -1,6 +1,5 @@
 /** Implements `tgcache-node shard backup`, and `backup check` for its folders. */
 import { rmdir } from 'node:fs/promises';
-import { sizeText } from '../src/admin/operator.js';
 import {
   checkFiles,
   outputFolder,
@@ -12,13 +11,13 @@ import { takeShardBackup } from '../src/admin/shard-backup/take-shard-backup.js'
 import { eachSlot, slotsText } from '../src/admin/shards/slot-lists.js';
 import { anyShardOf, type JsonOptions } from './connection-options.js';
 import { outputOf } from './data-files.js';
-import { type Columns, layTable } from './table.js';
+import { type Columns, decimalSize, layTable } from './table.js';
 import { print, say, terminal } from './terminal.js';
 
 const columns: Columns<ShardEntry> = [
   ['shard', ({ name }) => name],
   ['slots', ({ slots }) => String(eachSlot(slots).length)],
-  ['size', ({ bytes }) => sizeText(bytes)],
+  ['size', ({ bytes }) => decimalSize(bytes)],
   ['log index', ({ index }) => String(index)],
   ['ranges', ({ slots }) => slotsText(slots, 4)],
 ];
@@ -34,15 +33,14 @@ export async function backUpShards(dir: string, options: JsonOptions): Promise<v
     },
   );
   const { takenAt, heldMs } = backup;
-  const text = `${dir} has all shards as of ${takenAt}. Writes were held at most ${heldMs} ms`;
+  const text =
+    `Saved all shards to ${dir} as of ${takenAt}. ` + `Writes were paused for at most ${heldMs} ms`;
   print(options.json ? JSON.stringify({ ok: true, ...backup }) : text);
 }
 
 export async function checkShardBackup(dir: string): Promise<void> {
   const manifest = await readManifest(dir);
   await checkFiles(dir, manifest, say);
-  print(
-    `The backup is complete and undamaged. It has all shards as they were at ${manifest.takenAt}.`,
-  );
+  print(`The backup is complete and undamaged. It contains all shards as of ${manifest.takenAt}.`);
   print(layTable(columns, manifest.shards, ['shard', 'ranges'], () => null));
 }

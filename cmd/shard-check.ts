@@ -8,16 +8,21 @@ import { wholeNumber } from './option-values.js';
 import { print, terminal } from './terminal.js';
 
 const titles: Readonly<Record<string, string>> = {
-  command: 'Commands on keys of several slots. Give the keys one hash tag, or split the command',
-  transaction: 'Transactions on keys of several slots. Give the keys one hash tag',
-  script: 'Scripts that use keys outside the slot of their KEYS. Pass all keys, with one hash tag',
-  refused: 'Commands that shards refuse',
-  client: 'Clients that have not asked for the slot map. Switch them to cluster mode',
-  user: 'Users that may not ask for the map. Add +cluster|slots +cluster|shards +cluster|nodes',
-  index: 'Search indexes whose name and prefixes lack a common hash tag. Create them again',
+  command:
+    'Commands whose keys are in different slots. Give the keys the same hash tag, or split ' +
+    'the command',
+  transaction: 'Transactions whose keys are in different slots. Give the keys the same hash tag',
+  script:
+    'Scripts that use keys outside the slot of their KEYS. Pass all keys, with the same hash tag',
+  refused: "Commands that shards don't support",
+  client: "Clients that haven't requested the slot map. Switch them to cluster mode",
+  user: "Users that can't request the slot map. Add +cluster|slots +cluster|shards +cluster|nodes",
+  index: "Search indexes whose name and prefixes don't share a hash tag. Recreate them",
   link: 'Linked keys. Shards cannot have links',
-  setting: 'Nodes with a setting that shards refuse',
-  'one-shard': 'These keep working, but cover one shard, unless the client sends them to all',
+  setting: "Nodes with a setting that shards don't support",
+  'one-shard':
+    'Commands that keep working, but only cover one shard unless the client sends them to ' +
+    'every shard',
 };
 
 export function addCheckCommand(command: Command): void {
@@ -35,7 +40,7 @@ export function addCheckCommand(command: Command): void {
           `these nodes could not be watched for the whole period: ${report.missedNodes.join(', ')}`,
       ].filter((problem) => problem !== false);
       if (problems.length > 0) throw new CommandError(problems.join('\n  '));
-      if (!options.json) print('Nothing was found that would stop working with shards');
+      if (!options.json) print('Found nothing that would stop working with shards');
     });
 }
 
@@ -45,7 +50,7 @@ function reportText(report: CheckReport & { readonly seconds: number }): string 
     titles[kind] ?? kind,
     ...report.findings.filter((finding) => finding.kind === kind).map(findingText),
   ]);
-  sections.push(['Clients that count as being in cluster mode', ...report.clusterClients]);
+  sections.push(['Clients that appear to be in cluster mode', ...report.clusterClients]);
   const texts = sections
     .filter((lines) => lines.length > 1)
     .map(([title, ...lines]) => `${title}:\n${lines.map((line) => `  ${shown(line)}\n`).join('')}`);

@@ -71,7 +71,7 @@ export function addShardCommands(program: Command): void {
         say,
         options.evict,
       );
-      report(options, { moves }, `The shard ${options.to} has the slots`);
+      report(options, { moves }, `Shard ${options.to} now owns the slots`);
     });
   verb('cancel', 'cancel all migrations; slots that have already moved stay where they are').action(
     cancel,
@@ -81,7 +81,7 @@ export function addShardCommands(program: Command): void {
     .option('--evict', evictHelp)
     .action(async (name: string, options: MoveOptions) => {
       const moves = await removeShard(anyShardOf(options), name, say, options.evict);
-      report(options, { moves }, `The shard ${name} was removed. Its nodes can be stopped`);
+      report(options, { moves }, `Removed shard ${name}. You can now stop its nodes`);
     });
   addShardEqualize(shard);
   addShardBackup(shard);
@@ -124,14 +124,14 @@ async function status(options: JsonOptions): Promise<void> {
 
 async function enable(wanted: string | undefined, options: JsonOptions & { shared?: true }) {
   const name = await enableShards(nodesOf(options), wanted, options.shared);
-  report(options, { name }, `This cluster is the shard ${name}`);
+  report(options, { name }, `This cluster is now shard ${name}`);
   for (const line of missingNames((await shardStatus(nodesOf(options))).shards)) say(line);
 }
 
 async function add(given: string, options: JsonOptions): Promise<void> {
   const [, wanted, servers = given] = /^([^=:]+)=(.+)$/.exec(given) ?? [];
   const name = await addShard(anyShardOf(options), servers, wanted);
-  report(options, { name }, `The shard ${name} was added. 'shard rebalance' gives it slots`);
+  report(options, { name }, `Added shard ${name}. Run 'shard rebalance' to give it slots`);
   const { shards } = await shardStatus(anyShardOf(options));
   for (const line of [...missingNames(shards), ...missingLimit(shards, name)]) say(line);
 }
@@ -146,8 +146,8 @@ async function rebalance(options: MoveOptions & { dryRun?: true }): Promise<void
 
 async function cancel(options: JsonOptions): Promise<void> {
   const moves = await cancelMoves(anyShardOf(options));
-  const lines = moves.map((move) => `Ended the move of ${progressText(move)}`);
-  report(options, { moves }, lines.join('\n') || 'No slots are being moved');
+  const lines = moves.map((move) => `Cancelled the migration of ${progressText(move)}`);
+  report(options, { moves }, lines.join('\n') || 'No slots are being migrated');
 }
 
 async function repair(options: JsonOptions & RepairOrder): Promise<void> {
@@ -160,8 +160,8 @@ async function repair(options: JsonOptions & RepairOrder): Promise<void> {
     for (const { name, emptySlots, droppedSlots, keptSlots } of shards) {
       for (const [what, slots] of [
         [`${got} slots without their keys`, emptySlots],
-        [`${dropped} slots of other shards`, droppedSlots],
-        [`${kept} its restored keys of slots that their newer owner has lost`, keptSlots],
+        [`${dropped} slots that other shards own`, droppedSlots],
+        [`${kept} its restored keys in slots whose newer owner has lost them`, keptSlots],
       ] as const) {
         if (slots.length > 0) print(`${name} ${what}: ${slotsText(slots)}`);
       }
@@ -176,7 +176,7 @@ async function repair(options: JsonOptions & RepairOrder): Promise<void> {
   };
   let unchanged = 'Nothing was changed';
   await repairShards(anyShardOf(options), { ...options, via }, onResult, () => {
-    unchanged = 'Restored shards have got the present users. Nothing else was changed';
+    unchanged = 'The restored shards received the current users. Nothing else was changed';
   });
-  if (!options.json) print(options.dryRun ? unchanged : 'All shards serve their slots');
+  if (!options.json) print(options.dryRun ? unchanged : 'All shards are serving their slots');
 }

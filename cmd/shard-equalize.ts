@@ -28,12 +28,13 @@ async function run(options: EqualizeOptions): Promise<void> {
     const losesCode = planned.some(({ libraries }) =>
       libraries.some(({ change }) => change !== 'load'),
     );
-    if (losesCode) await confirm(`Code that the shard ${from} lacks will be lost.`, yes === true);
+    if (losesCode)
+      await confirm(`Function code that shard ${from} doesn't have will be lost.`, yes === true);
     return true;
   });
   const isEqual = !dryRun || adjustments.length === 0;
   const text = isEqual
-    ? `All shards have the functions and settings of ${from}`
+    ? `All shards now have the same functions and settings as ${from}`
     : 'Nothing was changed';
   print(json ? JSON.stringify({ ok: true, adjustments }) : text);
 }

@@ -1,17 +1,16 @@
 /** Formats the table of `shard status`, and the moves below it. */
-import { sizeText } from '../src/admin/operator.js';
 import { progressText } from '../src/admin/shards/moves.js';
 import { runningMoves, type ShardRow, troubleOf } from '../src/admin/shards/shards.js';
 import { eachSlot, slotsText } from '../src/admin/shards/slot-lists.js';
-import { type Columns, layTable } from './table.js';
+import { type Columns, decimalSize, layTable } from './table.js';
 
 const columns: Columns<ShardRow> = [
   ['shard', ({ name }) => name],
   ['state', stateOf],
   ['slots', ({ slots }) => String(eachSlot(slots).length)],
   ['keys', ({ report }) => String(report?.keys ?? '-')],
-  ['memory', ({ report }) => (report ? sizeText(report.usedBytes) : '-')],
-  ['maxmemory', ({ report }) => (report?.maxmemory ? sizeText(report.maxmemory) : '-')],
+  ['memory', ({ report }) => (report ? decimalSize(report.usedBytes) : '-')],
+  ['maxmemory', ({ report }) => (report?.maxmemory ? decimalSize(report.maxmemory) : '-')],
   ['nodes', ({ nodes }) => String(nodes.length)],
   ['leader', ({ nodes }) => nodes[0]!.address],
   ['ranges', ({ slots }) => slotsText(slots, 4)],

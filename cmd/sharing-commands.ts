@@ -20,14 +20,14 @@ export function addSharingCommands(verb: (name: string, text: string) => Command
       const { from, dryRun, json } = options;
       const plan = await shareUsers(anyShardOf(options), from, json ? say : print, dryRun);
       if (json) print(JSON.stringify({ ok: true, ...plan }));
-      else if (plan.wasShared) print('The shards share their users already');
-      else print(dryRun ? 'Nothing was changed' : `All shards share the users of ${from}`);
+      else if (plan.wasShared) print('The shards already share their users');
+      else print(dryRun ? 'Nothing was changed' : `All shards now share ${from}'s users`);
     });
   verb('appoint', 'choose the shard that orders changes to shared users')
     .argument('<NAME>', 'shard name')
     .action(async (name: string, options: JsonOptions) => {
       const missing = await appointShard(anyShardOf(options), name);
-      report(options, { missing }, `The shard ${name} orders the changes of users`);
+      report(options, { missing }, `Shard ${name} now orders changes to users`);
     });
   for (const [order, text, result] of [
     ['BLOCK', 'lock out a shared user, even while the ordering shard is down', 'is blocked'],
@@ -37,9 +37,11 @@ export function addSharingCommands(verb: (name: string, text: string) => Command
       .argument('<USER>', 'user name')
       .action(async (user: string, options: JsonOptions) => {
         const outcome = await changeBlock(anyShardOf(options), order, user);
-        const reached = outcome.missing.length > 0 ? 'the shards that answer' : 'all shards';
-        const where = outcome.isAlone ? 'this shard only, as it is restored or removed' : reached;
-        report(options, outcome, `The user ${user} ${result}; this holds in ${where}`);
+        const reached = outcome.missing.length > 0 ? 'the shards that responded' : 'all shards';
+        const where = outcome.isAlone
+          ? 'this shard only, because it was restored or removed'
+          : reached;
+        report(options, outcome, `User ${user} ${result} in ${where}`);
       });
   }
 }
@@ -47,5 +49,6 @@ export function addSharingCommands(verb: (name: string, text: string) => Command
 function report({ json }: JsonOptions, outcome: { readonly missing: Missing }, text: string): void {
   if (json) return print(JSON.stringify({ ok: true, ...outcome }));
   print(text);
-  for (const { name, reason } of outcome.missing) print(`The shard ${name} will follow: ${reason}`);
+  for (const { name, reason } of outcome.missing)
+    print(`Shard ${name} will apply the change later: ${reason}`);
 }

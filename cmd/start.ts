@@ -113,7 +113,7 @@ async function run(config: NodeConfig, configFile: string | null): Promise<void>
 async function serve(config: NodeConfig, logger: Logger, configFile: string | null): Promise<void> {
   tuneForLoading();
   const stop = new StopSignals(sameSignalMs, (why) =>
-    logger.info(`${why}: draining, then stopping; a second signal stops at once`),
+    logger.info(`${why}: draining, then stopping; send a second signal to stop immediately`),
   );
   stop.onSecond = () => process.exit(0);
   stop.endWithTerminal();
@@ -134,8 +134,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   void node.untilLoaded().then(tuneForServing);
   // The settings are logged only now, so that an error of the start is not hidden behind them.
   const settings = config.settings.describe();
-  if (Object.keys(settings).length > 0)
-    logger.info({ settings }, 'settings that are not the default');
+  if (Object.keys(settings).length > 0) logger.info({ settings }, 'non-default settings');
   const shared = config.settings.describe(true);
   if (Object.keys(shared).length > 0)
     logger.info({ settings: shared }, 'shared settings, which apply only to a new cluster');
@@ -159,7 +158,7 @@ function warnWhenOpen(config: NodeConfig, log: Logger) {
   };
   const isProtected = settings.get('protected-mode') === 'yes';
   const open = 'is open to other machines without a password';
-  const closed = 'refuses clients of other machines until the default user has a password';
+  const closed = 'refuses clients from other machines until the default user has a password';
   tell(clientListen, isPlain, isProtected ? closed : open);
   tell(peerListen, hasNoProof, 'accepts peers without a cluster-secret');
 }
@@ -174,8 +173,9 @@ function fitClients(settings: Settings, log: Logger): void {
   const wanted = settings.get('maxclients');
   if (!settings.hold('maxclients', most)) return;
   log.warn(
-    `maxclients is ${most}, not ${wanted}: this process may open ${files} files (ulimit -n) ` +
-      `and needs ${processLimits.filesKeptFromClients} of them itself`,
+    `maxclients is ${most} instead of ${wanted}, because this process can only open ` +
+      `${files} files (ulimit -n) and needs ${processLimits.filesKeptFromClients} of them ` +
+      'itself',
   );
 }
 

@@ -12,11 +12,12 @@ const columns: Columns<NodeStatus> = [
   ['keys', (node) => count(node.keys)],
   ['memory', (node) => bytes(node.memory)],
   ['clients', (node) => count(node.clients)],
-  ['address', (node) => node.address],
+  ['address', (node) => node.address || '-'],
   ['http', (node) => node.http ?? '-'],
+  ['version', (node) => node.version ?? '-'],
 ];
 /** These columns are aligned left, and numbers right. */
-const leftColumns = ['node', 'role', 'address', 'http'];
+const leftColumns = ['node', 'role', 'address', 'http', 'version'];
 
 function count(value: number | null): string {
   return value === null ? '-' : String(value);

@@ -1,25 +1,27 @@
-/** What `cluster status` says of a cluster, and when it fails. */
+/** Decides what `cluster status` reports about a cluster, and when it fails. */
 
-import { findingsIn, leaderOf, type NodeStatus, refusalIn } from '../src/admin/client/status.js';
+import { type Leadership, leadershipIn } from '../src/admin/client/leadership.js';
+import { leaderOf, type NodeStatus } from '../src/admin/client/status.js';
+import { findingsIn, noticesIn } from '../src/admin/client/status-findings.js';
 import { CommandError } from '../src/admin/command-error.js';
-import { duration, mergeNotices } from '../src/group/findings.js';
+import { duration } from '../src/group/findings.js';
 import type { Finding, Notice } from '../src/group/node-reports.js';
 
 interface Summary {
   /** Only a shard has a name. */
   readonly name?: string;
   readonly leader: string | null;
+  /** Tells a missing leader from one that couldn't be asked. */
+  readonly leadership: Leadership['state'];
   readonly nodes: readonly NodeStatus[];
   readonly findings: readonly Finding[];
   readonly notices: readonly Notice[];
 }
 
-const noticesIn = (nodes: readonly NodeStatus[]) =>
-  mergeNotices(nodes.flatMap(({ notices = [] }) => notices));
-
 export function summaryOf(nodes: readonly NodeStatus[]): Summary {
   return {
     leader: leaderOf(nodes)?.node ?? null,
+    leadership: leadershipIn(nodes).state,
     nodes,
     findings: findingsIn(nodes),
     notices: noticesIn(nodes),
@@ -30,9 +32,8 @@ export function summaryOf(nodes: readonly NodeStatus[]): Summary {
 export function withProblems(table: string, nodes: readonly NodeStatus[]): string {
   const problems = findingsIn(nodes).map(({ cause, remedy }) => `Problem: ${cause} ${remedy}`);
   const last = leaderOf(nodes)?.verification;
-  const checked = last
-    ? [`Last check of the data: ${last.result}, ${duration(last.ageMs)} ago.`]
-    : [];
+  const result = last?.result === 'not checked' ? 'incomplete' : last?.result;
+  const checked = last ? [`Last consistency check: ${result} (${duration(last.ageMs)} ago)`] : [];
   const notices = noticesIn(nodes).map(({ nodes: ids, cause, remedy }) => {
     const about = ids.length === 0 ? '' : ` for ${ids.join(', ')}`;
     return `Notice${about}: ${cause} ${remedy}`;
@@ -40,14 +41,14 @@ export function withProblems(table: string, nodes: readonly NodeStatus[]): strin
   return [table, ...checked, ...problems, ...notices].join('\n');
 }
 
-/** @throws CommandError if a cluster has no leader or, with `isStrict`, any finding. */
+/** @throws CommandError if a cluster's leader wasn't found or, with `isStrict`, any finding. */
 export function judgeStatus(clusters: readonly Summary[], isStrict = false): void {
-  const down = clusters.find(({ leader }) => leader === null);
-  if (down !== undefined) {
-    const text =
-      down.name === undefined ? 'there is no leader now' : `${down.name} has no leader now`;
-    // A node that refused the connection may be the leader.
-    throw new CommandError(refusalIn(down.nodes) ?? text);
+  for (const { name, nodes } of clusters) {
+    const leadership = leadershipIn(nodes);
+    if (leadership.state === 'elected') continue;
+    if (name === undefined) throw new CommandError(leadership.text);
+    const isCertain = leadership.state === 'none';
+    throw new CommandError(isCertain ? `${name} has no leader now` : `${name}: ${leadership.text}`);
   }
   const { length } = clusters.flatMap(({ findings }) => findings);
   if (!isStrict || length === 0) return;

@@ -5,6 +5,11 @@ export type Columns<Row> = readonly (readonly [title: string, cell: (row: Row) =
 
 const codes: Readonly<Record<Colour, number>> = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33 };
 
+/** Formats a size for a column. These keep their decimal units, because scripts read them. */
+export function decimalSize(bytes: number): string {
+  return bytes < 1e6 ? `${Math.ceil(bytes / 1000)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
+}
+
 export function hasColours(): boolean {
   return process.stdout.isTTY === true && (process.env.NO_COLOR ?? '') === '';
 }

@@ -28,6 +28,11 @@ export interface Output {
 /** Interval in ms at which progress is reported. */
 export const reportEveryMs = 3000;
 
+/** Formats a size for a sentence, in binary units. */
 export function sizeText(bytes: number): string {
-  return bytes < 1e6 ? `${Math.ceil(bytes / 1000)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
+  if (bytes < 1024) return `${Math.ceil(bytes)} B`;
+  const units = ['KiB', 'MiB', 'GiB', 'TiB'];
+  let [size, unit] = [bytes / 1024, 0];
+  for (; size >= 1023.95 && unit < units.length - 1; unit++) size /= 1024;
+  return `${size.toFixed(1)} ${units[unit]}`;
 }

@@ -68,12 +68,12 @@ function reachedAt({ machine }: OwnAddresses, listen: string): readonly string[]
 function noteOf(own: OwnAddresses, listen: HostPort, found: HostPort, who: string): Note {
   const choice = reachedAt(own, listen.host);
   const said =
-    `${who}s get the address ${formatHostPort(found)}, because they cannot connect to ` +
+    `${who}s are given the address ${formatHostPort(found)}, because they cannot connect to ` +
     `${formatHostPort(listen)}`;
   if (choice.length === 1) return { level: 'info', text: said };
   const why =
     choice.length === 0
       ? 'this machine has only loopback addresses'
       : `this machine has several addresses (${choice.join(', ')})`;
-  return { level: 'warn', text: `${said}; ${why}: --${who}-advertise sets the address` };
+  return { level: 'warn', text: `${said}; ${why}. To choose the address, use --${who}-advertise` };
 }

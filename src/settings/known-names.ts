@@ -34,6 +34,11 @@ function checkAmong(known: readonly string[], name: string, from: string): void 
   throw badConfig(from, `unknown setting '${visible(name)}'${hint}`);
 }
 
+/** Returns our name for a setting in redis.conf, if it has a different one. */
+export function translatedName(name: string): string | undefined {
+  return namesInRedis.get(name);
+}
+
 export function isSettingName(name: string): boolean {
   return settingNames.includes(name);
 }

@@ -4,8 +4,9 @@
  * invalid values are refused with one line that names their source (TgError BAD_CONFIG, exit code
  * 2).
  */
+
 import path from 'node:path';
-import type { TgError } from '../errors.js';
+import { TgError } from '../errors.js';
 import {
   formatHostPort,
   type HostPort,
@@ -198,7 +199,7 @@ type Options = (name: NodeOption) => Given | undefined;
 
 function required(given: Given | undefined, flag: string): Given {
   if (given !== undefined && given.value !== '') return given;
-  throw badConfig(flag, "is missing; 'start --help' shows what a node needs");
+  throw new TgError('BAD_CONFIG', `${flag} is required; see 'start --help'`);
 }
 
 function checkId({ value, from }: Given): void {

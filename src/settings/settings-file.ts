@@ -6,7 +6,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Document, Pair, Scalar, YAMLMap } from 'yaml';
-import { checkName, isLikelyTypo, mayBeEmpty } from './known-names.js';
+import { checkName, isLikelyTypo, mayBeEmpty, translatedName } from './known-names.js';
 import { replaceFile } from './replace-file.js';
 import { badConfig, type Given, isSecret } from './settings.js';
 import { decodeText, type TextFile } from './text-file.js';
@@ -134,7 +134,7 @@ class Source {
       if (name === undefined || !isLikelyTypo(name)) continue;
       const from = `${this.file}:${at + 1}`;
       if (!/^\s*(["']?)[\w.-]+\1\s*:([ \t]|$)/.test(line)) {
-        return badConfig(from, `write '${name}: VALUE', with a colon and a plain space`);
+        return badConfig(from, syntaxAdvice(name));
       }
       column ??= indent!.length;
       if (indent!.length !== column) {
@@ -143,6 +143,16 @@ class Source {
     }
     return null;
   }
+}
+
+/** A line without a colon often comes from a redis.conf, where some settings have other names. */
+function syntaxAdvice(name: string): string {
+  const ours = translatedName(name);
+  if (ours === undefined) return `write '${name}: VALUE', with a colon and a plain space`;
+  return (
+    `'${name}' is a redis.conf setting. This file is YAML, and the closest setting is '${ours}': ` +
+    'see "From redis.conf" in docs/operate/configuration.md'
+  );
 }
 
 function readText(file: string): TextFile {

@@ -89,7 +89,21 @@ export function parseBytes(text: string): number {
 }
 
 function bytes(min: number, max: number): Schema {
-  return numbers(parseBytes, min, max, `must be a size from ${min} to ${max} bytes, such as 100mb`);
+  const message = `must be a size from ${min} to ${max} bytes, such as 100mb`;
+  return withKnownUnit(numbers(parseBytes, min, max, message));
+}
+
+/** Reports an unknown unit, because a size such as 100tb may well be in the allowed range. */
+function withKnownUnit(schema: Schema): Schema {
+  return z
+    .string()
+    .superRefine((text, context) => {
+      const unit = /^\d+\s*([a-z]{1,3})$/i.exec(text.trim())?.[1];
+      if (unit === undefined || sizes.has(unit.toLowerCase())) return;
+      const message = `has an unknown unit '${unit}': write a size such as 100gb`;
+      context.addIssue({ code: 'custom', message });
+    })
+    .pipe(schema);
 }
 
 function numbers(
@@ -121,12 +135,14 @@ function time(unit: 'us' | 'ms' | 's', min: number, max: number): Schema {
   return numbers(parse, min, max, message);
 }
 
-const bytesOrAuto: Schema = z
-  .string()
-  .transform((text) => (text.trim().toLowerCase() === 'auto' ? 'auto' : String(parseBytes(text))))
-  .refine((text) => text === 'auto' || (Number(text) >= 0 && Number(text) <= 2 ** 50), {
-    message: `must be a size from 0 to ${2 ** 50} bytes, such as 100mb, or auto`,
-  });
+const bytesOrAuto: Schema = withKnownUnit(
+  z
+    .string()
+    .transform((text) => (text.trim().toLowerCase() === 'auto' ? 'auto' : String(parseBytes(text))))
+    .refine((text) => text === 'auto' || (Number(text) >= 0 && Number(text) <= 2 ** 50), {
+      message: `must be a size from 0 to ${2 ** 50} bytes, such as 100mb, or auto`,
+    }),
+);
 
 const bytesOrPercentage: Schema = z
   .string()
@@ -211,24 +227,27 @@ function percentEncoded(text: string): string {
 function memoryRemark(given: string): string | null {
   if (!(parseBytes(given) > agreedLimits.blockBytesMax)) return null;
   return (
-    `is above the capacity of a node: it holds at most ${agreedLimits.blockBytesMax / 2 ** 30} ` +
-    'GiB of keys, members and short values, and only values above 256 KiB can use the rest'
+    "exceeds a node's capacity: a node holds at most " +
+    `${agreedLimits.blockBytesMax / 2 ** 30} GiB of keys, members and small values, and ` +
+    'only values above 256 KiB can use the rest'
   );
 }
 
 function keysRemark(given: string): string | null {
   if (!(parseWhole(given) > agreedLimits.keysMax)) return null;
-  return `is above the capacity of a node: it holds at most ${agreedLimits.keysMax} keys`;
+  return `exceeds a node's capacity of ${agreedLimits.keysMax} keys`;
 }
 
 function prefixRemark(given: string): string | null {
-  return /\*(\s|,|$)/.test(given) ? 'has a prefix that ends with *, which is part of it' : null;
+  return /\*(\s|,|$)/.test(given)
+    ? 'has a prefix that ends with *, which is matched literally and not as a wildcard'
+    : null;
 }
 
 function policyRemark(given: string): string | null {
   const name = given.trim().toLowerCase();
   const own = policyAliases.get(name);
-  return own === undefined ? null : `${name} is replaced by ${own}, the most similar policy here`;
+  return own === undefined ? null : `${name} is replaced by ${own}, the closest available policy`;
 }
 
 /**
@@ -239,7 +258,7 @@ function secretRemark(effect: string): (given: string) => string | null {
   return (given) => {
     if (given === '') return `is empty: ${effect}`;
     if (!/^\s|\s$|^["'“”„‘’].*["'“”‘’]$/s.test(given)) return null;
-    return 'begins or ends with quotes or white space, which are part of it';
+    return 'begins or ends with quotes or whitespace, which count as part of the value';
   };
 }
 
@@ -474,13 +493,15 @@ const replicationRows: readonly Row[] = [
   {
     name: 'sentinel-master-name',
     default: 'tgcache',
-    schema: z.string().regex(/^[!-~]{1,128}$/, 'must have 1 to 128 ASCII characters and no space'),
+    schema: z.string().regex(/^[!-~]{1,128}$/, 'must be 1 to 128 ASCII characters, without spaces'),
     doc: 'Name that Sentinel clients use to look up the leader; use the same name on all nodes.',
   },
   {
     name: 'leader-zone',
     default: '',
-    schema: z.string().regex(/^[\w.:/-]{0,64}$/, 'must be a zone, as nodes have with --zone'),
+    schema: z
+      .string()
+      .regex(/^[\w.:/-]{0,64}$/, 'must be a zone name, as given to nodes with --zone'),
     doc: 'Preferred zone for the leader, such as the zone with the most writers.',
   },
   {
@@ -1056,6 +1077,6 @@ export const relations: readonly Relation[] = [
       !checksCertificates(get) || get('tls-ca-cert-file') !== '' || get('tls-ca-cert-dir') !== '',
     text:
       'tls-auth-clients, http-tls-auth-clients and tls-replication need tls-ca-cert-file or ' +
-      'tls-ca-cert-dir, unless they are no',
+      'tls-ca-cert-dir, unless they are set to no',
   },
 ];

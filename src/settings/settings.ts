@@ -115,7 +115,7 @@ export class Settings {
     if ('error' in parsed) return `argument ${parsed.error}`;
     const most = this.ceilings.get(name);
     if (most !== undefined && Number(parsed.value) > most) {
-      return `the limits of this process allow at most ${most}`;
+      return `this process's limits allow at most ${most}`;
     }
     const changed = parsed.value !== this.values.get(name);
     this.values.set(name, parsed.value);

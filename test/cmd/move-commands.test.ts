@@ -32,7 +32,7 @@ it.each([
   [['import', 'me:secret@host:6379'], /^(?!.*secret).*redis:\/\//],
   [['import', 'redis+sentinel://:secret@host'], /^(?!.*secret).*not supported/],
   [['import', 'redis://host/x'], /a database number/],
-  [['export', 'serve', '1', '--backlog', '3kb'], /a size from 16.0 MB/],
+  [['export', 'serve', '1', '--backlog', '3kb'], /a size from 16000000 to/],
   [['export', 'x', '--listen', '1'], /either a file or a port/],
 ])('explains %j', async (words, message) => {
   const { code, error } = await call(...words);

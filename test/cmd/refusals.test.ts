@@ -16,7 +16,7 @@ afterAll(() => {
 
 describe('refusals: one line, exit code 2', () => {
   it.each([
-    [['start', '--id', 'n1'], '--data-dir: is missing'],
+    [['start', '--id', 'n1'], '--data-dir is required'],
     [['start', '--id', 'a b', '--data-dir', 'd'], '--id: id must be'],
     [['start', '--id', 'n1', '--data-dir', 'd', '--set', 'foo=1'], "unknown setting 'foo'"],
     [['start', '--id', 'n1', '--data-dir', 'd', '--set', 'maxmemory=x'], '--set maxmemory: '],

@@ -32,7 +32,7 @@ describe('a node that listens at all addresses', () => {
     const { notes, httpAdvertise } = configOf(everywhere, ['10.0.0.1']);
     expect(httpAdvertise).toEqual({ host: '10.0.0.1', port: 8001 });
     expect(notes[0]?.text).toBe(
-      'clients get the address 10.0.0.1:7001, because they cannot connect to 0.0.0.0:7001',
+      'clients are given the address 10.0.0.1:7001, because they cannot connect to 0.0.0.0:7001',
     );
   });
 
@@ -43,7 +43,9 @@ describe('a node that listens at all addresses', () => {
       'warn warn',
     ]);
     const [note] = configOf(everywhere, ['10.0.0.1', '172.17.0.1']).notes;
-    expect(note?.text).toContain('several addresses (10.0.0.1, 172.17.0.1): --client-advertise');
+    expect(note?.text).toContain(
+      'several addresses (10.0.0.1, 172.17.0.1). To choose the address, use --client-advertise',
+    );
     expect(told(everywhere)).toEqual(['127.0.0.1:7001', '127.0.0.1:17001', 'warn warn']);
   });
 

@@ -160,7 +160,7 @@ describe('values', () => {
   ])('refuses %s with one line that names flag and setting', (text) => {
     const name = text.slice(0, text.indexOf('='));
     expect(refusal(() => withSet(text))).toMatch(
-      new RegExp(`^--set ${name}: ${name} (must|is|Wrong|Invalid)`),
+      new RegExp(`^--set ${name}: ${name} (must|is|has|Wrong|Invalid)`),
     );
   });
 
@@ -188,14 +188,14 @@ describe('values', () => {
   ])("takes Redis' policy %s as %s, and says so", (name, own) => {
     const settings = withSet(`maxmemory-policy=${name}`);
     expect(settings.get('maxmemory-policy')).toBe(own);
-    const said = `${name.toLowerCase()} is replaced by ${own}, the most similar policy here`;
+    const said = `${name.toLowerCase()} is replaced by ${own}, the closest available policy`;
     expect(notesOf(settings)).toEqual([`--set maxmemory-policy: maxmemory-policy ${said}`]);
   });
 
   it('accepts a maxmemory above the capacity, and names the limit that applies', () => {
     const settings = withSet('maxmemory=64gb');
     expect(settings.number('maxmemory')).toBe(64 * 2 ** 30);
-    expect(notesOf(settings)).toEqual([expect.stringContaining('it holds at most 24 GiB')]);
+    expect(notesOf(settings)).toEqual([expect.stringContaining('a node holds at most 24 GiB')]);
   });
 
   it.each([
@@ -286,7 +286,7 @@ describe('a password', () => {
       const settings = withSet(`requirepass=${text}`);
       expect(settings.get('requirepass')).toBe(text);
       const [note, ...others] = notesOf(settings);
-      expect(note).toMatch(/quotes or white space, which are part of it$/);
+      expect(note).toMatch(/quotes or whitespace, which count as part of the value$/);
       expect(others).toEqual([]);
     },
   );
@@ -485,8 +485,8 @@ describe('a node', () => {
   });
 
   it('refuses a missing id or directory, and joining what it is to form', () => {
-    expect(refusal(() => nodeConfig([flag('id', 'n1')]))).toMatch(/^--data-dir: is missing/);
-    expect(refusal(() => nodeConfig([flag('data-dir', 'd')]))).toMatch(/^--id: is missing/);
+    expect(refusal(() => nodeConfig([flag('id', 'n1')]))).toMatch(/^--data-dir is required/);
+    expect(refusal(() => nodeConfig([flag('data-dir', 'd')]))).toMatch(/^--id is required/);
     const both = [flag('join', 'h:1'), flag('initial-cluster', 'n1=h:1')];
     expect(refusal(() => nodeConfig([...basics, ...both]))).toContain('only one of join');
   });
@@ -504,4 +504,8 @@ describe('addresses', () => {
     expect(['127.0.0.1', '127.8.0.1', '::1', 'localhost'].every(isLoopback)).toBe(true);
     expect(['0.0.0.0', '::', '10.0.0.1', '127.example.com'].some(isLoopback)).toBe(false);
   });
+});
+
+it.each(['maxmemory', 'proto-max-bulk-len'])('%s names an unknown unit as the cause', (name) => {
+  expect(new Settings([]).set(name, '100tb')).toContain("unknown unit 'tb'");
 });

@@ -176,7 +176,11 @@ describe('the form of a file', () => {
     [utf16('timeout: 5\n').subarray(1), '1: is not a text file'],
     ['maxmemory 512mb\nmaxclients 10\n', "1: write 'maxmemory: VALUE', with a colon"],
     ['maxmemory: 1gb\nmaxclients 10\n', "2: write 'maxclients: VALUE'"],
-    ['port 7001\nbind 0.0.0.0\n', "1: write 'port: VALUE'"],
+    [
+      'port 7001\nbind 0.0.0.0\n',
+      "1: 'port' is a redis.conf setting. This file is YAML, " +
+        "and the closest setting is 'client-listen'",
+    ],
     ['timeout: 1\nrequirepass=secret\n', "2: write 'requirepass: VALUE'"],
     ['maxmemory:512mb\n', "1: write 'maxmemory: VALUE'"],
     ['maxmemory:\u00a0512mb\n', "1: write 'maxmemory: VALUE', with a colon and a plain space"],

@@ -12,7 +12,7 @@ export function takeBackup(nodes: NodeFinder, output: Output, operator: Operator
 
 async function copy(source: BackupSource, output: Output, { say }: Operator): Promise<void> {
   const { index, bytes } = (await writeChecked(source, output, say)).head;
-  say(`Wrote the state at log index ${index}, ${sizeText(bytes)}, to ${output.name}`);
+  say(`Saved backup to ${output.name} (${sizeText(bytes)}, log index ${index})`);
   await source.done().catch((error: Error) => {
     say(`The backup is complete, but the cluster could not record its time: ${error.message}`);
   });

@@ -32,6 +32,17 @@ const loginMs = 5000;
  * it, which is then the reply to all of them.
  */
 export async function ask(options: AskOptions): Promise<unknown[]> {
+  return (await converse(options)).replies;
+}
+
+export interface Conversation {
+  readonly replies: unknown[];
+  /** Whether the node demands a login. Null if it refused the first command for another reason. */
+  readonly requiresPassword: boolean | null;
+}
+
+/** Like ask(), but also reports how the node treated the connection before the login. */
+export async function converse(options: AskOptions): Promise<Conversation> {
   const { address, timeoutMs, tls = null } = options;
   const auth = authentication(options);
   const { patienceMs = auth.length === 0 ? 0 : loginMs } = options;
@@ -50,14 +61,14 @@ export async function ask(options: AskOptions): Promise<unknown[]> {
       cancel();
       cancel = session.closeAfter(timeoutMs + patienceMs);
     }
-    return answersIn(replies, before.length);
+    return { replies: answersIn(replies, before.length), requiresPassword: isLocked(replies[0]) };
   } catch (error) {
     const [first] = replies;
     const isRefusal = replies.length === 1 && first instanceof Error;
     // Before the login NOAUTH is the normal reply, so the connection was lost later.
     if (!isRefusal || first.message.startsWith('NOAUTH')) throw error;
     if (!(error instanceof ConnectionClosed)) throw error;
-    return options.commands.map(() => first);
+    return { replies: options.commands.map(() => first), requiresPassword: null };
   } finally {
     cancel();
     session.close();
@@ -76,6 +87,11 @@ function answersIn(replies: readonly unknown[], first: number): unknown[] {
     return answers.map((each) => (hasCode('NOAUTH')(each) ? loading : each));
   const isWrong = logins.length > 0 && logins.every(hasCode('WRONGPASS'));
   return isWrong ? answers.map(() => logins[0]) : answers;
+}
+
+function isLocked(firstReply: unknown): boolean | null {
+  if (!(firstReply instanceof Error)) return false;
+  return hasCode('NOAUTH')(firstReply) ? true : null;
 }
 
 const hasCode = (code: string) => (reply: unknown) =>

@@ -76,7 +76,7 @@ export class OnceWriter {
     const writer = new OnceWriter(addresses, login, options);
     // Only a cluster that was reached before may be restarting.
     await writer.connection.catch(({ message }: Error) => {
-      throw new CommandError(`no node can be reached: ${errorForPeople(message)}`);
+      throw new CommandError(`couldn't connect to any node: ${errorForPeople(message)}`);
     });
     writer.session = writer.newSession();
     await writer.session;
@@ -213,7 +213,7 @@ export class OnceWriter {
   }
 
   private async connect(): Promise<RespSession> {
-    let failure = new Error('no node answers');
+    let failure = new Error('no node responded');
     for (const address of await rankedNodes(this.addresses, this.login, rank)) {
       try {
         const session = await RespSession.open(address, this.login, answerMs);

@@ -3,16 +3,14 @@
  * down, paused or stuck are shown as such.
  */
 
-import { finding, mergeFindings, unreachable } from '../../group/findings.js';
 import type { Finding, Notice } from '../../group/node-reports.js';
 import { nodeOfShard, redisNodeId } from '../../group/nodes.js';
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
 import { defaultClientPort, httpPortOffset } from '../../settings/node-config.js';
 import { CommandError } from '../command-error.js';
-import { ask } from './ask.js';
+import { ask, converse } from './ask.js';
 import { parseInfo } from './info.js';
 import type { Login } from './login.js';
-import { errorForPeople } from './refusals.js';
 import { askProgress } from './starting-progress.js';
 import { TlsError } from './tls-options.js';
 
@@ -35,7 +33,7 @@ export type NodeRole = 'leader' | 'follower' | 'candidate' | 'learner' | 'spare'
  * `refused` means that the node answers but refuses the request, for example because of a password,
  * a permission or too many clients. `removed` means that it is down and no longer a member of the
  * cluster, and `replaced` that a spare has taken its place until it returns. A `starting` node
- * hasn't opened its client port yet.
+ * hasn't opened its client port yet. An `unjoined` member was added but has never connected.
  */
 export type NodeTrouble =
   | 'down'
@@ -44,10 +42,12 @@ export type NodeTrouble =
   | 'paused'
   | 'no answer'
   | 'refused'
-  | 'starting';
+  | 'starting'
+  | 'unjoined';
 
 export interface NodeStatus {
   readonly node: string;
+  /** Empty for an `unjoined` member, because a node announces its address when it connects. */
   readonly address: string;
   /** Where the node serves HTTP and the console; null if this is not known. */
   readonly http: string | null;
@@ -59,6 +59,7 @@ export interface NodeStatus {
   readonly applied: number | null;
   /** Entries that are committed but not yet applied on this node. */
   readonly lag: number | null;
+  /** The number of keys in all databases. */
   readonly keys: number | null;
   /** Bytes of keys and values. */
   readonly memory: number | null;
@@ -77,12 +78,19 @@ export interface NodeStatus {
   readonly read: number | null;
   /** The error reply of a node that is `refused`, or why the TLS connection failed. */
   readonly refusal: string | null;
+  /** Why there is `no answer`, such as "connection refused". */
+  readonly connectionError?: string;
+  /** Absent if the node didn't respond, or runs a version before 0.12.0. */
+  readonly version?: string;
+  /** Whether clients must log in. Absent if that isn't known. */
+  readonly requiresPassword?: boolean;
 }
 
 /** Time limit for an answer in ms. A node on a busy machine can take longer than a second. */
 const answerMs = 2500;
 
 const sections = [
+  'server',
   'raft',
   'memory',
   'keyspace',
@@ -110,13 +118,13 @@ interface Answer {
 }
 
 function withoutAnswer(
-  { id, address, http }: Endpoint,
+  { id, address, http }: Pick<Endpoint, 'id' | 'http'> & { readonly address: HostPort | null },
   role: NodeTrouble,
-  refusal: string | null = null,
+  details: Partial<NodeStatus> = {},
 ): Answer {
   const status: NodeStatus = {
     node: id,
-    address: formatHostPort(address),
+    address: address === null ? '' : formatHostPort(address),
     http: http && formatHostPort(http),
     role,
     leader: null,
@@ -129,7 +137,8 @@ function withoutAnswer(
     clients: null,
     loading: null,
     read: null,
-    refusal,
+    refusal: null,
+    ...details,
   };
   return { status, members: [], replaced: [], shardId: null };
 }
@@ -140,24 +149,38 @@ async function answerOf(endpoint: Endpoint, login: Login): Promise<Answer> {
   }
   const { address } = endpoint;
   const untilMs = performance.now() + answerMs;
-  const replies = await ask({ ...login, address, commands: questions, timeoutMs: answerMs }).catch(
-    (error: Error): unknown[] | null => (error instanceof TlsError ? [error] : null),
-  );
-  if (replies === null) {
-    return { ...withoutAnswer(endpoint, 'no answer'), leftMs: untilMs - performance.now() };
+  const request = { ...login, address, commands: questions, timeoutMs: answerMs };
+  const result = await converse(request).catch((error: Error) => error);
+  if (result instanceof TlsError)
+    return withoutAnswer(endpoint, 'refused', { refusal: result.message });
+  if (result instanceof Error) {
+    const answer = withoutAnswer(endpoint, 'no answer', { connectionError: reasonOf(result) });
+    return { ...answer, leftMs: untilMs - performance.now() };
   }
-  const refusal = replies.find((reply) => reply instanceof Error);
-  if (refusal !== undefined) return withoutAnswer(endpoint, 'refused', refusal.message);
+  const { replies, requiresPassword } = result;
+  const access = requiresPassword === null ? {} : { requiresPassword };
+  const refusal = replies.find((reply) => reply instanceof Error)?.message;
+  if (refusal !== undefined) return withoutAnswer(endpoint, 'refused', { refusal, ...access });
   const info = parseInfo(replies.join('\r\n'));
   const members = [...idsIn(info, 'voters'), ...idsIn(info, 'learners')];
   const shardId = info.get('shard_id') ?? null;
   const replaced = idsIn(info, 'replaced');
   const peerHttp = idsIn(info, 'peer_http_addresses');
-  return { status: fromInfo(endpoint, info), members, replaced, shardId, peerHttp };
+  const status = { ...fromInfo(endpoint, info), ...access };
+  return { status, members, replaced, shardId, peerHttp };
+}
+
+function reasonOf(error: NodeJS.ErrnoException): string {
+  return error.code === 'ECONNREFUSED' ? 'connection refused' : error.message;
 }
 
 function idsIn(info: ReadonlyMap<string, string>, field: string): readonly string[] {
   return (info.get(field) ?? '').split(',').filter((id) => id !== '');
+}
+
+function keysIn(info: ReadonlyMap<string, string>): number {
+  const databases = [...info].filter(([name]) => /^db\d+$/.test(name));
+  return databases.reduce((sum, [, text]) => sum + Number(/keys=(\d+)/.exec(text)?.[1] ?? 0), 0);
 }
 
 function roleIn(info: ReadonlyMap<string, string>): NodeStatus['role'] {
@@ -183,7 +206,7 @@ function fromInfo(endpoint: Endpoint, info: ReadonlyMap<string, string>): NodeSt
     commit: number('commit_index'),
     applied: number('last_applied'),
     lag: null,
-    keys: Number(/keys=(\d+)/.exec(info.get('db0') ?? '')?.[1] ?? 0),
+    keys: keysIn(info),
     memory: number('used_memory'),
     ...(info.get('memory_warning') ? { memoryWarning: info.get('memory_warning')! } : {}),
     ...(findings.length > 0 ? { findings } : {}),
@@ -197,6 +220,7 @@ function fromInfo(endpoint: Endpoint, info: ReadonlyMap<string, string>): NodeSt
       number('master_sync_read_bytes') ||
       null,
     refusal: null,
+    ...(info.has('tgcache_version') ? { version: info.get('tgcache_version')! } : {}),
   };
 }
 
@@ -209,21 +233,27 @@ export async function clusterStatus(
   const committed = Math.max(0, ...answers.map(({ status }) => status.commit ?? 0));
   const newest = newestAnswer(answers);
   const members = newest?.members ?? [];
-  const redisIdOf = (id: string) =>
-    redisNodeId(newest?.shardId ? nodeOfShard(newest.shardId, id) : id);
+  const shardId = newest?.shardId ?? null;
   const peerHttp = answers.flatMap((answer) => answer.peerHttp ?? []);
   const statuses = answers.map(async ({ status, leftMs = 0 }, at): Promise<NodeStatus> => {
-    const member = members.find((id) => redisIdOf(id) === endpoints[at]!.redisId);
+    const member = members.find((id) => redisIdOf(id, shardId) === endpoints[at]!.redisId);
     const node = status.term === null ? (member ?? status.node) : status.node;
     const http = leftMs >= 1 ? httpAddressOf(endpoints[at]!, node, peerHttp) : null;
     const progress = http && (await askProgress(http, login.tls, Math.floor(leftMs)));
-    if (progress) return { ...status, ...progress, role: 'starting', http: formatHostPort(http) };
+    if (progress) {
+      const { connectionError: _, ...known } = status;
+      return { ...known, ...progress, role: 'starting', http: formatHostPort(http) };
+    }
     const isOut = status.role === 'down' && members.length > 0 && !members.includes(status.node);
     const lag = status.applied === null ? null : committed - status.applied;
     const outside = newest?.replaced.includes(status.node) ? 'replaced' : 'removed';
     return { ...status, node, role: isOut ? outside : status.role, lag };
   });
   return Promise.all(statuses);
+}
+
+function redisIdOf(member: string, shardId: string | null): string {
+  return redisNodeId(shardId ? nodeOfShard(shardId, member) : member);
 }
 
 /** If no peer knows the address, only a node with the default ports can be found. */
@@ -246,31 +276,6 @@ function newestAnswer(answers: readonly Answer[]): Answer | undefined {
   const rank = ({ status }: Answer) =>
     status.node === leader?.node ? Number.POSITIVE_INFINITY : (status.commit ?? 0);
   return known.sort((a, b) => rank(b) - rank(a))[0];
-}
-
-/** Returns a message about a node that refused the connection or the login, or null. */
-export function refusalIn(nodes: readonly NodeStatus[]): string | null {
-  const refusing = nodes.find(({ refusal }) => refusal !== null);
-  if (refusing === undefined) return null;
-  return `the status of ${refusing.node} is not known: ${errorForPeople(refusing.refusal!)}`;
-}
-
-/** Returns what is wrong with the cluster, the most urgent first. */
-export function findingsIn(nodes: readonly NodeStatus[]): Finding[] {
-  const reported = nodes.flatMap(({ findings = [] }) => findings);
-  const unknown = nodes.flatMap(({ node, role, refusal }) => {
-    if (refusal !== null) {
-      const cause = `The status of ${node} is not known: ${errorForPeople(refusal)}.`;
-      return { ...finding('unreachable', node, cause), remedy: 'Correct that, and ask again.' };
-    }
-    if (role === 'starting') return finding('lagging', node, `${node} is still starting.`);
-    return role === 'down' || role === 'paused' || role === 'no answer'
-      ? unreachable(node, null)
-      : [];
-  });
-  // A node that refuses to answer may be the leader.
-  const mayHaveLeader = leaderOf(nodes) !== null || refusalIn(nodes) !== null;
-  return mergeFindings([...reported, ...unknown], mayHaveLeader);
 }
 
 /** If several nodes claim to be the leader, the one with the highest term counts. */
@@ -319,6 +324,28 @@ export async function statusOfMembers(
   return clusterStatus(endpoints, login);
 }
 
+/**
+ * Returns a row for each member that has never connected. The leader counts such a member in INFO,
+ * but can't list it in CLUSTER NODES. Returns none if the user may not run both commands.
+ */
+export async function unjoinedMembers(
+  nodes: readonly NodeStatus[],
+  login: Login,
+): Promise<NodeStatus[]> {
+  const asked = leaderOf(nodes) ?? nodes.find(({ term }) => term !== null);
+  if (asked === undefined) return [];
+  const address = readHostPort(asked.address)!;
+  const endpoint = { id: asked.node, address, http: null, process: null };
+  const { members, shardId } = await answerOf(endpoint, login);
+  const missing = members.filter((id) => !nodes.some(({ node }) => node === id));
+  if (missing.length === 0) return [];
+  const { listedIds } = await membersOf(address, login);
+  if (listedIds.length === 0) return [];
+  return missing
+    .filter((id) => !listedIds.includes(redisIdOf(id, shardId)))
+    .map((id) => withoutAnswer({ id, address: null, http: null }, 'unjoined').status);
+}
+
 const nodeLine = /(\S+) (\S+):(\d+)@\S* ?(\S*) ?(\S*)/g;
 
 /**
@@ -347,7 +374,12 @@ async function membersOf(address: HostPort, login: Login) {
   const info = own.length < found.length ? await lastReply(['INFO', 'cluster']) : '';
   const shard = parseInfo(String(info)).get('shard_name') ?? null;
   const members = typeof info === 'string' && shard === null ? found : own;
-  return { shard, members: members.map(({ address, redisId }) => ({ address, redisId })) };
+  const listedIds = typeof reply === 'string' ? (reply.match(/^\S+/gm) ?? []) : [];
+  return {
+    shard,
+    listedIds: listedIds as readonly string[],
+    members: members.map(({ address, redisId }) => ({ address, redisId })),
+  };
 }
 
 /**

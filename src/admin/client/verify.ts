@@ -25,6 +25,7 @@ export async function verifyCluster(
     patienceMs: checkMsMax,
   };
   const [reply] = await ask(request).catch((error: Error) => [error]);
-  if (reply instanceof Error) throw new CommandError(`no result: ${errorForPeople(reply.message)}`);
+  if (reply instanceof Error)
+    throw new CommandError(`couldn't verify the data: ${errorForPeople(reply.message)}`);
   return reply as NodeResult[];
 }

@@ -17,7 +17,8 @@ export function connectionHelp(
   const addresses = nodes.filter(({ role }) => role !== 'removed').map(({ address }) => address);
   const urls = addresses.map((address) => `'redis://${address}'`);
   const rootNodes = urls.map((url) => `{ url: ${url} }`).join(', ');
-  const secret = (option: string) => (hasPassword ? `, ${option}: { password: PASSWORD }` : '');
+  const password = hasPassword ? ', password: PASSWORD' : '';
+  const redisOptions = hasPassword ? ', redisOptions: { password: PASSWORD }' : '';
   const login = hasPassword ? ' --user default' : '';
   const askpass = hasPassword ? ' --askpass' : '';
   return [
@@ -26,8 +27,9 @@ export function connectionHelp(
     'Connect:',
     `  redis-cli -c${askpass} -p ${readHostPort(addresses[0]!)!.port}`,
     `  ioredis:    new Redis.Cluster([${urls.join(', ')}], ` +
-      `{ retryDelayOnFailover: 0${secret('redisOptions')} })`,
-    `  node-redis: createCluster({ rootNodes: [${rootNodes}]${secret('defaults')} })`,
+      `{ retryDelayOnFailover: 0${redisOptions} })`,
+    `  node-redis: createCluster({ rootNodes: [${rootNodes}], ` +
+      `defaults: { maintNotifications: 'disabled'${password} } })`,
     `  HTTP:       curl${login} http://${formatHostPort(http)}/v1/keys`,
   ].join('\n');
 }

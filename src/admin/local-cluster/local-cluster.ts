@@ -10,6 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { formatHostPort } from '../../net/host-port.js';
 import { Settings } from '../../settings/settings.js';
 import { gatherSettings } from '../../settings/sources.js';
+import { leadershipIn, refusalIn } from '../client/leadership.js';
 import { type Login, type LoginOptions, loginOf } from '../client/login.js';
 import type { NodeFinder } from '../client/nodes.js';
 import {
@@ -19,7 +20,6 @@ import {
   isVoter,
   leaderOf,
   type NodeStatus,
-  refusalIn,
 } from '../client/status.js';
 import { CommandError } from '../command-error.js';
 import { clusterCommand, memberCommand, ownScript } from '../own-command.js';
@@ -203,10 +203,12 @@ export class LocalCluster {
   }
 
   private async leaderId(): Promise<string> {
-    const leader = leaderOf(await this.status());
-    if (leader === null)
-      throw new CommandError('there is no leader now: specify a node, or try again');
-    return leader.node;
+    const nodes = await this.status();
+    const leadership = leadershipIn(nodes);
+    if (leadership.state === 'elected') return leaderOf(nodes)!.node;
+    const why =
+      refusalIn(nodes) ?? (leadership.state === 'none' ? leadership.text : 'no leader responded');
+    throw new CommandError(`${why.replace(/\.$/, '')}: specify a node, or try again`);
   }
 
   startNode(place: NodePlace): ChildProcess {
@@ -221,7 +223,7 @@ export class LocalCluster {
       // A paused node receives the signal only after it is resumed.
       signalNode(place, 'SIGCONT');
       if (!(await waitForEnd(place, stopMsMax))) {
-        this.say(`  ${place.id} does not stop and is killed`);
+        this.say(`  ${place.id} didn't stop in time, so it is being killed`);
         await this.killNode(place);
       } else this.say(`  ${place.id} stopped`);
     }
@@ -298,13 +300,13 @@ export class LocalCluster {
       if (role === 'down' || (isNew && role === 'removed')) throw this.ended(place.id);
       if (role === 'removed') throw this.removed(place);
     });
-    this.say(`  ${place.id} has caught up${isNew ? ' and votes' : ''}`);
+    this.say(`  ${place.id} has caught up${isNew ? ' and is now a voter' : ''}`);
   }
 
   private ended(id: string): CommandError {
     const place = this.places.find((candidate) => candidate.id === id)!;
     const last = lastLogLine(place) || 'its log is empty';
-    return new CommandError(`${id} has ended: ${last} (${place.logFile})`);
+    return new CommandError(`${id} exited: ${last} (${place.logFile})`);
   }
 
   /** Returns the nodes that can answer. Throws CommandError if there are none. */
@@ -369,7 +371,7 @@ class Progress {
 
   show(nodes: readonly NodeStatus[]): void {
     for (const node of nodes) {
-      if (node.term !== null) this.printOnce(`  ${node.node} answers at ${node.address}`);
+      if (node.term !== null) this.printOnce(`  ${node.node} is responding at ${node.address}`);
     }
     const leader = leaderOf(nodes);
     if (leader !== null) this.printOnce(`  ${leader.node} is the leader in term ${leader.term}`);

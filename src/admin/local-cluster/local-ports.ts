@@ -18,8 +18,8 @@ export async function refuseUsedPorts(
     for (const [kind, address] of Object.entries(ports)) {
       if (await isFree(address.host, address.port)) continue;
       throw new CommandError(
-        `${formatHostPort(address)} (${kind} port of ${place.id}) is in use: stop what listens ` +
-          `there, or ${otherwise}`,
+        `${formatHostPort(address)} (${kind} port of ${place.id}) is in use: stop the ` +
+          `program that is using it, or ${otherwise}`,
       );
     }
   }

@@ -59,7 +59,7 @@ export async function restoreShards(
     wipeShards(options.dir, hadCertificates);
     throw error;
   }
-  say(`Restored the keys, users and settings of ${names.join(', ')} as they were at ${takenAt}`);
+  say(`Restored the keys, users and settings of ${names.join(', ')} as of ${takenAt}`);
   return clusters;
 }
 

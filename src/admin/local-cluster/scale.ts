@@ -36,7 +36,10 @@ function evenSizeWarning(nodes: number): string {
   const lost = nodes / 2 - 1;
   const survives =
     lost === 0 ? 'does not survive the loss of a node' : `survives the loss of ${lost}`;
-  return `A cluster of ${nodes} ${survives}, like one of ${nodes - 1}: an odd number is better.`;
+  return (
+    `A cluster of ${nodes} ${survives}, just like a cluster of ${nodes - 1}, so an odd number ` +
+    'is better.'
+  );
 }
 
 async function memberIds(cluster: LocalCluster): Promise<readonly string[]> {

@@ -3,7 +3,7 @@
  * minutes, so only a lack of progress is a reason to give up.
  */
 import { isCaughtUp, leaderOf, type NodeStatus } from '../client/status.js';
-import { reportEveryMs } from '../operator.js';
+import { reportEveryMs, sizeText } from '../operator.js';
 
 export class StartProgress {
   private movedAtMs: number;
@@ -42,7 +42,7 @@ export class StartProgress {
 }
 
 function progressText({ node, loading, read }: NodeStatus): string {
-  const bytes = `${Math.round(read! / 1e6)} MB`;
-  if (loading === null) return `${node} gets the leader's snapshot: ${bytes} so far`;
-  return `${node} loads its data: ${Math.floor(loading)} % (${bytes} read)`;
+  const bytes = sizeText(read!);
+  if (loading === null) return `${node} is receiving the leader's snapshot: ${bytes} so far`;
+  return `${node} is loading: ${Math.floor(loading)}% (${bytes} read)`;
 }

@@ -49,7 +49,7 @@ export async function prepareCluster(
   const cluster = new LocalCluster(dir, file, { login, say });
   const otherwise =
     before === null
-      ? `choose another --base-port (peer ports are ${peerPortOffset} above)`
+      ? `choose another --base-port (peer ports are ${peerPortOffset} higher)`
       : 'start another cluster with --dir and --base-port';
   await refuseUsedPorts(cluster.places, otherwise);
   await cluster.prepare();
@@ -110,6 +110,6 @@ function httpNotes({ basePort, httpPorts }: ClusterFile, chosen: readonly number
     const before = httpPorts?.[at] ?? basePort + at + httpPortOffset;
     return port === before
       ? []
-      : [`  port ${port} serves HTTP for n${at + 1}: ${before} is in use`];
+      : [`  n${at + 1} serves HTTP on port ${port}, because ${before} is in use`];
   });
 }

@@ -63,7 +63,7 @@ export class Watch {
     if (now === 'paused') return `${id} is paused; to resume it: ${command('resume')}`;
     const last = lastLogLine(place).slice(0, longestLine);
     return [
-      `${id} has ended${this.howEnded(id)}; its last line: ${last}`,
+      `${id} exited${this.howEnded(id)}; its last log line: ${last}`,
       `  to start it again: ${command('restart')}`,
     ].join('\n');
   }

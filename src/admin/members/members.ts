@@ -10,7 +10,7 @@ import { type MemberRow, memberRows } from './member-rows.js';
 const listMs = 3000;
 
 export interface MemberList {
-  /** Null if there is no leader now. */
+  /** Null if the node that responded doesn't know of a leader. */
   readonly leader: string | null;
   readonly members: readonly MemberRow[];
   /** Former members that a spare has replaced. */

@@ -131,7 +131,10 @@ export async function openSurvivor(
 }
 
 function noData(dataDir: string): TgError {
-  return new TgError('BAD_CONFIG', `${dataDir} never belonged to a cluster: there is no data`);
+  return new TgError(
+    'BAD_CONFIG',
+    `${dataDir} has no data, because it never belonged to a cluster`,
+  );
 }
 
 /** Changes nothing in the directory. @throws TgError DIRECTORY_LOCKED if its node runs. */

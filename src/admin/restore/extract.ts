@@ -58,7 +58,7 @@ export async function extractBackup(history: History, { by, value }: Before): Pr
     term = entry.term;
   }
   const { index, unixMs } = momentOf(machine);
-  const end = `entry ${index} of ${timeText(unixMs)}`;
+  const end = `entry ${index} (${timeText(unixMs)})`;
   if (!isReached && (by !== 'index' || value > index + 1)) {
     throw refuse(
       `this node's log ends with ${end}, and other nodes may have later entries. To extract ` +
@@ -69,11 +69,14 @@ export async function extractBackup(history: History, { by, value }: Before): Pr
   const notes = [`The backup has ${machine.keyspace.size} keys, and ends with ${end}`];
   if (index > commit) {
     notes.push(
-      `It includes the entries from ${commit + 1} on, which this node did not know to be ` +
-        'committed. Their writes may have been acknowledged, or may have failed',
+      `It includes entries ${commit + 1} and later, which this node did not know to be ` +
+        'committed. Those writes may have been acknowledged, or they may have failed',
     );
   }
-  if (span?.replaced) notes.push(`It has the ${span.replaced} data that a transfer has replaced`);
+  if (span?.replaced)
+    notes.push(
+      `It contains the ${span.replaced} data, which a snapshot from the leader later replaced`,
+    );
   const warning = outWarning(machine, history);
   if (warning !== null) notes.push(warning);
   let bytes = 0;

@@ -49,7 +49,7 @@ export async function livingMembers(
 function troubleOf(member: Member, self: Identity, answer: PeerHello | string): string | null {
   if (typeof answer === 'string') {
     const reason = answer.replace(/^Error: no introduction from \S+: /, '');
-    return `accepts connections, but does not answer as a node (${reason})`;
+    return `accepts connections, but doesn't respond like a node (${reason})`;
   }
   const { nodeId, incarnation, clusterId } = answer;
   // Another node may have the address now, or the member has lost its data and waits for others.
@@ -97,7 +97,7 @@ function onlyAsking(config: NodeConfig, { nodeId, clusterId, incarnation }: Iden
   const ignore = () => {};
   return {
     hello: () => hello,
-    admit: () => 'this node does not run yet',
+    admit: () => 'this node is not running yet',
     onPeerUp: ignore,
     onPeerDown: ignore,
     onPeerAlive: ignore,

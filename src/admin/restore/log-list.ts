@@ -32,7 +32,7 @@ export async function* listLog(
   for await (const { entry, unixMs } of joinEntries([...kept, entries])) {
     const { index } = entry;
     if (index < next) continue;
-    if (index > next) say(`The entries ${next} to ${index - 1} are no longer in the log`);
+    if (index > next) say(`Entries ${next} to ${index - 1} are no longer in the log`);
     next = index + 1;
     const wanted = commandsIn(entry).filter(isWanted);
     if (wanted.length === 0) continue;

@@ -126,7 +126,7 @@ async function prepare(links: readonly ShardLink[], say: Operator['say']): Promi
     }
     if (nowMs - reportedAtMs < reportEveryMs) continue;
     reportedAtMs = nowMs;
-    say(`  waiting for the end of a snapshot in ${busy.join(', ')}`);
+    say(`  waiting for a snapshot to finish in ${busy.join(', ')}`);
   }
 }
 
@@ -148,7 +148,7 @@ async function fixMoment(links: readonly ShardLink[]): Promise<Moment> {
     if (fixed.knows.every((other) => ids.includes(other))) {
       return { id, name, slots: fixed.slots, source };
     }
-    throw new Interrupted(`the shard ${name} reports that a shard is being added or removed`);
+    throw new Interrupted(`shard ${name} reports that a shard is being added or removed`);
   });
   if (ownsEachSlotOnce(shards)) return { atMs, heldMs, shards };
   throw new Interrupted(

@@ -2,10 +2,11 @@
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
 import { ErrorReply } from '../../net/resp-client.js';
 import { answerMs, type BackupSource, Interrupted, sourceOn } from '../backup/backup-source.js';
+import { refusalIn } from '../client/leadership.js';
 import type { Login } from '../client/login.js';
 import { errorForPeople, isTransient } from '../client/refusals.js';
 import { RespSession } from '../client/resp-session.js';
-import { followersFirst, leaderOf, refusalIn, statusOfMembers } from '../client/status.js';
+import { followersFirst, leaderOf, statusOfMembers } from '../client/status.js';
 import { CommandError } from '../command-error.js';
 
 /** A shard as the reply to TGCACHE SHARD-BACKUP SHARDS lists it. */
@@ -31,7 +32,7 @@ export class ShardLink {
     private readonly producer: RespSession,
     address: HostPort,
   ) {
-    this.source = sourceOn(producer, `the shard ${shard.name} at ${formatHostPort(address)}`);
+    this.source = sourceOn(producer, `shard ${shard.name} at ${formatHostPort(address)}`);
   }
 
   /** A follower produces the backup, unless there is none or `prefersLeader` is set. */
@@ -42,8 +43,8 @@ export class ShardLink {
     const nodes = await statusOfMembers(given, login);
     const leader = leaderOf(nodes);
     if (leader === null) {
-      const why = refusalIn(nodes) ?? 'no leader answers';
-      throw new Interrupted(`the shard ${shard.name}: ${why}`);
+      const why = refusalIn(nodes) ?? "couldn't reach its leader";
+      throw new Interrupted(`shard ${shard.name}: ${why}`);
     }
     const follower = nodes.find((node) => followersFirst(node, leader) === 0);
     const from = readHostPort(((prefersLeader ? null : follower) ?? leader).address)!;
@@ -83,8 +84,8 @@ export class ShardLink {
 
 /** Returns an Interrupted if another attempt may succeed. */
 function failureAt({ name }: ListedShard, error: Error): CommandError {
-  if (isUnknownStep(error)) return new CommandError(`the shard ${name} ${olderRelease}`);
-  const text = `the shard ${name}: ${errorForPeople(error.message)}`;
+  if (isUnknownStep(error)) return new CommandError(`shard ${name} ${olderRelease}`);
+  const text = `shard ${name}: ${errorForPeople(error.message)}`;
   const isFinal = error instanceof ErrorReply && !isTransient(error);
   return isFinal ? new CommandError(text) : new Interrupted(text);
 }

@@ -29,7 +29,7 @@ export async function takeShardBackup(
     result = { ...manifest, heldMs: Math.ceil(moment.heldMs) };
     for (const { name, index, bytes, file } of result.shards) {
       const { name: path } = folder.output(file);
-      operator.say(`Wrote the shard ${name} at log index ${index}, ${sizeText(bytes)}, to ${path}`);
+      operator.say(`Saved shard ${name} to ${path} (${sizeText(bytes)}, log index ${index})`);
     }
     const record = ({ name, source }: FixedShard) =>
       source.done().catch(({ message }: Error) => {
@@ -49,7 +49,7 @@ async function writeAll(
   const copies = shards.map(async ({ name, id, slots, source }, nth): Promise<ShardEntry> => {
     const file = files[nth]!;
     const { head, digest } = await writeChecked(source, folder.output(file), (line) =>
-      say(`${line} of the shard ${name}`),
+      say(`${line} of shard ${name}`),
     );
     const { clusterId, index, bytes } = head;
     return { name, id, clusterId, file, slots, index, bytes, digest };

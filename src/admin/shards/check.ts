@@ -25,7 +25,7 @@ export async function checkForShards(
       "this node's version does not support this check: upgrade the cluster first",
     );
   });
-  say(`Watching the cluster for ${seconds} s. Ctrl-C ends that early`);
+  say(`Watching the cluster for ${seconds} s. Press Ctrl-C to stop early`);
   const begunMs = performance.now();
   let untilMs = begunMs + seconds * 1000;
   let wake = () => {};

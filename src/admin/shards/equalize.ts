@@ -92,7 +92,7 @@ async function atLeader<Result>(
     session = await RespSession.open(first!, login, answerMs);
     return await use((...words) => session!.ask(words, answerMs));
   } catch (error) {
-    throw new CommandError(`the shard ${shard.name}: ${errorForPeople((error as Error).message)}`);
+    throw new CommandError(`shard ${shard.name}: ${errorForPeople((error as Error).message)}`);
   } finally {
     session?.close();
   }
@@ -141,9 +141,10 @@ export function adjustmentLines({ shard, settings, libraries }: Adjustment): str
 /** Returns remarks on what differs. Shards may differ on purpose, so this is no failure. */
 export function differenceLines(status: ShardsReport): string[] {
   const { differentLibraries: libraries = [], differentSettings: settings = [] } = status;
-  const lines = Object.entries({ 'libraries of functions': libraries, settings })
+  const lines = Object.entries({ 'function libraries': libraries, settings })
     .filter(([, names]) => names.length > 0)
     .map(([what, names]) => `These ${what} differ between shards: ${names.join(', ')}`);
-  const advice = "'tgcache-node shard equalize --from NAME' gives all shards those of one";
+  const advice =
+    "To copy them from one shard to all the others, run 'tgcache-node shard equalize --from NAME'";
   return lines.length === 0 ? [] : [...lines, advice];
 }

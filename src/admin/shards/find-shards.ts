@@ -107,15 +107,15 @@ async function outsiderAt(login: NodeFinder, shard: ShardRow) {
 
 function noName(nodes: NodeFinder): CommandError {
   return new CommandError(
-    `this cluster is no shard (${formatHostPort(nodes.find().addresses[0]!)}): to have it ` +
-      'replace one, start its nodes with shard-name',
+    `this cluster is no shard (${formatHostPort(nodes.find().addresses[0]!)}): to use it as ` +
+      'a replacement for one, start its nodes with shard-name',
   );
 }
 
 function noPlaceFor(name: string, running: readonly ShardRow[]): CommandError {
   if (running.some((shard) => shard.name === name)) {
     return new CommandError(
-      `the shard ${name} still runs in another cluster: shut that cluster down permanently`,
+      `shard ${name} is still running in another cluster: shut that cluster down permanently`,
     );
   }
   return new CommandError(

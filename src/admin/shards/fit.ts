@@ -27,7 +27,7 @@ export function checkFit(
     const arriving = moves.filter(({ to }) => to === name);
     const needed = sizeOf('bytes', arriving);
     if (maxmemory === 0 || needed <= freeBytes) return [];
-    const refusal = `nothing was moved: the shard ${name} would get ${sizeText(needed)}`;
+    const refusal = `nothing was moved: shard ${name} would receive ${sizeText(needed)}`;
     const excess = sizeText(needed - freeBytes);
     const kept = sizeOf('protectedBytes', [...arriving, { from: name, to: name, slots }]);
     if (kept > maxmemory) {
@@ -36,7 +36,7 @@ export function checkFit(
           `--evict; raise its maxmemory of ${sizeText(maxmemory)}`,
       );
     }
-    if (mayEvict) return [`To make space, the shard ${name} evicts about ${excess}`];
+    if (mayEvict) return [`To make space, shard ${name} will evict about ${excess}`];
     throw new CommandError(
       `${refusal}, but only has space for ${sizeText(freeBytes)}; raise its maxmemory, or ` +
         `let it evict about ${excess} with --evict`,

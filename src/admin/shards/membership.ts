@@ -56,14 +56,13 @@ export async function addShard(nodes: NodeFinder, servers: string, name?: string
   const isOurs = status.shards.some(({ id }) => id === before.self) && !shard.isRemoved;
   if (!isOurs || shard.name !== (name ?? shard.name)) {
     const hint = shard.isRemoved ? ": run 'tgcache-node shard disable' there first" : '';
-    throw new CommandError(`that cluster is already the shard ${shard.name}${hint}`);
+    throw new CommandError(`that cluster is already shard ${shard.name}${hint}`);
   }
   await statusWhen(added, ({ shards }) => {
     const late = shards.find(
       ({ id, report }) => ![id, ...(report?.knows ?? [])].includes(shard.id),
     );
-    if (late)
-      return `${shard.name} was added, but the shard ${late.name} does not know about it yet`;
+    if (late) return `${shard.name} was added, but shard ${late.name} does not know about it yet`;
     const awaitsUsers = shards.some(({ id, report }) => id === shard.id && report?.awaitsUsers);
     return awaitsUsers
       ? `${shard.name} was added, but has not received the shared users yet`
@@ -97,7 +96,7 @@ export async function removeShard(
   await shardOrder(nodesOfShards(nodes, shard), 'LEAVE');
   await statusWhen(remaining, ({ shards }) => {
     const late = shards.find(({ report }) => report?.knows.includes(shard.id));
-    const why = late ? `the shard ${late.name} still needs it` : troubleOf(shards);
+    const why = late ? `shard ${late.name} still needs it` : troubleOf(shards);
     return why && `${name} has left, but keep it running and repeat this command there: ${why}`;
   });
   return moves;

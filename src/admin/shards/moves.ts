@@ -164,7 +164,7 @@ async function begin(nodes: NodeFinder, move: Wanted, mayEvict: boolean): Promis
     );
   } catch (error) {
     if (mayEvict && isUnknownOrder(error as Error)) {
-      throw new CommandError(`the shard ${move.from} does not support --evict: upgrade it first`);
+      throw new CommandError(`shard ${move.from} does not support --evict: upgrade it first`);
     }
     // The repetition of an order whose answer was lost is refused.
     if ((await unplanned()).slots.length === 0) return;
@@ -187,7 +187,8 @@ async function watch(
     if (found.length === 0) return status;
     const due = Math.floor((performance.now() - beganMs) / reportEveryMs);
     if (due === reports) continue;
-    if (reports === 0) say("Moves continue after Ctrl-C. 'tgcache-node shard cancel' ends them.");
+    if (reports === 0)
+      say("Migrations continue after Ctrl-C. To stop them, run 'tgcache-node shard cancel'.");
     reports = due;
     for (const line of typeof found === 'string' ? [found] : found.map(progressText)) {
       say(`  ${line}`);
@@ -208,7 +209,7 @@ export async function cancelMoves(nodes: NodeFinder): Promise<MoveRow[]> {
     const [open] = runningMoves(found.shards);
     if (open !== undefined) return `a slot migration is still running: ${progressText(open)}`;
     const silent = troubleOf(found.shards.filter(({ report }) => report === null));
-    return silent && `${silent}. Only the moves from the other shards are cancelled`;
+    return silent && `${silent}. Only the other shards' migrations were cancelled`;
   });
   const moves = status.shards.flatMap(({ report }) => report!.moves);
   return moves.filter(({ name }) => names.includes(name));

@@ -91,7 +91,7 @@ export async function repairShards(
       const { emptySlots, droppedSlots, waitsFor } = JSON.parse(reply);
       result.emptySlots = unite(result.emptySlots, emptySlots);
       result.droppedSlots = unite(result.droppedSlots, droppedSlots);
-      if (waitsFor !== null) waiting = `the shard ${result.name} is waiting: ${waitsFor}`;
+      if (waitsFor !== null) waiting = `shard ${result.name} is waiting: ${waitsFor}`;
       else {
         const planned = plan?.find(({ id }) => id === result.id)?.keptSlots ?? [];
         result.keptSlots = subtract(planned, result.droppedSlots);

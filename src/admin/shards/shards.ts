@@ -104,8 +104,13 @@ export async function statusWhen(
 export function troubleOf(shards: readonly ShardRow[]): string | null {
   const shard = shards.find(({ report }) => report === null || report.isRestored);
   if (shard === undefined) return sameNameIn(shards);
-  const why = shard.error ?? "it was restored, and needs 'tgcache-node shard repair'";
-  return `the shard ${shard.name} is not serving: ${why}`;
+  // Other clients may still reach a shard that doesn't respond to this one.
+  if (shard.report === null)
+    return `couldn't get the status of shard ${shard.name}: ${shard.error}`;
+  return (
+    `shard ${shard.name} is not serving: it was restored, ` +
+    "and needs 'tgcache-node shard repair'"
+  );
 }
 
 /** Moves name their shards, so none is planned until one of the two has renamed itself. */
@@ -114,7 +119,7 @@ function sameNameIn(shards: readonly ShardRow[]): string | null {
   const twice = members.find(({ id, name }) =>
     members.some((each) => each.name === name && each.id !== id),
   );
-  return twice ? `two shards are called ${twice.name}: run both with 0.8.0 or later` : null;
+  return twice ? `two shards are called ${twice.name}: upgrade both to 0.8.0 or later` : null;
 }
 
 export function problemsIn({
@@ -126,7 +131,7 @@ export function problemsIn({
   return [
     contestedSlots.length > 0 &&
       `two shards claim the slots ${slotsText(contestedSlots)}: run 'tgcache-node shard repair'`,
-    unservedSlots.length > 0 && `no shard serves the slots ${slotsText(unservedSlots)}`,
+    unservedSlots.length > 0 && `no reachable shard serves the slots ${slotsText(unservedSlots)}`,
     ...shards.map((shard) => troubleOf([shard])),
     differentUsers.length > 0 && `these users differ between shards: ${differentUsers.join(', ')}`,
   ].filter((problem) => typeof problem === 'string');
@@ -138,8 +143,9 @@ export function missingNames(shards: readonly ShardRow[]): string[] {
     .filter(({ report, isRemoved }) => !isRemoved && report?.unnamedNodes?.length)
     .map(
       ({ name, report }) =>
-        `Add 'shard-name: ${name}' to the settings of ${report!.unnamedNodes!.join(', ')} in the ` +
-        `shard ${name}. Without it, a shard that loses its data serves the keys of all others`,
+        `Add 'shard-name: ${name}' to the settings of ${report!.unnamedNodes!.join(', ')} ` +
+        `in shard ${name}. Without it, a shard that loses its data would serve every other ` +
+        "shard's keys",
     );
 }
 
@@ -147,8 +153,8 @@ export function missingNames(shards: readonly ShardRow[]): string[] {
 export function missingLimit(shards: readonly ShardRow[], name: string): string[] {
   if (shards.find((shard) => shard.name === name)?.report?.maxmemory !== 0) return [];
   return [
-    `The shard ${name} has no maxmemory, so its keys may fill the memory of its nodes. ` +
-      'Set it there with CONFIG SET before it gets slots',
+    `Shard ${name} has no maxmemory, so its keys may fill its nodes' memory. Set it there ` +
+      'with CONFIG SET before you give it slots',
   ];
 }
 

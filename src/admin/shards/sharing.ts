@@ -28,8 +28,8 @@ export type Missing = readonly { readonly name: string; readonly reason: string 
 
 /** What a repair says if no shard has survived. */
 export const oldUsersText =
-  'No shard has survived, so users, tokens and settings are those of the newest backup: ' +
-  'revoke again what was revoked since';
+  'No shard survived, so users, tokens and settings come from the newest backup. If you ' +
+  'revoked any access since then, revoke it again';
 
 export function sharingOrder(nodes: NodeFinder, ...words: readonly string[]): Promise<string> {
   return shardOrder(nodes, ...words).catch((cause: Error) => {
@@ -55,10 +55,10 @@ export async function shareUsers(
   for (const { name, added, replaced, removed } of plan.shards) {
     const lines = [
       ...added.map((what) => `${name} would get ${what}`),
-      ...replaced.map((what) => `${name} would get ${what} as in ${from}`),
+      ...replaced.map((what) => `${name} would get ${what} from ${from}`),
       ...removed.map((what) => `${name} would lose ${what}`),
     ];
-    for (const line of lines.length > 0 ? lines : [`${name} has the same as ${from}`]) say(line);
+    for (const line of lines.length > 0 ? lines : [`${name} already matches ${from}`]) say(line);
   }
   if (!isDryRun) await sharingOrder(source, 'SHARE');
   return plan;
@@ -92,7 +92,7 @@ export async function sendUsers(nodes: NodeFinder, via: readonly string[]): Prom
 export function sharingLines({ orderingShard, blockedUsers = [] }: ShardsReport): string[] {
   if (!orderingShard) return [];
   return [
-    `Users, tokens and settings are shared, and the shard ${orderingShard} orders their changes`,
+    `Users, tokens and settings are shared, and shard ${orderingShard} orders changes to them`,
     ...(blockedUsers.length > 0 ? [`Blocked users: ${blockedUsers.join(', ')}`] : []),
   ];
 }

@@ -47,7 +47,7 @@ export async function compareKeys(given: Source, order: ImportOrder): Promise<vo
   } finally {
     for (const each of [writer, cluster, ...readers]) each.close();
   }
-  verdict.check(`${differencesIn(verdict)} differ, as listed`, { isListed: true });
+  verdict.check(`${differencesIn(verdict)} differ; see the list above`, { isListed: true });
   order.operator.say(`All ${keys} keys are equal`);
 }
 
@@ -59,7 +59,7 @@ async function compareFunctions(source: SourceReader, cluster: SourceReader, ver
   }
   for (const name of new Set([...theirs.keys(), ...own.keys()])) {
     if (theirs.get(name) === own.get(name)) continue;
-    const reason = own.has(name) ? 'has other code' : 'is missing in the cluster';
+    const reason = own.has(name) ? 'has different code' : 'is missing from the cluster';
     const line = `the library ${name} ${theirs.has(name) ? reason : 'exists only in the cluster'}`;
     verdict.lose({ kind: 'functions', name }, line);
   }
@@ -68,7 +68,7 @@ async function compareFunctions(source: SourceReader, cluster: SourceReader, ver
 function differencesIn(verdict: Verdict): string {
   const counts = [
     [verdict.count('key'), 'keys'],
-    [verdict.count('functions'), 'libraries of functions'],
+    [verdict.count('functions'), 'function libraries'],
     [verdict.count('database'), 'databases'],
   ] as const;
   const found = counts.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);

@@ -108,7 +108,7 @@ export class Comparison {
 
   private differenceOf(theirs: Found, own: Found): string | null {
     if (theirs.type !== own.type) {
-      if (own.type === 'none') return `is missing in the cluster: ${one(theirs.type)}`;
+      if (own.type === 'none') return `is missing from the cluster: ${one(theirs.type)}`;
       if (theirs.type === 'none') return 'exists only in the cluster';
       return `is ${one(own.type)} in the cluster, and ${one(theirs.type)} at the source`;
     }
@@ -120,7 +120,7 @@ export class Comparison {
     const differenceMs = Math.abs(theirs.dueMs - own.dueMs);
     const hasSameExpiry = theirs.dueMs < 0 === own.dueMs < 0;
     const isNear = differenceMs <= (this.options.hasExpireTime ? 0 : toleranceMs);
-    return hasSameExpiry && isNear ? null : 'expires at another time';
+    return hasSameExpiry && isNear ? null : 'expires at a different time';
   }
 
   private async read(ask: Ask, key: Buffer): Promise<Found> {

@@ -17,7 +17,7 @@ export type Parts = Readonly<Record<string, string>>;
 
 type ValueReader = (ask: Ask, key: Buffer) => Promise<Parts>;
 
-const value = 'has another value';
+const value = 'has a different value';
 /** The number of fields or pending entries that one command asks for. */
 const atOnce = 1000;
 
@@ -57,7 +57,7 @@ async function readHash(ask: Ask, key: Buffer): Promise<Parts> {
       if (Number(time) >= 0) expiries.push([fields[nth]!, time]);
     }
   }
-  return { [value]: sorted(pairs), 'has fields that expire at other times': sorted(expiries) };
+  return { [value]: sorted(pairs), 'has fields that expire at different times': sorted(expiries) };
 }
 
 async function readSortedSet(ask: Ask, key: Buffer): Promise<Parts> {
@@ -90,9 +90,9 @@ async function readStream(ask: Ask, key: Buffer): Promise<Parts> {
   }
   return {
     [value]: textOf(entries),
-    'has another last ID': textOf(fieldsOf(info).get('last-generated-id')!),
-    'has other consumer groups': sorted(progress),
-    'has other pending entries': sorted(pending),
+    'has a different last ID': textOf(fieldsOf(info).get('last-generated-id')!),
+    'has different consumer groups': sorted(progress),
+    'has different pending entries': sorted(pending),
   };
 }
 

@@ -89,7 +89,7 @@ export class ClusterChanges implements KeysAndChanges {
       this.order.target ?? (reads.every((each) => each === first) ? first : 'redis7.0');
     if (target === before) return;
     this.commands = new TargetCommands(target, this.order.operator.say);
-    if (before !== undefined) this.restart(`the keys are now sent for ${target}`);
+    if (before !== undefined) this.restart(`keys are now being sent in the format for ${target}`);
   }
 
   async follow(sink: ChangeSink): Promise<void> {
@@ -155,7 +155,7 @@ export class ClusterChanges implements KeysAndChanges {
   /** Connects to a node that has the changes after this position, and reads the first ones. */
   private async open(position: string): Promise<Opened> {
     const { addresses, ...login } = this.order.nodes.find();
-    let failure: Error = new Error('no node answers');
+    let failure: Error = new Error('no node responded');
     for (const address of await rankedNodes(addresses, login, followersFirst)) {
       let session: RespSession | null = null;
       try {
@@ -191,12 +191,12 @@ export class ClusterChanges implements KeysAndChanges {
           this.restart('changes were lost in the meantime, or databases were swapped');
         }
         this.take(batch);
-        if (isReported) say('The cluster can be read again');
+        if (isReported) say('Reconnected to the cluster');
         return session;
       } catch (error) {
         if (isLost(error as Error)) this.last = null;
         else if (!isReported && performance.now() - sinceMs > quietMs) {
-          say(`The cluster cannot be read: ${errorForPeople((error as Error).message)}; retrying`);
+          say(`Can't read from the cluster: ${errorForPeople((error as Error).message)}; retrying`);
           isReported = true;
         }
         await sleep(retryMs);

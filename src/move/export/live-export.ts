@@ -46,11 +46,11 @@ export async function exportLive(
     note: say,
   });
   await server.start(address).catch((error: Error) => {
-    throw new CommandError(`${formatHostPort(address)} cannot be used: ${error.message}`);
+    throw new CommandError(`can't listen on ${formatHostPort(address)}: ${error.message}`);
   });
   const stopped = untilStopped();
   const { host, port } = address;
-  say(`Waiting for followers. To begin, send to your server:  REPLICAOF ${host} ${port}`);
+  say(`Waiting for followers. To begin, run this on your server:  REPLICAOF ${host} ${port}`);
   const shown = new Map<string, string>();
   const timer = setInterval(() => report(server.status(), shown, say), reportEveryMs);
   await stopped;
@@ -80,8 +80,8 @@ function report(
 }
 
 function describe({ state, behindBytes, copyBytes, sentBytes }: FollowerStatus): string {
-  if (state === 'waiting') return 'waits for the keys';
+  if (state === 'waiting') return 'is waiting for the keys';
   if (state === 'copying') return `has received ${sizeText(sentBytes)} of ${sizeText(copyBytes)}`;
-  if (state === 'loading') return 'loads the keys';
-  return behindBytes === 0 ? 'has all changes' : `is ${sizeText(behindBytes)} of changes behind`;
+  if (state === 'loading') return 'is loading the keys';
+  return behindBytes === 0 ? 'has all changes' : `is ${sizeText(behindBytes)} behind`;
 }

@@ -39,7 +39,7 @@ export function loseParts(
   key: Uint8Array,
   parts: readonly string[],
 ): void {
-  const line = withDatabase(`'${shownKey(key)}' lacks ${parts.join(', and ')}`, database);
+  const line = withDatabase(`'${shownKey(key)}' is missing ${parts.join(', and ')}`, database);
   verdict.lose(partsOfKey(database, key), line, partsAdvice);
 }
 
@@ -47,7 +47,7 @@ export function loseParts(
 export function lostKeysText(verdict: Verdict): string {
   const [keys, parts] = [verdict.count('key'), verdict.count('part')];
   const leftOut = keys === 0 ? [] : [`${keys} keys were left out`];
-  return [...leftOut, ...(parts === 0 ? [] : [`${parts} keys lack a part`])].join(', and ');
+  return [...leftOut, ...(parts === 0 ? [] : [`${parts} keys are incomplete`])].join(', and ');
 }
 
 /**
@@ -82,7 +82,7 @@ export async function readRdb(
 export function indexLines(machine: StateMachine): string[] {
   return machine.clusterSettings(indexPrefix).map(([setting]) => {
     const shown = shownKey(Buffer.from(indexNameOf(setting), 'latin1'));
-    return `the search index '${shown}' is left out: create it on the target server with FT.CREATE`;
+    return `the search index '${shown}' was left out: create it on the target with FT.CREATE`;
   });
 }
 

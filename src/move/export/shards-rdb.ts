@@ -61,8 +61,8 @@ async function* piecesOf(
     } else if (first.source !== source) {
       verdict.lose(
         { kind: 'functions', name: `${shard} ${name}` },
-        `the library '${name}' of the shard ${shard} is left out: ` +
-          `the file contains the version from shard ${first.shard}`,
+        `shard ${shard}'s library '${name}' was left out: the file contains the version ` +
+          `from shard ${first.shard}`,
       );
     }
   }

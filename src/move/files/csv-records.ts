@@ -86,9 +86,7 @@ export class CsvRecords implements RecordReader {
 
   /** Returns the error for a file that contains no objects either. */
   noHeader(): FileError {
-    const why =
-      'the file has neither JSON objects nor a row that names the columns of keys and values, ' +
-      'such as key,value,ttlMs';
+    const why = 'the file has neither JSON objects nor a CSV header row, such as key,value,ttlMs';
     return unclear(this.first ?? { line: 1, cells: 'this line is too long' }, why);
   }
 
@@ -126,7 +124,7 @@ export class CsvRecords implements RecordReader {
 
   /** A title is one cell. Rows with more may be records, which must not get lost silently. */
   private *recordsAbove(rows: readonly Row[]): Generator<FileRecord> {
-    const fields = 'it stands above the row that names the columns';
+    const fields = 'it comes before the header row';
     for (const { line, cells } of rows) {
       if (typeof cells === 'string') yield { line, fields: cells };
       else if (cells.filter((cell) => cell.trim() !== '').length > 1) yield { line, fields };
@@ -144,10 +142,13 @@ export class CsvRecords implements RecordReader {
     const extra = cells[names.length];
     // Some programs number the rows and do not name that column.
     if (extra !== undefined && !this.hasRecords && /^[01]$/.test(cells[0]!)) {
-      throw unclear(row, 'the first column may be a row number without a name: name all columns');
+      throw unclear(
+        row,
+        'the first column has no name, and may be a row number: give every column a name',
+      );
     }
     this.hasRecords = true;
-    if (extra) return 'it has more values than columns: put a value with a separator in quotes';
+    if (extra) return 'it has more values than columns: quote any value that contains a separator';
     const expiry = expiries.find((at) => cells[at]);
     if (expiry !== undefined) throw unclear(row, otherExpiry(names[expiry]!));
     const fields = Object.fromEntries(columns.map(([name, at]) => [name, cells[at] || undefined]));

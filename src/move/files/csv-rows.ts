@@ -82,7 +82,7 @@ export class CsvRows {
 
   *end(): Generator<Row> {
     if (this.place !== 'quoted') return yield* this.endRow();
-    const cells = 'a quote is not closed, so this line and all lines after it are not imported';
+    const cells = 'a quote is not closed, so this line and all later lines were not imported';
     yield { line: this.startLine, cells };
   }
 

@@ -31,7 +31,7 @@ export function decoderOf(first: Buffer): Decode {
   const other = otherFiles.find(([bytes]) => start.startsWith(bytes));
   if (other !== undefined) throw new FileError(`the file ${other[1]}`);
   if (appendOnly.test(first.toString('latin1', 0, 300))) {
-    throw new FileError(`this is a part of an append-only file: ${appendOnlyAdvice}`);
+    throw new FileError(`this is part of an append-only file: ${appendOnlyAdvice}`);
   }
   const encoding = utf16Of(first);
   if (encoding === null) {
@@ -43,7 +43,7 @@ export function decoderOf(first: Buffer): Decode {
     try {
       return Buffer.from(decoder.decode(part, { stream: part !== undefined }));
     } catch {
-      throw new FileError('the file begins as UTF-16, but contains other bytes');
+      throw new FileError('the file starts as UTF-16, but also contains bytes that are not UTF-16');
     }
   };
 }

@@ -28,7 +28,7 @@ export function isOtherExpiry(name: string): boolean {
 }
 
 export const otherExpiry = (name: string) =>
-  `'${name.slice(0, 100)}' is not known: use ttl, in seconds, or ttlMs, in milliseconds`;
+  `unknown field '${name.slice(0, 100)}': use ttl for seconds, or ttlMs for milliseconds`;
 
 /** Gives the fields their known names. Throws an Error if there is another expiry. */
 export function withKnownNames(fields: Fields): Fields {

@@ -47,7 +47,7 @@ export function skipTo(marks: Uint8Array, piece: Buffer, from: number): number {
 export function textOf(bytes: Buffer): string {
   const text = utf8TextOf(bytes);
   if (text !== null) return text;
-  throw new Error('it is not UTF-8: save the file with this encoding');
+  throw new Error('it is not UTF-8: save the file as UTF-8');
 }
 
 /** Collects the bytes of a record, which may arrive in many pieces. */

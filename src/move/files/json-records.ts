@@ -28,9 +28,7 @@ type Place = 'between' | 'object' | 'string' | 'base64' | 'other';
 
 const unclosed = 'it is not valid JSON: a quote or a brace is missing';
 const invalid = 'it is not valid JSON: check its quotes and commas';
-const notAnObject =
-  'it is neither a JSON object nor the first line of a CSV file, which names its columns: ' +
-  'key,value,ttlMs';
+const notAnObject = 'it is neither a JSON object nor a CSV header row, such as key,value,ttlMs';
 
 /** Finds what encodePart() never writes: other characters, and escapes that are not needed. */
 const notEncoded = /[^\w.~%-]|%(?![\dA-F]{2})|%(2[DE]|3\d|4[1-9A-F]|5[\dAF]|6[1-9A-F]|7[\dAE])/;

@@ -10,7 +10,7 @@ import type { KeySender } from './key-sender.js';
 /** Returns why a key cannot be imported. */
 export function whyLeftOut({ kind, module }: RdbKey): string | null {
   if (typeOfKind(kind, module) !== null) return null;
-  const what = module === null ? nameOfKind(kind) : `a value of the module ${module}`;
+  const what = module === null ? nameOfKind(kind) : `a value from the module ${module}`;
   return `is ${what}, which is not supported`;
 }
 
@@ -75,13 +75,13 @@ export class RdbImport implements FileImport {
     if (type === 'library') {
       const replace = sender.keepsKnown ? [] : ['REPLACE'];
       const refusal = await sender.run('FUNCTION', 'LOAD', ...replace, content);
-      if (refusal !== null) await sender.refuse({ line }, `a library of functions: ${refusal}`);
+      if (refusal !== null) await sender.refuse({ line }, `a function library: ${refusal}`);
     } else if (type === 'module data') {
       await sender.refuse({ line }, `the module ${name} has stored data, which is not supported`);
     } else {
       await sender.refuse(
         { line },
-        'functions of a release candidate of Redis 7.0 are not supported',
+        'functions from a Redis 7.0 release candidate are not supported',
       );
     }
   }

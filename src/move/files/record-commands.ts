@@ -18,9 +18,9 @@ function types(): string {
 function valueIn({ value, base64 }: Fields): Word {
   if (typeof value === 'string') return bytesOfText(value);
   if (typeof value === 'object' && value !== null) {
-    throw new Error(`its value is not a text: put it in quotes, or add a type (${types()})`);
+    throw new Error(`its value is not a string: put it in quotes, or add a type (${types()})`);
   }
-  if (value !== undefined) throw new Error('its value is not a text: put it in quotes');
+  if (value !== undefined) throw new Error('its value is not a string: put it in quotes');
   return bytesIn(base64);
 }
 
@@ -33,11 +33,11 @@ function bytesIn(base64: unknown): Uint8Array {
 
 /** Files of other programs do not encode keys. Exports say that they do. */
 function keyIn({ key, keyEncoding }: Fields): Word {
-  if (typeof key !== 'string') throw new Error('its key is missing, or not a text');
+  if (typeof key !== 'string') throw new Error('its key is missing, or is not a string');
   const bytes = bytesOfText(key);
   if (keyEncoding === undefined || keyEncoding === null) return bytes;
   if (keyEncoding === 'percent') return decodePercent(bytes.toString('latin1'));
-  throw new Error("its keyEncoding is not known: use 'percent', or leave it out");
+  throw new Error("its keyEncoding is unknown: use 'percent', or leave it out");
 }
 
 function typeIn({ type }: Fields): string {
@@ -47,7 +47,7 @@ function typeIn({ type }: Fields): string {
       .trim(),
   );
   if (found !== null) return found.name;
-  throw new Error(`its type is not known: use string, ${types()}`);
+  throw new Error(`its type is unknown: use string, ${types()}`);
 }
 
 /** A cell of a table contains the JSON of a collection as text. */

@@ -23,7 +23,7 @@ export class TextImport implements FileImport {
   ) {
     const { databaseOf, onGrow, valueBytesMax } = options;
     if (databaseOf(0) === null) {
-      throw new FileError('only RDB files have keys of other databases than 0');
+      throw new FileError('only RDB files can have keys outside database 0');
     }
     this.decode = decoderOf(first);
     // Reserves memory for the longest record. Only a value in base64 can be longer.

@@ -39,7 +39,7 @@ function msIn(name: 'ttl' | 'ttlMs', given: unknown): number | undefined {
   const ms = name === 'ttl' ? number * 1000 : number;
   if (Number.isInteger(number) && Number.isSafeInteger(ms) && ms > 0) return ms;
   throw new Error(
-    `${name} must be a whole number from 1 on, or -1 for a key that does not expire, not '${text}'`,
+    `${name} must be a positive whole number, or -1 for a key that does not expire, not '${text}'`,
   );
 }
 
@@ -51,7 +51,7 @@ export function ttlMsIn({ ttl, ttlMs }: Fields): number | null {
   const [rounded, exact] = [msIn('ttl', ttl), msIn('ttlMs', ttlMs)];
   const ms = exact ?? rounded ?? Number.POSITIVE_INFINITY;
   if (rounded !== undefined && rounded !== ms && Math.abs(rounded - ms) >= 1000) {
-    throw new Error('ttl, in seconds, and ttlMs, in milliseconds, differ: leave one of them out');
+    throw new Error('ttl (seconds) and ttlMs (milliseconds) disagree: leave one of them out');
   }
   return ms === Number.POSITIVE_INFINITY ? null : ms;
 }

@@ -33,7 +33,7 @@ export async function importKeys(file: Input, options: ImportOrder): Promise<voi
   const choice = new Choice(options);
   const content = file.size() === null ? null : await contentOf(file, choice, say, null);
   if (content !== null && content.leftOut > 0) {
-    say(`${content.leftOut} keys are left out, because their types are not supported:`);
+    say(`${content.leftOut} keys will be left out, because their types are not supported:`);
   }
   const writer = await ClusterWriter.open(await Destination.find(options.nodes));
   try {
@@ -59,8 +59,8 @@ export async function importKeys(file: Input, options: ImportOrder): Promise<voi
 
 /** Returns the numbers of keys for people. Throws them as CommandError if anything is missing. */
 function summaryOf({ set, kept, expired, refused, notKnown }: ImportResult, verdict: Verdict) {
-  const keptText = `${kept} existed already and were kept (--replace replaces them)`;
-  const unknownText = `${notKnown} may not have been imported (repeat it with --replace)`;
+  const keptText = `${kept} already existed and were kept (use --replace to overwrite them)`;
+  const unknownText = `${notKnown} may not have been imported (import again with --replace)`;
   const counted = verdict.part(() => {});
   if (kept > 0) counted.lose({ kind: 'other', name: 'kept' }, keptText);
   if (notKnown > 0) counted.lose({ kind: 'other', name: 'not known' }, unknownText);
@@ -69,7 +69,7 @@ function summaryOf({ set, kept, expired, refused, notKnown }: ImportResult, verd
     ...(kept === 0 ? [] : [keptText]),
     ...(notKnown === 0 ? [] : [unknownText]),
     ...(expired === 0 ? [] : [`${expired} had expired`]),
-    ...(refused === 0 ? [] : [`${refused} were refused, as listed`]),
+    ...(refused === 0 ? [] : [`${refused} were refused (listed above)`]),
   ].join(', ');
   verdict.check(text, { isListed: true });
   return text;

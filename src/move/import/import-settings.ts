@@ -40,15 +40,15 @@ async function changesIn(writer: OnceWriter, content: RdbContent | null, share: 
   const freeBytes = maxmemory - Number(info.get('used_memory'));
   if (maxmemory > 0 && content !== null && bytes > freeBytes) {
     found.push(
-      `The keys need about ${sizeText(bytes)}, and ${sizeText(Math.max(0, freeBytes))} ` +
-        'of maxmemory are free: keys would be evicted or refused.',
+      `The keys need about ${sizeText(bytes)}, but only ${sizeText(Math.max(0, freeBytes))} ` +
+        'of maxmemory is free, so keys would be evicted or refused.',
     );
   }
   const known = keysIn(info);
   if (maxkeys > 0 && content !== null && keys + known > maxkeys) {
     found.push(
-      `maxkeys is ${maxkeys}, the cluster has ${known} keys and the file ${keys}: keys ` +
-        'would be evicted or refused.',
+      `maxkeys is ${maxkeys}, but the cluster has ${known} keys and the file has ${keys}, ` +
+        'so keys would be evicted or refused.',
     );
   }
   return found;

@@ -15,5 +15,5 @@ export function wordJson(bytes: Uint8Array): string | { readonly base64: string 
 /** Throws an Error if the text has half of a character, which would be replaced by another one. */
 export function bytesOfText(text: string): Buffer {
   if (text.isWellFormed()) return Buffer.from(text);
-  throw new Error('it contains half of a character, such as \\ud83d: use base64 for such bytes');
+  throw new Error('it contains an unpaired surrogate, such as \\ud83d: use base64 for binary data');
 }

@@ -158,7 +158,7 @@ export class Audit {
     for (const database of databases) {
       verdict.lose(
         { kind: 'database', database },
-        `the keys of database ${database} are left out, because the cluster has no such database`,
+        `the keys in database ${database} are left out, because the cluster has no such database`,
         'Move these keys to other databases at the source, or select databases with --db.',
       );
     }

@@ -7,6 +7,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TlsError } from '../../admin/client/tls-options.js';
 import { CommandError } from '../../admin/command-error.js';
+import { sizeText } from '../../admin/operator.js';
 import type { HostPort } from '../../net/host-port.js';
 import { importFile } from '../files/import-file.js';
 import { KeySender, type Send } from '../files/key-sender.js';
@@ -230,20 +231,20 @@ export class Follower {
       } catch (error) {
         const { message } = error as Error;
         if (error instanceof NoReplication) {
-          throw new CommandError(`${source.name} cannot be followed: ${withRights(message)}`);
+          throw new CommandError(`can't follow ${source.name}: ${withRights(message)}`);
         }
         if (error instanceof RdbError) {
-          throw new CommandError(`the copy of the keys of ${source.name}: ${message}`);
+          throw new CommandError(`the snapshot from ${source.name}: ${message}`);
         }
         if (error instanceof CommandError || error instanceof TlsError) throw error;
         if (this.isStopped) await new Promise(() => {});
         if (this.fullCopies >= moveLimits.importFullCopiesMax) {
           throw new CommandError(
-            `${source.name} has failed ${this.fullCopies} times to send all keys: ` +
+            `${source.name} failed to send its snapshot ${this.fullCopies} times: ` +
               `${message}. Check its log, or use --no-psync to read the keys one by one`,
           );
         }
-        onTrouble(`the connection to ${source.name} is lost: ${message}`);
+        onTrouble(`lost the connection to ${source.name}: ${message}`);
       }
       this.isStreaming = false;
       this.link?.close();
@@ -294,7 +295,7 @@ export class Follower {
   private async receiveCopy(link: ReplicaLink): Promise<void> {
     const { large, progress, scope } = this.options;
     this.fullCopies++;
-    this.state = 'waiting for the copy of all keys';
+    this.state = 'waiting for the snapshot';
     const isWanted = (database: number, key: Uint8Array) =>
       scope.databaseOf(database) !== null && scope.isWanted(key);
     const content = new RdbContent(isWanted, Date.now(), null);
@@ -304,7 +305,7 @@ export class Follower {
       for await (const part of link.fileParts()) {
         content.add(part);
         await spool.add(part);
-        this.state = `received ${Math.ceil(spool.bytes / 1e6)} MB of the copy of all keys`;
+        this.state = `received ${sizeText(spool.bytes)} of the snapshot`;
       }
       content.end();
     } catch (error) {
@@ -438,7 +439,7 @@ export class Follower {
       await sleep(Math.max(0, (bytes / this.options.rate) * 1000 - tookMs));
       const leftMs = ((performance.now() - begunAtMs) * (spool.bytes - bytes)) / bytes;
       const percent = Math.floor((100 * bytes) / spool.bytes);
-      this.state = `copied ${percent} % of the keys, ${Math.ceil(leftMs / 1000)} s left`;
+      this.state = `copied ${percent}% of the keys, ${Math.ceil(leftMs / 1000)} s left`;
     }
   }
 

@@ -153,8 +153,8 @@ export async function mayContinue(
   if (answers.every(Boolean)) return true;
   if (answers.includes(false) || options.replace === true) return false;
   await options.operator.confirm(
-    'It is not known whether clients have written to the cluster since the import ended. If they ' +
-      'have, do not continue: that would replace what they wrote.',
+    "Couldn't determine whether clients have written to the cluster since the import " +
+      "stopped. If they have, don't continue, because that would overwrite their data.",
   );
   return true;
 }

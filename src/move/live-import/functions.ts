@@ -28,7 +28,7 @@ export class FunctionCopier {
     const libraries = await librariesOf(reader);
     const failure = libraries instanceof Error ? libraries : await this.take(source, libraries);
     if (failure === null) return this.verdict.mend(thing);
-    const line = `the functions of ${source} cannot be copied: ${withRights(failure.message)}`;
+    const line = `can't copy the functions from ${source}: ${withRights(failure.message)}`;
     this.verdict.lose(thing, line, 'Allow FUNCTION on both sides, and start the import again.');
   }
 

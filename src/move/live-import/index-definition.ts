@@ -35,7 +35,7 @@ function optionOf([name, value]: readonly [string, Reply | undefined]): string[]
 function fieldOf(attribute: Reply): string[] {
   const [, path = '', , name = '', , type = '', ...rest] = listOf(attribute).map(textOf);
   if (type !== 'VECTOR') return [path, 'AS', name, type, ...rest];
-  const [, algorithm = 'that FT.INFO does not name', ...others] = rest;
+  const [, algorithm = 'that FT.INFO does not report', ...others] = rest;
   const options = pairsOf(others).flatMap(optionOf);
   const flags = others.slice(options.length);
   return [path, 'AS', name, type, algorithm, String(options.length), ...options, ...flags];

@@ -289,9 +289,10 @@ class LiveImport {
     if (content !== null) {
       const { bytes, keys, leftOut } = content;
       this.say(
-        `Copying ${keys} keys of ${this.server.version}: about ${sizeText(bytes)} of maxmemory`,
+        `Copying ${keys} keys from ${this.server.version}, which need about ` +
+          `${sizeText(bytes)} of maxmemory`,
       );
-      if (leftOut > 0) this.say(`${leftOut} keys are left out, as listed:`);
+      if (leftOut > 0) this.say(`${leftOut} keys are left out:`);
     }
     const changes = await changesBySettings(this.cluster!, content);
     if (changes !== null) await this.options.operator.confirm(changes);
@@ -344,9 +345,11 @@ class LiveImport {
     const { name, verdict } = this;
     const { isEmpty } = verdict;
     if (isEmpty)
-      this.say(`Complete: the cluster has all keys of ${name}, and follows every change.`);
+      this.say(`Complete: the cluster has all keys from ${name}, and is following every change.`);
     else
-      this.say([`Incomplete: the cluster follows ${name}, but:`, ...verdict.report()].join('\n'));
+      this.say(
+        [`Incomplete: the cluster is following ${name}, but:`, ...verdict.report()].join('\n'),
+      );
     if (!isEmpty && this.options.acceptLoss !== true) {
       if (this.isWhole) this.say(acceptAdvice);
       return;
@@ -356,7 +359,7 @@ class LiveImport {
       this.say(['Before clients switch, the cluster needs:', ...notes].join('\n  '));
     const how = isEmpty ? 'without losing a write' : 'with the accepted loss';
     if (!this.isWhole) {
-      this.say(`To end ${how}, stop the writes to these keys, and then press Ctrl-C.`);
+      this.say(`To finish ${how}, stop writing to these keys, and then press Ctrl-C.`);
       return;
     }
     const steps = await this.switchSteps();
@@ -368,13 +371,13 @@ class LiveImport {
   private async notes(): Promise<string[]> {
     const { notes } = this.audit!;
     if (this.destination.isSharded)
-      return [...notes, 'clients for Redis Cluster, as it has shards'];
+      return [...notes, 'Redis Cluster clients, because it has shards'];
     if (this.server.isCluster) return notes;
     const reply = await this.cluster!.shards[0]!.ask(['CONFIG', 'GET', 'cluster-enabled']);
     if (String((reply as readonly Reply[])[1]) === 'no') return notes;
     return [
       ...notes,
-      'CONFIG SET cluster-enabled no, if they expect one plain server like the old one',
+      'CONFIG SET cluster-enabled no, if they expect a standalone server like the old one',
     ];
   }
 
@@ -384,9 +387,11 @@ class LiveImport {
       await this.auditWithin(approveMs);
       if (this.options.acceptLoss !== true) this.verdict.check('it would lose data:');
     } catch (error) {
-      const advice = this.verdict.isEmpty ? 'Repeat it.' : acceptAdvice;
+      const advice = this.verdict.isEmpty ? 'Try again.' : acceptAdvice;
       const { message } = error as Error;
-      this.say(`The old server continues, and the switch was refused: ${message}\n${advice}`);
+      this.say(
+        `The old server is still the master, because the switch was refused: ${message}\n${advice}`,
+      );
       throw new Error('the import refused the switch: see its output for the reason');
     }
   }
@@ -414,7 +419,7 @@ class LiveImport {
     const { isComplete } = this;
     this.isStopping = true;
     await this.checkClients();
-    if (isComplete) this.say('Copying the last changes. Press Ctrl-C again to end at once.');
+    if (isComplete) this.say('Copying the last changes. Press Ctrl-C again to stop immediately.');
     const haveAll = await Promise.all(this.parts.map(({ follower }) => follower!.finish(finishMs)));
     const next = 'Run the same command again to continue.';
     if (!isComplete) throw new CommandError(`stopped before all keys were copied. ${next}`);
@@ -429,7 +434,9 @@ class LiveImport {
       progress.end();
     }
     this.verdict.check('stopped, and the cluster is not a complete copy:');
-    this.say(`Stopped. The cluster has all changes up to now, but gets no later ones. ${next}`);
+    this.say(
+      `Stopped. The cluster has all changes up to now, but won't receive later ones. ${next}`,
+    );
   }
 
   /** Serves the changes of the cluster to the old server, until the operator ends that. */
@@ -439,15 +446,16 @@ class LiveImport {
       ? `has every write that ${name} acknowledged`
       : `has taken over from ${name}, with the accepted loss`;
     this.say(
-      `Switched: the cluster ${has}, and that server refuses writes now. Let all clients connect ` +
-        'to the cluster.',
+      `Switched: the cluster ${has}, and that server now refuses writes. Point all clients ` +
+        'at the cluster.',
     );
     if (this.server.canFollow) {
       this.say(
-        'The old server follows the cluster, so that you can return. To end that, press Ctrl-C.',
+        'The old server is following the cluster, so that you can switch back. To stop ' +
+          'that, press Ctrl-C.',
       );
       await stopped;
-      this.say(`${name} gets no more changes. 'export serve' can send them again.`);
+      this.say(`${name} no longer receives changes. To send them again, use 'export serve'.`);
       this.master!.checkVerdict();
     }
     this.verdict.check(`the cluster is missing data that only ${name} has:`);

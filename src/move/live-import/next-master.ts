@@ -61,7 +61,7 @@ export class NextMaster {
       ...(takeOver === null ? {} : { takeOver }),
     });
     await server.start(address).catch((error: Error) => {
-      throw new CommandError(`${formatHostPort(address)} cannot be used: ${error.message}`);
+      throw new CommandError(`can't listen on ${formatHostPort(address)}: ${error.message}`);
     });
     this.server = server;
     return { ...address, port: server.port };

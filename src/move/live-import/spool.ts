@@ -62,7 +62,7 @@ export class Spool {
 
 function unusable(name: string, error: unknown): CommandError {
   return new CommandError(
-    `the copy of the source cannot be stored in ${name}: ${(error as Error).message}. ` +
-      'Choose a directory with enough space, using --state DIR/import.json',
+    `can't store the source's snapshot in ${name}: ${(error as Error).message}. Choose a ` +
+      'directory with enough space, using --state DIR/import.json',
   );
 }

@@ -15,14 +15,14 @@ export function pauseSteps(
 ): readonly string[] {
   if (!canHoldWrites) {
     return [
-      'Stop the writes of your applications. Then press Ctrl-C here, and let all clients connect',
-      'to the cluster.',
+      "Stop your applications' writes. Then press Ctrl-C here, and point all clients",
+      'at the cluster.',
     ];
   }
   return [
     ...sources.map((source) => `${redisCli(source)} client pause 600000 write`),
-    'Then press Ctrl-C here, and let all clients connect to the cluster. The old servers hold',
-    'writes for ten minutes: stop them before.',
+    'Then press Ctrl-C here, and point all clients at the cluster. The old servers only pause',
+    'writes for ten minutes, so stop them before then.',
   ];
 }
 

@@ -56,7 +56,7 @@ export class UserCopier {
     this.note = null;
     if (refusal !== undefined) {
       // Before Redis 6.0 there is only a password, and services manage their users elsewhere.
-      if (isUnknown(refusal)) this.note = 'users and passwords: they cannot be read';
+      if (isUnknown(refusal)) this.note = "users and passwords, which can't be read";
       else lost.set('', unseen(withRights(refusal.message)));
       return [];
     }
@@ -64,8 +64,8 @@ export class UserCopier {
     if (this.own !== undefined && this.own !== 'default') wanted.delete(this.own);
     const list = await this.ask('LIST');
     if (!(list instanceof Error)) return this.change(wanted, usersIn(list), lost);
-    if (wanted.size > 1) lost.set('', unseen(`the cluster answers ${list.message}`));
-    else this.note = `the password of the user default: it cannot be read (${list.message})`;
+    if (wanted.size > 1) lost.set('', unseen(`the cluster replied: ${list.message}`));
+    else this.note = `the default user's password, which can't be read (${list.message})`;
     return [];
   }
 
@@ -77,7 +77,7 @@ export class UserCopier {
       const reply = await this.ask('DELUSER', name);
       if (!(reply instanceof Error)) copied.delete(name);
       else
-        lost.set(name, { line: `the user ${name} is not deleted: ${reply.message}`, advice: '' });
+        lost.set(name, { line: `the user ${name} was not deleted: ${reply.message}`, advice: '' });
     }
     for (const [name, rules] of wanted) {
       const present = known.get(name);

@@ -187,7 +187,8 @@ export class Follower {
       this.socket.destroySoon();
     } else {
       this.reply(
-        '-ERR this port only serves PSYNC, SYNC, INFO and WAIT: use a node of tgcache\r\n',
+        '-ERR this port only serves PSYNC, SYNC, INFO and WAIT: connect to a tgcache node ' +
+          'instead\r\n',
       );
     }
   }
@@ -247,7 +248,7 @@ export class Follower {
     } else if (id !== log.id || !(next >= log.start && next <= log.end)) return this.copyAll(true);
     this.socket.write(`+CONTINUE ${log.id}\r\n`);
     this.follow(next);
-    note(`${this.address} continues where it was`);
+    note(`${this.address} resumed where it left off`);
   }
 
   private async copyAll(hasOffset: boolean): Promise<void> {
@@ -259,15 +260,16 @@ export class Follower {
       if (this.isClosed) return copy.release();
       this.copy = copy;
       await copy.written;
-      if (copy.logId !== log.id) throw new Error('the changes after them are lost');
+      if (copy.logId !== log.id)
+        throw new Error('the changes that followed the snapshot are no longer available');
       if (hasOffset) this.socket.write(`+FULLRESYNC ${log.id} ${copy.from}\r\n`);
       await this.sendCopy(copy);
     } catch (error) {
       if (this.isClosed) return;
-      note(`${this.address} did not get all keys: ${(error as Error).message}`);
+      note(`${this.address} did not receive all keys: ${(error as Error).message}`);
       // It connects again at once, and each copy of all keys is work for the source.
       await sleep(moveLimits.followerRetryMs, undefined, { ref: false });
-      if (!this.isClosed) this.end('is disconnected, so that it tries again');
+      if (!this.isClosed) this.end('was disconnected, so that it will try again');
     }
   }
 

@@ -183,7 +183,7 @@ export class RdbReader {
 
   private damaged(why = 'the file is damaged'): RdbError {
     const isCut = this.isEnded && this.left < headBytesMax;
-    const text = isCut ? 'the file ends too early: it was cut off' : why;
+    const text = isCut ? 'the file is truncated' : why;
     const record = this.isInValue ? 'in the value of' : 'after';
     const place = this.lastKey === null ? '' : `, ${record} '${shownKey(this.lastKey)}'`;
     return new RdbError(`${text} (at byte ${this.position}${place})`);
@@ -217,7 +217,7 @@ export class RdbReader {
   private *header(): Waiting {
     yield* this.wait(headerBytes);
     const first = this.buffer.subarray(0, headerBytes);
-    if (!isRdb(first)) throw new RdbError('this is not an RDB file of Redis or Valkey');
+    if (!isRdb(first)) throw new RdbError('this is not a Redis or Valkey RDB file');
     const [, name, version] = /^([A-Z]+)(\d+)$/.exec(String.fromCharCode(...first))!;
     this.isOfValkey = name === 'VALKEY';
     this.version = Number(version);
@@ -287,10 +287,10 @@ export class RdbReader {
       const isOldModule = kind === 6;
       throw this.damaged(
         isOldModule
-          ? 'only its module can read a value of a release candidate of Redis 4.0'
-          : `values of kind ${kind} are unknown, so the file is damaged, or newer than Redis 8.8 ` +
-              "and Valkey 9.1. Then load it into its server, and use 'import follow --no-psync', " +
-              'which copies all other keys',
+          ? 'a module value from a Redis 4.0 release candidate can only be read by that module'
+          : `unknown value type ${kind}: the file is damaged, or newer than Redis 8.8 and ` +
+              "Valkey 9.1. If it is newer, load it into its server and use 'import follow " +
+              "--no-psync', which copies all other keys",
       );
     }
     const key = this.wholeString() ?? (yield* this.string());

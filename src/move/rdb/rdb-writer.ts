@@ -90,7 +90,7 @@ export function leftOutLine(database: number, key: Uint8Array, payload: Uint8Arr
   const module = typeOfDump(payload)?.module;
   const why =
     module === undefined
-      ? 'has fields that expire, which this version does not know'
+      ? "has expiring fields, which that server version doesn't support"
       : `needs the module ${module}: if the server has it, add +${moduleWords[module]} to --for`;
   return withDatabase(`'${shownKey(key)}' ${why}`, database);
 }

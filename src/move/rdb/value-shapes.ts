@@ -67,5 +67,5 @@ export function shapeOf(kind: number): Shape | null {
 /** What the kinds are called that no type of values can restore. */
 export function nameOfKind(kind: number): string {
   if (kind === 28) return 'an array';
-  return kind === 7 ? 'a value of a module' : `a value of the kind ${kind}`;
+  return kind === 7 ? 'a module value' : `a value of type ${kind}`;
 }

@@ -33,7 +33,7 @@ export async function findSources(
   if (server.isTgcache && purpose === 'import') {
     throw new CommandError(
       `${source.name} is a tgcache node. To copy its keys to another cluster, use 'export ` +
-        "FILE' and 'import FILE'",
+        "file' and 'import file'",
     );
   }
   const sources = server.isCluster ? await mastersOf(reader, source) : [source];
@@ -47,7 +47,7 @@ export async function findSources(
 export function openWriter(destination: Destination, onTrouble: (message: string) => void) {
   return ClusterWriter.open(destination, {
     retryMsMax: Number.POSITIVE_INFINITY,
-    onRetry: (reason) => onTrouble(`the cluster is not responding: ${reason}`),
+    onRetry: (reason) => onTrouble(`couldn't reach the cluster: ${reason}`),
   });
 }
 

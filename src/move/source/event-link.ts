@@ -37,7 +37,7 @@ export class EventLink {
         cause instanceof ConnectionClosed ? new Error('the source closed the connection') : cause,
       intercept: (reply) => this.take(reply),
     });
-    this.client.limitSilence({ ms: silenceMs, text: `silent for ${silenceMs} ms` });
+    this.client.limitSilence({ ms: silenceMs, text: `no response for ${silenceMs} ms` });
   }
 
   static async open(source: Source, unreported: UnreportedChanges): Promise<EventLink> {

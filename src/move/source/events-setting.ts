@@ -25,8 +25,8 @@ export async function enableEvents(
   const [reply] = await reader.ask(0, [['CONFIG', 'GET', setting]]);
   if (reply instanceof Error) {
     say(
-      `Check there that ${setting} contains ${needed}: it cannot be read (${reply.message}). ` +
-        'So all keys are copied again when you press Ctrl-C.',
+      `Couldn't read ${setting} at the source (${reply.message}), so check that it contains ` +
+        `${needed}. To be safe, all keys will be copied again when you press Ctrl-C.`,
     );
     return null;
   }
@@ -35,7 +35,7 @@ export async function enableEvents(
   const next = [...new Set([...present, ...needed])].join('');
   const [result] = await reader.ask(0, [['CONFIG', 'SET', setting, next]]);
   if (result instanceof Error) {
-    throw new CommandError(`set ${setting} of the source to ${next}: ${result.message}`);
+    throw new CommandError(`set the source's ${setting} to ${next}: ${result.message}`);
   }
   return `${redisCli(source)} config set ${setting} '${present}'`;
 }

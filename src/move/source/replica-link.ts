@@ -33,7 +33,9 @@ export class ReplicaLink {
   private constructor(private readonly socket: Socket) {
     // Errors also end the iterator, which reports them.
     socket.on('error', () => {});
-    socket.setTimeout(silenceMs, () => socket.destroy(new Error(`silent for ${silenceMs} ms`)));
+    socket.setTimeout(silenceMs, () =>
+      socket.destroy(new Error(`no response for ${silenceMs} ms`)),
+    );
     this.chunks = socket[Symbol.asyncIterator]();
   }
 

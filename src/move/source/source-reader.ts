@@ -179,9 +179,9 @@ export class SourceReader {
         if (error instanceof ErrorReply && !transient.test(message)) throw refusal(error);
         if (this.isClosed) throw error;
         if (!this.hasAnswered) {
-          throw new CommandError(`${this.source.name} cannot be reached: ${message}`);
+          throw new CommandError(`couldn't reach ${this.source.name}: ${message}`);
         }
-        this.onTrouble(`${this.source.name} cannot be read: ${message}`);
+        this.onTrouble(`couldn't read from ${this.source.name}: ${message}`);
         if (this.session === connection) this.end();
         await sleep(pauseMs);
       }

@@ -1,7 +1,8 @@
 // @module-tag slow
 /** What `cluster status --connect` learns about the members from the nodes themselves. */
 import { beforeEach, expect, it } from 'vitest';
-import { findingsIn, statusOfMembers } from '../../../src/admin/client/status.js';
+import { statusOfMembers } from '../../../src/admin/client/status.js';
+import { findingsIn } from '../../../src/admin/client/status-findings.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, startCluster, startNode } from '../../harness/scenario/index.js';
 import { startShards } from '../../harness/scenario/shards.js';

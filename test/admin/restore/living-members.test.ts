@@ -61,7 +61,7 @@ it('takes a process that accepts connections for a member that may run', async (
   await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
   ends.push(() => server.close());
   const [text, ...others] = await living([memberAt('n2', port!)]);
-  expect(text).toMatch(/^n2 at \S+ accepts connections, but does not answer as a node \(.+\)$/);
+  expect(text).toMatch(/^n2 at \S+ accepts connections, but doesn't respond like a node \(.+\)$/);
   expect(others).toEqual([]);
   expect(await living([await running('n3')], '')).toEqual([
     expect.stringContaining('this node requires a cluster-secret'),

@@ -40,9 +40,9 @@ it('says how much is evicted, and refuses what may not be', () => {
     full('b', 8192, 16_383, 8e6, share),
   ];
   const moves = [{ from: 'b', to: 'a', slots: [[8192, 16_383] as const] }];
-  expect(() => checkFit(shards(0), moves, false)).toThrow('evict about 8.0 MB with --evict');
+  expect(() => checkFit(shards(0), moves, false)).toThrow('evict about 7.6 MiB with --evict');
   expect(checkFit(shards(0.5), moves, true)).toEqual([
-    'To make space, the shard a evicts about 8.0 MB',
+    'To make space, shard a will evict about 7.6 MiB',
   ]);
   expect(() => checkFit(shards(0.51), moves, true)).toThrow('cannot be evicted even with --evict');
 });

@@ -56,6 +56,11 @@ export const notices = {
     'A [former home](../scale/regions.md#move-the-home) has stale keys and no link back.',
   'movable-node-redis':
     'A client may [not reconnect](../develop/redis-clients.md#when-the-leader-changes) later.',
+  'mixed-passwords':
+    'Some nodes [require a password](../operate/access.md#set-a-password) and others do not. ' +
+    'Only `cluster status` reports this.',
+  'unjoined-member':
+    'A member was added but has never connected. Only `cluster status` reports this.',
   'unnamed-shard':
     "One of a shard's nodes doesn't have [`shard-name`](../scale/shards.md#grow-and-shrink) set.",
 };

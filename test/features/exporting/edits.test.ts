@@ -170,15 +170,15 @@ it.each(
 
 it.each(
   byTier({ quick: 1 }, [
-    [/'s' lacks the messages .* IDMP$/, 'XADD s IDMP p m * f v', 'XDEL s 1-0', 'DEL s'],
+    [/'s' is missing the messages .* IDMP$/, 'XADD s IDMP p m * f v', 'XDEL s 1-0', 'DEL s'],
     [
-      /'s' lacks the state .* XNACK/,
+      /'s' is missing the state .* XNACK/,
       'XNACK s g FAIL IDS 1 1-0 FORCE',
       'XDEL s 1-0',
       'XACK s g 1-0',
     ],
     [
-      /'s' lacks its settings/,
+      /'s' is missing its settings/,
       'XCFGSET s IDMP-MAXSIZE 7',
       'XDEL s 1-0',
       'XCFGSET s IDMP-MAXSIZE 100',
@@ -270,7 +270,7 @@ it('knows which keys a server lacks, until it can read them again', {
   await follower.catchUp(node);
   await node.command('HEXPIRE', 'hash', 1000, 'FIELDS', 1, 'f1');
   await follower.catchUp(node);
-  expect(follower.commands.verdict.report()[0]).toMatch(/'hash' has fields that expire/);
+  expect(follower.commands.verdict.report()[0]).toMatch(/'hash' has expiring fields/);
   await node.command('HSET', 'hash', 'f2', 'changed');
   await follower.catchUp(node);
   expect(await copy.command('EXISTS', 'hash')).toBe(0);

@@ -165,7 +165,7 @@ describe.each(waysToNode)('$way', ({ start }) => {
     expect(refusals[0]!.why).toBe(
       "ttlMs '3.600' can mean 3.6 or 3600: write it without a separator",
     );
-    expect(refusals[2]!.why).toMatch(/^ttlMs must be a whole number from 1 on, or -1 .* not '0'$/);
+    expect(refusals[2]!.why).toMatch(/^ttlMs must be a positive whole number, or -1 .* not '0'$/);
   });
 
   it.each([
@@ -178,7 +178,11 @@ describe.each(waysToNode)('$way', ({ start }) => {
     ],
     ['no column of values', 'key,text\na,x\n', /^line 1: .*: key \| text;/],
     ['two columns of one name', 'key,value,Value\na,x,y\n', /two columns are named value/],
-    ['an expiry of unknown unit', 'key,value,expires\na,x,60\n', /^line 2: 'expires' is not known/],
+    [
+      'an expiry of unknown unit',
+      'key,value,expires\na,x,60\n',
+      /^line 2: unknown field 'expires'/,
+    ],
     [
       'row numbers without a column',
       'key,value,note\n"1","a","x",""\n',
@@ -223,20 +227,20 @@ describe.each(waysToNode)('$way', ({ start }) => {
   });
 
   it.each([
-    ['{"key":"a","value":1}', 1, /not a text: put it in quotes/],
-    ['{"key":"a","value":"x","expiry":60}', 1, /'expiry' is not known: use ttl, in seconds, or/],
-    ['{"key":"a","value":"x","ttl":60,"ttlMs":60}', 1, /ttl, .* and ttlMs, .* differ/],
-    ['{"key":"a","value":"x","keyEncoding":"hex"}', 1, /keyEncoding is not known: use 'percent'/],
-    ['{"key":"a","value":"\\ud83d"}', 1, /half of a character/],
+    ['{"key":"a","value":1}', 1, /not a string: put it in quotes/],
+    ['{"key":"a","value":"x","expiry":60}', 1, /unknown field 'expiry': use ttl for seconds, or/],
+    ['{"key":"a","value":"x","ttl":60,"ttlMs":60}', 1, /ttl .* and ttlMs .* disagree/],
+    ['{"key":"a","value":"x","keyEncoding":"hex"}', 1, /keyEncoding is unknown: use 'percent'/],
+    ['{"key":"a","value":"\\ud83d"}', 1, /an unpaired surrogate/],
     ['{"a":"x"}', 1, /key is missing/],
-    ['{"key":"a","value":"x","ttlMs":"soon"}', 1, /ttlMs must be a whole number/],
+    ['{"key":"a","value":"x","ttlMs":"soon"}', 1, /ttlMs must be a positive whole number/],
     ['{"key":"a","base64":"ä"}', 1, /not base64/],
     ["\n{'key':'a','value':'x'}", 2, /not valid JSON: check its quotes and commas/],
     ['{"key":"a","value":"x\n', 1, /a quote or a brace is missing/],
     ['{"key":"a","value":"x\\\n', 1, /a quote or a brace is missing/],
     ['{"key":"a","value":"x"\n', 1, /a quote or a brace is missing/],
-    ['a,b\n', 1, /first line of a CSV file, which names its columns: key,value,ttlMs/],
-    [Buffer.from('{"key":"a","value":"\xe4"}', 'latin1'), 1, /not UTF-8: save the file with/],
+    ['a,b\n', 1, /CSV header row, such as key,value,ttlMs/],
+    [Buffer.from('{"key":"a","value":"\xe4"}', 'latin1'), 1, /not UTF-8: save the file as UTF-8/],
   ])('refuses %j with a reason, and imports the next line', async (body, line, why) => {
     const next = '\n{"":"","key":"next","value":"x"}\n';
     const { set, refusals } = await importFile(
@@ -270,7 +274,7 @@ describe.each(waysToNode)('$way', ({ start }) => {
   it.each([
     [Buffer.from([0x1f, 0x8b, 8, 0, 0, 0]), /compressed with gzip: unpack it first/],
     [Buffer.from('PK\x03\x04....'), /save it as CSV/],
-  ])('names the kind of a file that is not a text', async (body, why) => {
+  ])('names the kind of a file that is not a string', async (body, why) => {
     const answer = await node.http('POST', '/v1/import', { body });
     expect([answer.status, JSON.parse(answer.body.toString()).error]).toEqual([
       400,

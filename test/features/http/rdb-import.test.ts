@@ -61,7 +61,7 @@ describe.each(waysToNode)('$way', ({ start }) => {
     expect(first).toMatchObject({ set: 0, kept: 1, refused: 1 });
     expect(first.refusals[0]).toEqual({
       line: 1,
-      why: "'doc' is a value of the module testtype1, which is not supported",
+      why: "'doc' is a value from the module testtype1, which is not supported",
     });
     expect(await importFile(file, '?replace')).toMatchObject({ set: 1, kept: 0, refused: 1 });
     expect(await run('GET', 'a')).toBe('new');
@@ -80,7 +80,7 @@ describe.each(waysToNode)('$way', ({ start }) => {
     expect(await importFile(rdb(library))).toMatchObject({ refused: 0 });
     expect(await run('FCALL', 'f', '0')).toBe(5);
     const again = await importFile(rdb(library));
-    expect(again.why).toMatch(/a library of functions: ERR Library 'lib' already exists/);
+    expect(again.why).toMatch(/a function library: ERR Library 'lib' already exists/);
     expect(await importFile(rdb(library), '?replace')).toMatchObject({ refused: 0 });
   });
 
@@ -89,9 +89,7 @@ describe.each(waysToNode)('$way', ({ start }) => {
     const cut = await importFile(whole.subarray(0, 30));
     expect(cut.status).toBe(400);
     const place = "at byte 30, in the value of 'second'";
-    expect(cut.error).toBe(
-      `the file ends too early: it was cut off (${place}); 1 keys were set before`,
-    );
+    expect(cut.error).toBe(`the file is truncated (${place}); 1 keys were set before`);
     whole[whole.length - 1] = 1;
     expect((await importFile(whole)).error).toMatch(
       /^the file is damaged: its checksum is wrong; /,

@@ -129,8 +129,8 @@ it('existing keys are kept or replaced, and wrong lines are refused with the rea
     'element 2 of its value is not a text: put it in quotes',
     "the score of the member 'b' is not a number",
     "the score of the member 'b' is not a number",
-    `its type is not known: use string, ${types}`,
-    `its value is not a text: put it in quotes, or add a type (${types})`,
+    `its type is unknown: use string, ${types}`,
+    `its value is not a string: put it in quotes, or add a type (${types})`,
     'ERR DUMP payload version or checksum are wrong',
     'its value is missing',
   ]);

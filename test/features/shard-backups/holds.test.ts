@@ -148,7 +148,7 @@ it('a backup waits for a slow snapshot without holding writes, and is recorded',
   expect(await writeMs(a.leader)).toBeLessThan(50);
   b.leader.disk.release();
   expect((await backup).heldMs).toBeLessThan(50);
-  expect(desk.said[0]).toBe('  waiting for the end of a snapshot in b');
+  expect(desk.said[0]).toBe('  waiting for a snapshot to finish in b');
   expect(await b.leader.command('INFO', 'persistence')).toContain('backup_age_seconds:0');
   expect((await keysIn(await desk.restore({ hasNewKey: true }))).sort()).toEqual(['a', 'b']);
 });
@@ -188,13 +188,11 @@ it('a failure or Ctrl-C leaves no file, and a lost node causes another attempt',
   desk.onPiece = async (file) =>
     void (file === 'b.backup' && producer!.isRunning && producer!.crash());
   await desk.backUp(nodesOf(a));
-  expect(desk.said[0]).toMatch(/the shard b at .* was interrupted.*trying again/);
+  expect(desk.said[0]).toMatch(/shard b at .* was interrupted.*trying again/);
   expect([...desk.files.keys()].sort()).toEqual(['a.backup', 'b.backup', 'manifest.json']);
 
   b.leader.crash();
-  await expect(new Desk().backUp(nodesOf(a))).rejects.toThrow(
-    /^the shard b: .*nothing was written/,
-  );
+  await expect(new Desk().backUp(nodesOf(a))).rejects.toThrow(/^shard b: .*nothing was written/);
   expect(await writeMs(a.leader)).toBeLessThan(50);
 });
 
@@ -251,6 +249,6 @@ it('an export has each key of all shards once, also while keys are in two of the
   );
   expect([keys, verdict.count('functions')]).toEqual([names.length, 1]);
   expect(desk.said).toEqual([
-    "the library 'g' of the shard b is left out: the file contains the version from shard a",
+    "shard b's library 'g' was left out: the file contains the version from shard a",
   ]);
 });

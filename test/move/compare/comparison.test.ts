@@ -50,7 +50,7 @@ it('compares documents by their values, and long integers by all digits', async 
     ['9007199254740993', '9007199254740992'],
     ['"1.0"', '"1.00"'],
   ]) {
-    expect(await differences(json(one!), json(other!))).toEqual(["'a' has another value"]);
+    expect(await differences(json(one!), json(other!))).toEqual(["'a' has a different value"]);
   }
 });
 

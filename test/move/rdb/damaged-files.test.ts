@@ -25,9 +25,7 @@ it('names the place where a file was cut off', () => {
   for (let length = 9; length < made.length; length++) {
     const { error } = read(made.subarray(0, length), 50);
     expect(error).toBeInstanceOf(RdbError);
-    expect((error as Error).message).toMatch(
-      /^the file ends too early: .* \(at byte \d+(, .+)?\)$/,
-    );
+    expect((error as Error).message).toMatch(/^the file is truncated \(at byte \d+(, .+)?\)$/);
   }
 });
 

@@ -69,8 +69,8 @@ describe('CONFIG', () => {
     expect(await ask(client, 'CONFIG SET maxmemory 256gb maxkeys 500000001')).toEqual(['+OK']);
     expect(node.machine.keyspace.maxmemory).toBe(256 * 2 ** 30);
     expect(notes).toEqual([
-      expect.stringMatching(/^maxmemory is above the capacity of a node: .* 24 GiB/),
-      expect.stringMatching(/^maxkeys is above the capacity of a node: .* 500000000 keys/),
+      expect.stringMatching(/^maxmemory exceeds a node's capacity: .* 24 GiB/),
+      expect.stringMatching(/^maxkeys exceeds a node's capacity of 500000000 keys/),
     ]);
     expect(await ask(client, 'CONFIG SET maxmemory 0 maxkeys 0')).toEqual(['+OK']);
   });

@@ -10,7 +10,7 @@ it('sentinel-master-name is the name in questions, answers and events', async ()
   expect(await address('tgcache')).toBeNull();
   expect(String(await node.command('SENTINEL', 'masters'))).toMatch(/^name,mymaster,/);
   await expect(node.command('CONFIG', 'SET', 'sentinel-master-name', 'a b')).rejects.toThrow(
-    'no space',
+    'without spaces',
   );
   const client = await node.connect();
   client.send('SUBSCRIBE +switch-master\r\n');

@@ -88,6 +88,6 @@ it('no write fails or is lost, and slots move between both releases', async () =
   await Promise.all([a, b].map((cluster) => cluster.works(newestLevel())));
   await moveThereAndBack(shard);
   expect(await shard('status')).not.toContain('differ');
-  expect(await shard('backup whole')).toContain('has all shards');
+  expect(await shard('backup whole')).toContain('Saved all shards');
   await progress();
 }, 900_000);

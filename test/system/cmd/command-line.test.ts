@@ -171,7 +171,7 @@ describe('one node', () => {
     rmSync(path.join(dir, 'data', 'identity'));
     const { code, error } = run(...words);
     expect(code).toBe(3);
-    expect(error).toMatch(/^tgcache-node: node n1 stops: .*delete .*start again.*\n$/);
+    expect(error).toMatch(/^tgcache-node: node n1 is stopping: .*delete .*start again.*\n$/);
   });
 });
 
@@ -226,7 +226,7 @@ describe('a cluster', () => {
       expect(await roleOf('n1')).toBe('down');
       expect((await cluster('kill', 'n1')).code).toBe(1);
       expect((await cluster('restart', '--rolling')).error).toContain('cluster restart n1');
-      await says(supervisor, 'n1 has ended (SIGKILL)');
+      await says(supervisor, 'n1 exited (SIGKILL)');
     });
     await says(supervisor, 'n1 is up');
 
@@ -240,7 +240,7 @@ describe('a cluster', () => {
     const removal = await call('member', 'remove', 'n1', ...at());
     expect(removal).toEqual({ code: 0, out: 'n1 is no longer a member\n', error: '' });
     await says(supervisor, 'n1 was removed from the cluster; to add it again: ');
-    expect(supervisor.text.slice(told)).not.toContain('n1 has ended');
+    expect(supervisor.text.slice(told)).not.toContain('n1 exited');
     expect(await roleOf('n1')).toBe('removed');
     expect((await cluster('restart', 'n1')).error).toContain(
       `member add n1=127.0.0.1:${basePort + 10_000}`,
@@ -346,9 +346,9 @@ describe('a cluster', () => {
     const leave = await occupy(usual);
     const first = startNew();
     expect(first).toMatchObject({ code: 0, error: '' });
-    const [, port] = /port (\d+) serves HTTP for n1: \d+ is in use/.exec(first.out) ?? [];
-    expect(first.out).toContain(`port ${port} serves HTTP for n1: ${usual} is in use`);
-    expect(first.out).not.toContain('serves HTTP for n2');
+    const [, port] = /n1 serves HTTP on port (\d+), because \d+ is in use/.exec(first.out) ?? [];
+    expect(first.out).toContain(`n1 serves HTTP on port ${port}, because ${usual} is in use`);
+    expect(first.out).not.toContain('n2 serves HTTP');
     expect(first.out).toContain(`Web console: http://127.0.0.1:${port}/`);
     await cluster('stop');
     leave();

@@ -89,7 +89,7 @@ describe('a full disk', () => {
     const fill = 'cp -r "$2/." "$1" && dd if=/dev/zero of="$1/other" bs=64k 2> /dev/null';
     const { words } = await flags(disk, 3);
     const { code, said } = await onSmallDisk(fill, words);
-    expect(said).toMatch(/^tgcache-node: node n1 stops: .*No space left.* free some space/);
+    expect(said).toMatch(/^tgcache-node: node n1 is stopping: .*No space left.* free some space/);
     expect(said).not.toMatch(/delete|damage/);
     expect(code).toBe(3);
   });
@@ -110,7 +110,7 @@ describe('a full disk', () => {
     const { code, said } = await ended;
     over = true;
     client.disconnect();
-    expect(said).toMatch(/^tgcache-node: node n1 stops: .*No space left.* free some space/);
+    expect(said).toMatch(/^tgcache-node: node n1 is stopping: .*No space left.* free some space/);
     expect(said).not.toMatch(/delete|damage/);
     expect([code, written > 5]).toEqual([3, true]);
   });

@@ -172,7 +172,7 @@ describe('import of a running Redis', () => {
       await cluster.kill(leader);
       await cluster.leader();
       cluster.restart(leader);
-      await importer.prints(/ is lost: .*; trying again/);
+      await importer.prints(/lost the connection to .*: .*; trying again/);
     } while (performance.now() < untilMs);
     const [, host, port] = await importer.prints(/failover to (\S+) (\d+) timeout 10000/);
     // On a busy machine, the nodes may need longer to recover from the loss of their leader.
@@ -191,7 +191,7 @@ describe('import of a running Redis', () => {
       const [, value] = await run('SELECT 0', 'GET after');
       return value!.includes('switch') ? true : null;
     });
-    expect(importer.text).toMatch(/ continues where it was/);
+    expect(importer.text).toMatch(/ resumed where it left off/);
     // The way back: clients write to the cluster, and then the old server has everything.
     const leader = cluster.port(await cluster.leader());
     const times = byTier({ usual: 100, full: 5000 });
@@ -292,11 +292,11 @@ describe('import of a running Redis', () => {
     await onCluster('RPUSH', 'own', '1');
     await onCluster('DEL', 'late');
     const { code, error, out } = await here('--compare');
-    expect([code, error]).toEqual([1, 'tgcache-node: 3 keys differ, as listed\n']);
+    expect([code, error]).toEqual([1, 'tgcache-node: 3 keys differ; see the list above\n']);
     expect(out.split('\n').sort()).toEqual([
       '',
-      "'kept' has another value",
-      "'late' is missing in the cluster: a string",
+      "'kept' has a different value",
+      "'late' is missing from the cluster: a string",
       "'own' exists only in the cluster",
     ]);
   });
@@ -347,7 +347,7 @@ describe('import of a running Redis', () => {
     await importer.prints(/Complete: /);
     // The next copy begins late enough for the signal.
     await restart('yes', '--repl-diskless-sync-delay', '2');
-    await importer.prints(/ is lost: /);
+    await importer.prints(/lost the connection to .*: /);
     await write('SET', 'new', '1');
     expect(await importer.end('SIGINT')).toBe(0);
     expect(await onCluster('MGET', 'long', 'new')).toEqual([expect.stringMatching(/^x/), '1']);
@@ -390,7 +390,7 @@ describe('import of a running Redis', () => {
 
   it('names no command for the switch that an old server lacks', async () => {
     const server = await SourceServer.ask({ must: async () => 'redis_version:6.0.16\r\n' });
-    expect(pauseSteps([], server).join()).toMatch(/^Stop the writes of your applications/);
+    expect(pauseSteps([], server).join()).toMatch(/^Stop your applications' writes/);
   });
 
   it('counts a comparison of all keys as a change, so that no import ends before it', () => {
@@ -552,7 +552,7 @@ describe('import of a running Redis', () => {
     await run('SET b 2', 'DEL deleted', 'SELECT 2', 'HSET h f v');
     // What changes while the connection is lost is found by comparing all keys.
     await run('CLIENT KILL TYPE pubsub', 'RPUSH l 1');
-    await importer.prints(/ is lost: .*; trying again/);
+    await importer.prints(/lost the connection to .*: .*; trying again/);
     await waitFor('the keys', async () =>
       String(await onCluster('INFO', 'keyspace')).includes('db2:keys=2') ? true : null,
     );
@@ -643,7 +643,7 @@ describe('import of a running Redis', () => {
   it('says at once that the source cannot be reached, or refuses the login', async () => {
     const at = (login: string, port: number) =>
       call('import', `redis://${login}127.0.0.1:${port}`, '--connect', connect());
-    expect((await at('', 1)).error).toMatch(/127\.0\.0\.1:1 cannot be reached: .*ECONNREFUSED/);
+    expect((await at('', 1)).error).toMatch(/couldn't reach .*127\.0\.0\.1:1: .*ECONNREFUSED/);
     expect((await at('nobody:x@', redis.port)).error).toMatch(/refused a read: WRONGPASS/);
   });
 });

@@ -54,13 +54,13 @@ const dump = rdb(
   database(2),
   string('user:1', 'Eve'),
 );
-const docLine = "'doc' is a value of the module testtype1, which is not supported\n";
+const docLine = "'doc' is a value from the module testtype1, which is not supported\n";
 
 it('sets the keys of an RDB file, and lists what it cannot take', async () => {
   const { code, error, out } = await importFile(dump);
   expect([code, out]).toEqual([1, docLine]);
   expect(error).toMatch(
-    /^1 keys are left out, .*\ntgcache-node: 3 keys were imported, 1 had expired, 1 were/,
+    /^1 keys will be left out, .*\ntgcache-node: 3 keys were imported, 1 had expired, 1 were/,
   );
   expect(await run('MGET user:1 user:2 doc', 'SELECT 2', 'GET user:1', 'SELECT 0')).toBe(
     '[Ann Bob ] +OK Eve +OK',
@@ -73,7 +73,7 @@ it('imports JSON and CSV with the same command', async () => {
   const json = '{"key":"c","type":"list","value":["x","y"]}\n{"key":"d"}\n';
   const { code, error, out } = await importFile(json, '--db', '0:0');
   expect([code, out]).toEqual([1, 'line 2: its value is missing\n']);
-  expect(error).toBe('tgcache-node: 1 keys were imported, 1 were refused, as listed\n');
+  expect(error).toBe('tgcache-node: 1 keys were imported, 1 were refused (listed above)\n');
   expect(await run('MGET a b', 'LRANGE c 0 -1')).toBe('[1 2] [x y]');
 });
 
@@ -94,7 +94,7 @@ it('refuses an append-only file, whose last writes would be lost', async () => {
   expect((await importFile(base)).error).toMatch(/^The file is missing any writes .*\n1 keys were/);
   // 'redis-cli --rdb -' may leave the mark with which Redis ends the transfer.
   const marked = Buffer.concat([dump, Buffer.from('0123456789abcdef'.repeat(3))]);
-  expect((await importFile(marked)).error).toMatch(/2 keys were imported, 1 existed/);
+  expect((await importFile(marked)).error).toMatch(/2 keys were imported, 1 already existed/);
 });
 
 it('says what to do with a file that cannot be read', async () => {
@@ -111,20 +111,22 @@ it('--check shows what is in the file, and imports nothing', async () => {
   expect(out.startsWith(docLine)).toBe(true);
   expect(out).toMatch(/saved by +Redis 7\.2\.4\n/);
   expect(out).toMatch(/keys +2 in database 0, 1 in database 2\n/);
-  expect(out).toMatch(/types +3 string\n.*1, and 1 that have expired\n/);
+  expect(out).toMatch(/types +3 string\n.*1, plus 1 that have already expired\n/);
   expect(await run('DBSIZE')).toBe(':0');
   expect(await importFile('key,value\n', '--check')).toMatchObject({ code: 2 });
   const library = rdb([245, ...text('#!lua name=mine')]);
   const some = await importFile(library, '--check', '--db', '0');
   expect([some.code, some.out]).toEqual([0, expect.stringMatching(/^The file is complete/)]);
-  expect(some.out).toMatch(/functions +1 libraries, not with --match or --db\n/);
+  expect(some.out).toMatch(/functions +1 libraries \(skipped with --match or --db\)\n/);
 });
 
 it('keeps existing keys without --replace', async () => {
   await run('SET user:1 known');
   const first = await importFile(dump);
   expect(first.code).toBe(1);
-  expect(first.error).toMatch(/2 keys were imported, 1 existed already and were kept \(--replace/);
+  expect(first.error).toMatch(
+    /2 keys were imported, 1 already existed and were kept \(use --replace/,
+  );
   expect(await run('GET user:1')).toBe('known');
   expect((await importFile(dump, '--replace')).error).not.toMatch(/existed/);
   expect(await run('GET user:1')).toBe('Ann');
@@ -145,7 +147,7 @@ it('--match and --db choose keys, and the database that they go to', async () =>
 it('refuses a damaged file before it imports anything', async () => {
   const { code, error } = await importFile(dump.subarray(0, dump.length - 20));
   expect(code).toBe(1);
-  expect(error).toMatch(/it was cut off \(at byte \d+(, .+)?\); nothing was imported\n$/);
+  expect(error).toMatch(/the file is truncated \(at byte \d+(, .+)?\); nothing was imported\n$/);
   expect(await run('DBSIZE')).toBe(':0');
 });
 
@@ -153,7 +155,10 @@ it('says at once that no node can be reached, or that the login is wrong', async
   const [port] = await freePorts(1);
   const file = fileWith(dump);
   const nowhere = await call('import', file, '--connect', `127.0.0.1:${port}`);
-  const [code, text] = [1, `no node can be reached: connect ECONNREFUSED 127.0.0.1:${port}\n`];
+  const [code, text] = [
+    1,
+    `couldn't connect to any node: connect ECONNREFUSED 127.0.0.1:${port}\n`,
+  ];
   expect(nowhere).toMatchObject({ code, error: expect.stringContaining(text) });
   const { error } = await call('import', file, ...connect, '--user', 'bob', '--password', 'x');
   expect(error).toMatch(/username-password pair.*\. Set the password with /);
@@ -166,9 +171,11 @@ it('asks before settings of the cluster change or evict the keys', async () => {
   expect(await run('DBSIZE')).toBe(':0');
   expect((await importFile(dump, '--yes')).error).toMatch(/3 keys were imported/);
   await run('CONFIG SET default-ttl 0 maxmemory 100');
-  expect((await importFile(dump)).error).toMatch(/0 kB of maxmemory are free: keys would be/);
+  expect((await importFile(dump)).error).toMatch(/only 0 B of maxmemory is free, so keys would be/);
   await run('CONFIG SET maxmemory 0 maxkeys 5');
-  expect((await importFile(dump)).error).toMatch(/cluster has 3 keys and the file 3: keys would/);
+  expect((await importFile(dump)).error).toMatch(
+    /cluster has 3 keys and the file has 3, so keys would/,
+  );
 });
 
 it('continues where a lost connection or an unknown outcome interrupted it', async () => {
@@ -214,10 +221,7 @@ it.each(['redis7.4', 'valkey9'])('export --for %s writes what import reads', asy
   await run('SELECT 9', 'RPUSH l x y', 'SELECT 0');
   const file = path.join(dir, `${version}.rdb`);
   const { code, error } = await call('export', file, ...connect, '--for', version);
-  expect([code, error]).toEqual([
-    0,
-    expect.stringMatching(/^Wrote 3 keys, as they were at log in/),
-  ]);
+  expect([code, error]).toEqual([0, expect.stringMatching(/^Exported 3 keys for .* \(log index/)]);
   await run('FLUSHALL');
   expect(await call('import', file, ...connect)).toMatchObject({ code: 0 });
   expect(await run('GET a', 'PEXPIRETIME a', 'HPEXPIRETIME h FIELDS 2 f g')).toBe(
@@ -232,7 +236,7 @@ it('export lists keys that the version cannot read, and overwrites only RDB file
   const { code, error } = await call('export', file, ...connect);
   expect(code).toBe(1);
   expect(error).toMatch(
-    /^'h' has fields that expire, which this version does not know\nWrote 1 keys/,
+    /^'h' has expiring fields, which that server version doesn't support\nExported 1 keys/,
   );
   expect((await call('import', file, '--check')).out).toMatch(/keys +1 in database 0\n/);
   const other = await call('export', fileWith('notes'), ...connect);
@@ -243,6 +247,8 @@ it('export lists the search indexes that it leaves out, and writes their keys', 
   await run('HSET h f v', 'FT.CREATE shop:items SCHEMA f TAG');
   const { code, error } = await call('export', fileWith(dump), ...connect);
   expect(code).toBe(1);
-  expect(error).toMatch(/^the search index 'shop:items' is left out: .*FT.CREATE\nWrote 1 keys/);
-  expect(error).toContain('indexes were left out, as listed');
+  expect(error).toMatch(
+    /^the search index 'shop:items' was left out: .*FT.CREATE\nExported 1 keys/,
+  );
+  expect(error).toContain('indexes were left out; see the list above');
 });

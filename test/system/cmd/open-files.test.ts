@@ -56,7 +56,7 @@ function ask(socket: Socket, line: string): Promise<string> {
 
 it('maxclients is reduced to the limit, with a warning', async () => {
   const node = await startNode('fitted', 148);
-  expect(node.log).toContain('maxclients is 20, not 10000');
+  expect(node.log).toContain('maxclients is 20 instead of 10000');
   const clients = Array.from({ length: 40 }, () => open(node.port));
   const replies = await Promise.all(clients.map((client) => ask(client, 'PING')));
   expect(replies.filter((reply) => reply === '+PONG\r\n')).toHaveLength(20);

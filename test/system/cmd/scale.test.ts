@@ -80,7 +80,7 @@ it('adds nodes with new ids, removes stopped nodes first, and continues after a 
   const grown = await cluster('scale', '4');
   expect(grown).toMatchObject({ code: 0 });
   expect(grown.text).toContain('n4 has caught up and votes');
-  expect(grown.text).toContain('A cluster of 4 survives the loss of 1, like one of 3');
+  expect(grown.text).toContain('A cluster of 4 survives the loss of 1, just like a cluster of 3');
 
   expect(await cluster('kill', 'n2')).toMatchObject({ code: 0 });
   const refused = await cluster('scale', '5');

@@ -14,7 +14,7 @@ it('prints what it finds and fails, or says that there is nothing', async () => 
         resolve({ code: error?.code ?? 0, text }),
       );
     });
-  expect(await check()).toEqual({ code: 0, text: expect.stringContaining('Nothing was found') });
+  expect(await check()).toEqual({ code: 0, text: expect.stringContaining('Found nothing') });
 
   const client = await node.connect();
   let isOver = false;
@@ -25,6 +25,6 @@ it('prints what it finds and fails, or says that there is nothing', async () => 
   const { code, text } = await checked;
   expect(code).toBe(1);
   expect(text).toMatch(/\d+ x MSET from 127.0.0.1 user=default: MSET cart:7 price\\x1b\n/);
-  expect(text).toContain('Clients that have not asked for the slot map');
+  expect(text).toContain("Clients that haven't requested the slot map");
   expect(text).not.toContain('secret');
 });

@@ -96,14 +96,14 @@ it('adds a cluster, and balances', async () => {
   }
   const refused = await run('shard', 'add', new URL(added.url).host, ...admin);
   expect(refused.error).toContain('the new cluster refuses the login');
-  expect(await shard('add', `third=${added.url}`, ...admin)).toContain('The shard third was added');
+  expect(await shard('add', `third=${added.url}`, ...admin)).toContain('Added shard third');
   await shard('add', `third=${added.url}`);
   expect(await shard('rebalance', '--dry-run')).toMatch(/^Would move .* from s1 to third/);
   expect((await ranges())[2]).toBe('-');
   await shard('rebalance');
   for (const { report } of (await status()).shards) expect(report!.keys).toBeCloseTo(200, -2);
   expect(await shard('rebalance')).toBe('The shards are balanced\n');
-  expect(await shard('cancel')).toBe('No slots are being moved\n');
+  expect(await shard('cancel')).toBe('No slots are being migrated\n');
 });
 
 it('reports users that differ', async () => {
@@ -119,7 +119,7 @@ it('removes a shard although its leader dies', async () => {
   const removal = shard('remove', 'third');
   await expect.poll(async () => (await atFirst('DBSIZE'))[0], { interval: 5 }).toBeGreaterThan(0);
   await added.kill(leader);
-  expect(await removal).toContain('The shard third was removed');
+  expect(await removal).toContain('Removed shard third');
   const there = ['--connect', added.urls.join(','), '--password', password];
   expect(await shard('disable', ...there)).toContain('no longer a shard');
   await added.stop();
@@ -135,7 +135,7 @@ it('says that backups and exports have one shard', async () => {
     ['export', 'file'],
   ]) {
     const { code, error } = await runAt('s2', ...words, path.join(home, words[0]!));
-    expect([code, error]).toEqual([0, expect.stringContaining('covers only the shard s2')]);
+    expect([code, error]).toEqual([0, expect.stringContaining('only covers shard s2')]);
   }
   expect((await call('backup', 'check', path.join(home, 'backup'))).out).toMatch(/shard +only s2/);
   const both = ['--connect', `127.0.0.1:${port},127.0.0.1:${port + 100}`, '--password', password];
@@ -152,10 +152,12 @@ it('repairs a shard whose slots have moved since its backup', async () => {
   const restored = await call('restore', path.join(home, 'backup'), ...node);
   expect(restored.error).toContain("until you run 'tgcache-node shard repair'");
   expect((await start()).stdout).toMatch(/s2 +restored/);
-  expect((await run('shard', 'status')).error).toContain('no shard serves the slots 8000-15999');
+  expect((await run('shard', 'status')).error).toContain(
+    'no reachable shard serves the slots 8000-15999',
+  );
   expect((await shard('repair')).split('\n').slice(0, 2)).toEqual([
     's2 got slots without their keys: 8000-8191',
-    's2 dropped slots of other shards: 16000-16383',
+    's2 dropped slots that other shards own: 16000-16383',
   ]);
   expect(await ranges()).toEqual(['0-7999,16000-16383', '8000-15999']);
   const isKept = (key: string) => slotOfKey(key) < 8000 || slotOfKey(key) > 8191;
@@ -191,7 +193,7 @@ it('moves slots into a full shard only with --evict', async () => {
   });
   expect(await run(...move, 's2', '--evict')).toMatchObject({
     code: 0,
-    error: expect.stringMatching(/^To make space, the shard s2 evicts about 3\d\d kB/),
+    error: expect.stringMatching(/^To make space, shard s2 will evict about [23]\d\d\.\d KiB/),
   });
   expect((await run(...move, 's1')).code).toBe(0);
 });

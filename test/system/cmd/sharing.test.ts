@@ -50,9 +50,9 @@ it('shows what sharing changes, and then changes it', async () => {
   await at(ports[1], 'ACL', 'SETUSER', 'app', 'on', '>old');
   const changes = 's1 would get the user app\ns1 would lose the user eve\n';
   expect(await shard('share', '--from', 's2', '--dry-run')).toBe(`${changes}Nothing was changed\n`);
-  expect(await shard('share', '--from', 's2')).toBe(`${changes}All shards share the users of s2\n`);
+  expect(await shard('share', '--from', 's2')).toBe(`${changes}All shards now share s2's users\n`);
   expect(await at(ports[0], 'ACL', 'USERS')).toBe('app,default');
-  expect(await shard('status')).toContain('the shard s2 orders their changes');
+  expect(await shard('status')).toContain('shard s2 orders changes to them');
   for (const name of ['s1', 's2']) {
     await call('backup', 'create', backup(name), '--dir', path.join(dir, name));
   }
@@ -61,10 +61,10 @@ it('shows what sharing changes, and then changes it', async () => {
 it('blocks a user and appoints another shard while the ordering one is down', async () => {
   await call('cluster', 'stop', '--dir', path.join(dir, 's2'));
   expect(await at(ports[0], 'ACL', 'DELUSER', 'app')).toContain('CLUSTERDOWN nothing was changed');
-  expect(await shard('block', 'app')).toContain('The shard s2 will follow');
+  expect(await shard('block', 'app')).toContain('Shard s2 will apply the change later');
   expect(await at(ports[0], 'AUTH', 'app', 'old')).toContain('WRONGPASS');
   expect((await run('shard', 'status')).out).toContain('Blocked users: app');
-  expect(await shard('appoint', 's1')).toContain('The shard s1 orders the changes of users');
+  expect(await shard('appoint', 's1')).toContain('Shard s1 now orders changes to users');
   await shard('unblock', 'app');
   expect(await at(ports[0], 'ACL', 'DELUSER', 'app')).toContain('not confirmed by the shard s2');
 });
@@ -76,7 +76,7 @@ it('says that the restore of all shards brings old users back', async () => {
     expect((await call('restore', backup(name), ...node)).code).toBe(0);
   }
   await start('--shared');
-  expect(await shard('repair')).toContain('revoke again what was revoked since');
+  expect(await shard('repair')).toContain('revoke it again');
   expect(await at(ports[0], 'AUTH', 'app', 'old')).toBe('OK');
 });
 
@@ -102,8 +102,8 @@ it('repairs a shard at a new address whose backup lacks the login', async () => 
     await built('cluster', 'start', '--detach', ...there);
     const admin = ['--connect', `127.0.0.1:${ports[0]}`, '--user', 'admin', '--password', 'new'];
     const repair = await call('shard', 'repair', '--via', `127.0.0.1:${port}`, ...admin);
-    expect(repair.out, repair.error).toContain('All shards serve their slots');
-    expect(repair.out).not.toContain('revoke again');
+    expect(repair.out, repair.error).toContain('All shards are serving their slots');
+    expect(repair.out).not.toContain('revoke it again');
   } finally {
     await call('cluster', 'stop', '--wipe', '--dir', elsewhere);
   }

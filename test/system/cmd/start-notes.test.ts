@@ -37,7 +37,9 @@ it('a node in a pod starts, and logs its addresses and the values of its setting
     await waitFor('the node', () => (log.includes('started with') ? true : null));
     expect(log).toContain('node.yaml:1: requirepass is empty');
     expect(log).toContain('volatile-lfu is replaced by volatile-tlru');
-    expect(log).toMatch(/clients get the address \S+, because they cannot connect to 0\.0\.0\.0/);
+    expect(log).toMatch(
+      /clients are given the address \S+, because they cannot connect to 0\.0\.0\.0/,
+    );
     expect(log).not.toContain(slowChecksums);
     // Nothing listens there.
     expect(log).not.toContain('0.0.0.0:1 ');

@@ -49,10 +49,10 @@ it('measures the time without progress, and shows the progress of a slow node', 
   expect(still({ applied: null, refusal: 'NOAUTH no' }, 99_001)).toBe(30_001);
   expect(still({ applied: null, refusal: 'LOADING wait' }, 99_002)).toBe(0);
   expect(said.slice(0, 4)).toEqual([
-    '  n2 loads its data: 1 % (12 MB read)',
-    '  n2 loads its data: 1 % (12 MB read)',
-    "  n2 gets the leader's snapshot: 3 MB so far",
-    "  n2 gets the leader's snapshot: 3 MB so far",
+    '  n2 is loading: 1% (11.4 MiB read)',
+    '  n2 is loading: 1% (11.4 MiB read)',
+    "  n2 is receiving the leader's snapshot: 2.9 MiB so far",
+    "  n2 is receiving the leader's snapshot: 2.9 MiB so far",
   ]);
 });
 

@@ -71,7 +71,7 @@ it('a cluster with users and TLS grows to three shards', async () => {
 
 it('they are backed up and exported', async () => {
   expect(await type(blocks.shift()!)).toMatch(
-    /^OK\nmonday has all shards.*complete and undamaged/s,
+    /^OK\nSaved all shards to monday.*complete and undamaged/s,
   );
   const rdb = readFileSync(inHome('all.rdb'), 'latin1');
   expect([...keys, 'greeting'].filter((key) => !rdb.includes(key))).toEqual([]);
@@ -130,13 +130,13 @@ it('a folder that is incomplete, mixed or in use is refused', async () => {
 it('one shard is lost and restored, and the others keep their newer keys', async () => {
   await onAllKeys(7201, (key) => `set ${key} new`);
   const ofB = (await type("redis-cli $tls -p 7301 keys 'key:*'")).split('\n');
-  expect(await type(blocks.shift()!)).toContain('All shards serve their slots');
+  expect(await type(blocks.shift()!)).toContain('All shards are serving their slots');
   expect(await values(7201)).toEqual(keys.map((key) => (ofB.includes(key) ? 'old' : 'new')));
 });
 
 it('all shards are lost, and restored at other addresses', async () => {
   ports.set('7501', await freeBasePort(1, [0, 100, 200]));
-  expect(await type(blocks.shift()!)).toMatch(/revoke again.*\nhello\n$/s);
+  expect(await type(blocks.shift()!)).toMatch(/revoke it again.*\nhello\n$/s);
   expect(await values(7501)).toEqual(keys.map(() => 'old'));
   expect(await type('tgcache-node shard status --dir restored')).not.toContain('differ');
   expect(blocks).toEqual([]);

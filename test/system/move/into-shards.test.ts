@@ -47,7 +47,7 @@ async function follow({ url }: Side, ...more: string[]) {
     cluster.url,
     ...more,
   ]);
-  await importer.prints(/Complete: .*clients for Redis Cluster.*client pause/s);
+  await importer.prints(/Complete: .*Redis Cluster clients.*client pause/s);
   return importer;
 }
 

@@ -160,7 +160,9 @@ it('names the rights that the user lacks, and what it cannot see without them', 
   await source.run('SET a 1', library('mine'), 'ACL SETUSER mover -failover -function -acl|list');
   await own.run('ACL SETUSER ann on >own', library('own'));
   const importer = follow(urlOf('mover'), '--accept-loss');
-  await importer.prints(/Incomplete: .*\n +the functions of .*NOPERM.*\n +the users cannot be /);
+  await importer.prints(
+    /Incomplete: .*\n +can't copy the functions from .*NOPERM.*\n +the users cannot be /,
+  );
   await importer.prints(/run: ACL SETUSER mover \+failover\nTo switch with the accepted loss/);
   await source.run(
     'ACL SETUSER mover +function +acl|list',
@@ -177,7 +179,7 @@ it('names the rights that the user lacks, and what it cannot see without them', 
 it('leaves the functions of the cluster alone if it copies only some keys', async () => {
   await own.run(library('own'));
   const importer = follow(source.url, '--db', '20:2');
-  await importer.prints(/Complete: .*cluster-enabled no.*To end without/s);
+  await importer.prints(/Complete: .*cluster-enabled no.*To finish without/s);
   await source.run(library('theirs'), 'SELECT 20', 'SET a 1', 'SELECT 21', 'SET b 1');
   expect(await importer.end('SIGINT')).toBe(0);
   expect(String(await own.run('FUNCTION LIST', 'INFO keyspace'))).toMatch(
@@ -237,7 +239,7 @@ it('gives up if the source never sends all keys, and keeps no files open', async
   onTestFinished(() => void relay.close());
   const importer = follow(`redis://127.0.0.1:${port}`);
   expect(await importer.code).toBe(1);
-  expect(importer.text).toMatch(/has failed 5 times to send all keys: .*--no-psync/);
+  expect(importer.text).toMatch(/failed to send its snapshot 5 times: .*--no-psync/);
   expect(open).toEqual(Array(moveLimits.importFullCopiesMax).fill(0));
 });
 
@@ -299,16 +301,16 @@ it('compares all that belongs to a value, the functions and all databases', asyn
     expect.stringMatching(/6 keys and 3 libraries .* 1 databases/),
   ]);
   expect(out.trim().split('\n').sort()).toEqual([
-    "'field' has fields that expire at other times",
-    "'group' has other consumer groups",
-    "'last' has another last ID",
-    "'owner' has other pending entries",
-    "'pending' has other pending entries",
-    "'progress' has other consumer groups",
+    "'field' has fields that expire at different times",
+    "'group' has different consumer groups",
+    "'last' has a different last ID",
+    "'owner' has different pending entries",
+    "'pending' has different pending entries",
+    "'progress' has different consumer groups",
     'database 31 exists only at the source, and has keys',
-    'the library code has other code',
+    'the library code has different code',
     'the library own exists only in the cluster',
-    'the library theirs is missing in the cluster',
+    'the library theirs is missing from the cluster',
   ]);
 });
 

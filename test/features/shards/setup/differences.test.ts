@@ -34,7 +34,7 @@ it('reports what differs, and gives all shards the functions and settings of one
   await b.leader.command('CONFIG', 'SET', 'notify-keyspace-events', 'Ex', 'maxmemory', '1gb');
   await b.leader.command('CONFIG', 'SET', 'command-memory-limit', 0);
   expect((await remarks(b)).slice(0, 2)).toEqual([
-    'These libraries of functions differ between shards: f, h, g',
+    'These function libraries differ between shards: f, h, g',
     'These settings differ between shards: keep-prefixes, notify-keyspace-events, ' +
       'command-memory-limit',
   ]);

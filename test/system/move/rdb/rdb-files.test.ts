@@ -157,7 +157,7 @@ it('redis-server loads an exported file with all keys and functions', async () =
     ]),
   );
   expect(leftOut).toContain(
-    "'timed' has fields that expire, which this version does not know (database 7)",
+    "'timed' has expiring fields, which that server version doesn't support (database 7)",
   );
   const names = leftOut.map((line) => /^'(.*)' has/.exec(line)![1]!);
   await expectSameKeys(theirs, own, new Set(names));

@@ -1,0 +1,69 @@
+/** Combines the problems and notices that nodes report with those that only a client can see. */
+import { finding, mergeFindings, mergeNotices, unreachable } from '../../group/findings.js';
+import type { Finding, Notice } from '../../group/node-reports.js';
+import { leadershipIn } from './leadership.js';
+import { errorForPeople } from './refusals.js';
+import type { NodeStatus } from './status.js';
+
+/** Returns what is wrong with the cluster, the most urgent first. */
+export function findingsIn(nodes: readonly NodeStatus[]): Finding[] {
+  const reported = nodes.flatMap(({ findings = [] }) => findings);
+  const isBlind = nodes.every(({ term }) => term === null);
+  const seen = nodes.flatMap((node) => findingsAbout(node, isBlind));
+  const leadership = leadershipIn(nodes);
+  const mayHaveLeader = leadership.state === 'elected' || leadership.state === 'unknown';
+  const merged = mergeFindings([...reported, ...seen], mayHaveLeader);
+  if (leadership.state !== 'unreachable') return merged;
+  const asked = nodes.filter(({ term }) => term !== null).map(({ node }) => node);
+  const cause =
+    `No leader is reachable from ${asked.join(', ')}, so writes fail there. ` +
+    'The other nodes may be down, or they may still be serving behind a network partition.';
+  return merged.map((each) => (each.check === 'no-leader' ? { ...each, cause } : each));
+}
+
+/** If no node responded (`isBlind`), the address is as likely to be wrong as the node is down. */
+function findingsAbout(status: NodeStatus, isBlind: boolean): Finding[] {
+  const { node, role, refusal, address, connectionError } = status;
+  if (refusal !== null) {
+    const reason = errorForPeople(refusal).replace(/\.$/, '');
+    const cause = `The status of ${node} is not known: ${reason}.`;
+    return [{ ...finding('unreachable', node, cause), remedy: 'Fix that, and try again.' }];
+  }
+  if (role === 'starting') return [finding('lagging', node, `${node} is still starting.`)];
+  if (isBlind && connectionError !== undefined) {
+    const cause = `Couldn't connect to ${address} (${connectionError}).`;
+    const remedy = 'Check that the node is running, and that this is its client port.';
+    return [{ ...finding('unreachable', node, cause), remedy }];
+  }
+  const isLost = role === 'down' || role === 'paused' || role === 'no answer';
+  return isLost ? [unreachable(node, null)] : [];
+}
+
+export function noticesIn(nodes: readonly NodeStatus[]): Notice[] {
+  const reported = nodes.flatMap(({ notices = [] }) => notices);
+  return mergeNotices([...reported, ...mixedPasswords(nodes), ...unjoined(nodes)]);
+}
+
+function mixedPasswords(nodes: readonly NodeStatus[]): Notice[] {
+  const open = nodes.filter(({ requiresPassword }) => requiresPassword === false);
+  if (open.length === 0 || !nodes.some(({ requiresPassword }) => requiresPassword)) return [];
+  return [
+    {
+      check: 'mixed-passwords',
+      nodes: open.map(({ node }) => node),
+      cause: 'Clients can access all keys here without a password, although other nodes need one.',
+      remedy: 'Set requirepass on every node.',
+    },
+  ];
+}
+
+function unjoined(nodes: readonly NodeStatus[]): Notice[] {
+  return nodes
+    .filter(({ role }) => role === 'unjoined')
+    .map(({ node }) => ({
+      check: 'unjoined-member',
+      nodes: [node],
+      cause: 'This member was added to the cluster, but has never connected.',
+      remedy: "Start it, and check its peer address in 'member list'. Otherwise, remove it.",
+    }));
+}
