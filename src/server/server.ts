@@ -303,7 +303,7 @@ function createBasics(options: ServerOptions) {
 /** What measures the clients and their commands. */
 function createMetrics(
   options: ServerOptions,
-  { live, clients, activeClients, extensions }: Basics,
+  { live, clients, activeClients, extensions, table }: Basics,
 ) {
   const { group, report, clock, readDisk, onWarning } = options;
   const stats = new ServerStats(clock);
@@ -326,7 +326,7 @@ function createMetrics(
     budget,
     slowLog,
     latency,
-    usage: new UsageMeter({ group, clock, live, stats, slowLog, latency }),
+    usage: new UsageMeter({ group, clock, live, stats, slowLog, latency, table }),
     answerTimes: new ResponseTimes(clock),
     machineUsage,
     diagnosis: new Diagnosis({ ...options, clients, stats, machineUsage, extensions }),

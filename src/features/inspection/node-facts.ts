@@ -15,6 +15,7 @@ interface NodeFactsParts {
   readonly report: GroupReport;
   readonly group: Pick<Group, 'health'>;
   readonly sharedSettings: Pick<SharedSettings, 'clusterSetting'>;
+  readonly extensions: { readonly usedBytes: number };
   readonly diagnosis: Diagnosis;
   readonly stats: ServerStats;
   readonly clock: Pick<Clock, 'wallMs'>;
@@ -43,7 +44,7 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     version,
     upMs,
     keys,
-    usedBytes,
+    usedBytes: usedBytes + parts.extensions.usedBytes,
     residentBytes: residentBytes(),
     cpuShare: machineUsage.cpuShare,
     disk: machineUsage.disk,

@@ -12,6 +12,7 @@ import type { Args } from '../../resp/args.js';
 import { forEachQueued, isExec, specByOpcode } from '../../statemachine/api/commands.js';
 import { fullName, type SpecBase } from '../../statemachine/api/specs.js';
 import { Client } from '../clients/client.js';
+import type { CommandTable } from '../command-table.js';
 import type { LiveSettings } from '../live-settings.js';
 import type { LatencyEvents } from './latency-events.js';
 import { slowLogArguments } from './redacted-arguments.js';
@@ -74,6 +75,7 @@ export interface UsageParts {
   readonly latency: LatencyEvents;
   readonly clock: Clock;
   readonly group: Group;
+  readonly table: Pick<CommandTable, 'named'>;
 }
 
 /** Looks at some of the commands that ran. */
@@ -120,9 +122,12 @@ export class UsageMeter implements ExecutionMeter {
     return usage;
   }
 
-  /** All commands that were called or refused, by full name. */
+  /**
+   * All commands that were called or refused, by full name. Commands that only nodes log are left
+   * out, because a single BLPOP would otherwise count three times.
+   */
   get all(): ReadonlyMap<string, CommandUsage> {
-    return this.byName;
+    return new Map([...this.byName].filter(([name]) => this.parts.table.named(name) !== null));
   }
 
   begin(spec: SpecBase, args: Args): number {

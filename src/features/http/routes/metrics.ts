@@ -12,6 +12,7 @@ import type { DiskSpace } from '../../../group/node-reports.js';
 import { parseSpareNodes, spareNodesSetting } from '../../../group/spare-nodes.js';
 import { residentBytes } from '../../../runtime/memory-sizes.js';
 import type { Server } from '../../../server/server.js';
+import { version } from '../../../version.js';
 import { type Exchange, sendText } from '../exchange.js';
 import type { Labels, Metric, Sample, Samples } from '../metric.js';
 import * as metric from '../metric.js';
@@ -57,6 +58,9 @@ function counter(name: string, help: string, read: Reader): Family {
 }
 
 const families: readonly Family[] = [
+  gauge('build_info', "Always 1. The label is this node's tgcache version.", () => [
+    [1, { version }],
+  ]),
   gauge('raft_leader', 'Whether this node is the leader.', ({ group }) => (group.isLeader ? 1 : 0)),
   gauge('raft_term', 'Current term, which increases with each election.', raft('term')),
   gauge(
@@ -278,7 +282,7 @@ function commandTimes({ usage, table }: Server): readonly Timed[] {
   const groups = new Map<string, LatencyHistogram>();
   for (const [name, { histogram }] of usage.all) {
     if (histogram === null) continue;
-    const group = table.named(name)?.group ?? 'transactions';
+    const group = table.named(name)!.group;
     const sum = groups.get(group) ?? new LatencyHistogram();
     sum.add(histogram);
     groups.set(group, sum);
