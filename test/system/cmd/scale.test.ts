@@ -79,7 +79,7 @@ it('adds nodes with new ids, removes stopped nodes first, and continues after a 
   open().update(() => ({ nodes: 4, hasGrown: true }));
   const grown = await cluster('scale', '4');
   expect(grown).toMatchObject({ code: 0 });
-  expect(grown.text).toContain('n4 has caught up and votes');
+  expect(grown.text).toContain('n4 has caught up and is now a voter');
   expect(grown.text).toContain('A cluster of 4 survives the loss of 1, just like a cluster of 3');
 
   expect(await cluster('kill', 'n2')).toMatchObject({ code: 0 });

@@ -298,7 +298,7 @@ it('compares all that belongs to a value, the functions and all databases', asyn
   const { code, error, out } = await compare();
   expect([code, error]).toEqual([
     1,
-    expect.stringMatching(/6 keys and 3 libraries .* 1 databases/),
+    expect.stringMatching(/6 keys and 3 function libraries and 1 databases/),
   ]);
   expect(out.trim().split('\n').sort()).toEqual([
     "'field' has fields that expire at different times",
