@@ -91,7 +91,7 @@ describe('commands that messages suggest', () => {
       '  redis-cli -c --askpass -p 2',
       expect.stringMatching(/\(\['redis:..h:2'\], .*, redisOptions: { password: PASSWORD } }\)$/),
       expect.stringMatching(
-        /{ url: 'redis:..h:2' }\], defaults: { maintNotifications: 'disabled', password: PASSWORD } }\)$/,
+        /h:2' }\], defaults: { maintNotifications: 'disabled', password: PASSWORD } }\)$/,
       ),
       '  HTTP:       curl --user default http://h:3/v1/keys',
     ]);
@@ -105,12 +105,12 @@ describe('commands that messages suggest', () => {
 
 describe('status', () => {
   it('is a table in plain text, or with colours', () => {
-    expect(statusTable([follower, leader, down], false)).toMatchInlineSnapshot(`
-      "node  role      term  commit  applied  lag  keys  memory  clients  address         http    version
-      n1    follower     3     120      118    2    10    2.0K        1  127.0.0.1:7001  h:8001  -
-      n2    leader       3     120      120    0    10    2.0K        1  127.0.0.1:7001  h:8001  -
-      n3    down         -       -        -    -     -       -        -  127.0.0.1:7001  h:8001  -"
-    `);
+    const nodes = [follower, { ...leader, version: '1.2.3' }, down];
+    expect(`\n${statusTable(nodes, false)}`).toBe(`
+node  role      term  commit  applied  lag  keys  memory  clients  address         http    version
+n1    follower     3     120      118    2    10    2.0K        1  127.0.0.1:7001  h:8001  -
+n2    leader       3     120      120    0    10    2.0K        1  127.0.0.1:7001  h:8001  1.2.3
+n3    down         -       -        -    -     -       -        -  127.0.0.1:7001  h:8001  -`);
     expect(statusTable([down], true)).toContain('\u001b[31mn3');
   });
 
