@@ -44,8 +44,8 @@ export class ElectionTimer {
   private askedAt = Number.NEGATIVE_INFINITY;
   /**
    * After this node has applied a slow entry, its peers may still be blocked by the same one. Until
-   * this tick, their silence doesn't mean that they are down. Without that allowance, every slow
-   * entry would cause an election.
+   * this tick, their silence doesn't mean that they are down. Without that allowance, a slow
+   * entry could cause an election.
    */
   private graceEndTick = Number.NEGATIVE_INFINITY;
   /** A response to anything sent after this tick shows that its sender is no longer busy. */

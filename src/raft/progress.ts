@@ -22,8 +22,8 @@ export class Progress {
   matchIndex: LogIndex = 0;
   readonly inflights: Inflights;
   /**
-   * The highest commit index that this follower can act on from the messages sent so far. It stops
-   * us from sending the same commit index again.
+   * The highest commit index sent to this follower, as far as its log is known to match ours. It
+   * stops us from sending the same commit index again.
    */
   commitSent: LogIndex = 0;
   /** Makes the next flush send all missing entries, even if this isn't an eager follower. */
@@ -45,8 +45,8 @@ export class Progress {
   /** True while we read old entries from disk for this follower. Only one read runs at a time. */
   oldEntriesWanted = false;
   /**
-   * The last entry that was sent from disk. Its term is no longer in memory, but the next append
-   * needs it as `prevLogTerm`.
+   * The entry from disk that the next append follows. Its term may no longer be in memory, but that
+   * append needs it as `prevLogTerm`.
    */
   lastOldEntry: { readonly index: LogIndex; readonly term: Term } | null = null;
   /**
@@ -66,12 +66,13 @@ export class Progress {
    */
   private paused = false;
   /**
-   * Set by each regular heartbeat, and cleared by the next response. ReadIndex rounds produce far
-   * more responses, so this limits retries to one per heartbeat interval.
+   * Set by a regular heartbeat that goes out without an append, and cleared by the next heartbeat
+   * response. ReadIndex rounds produce far more responses, so this limits retries to one per
+   * regular heartbeat.
    */
   private probeDue = false;
   /**
-   * The value of `matchIndex` at the previous retry. If it hasn't moved although the follower is
+   * The value of `matchIndex` at the previous check. If it hasn't moved although the follower is
    * responding, an append or its acknowledgement may be lost. `nextIndex` is already past those
    * entries, so without this check, nothing would resend them until the next write.
    */

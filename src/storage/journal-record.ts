@@ -120,9 +120,9 @@ export async function journalRecordsAfter(
       end = record.lastIndex;
     }
   }
-  // A crash can leave a gap, because concurrent writes may finish out of order. But only so many
-  // run at once, so more records beyond the gap prove that the missing one had been reported as
-  // durable. The same goes for every valid entry of an older generation.
+  // A crash can leave a gap, because concurrent writes may finish out of order. But at most
+  // `logWritesMax` run at once, so that many records beyond the gap prove that the missing one had
+  // been reported as durable. So had every valid entry of an older generation.
   const promised = Math.max(0, ...generations.slice(0, -1).map(({ through }) => through));
   if (beyond < limits.logWritesMax && end >= promised) return after;
   throw new TgError('CORRUPT', `entry ${end + 1} is missing`);
