@@ -56,8 +56,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: Keys without a TTL are evicted while clients use queues, so jobs may be lost
-              action: Set maxmemory-policy to volatile-tlru, without default-ttl and max-ttl.
+              summary: Keys without a TTL are being evicted while queues are in use, so jobs may be lost
+              action: Set maxmemory-policy to volatile-tlru, and leave default-ttl and max-ttl unset.
               manual: docs/develop/queues.md#protect-jobs-from-eviction
       - { eval_time: 95m, alertname: TgcacheJobsMayBeEvicted }
   - name: the age of backups is judged by the interval of the nodes that write them
@@ -75,8 +75,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: hourly }
             exp_annotations:
-              summary: The newest backup is older than twice backup-interval
-              action: Set backup-dir and backup-interval, or read in the log why none could be written.
+              summary: The latest backup is more than two backup intervals old
+              action: Set backup-dir and backup-interval, or check the log to see why backups are failing.
               manual: docs/operate/backups.md#regular-backups
   - name: each trouble fires its alert
     interval: 10s
@@ -110,16 +110,16 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: tgcache, instance: a }
             exp_annotations:
-              summary: a does not answer
-              action: Start the node, or replace it if its disk is lost. If it runs, check the monitoring password and its log.
+              summary: Prometheus can't scrape a
+              action: If the node is running, check the network, the monitoring password and its log. Otherwise, start it, or replace it if its disk is lost.
               manual: docs/operate/members.md#replace-a-lost-node
       - eval_time: 12m
         alertname: TgcacheNoLeader
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: No node that can be scraped is the leader
-              action: If cluster status shows a leader, repair the scrape. Otherwise start nodes until a majority runs, and recover only if it is lost for good.
+              summary: None of the nodes that Prometheus can scrape is the leader
+              action: If cluster status shows a leader, fix the scrape. Otherwise, start nodes until a majority is running. Use recover only if the majority is permanently lost.
               manual: docs/operate/troubleshooting.md#there-is-no-leader
       - eval_time: 12m
         alertname: TgcacheMemberReplaced
@@ -135,31 +135,31 @@ tests:
           - exp_labels: { severity: warning, instance: c }
             exp_annotations:
               summary: c is more than two minutes behind
-              action: Check its disk, its network and its log.
+              action: Check the node's disk, network and log.
               manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheClockWrong
         exp_alerts:
           - exp_labels: { severity: warning, instance: b, check: clock }
             exp_annotations:
-              summary: The wall clock of b differs from those of the other nodes
-              action: Correct it, and check that NTP works on this machine.
+              summary: The clock on b differs from the other nodes' clocks
+              action: Correct the clock, and check that NTP is working on that machine.
               manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheLeaderChanges
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: The leader changes often
-              action: Check disks and network; see /v1/cluster/leaders for the reasons.
+              summary: The leader is changing frequently
+              action: Check the disks and the network. The console's Nodes page and /v1/cluster/leaders show the reason for each change.
               manual: docs/reference/findings-and-alerts.md
       - eval_time: 2h
         alertname: TgcacheBackupOld
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: The newest backup is older than twice backup-interval
-              action: Set backup-dir and backup-interval, or read in the log why none could be written.
+              summary: The latest backup is more than two backup intervals old
+              action: Set backup-dir and backup-interval, or check the log to see why backups are failing.
               manual: docs/operate/backups.md#regular-backups
       - eval_time: 2h
         alertname: TgcacheBackupFails
@@ -167,15 +167,15 @@ tests:
           - exp_labels: { severity: warning, instance: b, check: backup }
             exp_annotations:
               summary: b has missed a backup
-              action: Check the disk with backup-dir, and read the reason in the log of the node.
+              action: Check the node's log for the reason, and make sure that backup-dir is writable and has free space.
               manual: docs/operate/backups.md#regular-backups
       - eval_time: 19m
         alertname: TgcacheCertificateExpires
         exp_alerts:
           - exp_labels: { severity: warning, instance: b, use: server }
             exp_annotations:
-              summary: The server certificate of b expires soon
-              action: Replace its files. The node reads them again by itself.
+              summary: The server certificate on b expires soon
+              action: Replace the certificate files. The node reloads them automatically.
               manual: docs/operate/tls.md#renewal
       - eval_time: 19m
         alertname: TgcacheLinkBehind
@@ -183,23 +183,23 @@ tests:
           - exp_labels: { severity: warning, instance: b, link: eu }
             exp_annotations:
               summary: The link eu is paused, interrupted, refused or 30 seconds behind
-              action: Run link list, which says why, and what to do if the lineages differ.
+              action: Run link list to see the reason, and what to do if the lineages differ.
               manual: docs/scale/regions.md#lineages
       - eval_time: 19m
         alertname: TgcacheDiskFull
         exp_alerts:
           - exp_labels: { severity: critical, instance: b, check: full-disk }
             exp_annotations:
-              summary: b has less than 15% of its disk left
-              action: Free some space. A node with a full disk stops.
+              summary: b has less than 15% free disk space
+              action: Free up disk space. A node stops when its disk is full.
               manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheDiskSlow
         exp_alerts:
           - exp_labels: { severity: warning, instance: b }
             exp_annotations:
-              summary: Writes to the disk of b take long
-              action: Find out what else uses the disk, or replace it.
+              summary: Disk writes on b are slow
+              action: Check whether other programs are using the disk, or move to a faster one.
               manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheOverloaded
@@ -207,46 +207,46 @@ tests:
           - exp_labels: { severity: warning, instance: b, check: overloaded }
             exp_annotations:
               summary: b is overloaded
-              action: Look for slow commands with SLOWLOG GET, and for other programs that use the CPU.
+              action: Look for slow commands with SLOWLOG GET, and check whether other programs are using the CPU.
               manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheMemoryFull
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: Writes are refused, because the memory is full and no key may be evicted
-              action: Delete keys, add memory and raise maxmemory, or let more keys be evicted.
+              summary: Writes are being rejected because there isn't enough memory
+              action: Delete keys, add memory and raise maxmemory, or allow more keys to be evicted.
               manual: docs/operate/eviction.md#what-is-never-evicted
       - eval_time: 19m
         alertname: TgcacheClientsRejected
         exp_alerts:
           - exp_labels: { severity: warning, instance: b, check: rejected-clients }
             exp_annotations:
-              summary: b refuses connections
-              action: Raise maxclients and the limit of open files, or find the program that connects.
+              summary: b is rejecting connections
+              action: Raise maxclients and the open file limit, or find the application that is opening so many connections.
               manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheDiskHangs
         exp_alerts:
           - exp_labels: { severity: critical, instance: b, check: hung-disk }
             exp_annotations:
-              summary: The disk of b hangs
-              action: Check the volume and the system log, and repair or replace the disk.
+              summary: The disk on b is hanging
+              action: Check the volume and the system log, then repair or replace the disk.
               manual: docs/operate/members.md#replace-a-lost-node
       - eval_time: 19m
         alertname: TgcacheNodePauses
         exp_alerts:
           - exp_labels: { severity: warning, instance: b, check: pauses }
             exp_annotations:
-              summary: The process of b keeps pausing
-              action: Check the machine for swapping, for stolen CPU time and for other programs.
+              summary: The process on b keeps pausing
+              action: Check the machine for swapping, CPU steal and other busy programs.
               manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheMemoryLimit
         exp_alerts:
           - exp_labels: { severity: warning, instance: b, check: memory-limit }
             exp_annotations:
-              summary: b has too little memory
+              summary: b doesn't have enough memory
               action: Give the node more memory, or lower maxmemory.
               manual: docs/operate/sizing.md
   - name: memory that stays allocated is reported, but no usual surplus and no short one
@@ -267,8 +267,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: stays }
             exp_annotations:
-              summary: stays holds more than twice the memory that its keys use
-              action: Upgrade all members, as compaction needs cluster level 6. If they are, report it.
+              summary: stays has allocated more than twice the memory that its keys use
+              action: Upgrade all members, because compaction requires cluster level 6. If they are already upgraded, report a bug.
               manual: docs/reference/findings-and-alerts.md
   - name: a queue grows, a group has no worker, and the name of another queue is hidden
     interval: 10s
@@ -287,8 +287,8 @@ tests:
           - &mail
             exp_labels: { severity: warning, db: "0", key: mail }
             exp_annotations:
-              summary: The queue mail has no worker or keeps growing
-              action: Start workers, or more of them. The page Queues of the console shows details.
+              summary: The queue mail has no active workers or keeps growing
+              action: Check that your workers are running. The console's Queues page shows which queue is stuck.
               manual: docs/reference/findings-and-alerts.md
       - eval_time: 9m
         alertname: TgcacheQueueStuck
@@ -296,13 +296,13 @@ tests:
           - *mail
           - exp_labels: { severity: warning, db: "0", key: orders, group: billing }
             exp_annotations:
-              summary: The group billing of orders has no worker or keeps growing
-              action: Start workers, or more of them. The page Queues of the console shows details.
+              summary: The group billing of orders has no active workers or keeps growing
+              action: Check that your workers are running. The console's Queues page shows which queue is stuck.
               manual: docs/reference/findings-and-alerts.md
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: A queue has no worker or keeps growing
-              action: Start workers, or more of them. The page Queues of the console shows details.
+              summary: A queue has no active workers or keeps growing
+              action: Check that your workers are running. The console's Queues page shows which queue is stuck.
               manual: docs/reference/findings-and-alerts.md
   - name: a shard is down, a move waits for it, and it has missed a change of users
     interval: 1m
@@ -322,8 +322,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: Some slots have no shard that serves them
-              action: Start the nodes of the shard that shard status names, or repair it.
+              summary: Some slots belong to a shard that can't be reached, has no leader or needs repair
+              action: Run shard status to identify the shard, then check its nodes and their network, or repair it.
               manual: docs/scale/shard-recovery.md#after-a-loss
       - { eval_time: 9m, alertname: TgcacheMoveStuck }
       - eval_time: 20m
@@ -331,8 +331,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: A move of slots makes no progress
-              action: Run shard status, which says what the move waits for.
+              summary: A slot migration is stuck
+              action: Run shard status to see what the migration is waiting for.
               manual: docs/reference/findings-and-alerts.md
       - { eval_time: 9m, alertname: TgcacheSlotsContested }
       - eval_time: 15m
@@ -341,7 +341,7 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: Two shards claim the same slots
-              action: Run shard repair, first with --dry-run to see which keys it drops.
+              action: Run shard repair --dry-run to see which keys would be dropped, then run shard repair.
               manual: docs/scale/shard-recovery.md#if-two-shards-claim-a-slot
       - { eval_time: 9m, alertname: TgcacheShardSetupsDiffer }
       - eval_time: 20m
@@ -350,7 +350,7 @@ tests:
           - exp_labels: { severity: warning }
             exp_annotations:
               summary: The shards have different functions or settings
-              action: Run shard status, which names them, and then shard equalize.
+              action: Run shard status to see the differences, then run shard equalize.
               manual: docs/scale/shard-administration.md
       - { eval_time: 9m, alertname: TgcacheShardUsersDiffer }
       - eval_time: 20m
@@ -359,7 +359,7 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: The shards have different users
-              action: The command shard status names the users, and shard share keeps them equal.
+              action: Run shard status to see which users differ, and shard share to keep them in sync.
               manual: docs/scale/shard-administration.md
   - name: a node differs, and another one is never checked
     interval: 5m
@@ -376,16 +376,16 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: a, check: wrong-data }
             exp_annotations:
-              summary: a reports nodes whose data differs
-              action: Run cluster verify, and test the memory of the machine whose data has differed.
+              summary: a reports that a node's data has diverged
+              action: Run cluster verify, and test the affected machine's memory.
               manual: docs/operate/consistency-checks.md
       - eval_time: 14h
         alertname: TgcacheDataUnchecked
         exp_alerts:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations:
-              summary: The data of some nodes has not been compared for a long time
-              action: Run cluster verify, which says why, and check verify-interval.
+              summary: Some nodes haven't had a consistency check for a long time
+              action: Run cluster verify to see why, and check verify-interval.
               manual: docs/operate/consistency-checks.md
       - eval_time: 5m
         alertname: TgcacheFileDamaged
@@ -393,7 +393,7 @@ tests:
           - exp_labels: { severity: warning, instance: a, check: damaged-file }
             exp_annotations:
               summary: a has found a damaged file
-              action: Check the disk. Replace the node unless cluster status says that it is repaired.
+              action: Check the disk. Replace the node unless cluster status reports that the file was repaired.
               manual: docs/operate/members.md#replace-a-lost-node
 
   - name: an upload fails, and a later one succeeds
@@ -407,7 +407,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: a, name: tgcache-backup.service, state: failed }
             exp_annotations:
-              summary: The last backup of a to object storage has failed
-              action: Read the reason with journalctl --unit tgcache-backup.
+              summary: The last backup from a to object storage failed
+              action: Run journalctl --unit tgcache-backup to see why.
               manual: docs/reference/findings-and-alerts.md
       - { eval_time: 2m, alertname: TgcacheUploadFails }

@@ -9,16 +9,16 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          action: Start the node, or replace it if its disk is lost. If it runs, check the monitoring password and its log.
+          summary: "Prometheus can't scrape {{ $labels.instance }}"
+          action: If the node is running, check the network, the monitoring password and its log. Otherwise, start it, or replace it if its disk is lost.
           manual: docs/operate/members.md#replace-a-lost-node
       - alert: TgcacheNoLeader
         expr: sum by (cluster) (tgcache_raft_leader) == 0 or absent(tgcache_raft_leader)
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: No node that can be scraped is the leader
-          action: If cluster status shows a leader, repair the scrape. Otherwise start nodes until a majority runs, and recover only if it is lost for good.
+          summary: None of the nodes that Prometheus can scrape is the leader
+          action: If cluster status shows a leader, fix the scrape. Otherwise, start nodes until a majority is running. Use recover only if the majority is permanently lost.
           manual: docs/operate/troubleshooting.md#there-is-no-leader
       - alert: TgcacheMemberReplaced
         expr: max by (cluster) (tgcache_replaced_members) > 0
@@ -36,22 +36,22 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is more than two minutes behind"
-          action: Check its disk, its network and its log.
+          action: Check the node's disk, network and log.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheClockWrong
         expr: tgcache_findings{check="clock"} > 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The wall clock of {{ $labels.instance }} differs from those of the other nodes"
-          action: Correct it, and check that NTP works on this machine.
+          summary: "The clock on {{ $labels.instance }} differs from the other nodes' clocks"
+          action: Correct the clock, and check that NTP is working on that machine.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheLeaderChanges
         expr: max by (cluster) (increase(tgcache_raft_leader_changes_total[15m])) > 5
         labels: { severity: warning }
         annotations:
-          summary: The leader changes often
-          action: Check disks and network; see /v1/cluster/leaders for the reasons.
+          summary: The leader is changing frequently
+          action: Check the disks and the network. The console's Nodes page and /v1/cluster/leaders show the reason for each change.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheBackupOld
         # Nodes with backup-dir decide the interval. Releases before 0.9.0 do not report it.
@@ -63,8 +63,8 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: The newest backup is older than twice backup-interval
-          action: Set backup-dir and backup-interval, or read in the log why none could be written.
+          summary: The latest backup is more than two backup intervals old
+          action: Set backup-dir and backup-interval, or check the log to see why backups are failing.
           manual: docs/operate/backups.md#regular-backups
       - alert: TgcacheBackupFails
         expr: tgcache_findings{check="backup"} > 0
@@ -72,22 +72,22 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has missed a backup"
-          action: Check the disk with backup-dir, and read the reason in the log of the node.
+          action: Check the node's log for the reason, and make sure that backup-dir is writable and has free space.
           manual: docs/operate/backups.md#regular-backups
       - alert: TgcacheUploadFails
         # This needs a node exporter with --collector.systemd on the machine of the timer.
         expr: node_systemd_unit_state{name="tgcache-backup.service", state="failed"} == 1
         labels: { severity: warning }
         annotations:
-          summary: "The last backup of {{ $labels.instance }} to object storage has failed"
-          action: Read the reason with journalctl --unit tgcache-backup.
+          summary: "The last backup from {{ $labels.instance }} to object storage failed"
+          action: Run journalctl --unit tgcache-backup to see why.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheCertificateExpires
         expr: tgcache_certificate_due == 1
         labels: { severity: warning }
         annotations:
-          summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires soon"
-          action: Replace its files. The node reads them again by itself.
+          summary: "The {{ $labels.use }} certificate on {{ $labels.instance }} expires soon"
+          action: Replace the certificate files. The node reloads them automatically.
           manual: docs/operate/tls.md#renewal
       - alert: TgcacheLinkBehind
         expr: tgcache_link_connected == 0 or tgcache_link_behind_seconds > 30
@@ -95,15 +95,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The link {{ $labels.link }} is paused, interrupted, refused or 30 seconds behind"
-          action: Run link list, which says why, and what to do if the lineages differ.
+          action: Run link list to see the reason, and what to do if the lineages differ.
           manual: docs/scale/regions.md#lineages
       - alert: TgcacheSlotsUnserved
         expr: max(tgcache_shard_unserved_slots) > 0
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: Some slots have no shard that serves them
-          action: Start the nodes of the shard that shard status names, or repair it.
+          summary: Some slots belong to a shard that can't be reached, has no leader or needs repair
+          action: Run shard status to identify the shard, then check its nodes and their network, or repair it.
           manual: docs/scale/shard-recovery.md#after-a-loss
       - alert: TgcacheSlotsContested
         expr: max(tgcache_shard_contested_slots) > 0
@@ -111,15 +111,15 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Two shards claim the same slots
-          action: Run shard repair, first with --dry-run to see which keys it drops.
+          action: Run shard repair --dry-run to see which keys would be dropped, then run shard repair.
           manual: docs/scale/shard-recovery.md#if-two-shards-claim-a-slot
       - alert: TgcacheMoveStuck
         expr: max(tgcache_shard_move_idle_seconds) > 300
         for: 30s
         labels: { severity: warning }
         annotations:
-          summary: A move of slots makes no progress
-          action: Run shard status, which says what the move waits for.
+          summary: A slot migration is stuck
+          action: Run shard status to see what the migration is waiting for.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheShardUsersDiffer
         expr: max(tgcache_shards_with_other_users) > 0
@@ -127,7 +127,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The shards have different users
-          action: The command shard status names the users, and shard share keeps them equal.
+          action: Run shard status to see which users differ, and shard share to keep them in sync.
           manual: docs/scale/shard-administration.md
       - alert: TgcacheShardSetupsDiffer
         expr: max(tgcache_shards_with_other_setup) > 0
@@ -135,15 +135,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The shards have different functions or settings
-          action: Run shard status, which names them, and then shard equalize.
+          action: Run shard status to see the differences, then run shard equalize.
           manual: docs/scale/shard-administration.md
       - alert: TgcacheDiskFull
         expr: tgcache_findings{check="full-disk"} > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has less than 15% of its disk left"
-          action: Free some space. A node with a full disk stops.
+          summary: "{{ $labels.instance }} has less than 15% free disk space"
+          action: Free up disk space. A node stops when its disk is full.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheDiskSlow
         expr: >-
@@ -153,53 +153,53 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Writes to the disk of {{ $labels.instance }} take long"
-          action: Find out what else uses the disk, or replace it.
+          summary: "Disk writes on {{ $labels.instance }} are slow"
+          action: Check whether other programs are using the disk, or move to a faster one.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheDiskHangs
         expr: tgcache_findings{check="hung-disk"} > 0
         for: 15s
         labels: { severity: critical }
         annotations:
-          summary: "The disk of {{ $labels.instance }} hangs"
-          action: Check the volume and the system log, and repair or replace the disk.
+          summary: "The disk on {{ $labels.instance }} is hanging"
+          action: Check the volume and the system log, then repair or replace the disk.
           manual: docs/operate/members.md#replace-a-lost-node
       - alert: TgcacheDataDiffers
         expr: tgcache_findings{check=~"wrong-data|disputed-data|unrepaired-data"} > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} reports nodes whose data differs"
-          action: Run cluster verify, and test the memory of the machine whose data has differed.
+          summary: "{{ $labels.instance }} reports that a node's data has diverged"
+          action: Run cluster verify, and test the affected machine's memory.
           manual: docs/operate/consistency-checks.md
       - alert: TgcacheFileDamaged
         expr: tgcache_findings{check="damaged-file"} > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has found a damaged file"
-          action: Check the disk. Replace the node unless cluster status says that it is repaired.
+          action: Check the disk. Replace the node unless cluster status reports that the file was repaired.
           manual: docs/operate/members.md#replace-a-lost-node
       - alert: TgcacheDataUnchecked
         expr: tgcache_verify_unchecked_nodes > 0 or tgcache_verify_age_seconds > 86400
         for: 13h
         labels: { severity: warning }
         annotations:
-          summary: The data of some nodes has not been compared for a long time
-          action: Run cluster verify, which says why, and check verify-interval.
+          summary: Some nodes haven't had a consistency check for a long time
+          action: Run cluster verify to see why, and check verify-interval.
           manual: docs/operate/consistency-checks.md
       - alert: TgcacheNodePauses
         expr: tgcache_findings{check="pauses"} > 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The process of {{ $labels.instance }} keeps pausing"
-          action: Check the machine for swapping, for stolen CPU time and for other programs.
+          summary: "The process on {{ $labels.instance }} keeps pausing"
+          action: Check the machine for swapping, CPU steal and other busy programs.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheMemoryLimit
         expr: tgcache_findings{check="memory-limit"} > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has too little memory"
+          summary: "{{ $labels.instance }} doesn't have enough memory"
           action: Give the node more memory, or lower maxmemory.
           manual: docs/operate/sizing.md
       - alert: TgcacheOverloaded
@@ -208,15 +208,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is overloaded"
-          action: Look for slow commands with SLOWLOG GET, and for other programs that use the CPU.
+          action: Look for slow commands with SLOWLOG GET, and check whether other programs are using the CPU.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheMemoryFull
         expr: max by (cluster) (tgcache_findings{check=~"memory-full|refused-writes"}) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Writes are refused, because the memory is full and no key may be evicted
-          action: Delete keys, add memory and raise maxmemory, or let more keys be evicted.
+          summary: Writes are being rejected because there isn't enough memory
+          action: Delete keys, add memory and raise maxmemory, or allow more keys to be evicted.
           manual: docs/operate/eviction.md#what-is-never-evicted
       - alert: TgcacheMemoryFragmented
         # Compaction keeps it far below this, but needs some time after many keys were deleted.
@@ -224,8 +224,8 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} holds more than twice the memory that its keys use"
-          action: Upgrade all members, as compaction needs cluster level 6. If they are, report it.
+          summary: "{{ $labels.instance }} has allocated more than twice the memory that its keys use"
+          action: Upgrade all members, because compaction requires cluster level 6. If they are already upgraded, report a bug.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheQueueStuck
         # Without the permission for TYPE, the user of Prometheus gets no names of keys.
@@ -238,8 +238,8 @@ groups:
           summary: >-
             {{ with $labels.group }}The group {{ . }} of {{ $labels.key }}
             {{- else }}{{ with $labels.key }}The queue {{ . }}{{ else }}A queue{{ end }}{{ end }}
-            has no worker or keeps growing
-          action: Start workers, or more of them. The page Queues of the console shows details.
+            has no active workers or keeps growing
+          action: Check that your workers are running. The console's Queues page shows which queue is stuck.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheJobsMayBeEvicted
         # All nodes have the same count. One that starts again has less for a moment, which is no reset.
@@ -248,13 +248,13 @@ groups:
           min_over_time(max by (cluster) (tgcache_evicted_keys_without_ttl_total)[1h:1m])
         labels: { severity: critical }
         annotations:
-          summary: Keys without a TTL are evicted while clients use queues, so jobs may be lost
-          action: Set maxmemory-policy to volatile-tlru, without default-ttl and max-ttl.
+          summary: Keys without a TTL are being evicted while queues are in use, so jobs may be lost
+          action: Set maxmemory-policy to volatile-tlru, and leave default-ttl and max-ttl unset.
           manual: docs/develop/queues.md#protect-jobs-from-eviction
       - alert: TgcacheClientsRejected
         expr: tgcache_findings{check="rejected-clients"} > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} refuses connections"
-          action: Raise maxclients and the limit of open files, or find the program that connects.
+          summary: "{{ $labels.instance }} is rejecting connections"
+          action: Raise maxclients and the open file limit, or find the application that is opening so many connections.
           manual: docs/reference/findings-and-alerts.md

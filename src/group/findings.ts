@@ -7,34 +7,44 @@ import type { Finding, Notice } from './node-reports.js';
 /** The most urgent check comes first. The names are public, as labels of a metric. */
 export const remedies = {
   'lost-majority':
-    'Put their disks back, or stop all nodes and run tgcache-node recover at one with data.',
+    'Reattach their disks. If the data is gone, stop all nodes and run tgcache-node recover ' +
+    'on one that still has it.',
   'no-leader':
-    'Start nodes until a majority of the voters runs, and check the network between them.',
-  'hung-disk': 'Check the volume and the system log, and repair or replace the disk.',
-  'disputed-data': 'Run cluster verify, and replace the nodes whose data you do not trust.',
-  'unrepaired-data': 'Replace its machine, and start the node with an empty data directory.',
-  'wrong-data': 'Run cluster verify, and test the memory of the machine whose data has differed.',
+    'Start stopped nodes until a majority of the voters is running, and check the network ' +
+    'between them.',
+  'hung-disk': 'Check the volume and the system log, then repair or replace the disk.',
+  'disputed-data': "Run cluster verify, and replace any node whose data you don't trust.",
+  'unrepaired-data': 'Replace the machine, and start the node with an empty data directory.',
+  'wrong-data': "Run cluster verify, and test the affected machine's memory.",
   'damaged-file':
-    'Check the disk. Replace the node unless cluster status says that it is repaired.',
-  unreachable: 'Check the machine, its network and the log of the node, and start it again.',
-  stalled: 'Check the disks of the voters, and the network between them.',
-  'unserved-slots': 'Start the nodes of the shard that shard status names, or repair it.',
-  'memory-full': 'Delete keys, add memory and raise maxmemory, or let more keys be evicted.',
+    'Check the disk. Replace the node unless cluster status reports that the file was repaired.',
+  unreachable:
+    'Check that the node is running and that the network can reach it. If it has stopped, ' +
+    'check its log and restart it.',
+  stalled: "Check the voters' disks and the network between them.",
+  'unserved-slots':
+    'Run shard status to identify the shard, then check its nodes and their network, or repair it.',
+  'memory-full': 'Delete keys, add memory and raise maxmemory, or allow more keys to be evicted.',
   'refused-writes': 'Raise maxmemory or memory-limit, or write smaller values.',
-  'evicted-jobs': 'Set maxmemory-policy to volatile-tlru, without default-ttl and max-ttl.',
-  'slow-disk': 'Find out what else uses the disk, or replace it.',
-  pauses: 'Check the machine for swapping, for stolen CPU time and for other programs.',
-  lagging: 'Wait if it is catching up. Otherwise check its disk, its network and its log.',
-  overloaded: 'Look for slow commands with SLOWLOG GET, and for other programs that use the CPU.',
+  'evicted-jobs': 'Set maxmemory-policy to volatile-tlru, and leave default-ttl and max-ttl unset.',
+  'slow-disk': 'Check whether other programs are using the disk, or move to a faster one.',
+  pauses: 'Check the machine for swapping, CPU steal and other busy programs.',
+  lagging: 'If the node is catching up, wait. Otherwise, check its disk, network and log.',
+  overloaded:
+    'Look for slow commands with SLOWLOG GET, and check whether other programs are using the CPU.',
   'rejected-clients':
-    'Raise maxclients and the limit of open files, or find the program that connects.',
-  'full-disk': 'Free some space. A node with a full disk stops.',
+    'Raise maxclients and the open file limit, or find the application that is opening so ' +
+    'many connections.',
+  'full-disk': 'Free up disk space. A node stops when its disk is full.',
   'memory-limit': 'Give the node more memory, or lower maxmemory.',
-  link: 'Run link list, which says why, and what to do if the lineages differ.',
-  certificate: 'Replace its files. The node reads them again by itself.',
-  backup: 'Check the disk with backup-dir, and read the reason in the log of the node.',
-  clock: 'Correct it, and check that NTP works on this machine.',
-  'stuck-queue': 'Start workers, or more of them. The page Queues of the console shows details.',
+  link: 'Run link list to see the reason, and what to do if the lineages differ.',
+  certificate: 'Replace the certificate files. The node reloads them automatically.',
+  backup:
+    "Check the node's log for the reason, and make sure that backup-dir is writable and has " +
+    'free space.',
+  clock: 'Correct the clock, and check that NTP is working on that machine.',
+  'stuck-queue':
+    "Check that your workers are running. The console's Queues page shows which queue is stuck.",
 } as const;
 
 export type Check = keyof typeof remedies;
@@ -60,10 +70,19 @@ export function duration(ms: number): string {
   return `${Math.round(seconds / 86_400)} days`;
 }
 
-/** Joins what several nodes have found. If they say the same about a node, the first one counts. */
-export function mergeFindings(found: readonly Finding[], hasLeader: boolean): Finding[] {
+/**
+ * Merges the findings of several nodes, keeping the first of any duplicates. Nodes that couldn't be
+ * reached may have a leader of their own. Pass `isCertain` as false unless a majority of the voters
+ * reported having no leader, so that no outage is claimed.
+ */
+export function mergeFindings(
+  found: readonly Finding[],
+  hasLeader: boolean,
+  isCertain = true,
+): Finding[] {
   const isLost = ({ check }: Finding) => check === 'lost-majority';
-  const general = finding('no-leader', null, 'No leader: writes fail.');
+  const cause = isCertain ? 'No leader: writes fail.' : 'No leader could be reached.';
+  const general = finding('no-leader', null, cause);
   const noLeader = found.some(isLost) ? { ...general, remedy: remedies['lost-majority'] } : general;
   const all = hasLeader
     ? found.filter((each) => !isLost(each))

@@ -65,11 +65,11 @@ const lateMsMin = 600_000;
 function findings({ nodeId, clock, stats }: Server, schedule: BackupSchedule): Finding[] {
   const { ageMs, intervalMs, settingError } = schedule;
   if (settingError)
-    return [finding('backup', nodeId, `${nodeId} writes no backups: ${settingError}.`)];
+    return [finding('backup', nodeId, `${nodeId} can't write backups: ${settingError}.`)];
   // A node that has never written a backup counts from its start.
   const ms = ageMs === Number.POSITIVE_INFINITY ? clock.wallMs() - stats.startedAtMs : ageMs;
   if (ms === null || ms <= intervalMs + Math.max(intervalMs, lateMsMin)) return [];
-  return [finding('backup', nodeId, `${nodeId} has written no backup for ${duration(ms)}.`)];
+  return [finding('backup', nodeId, `${nodeId} hasn't written a backup for ${duration(ms)}.`)];
 }
 
 function metrics(server: Server, schedule: BackupSchedule): Metric[] {

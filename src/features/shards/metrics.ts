@@ -36,7 +36,14 @@ export function shardFindings({ asLeader }: ShardLog, news: NewsExchange): Findi
   const count = unservedSlots(asLeader, news) + countSlots(asLeader.contested ?? []);
   return count === 0
     ? []
-    : [finding('unserved-slots', null, `No shard serves ${count} of the slots.`)];
+    : [
+        finding(
+          'unserved-slots',
+          null,
+          `${count} of the slots may be unavailable: their shard can't be reached, has no leader ` +
+            'or needs repair.',
+        ),
+      ];
 }
 
 export function shardMetrics(

@@ -52,8 +52,10 @@ export class ShardName implements ShardRouter {
   notices(nodeId: string): Notice[] {
     const { state } = this.log;
     if (state === null || this.parts.live.shardName !== '') return [];
-    const cause = 'shard-name is not set, so this shard claims all slots if it loses its disks.';
-    const remedy = `Send CONFIG SET shard-name ${ownShard(state).name}, and add it to the file.`;
+    const cause = "shard-name isn't set, so this shard would claim all slots if it lost its disks.";
+    const remedy =
+      `Run CONFIG SET shard-name ${ownShard(state).name}, and add the setting to the ` +
+      'configuration file.';
     return [{ check: 'unnamed-shard', nodes: [nodeId], cause, remedy }];
   }
 

@@ -130,12 +130,13 @@ function findings(server: Server): Finding[] {
   return nodes.flatMap((node) => {
     const { id, isOut, differedAtMs } = node;
     const ageMs = Math.max(0, clock.wallMs() - differedAtMs);
-    const again = `The data of ${id} differs again after ${repairsMax} repairs, so it stays out.`;
+    const again = `${id}'s data has diverged again after ${repairsMax} repairs, so it stays out of service.`;
     if (staysOut(node)) return finding('unrepaired-data', id, again);
     if (!isOut && ageMs > reportedMs) return [];
     const cause = isOut
-      ? `The data of ${id} differs from that of the majority. It serves again after its repair.`
-      : `The data of ${id} differed ${duration(ageMs)} ago, and was repaired.`;
+      ? `${id}'s data differs from the majority's. It will serve clients again once it is ` +
+        'repaired.'
+      : `${id}'s data diverged ${duration(ageMs)} ago and has been repaired.`;
     return finding('wrong-data', id, cause);
   });
 }
@@ -145,18 +146,19 @@ function* disputeFindings(server: Server): Iterable<Finding> {
   const { group, report, nodeId } = server;
   const last = group.isLeader ? lastCheck(server) : null;
   if (last?.nodes.some((node) => openDisputeOf(last, node) > 0)) {
-    const cause = 'The data of the nodes differs, and no independent majority agrees.';
+    const cause =
+      "The nodes' data has diverged, and no independent majority agrees on which copy is correct.";
     yield finding('disputed-data', null, cause);
   } else if (last?.overwritten !== undefined) {
     const cause =
-      `A dispute has ended because the data of ${last.overwritten.join(', ')} was replaced, so ` +
-      'all nodes may have wrong values.';
-    const remedy = 'When you trust the data, run cluster verify --clear.';
+      `The nodes agree again only because the data on ${last.overwritten.join(', ')} was ` +
+      'replaced, so all of them may have wrong values.';
+    const remedy = 'Once you trust the data, run cluster verify --clear.';
     yield { ...finding('disputed-data', null, cause), remedy };
   }
   const moments = report.snapshotInfo().disputedIndexes.map((index) => index + 1);
   if (moments.length === 0) return;
-  const cause = `${nodeId} keeps a copy of its disputed data, which a transfer has replaced.`;
+  const cause = `${nodeId} has kept a copy of its disputed data from before it was replaced.`;
   const remedy =
     `To read it, stop the node and run backup extract --before ${moments.join(' or ')}. To ` +
     'delete it, run cluster verify --clear.';
@@ -168,7 +170,7 @@ function fileFindings({ report, nodeId, clock }: Server): Finding[] {
   if (damage === null || (damage.isRepaired && clock.wallMs() - damage.atMs > reportedMs))
     return [];
   const state = damage.isRepaired
-    ? 'was damaged, and is repaired'
-    : 'is damaged, so a start would fail';
-  return [finding('damaged-file', nodeId, `A file of ${nodeId} ${state}.`)];
+    ? 'was damaged and has been repaired'
+    : "is damaged, so the node couldn't restart";
+  return [finding('damaged-file', nodeId, `A file on ${nodeId} ${state}.`)];
 }

@@ -41,7 +41,13 @@ function service({ nodeId, group }: CheckedParts): Finding[] {
         return [finding('lagging', nodeId, `${nodeId} is too far behind to serve clients.`)];
       case 'stalled':
         if (!group.isLeader) return [];
-        return [finding('stalled', null, 'Writes wait, because no majority stores them.')];
+        return [
+          finding(
+            'stalled',
+            null,
+            "Writes are stalled because the leader can't store them on a majority of the voters.",
+          ),
+        ];
     }
   }
   return [];
@@ -49,7 +55,7 @@ function service({ nodeId, group }: CheckedParts): Finding[] {
 
 function leadership({ nodeId, group, report }: CheckedParts): Finding[] {
   if (group.status.failedChecks[0] !== 'leader-known') return [];
-  const noLeader = finding('no-leader', nodeId, `${nodeId} has no contact to a leader.`);
+  const noLeader = finding('no-leader', nodeId, `${nodeId} can't reach a leader.`);
   const emptied = report.emptiedMajority().join(', ');
   if (emptied === '') return [noLeader];
   const cause = `No leader can be elected, because these voters have lost their data: ${emptied}.`;
@@ -70,44 +76,45 @@ function followers({ group, report, clock }: CheckedParts): Finding[] {
 function diskSpeed({ nodeId, group }: CheckedParts): Finding[] {
   const { ailment, diskMs, worstDiskMs } = group.health.own;
   if (ailment === 'hung-disk') {
-    const cause = `The disk of ${nodeId} hangs: a write has waited for ${duration(worstDiskMs)}.`;
+    const cause = `${nodeId}'s disk is hanging: a write has been pending for ${duration(worstDiskMs)}.`;
     return [finding(ailment, nodeId, cause)];
   }
   if (ailment !== 'slow-disk' && group.health.lastingDiskMs < slowDiskMs) return [];
-  return [
-    finding('slow-disk', nodeId, `The disk of ${nodeId} is slow: a write takes ${diskMs} ms.`),
-  ];
+  return [finding('slow-disk', nodeId, `${nodeId}'s disk is slow: writes take ${diskMs} ms.`)];
 }
 
 function processSpeed({ nodeId, group, stats }: CheckedParts): Finding[] {
   const { ailment, pausedPercent } = group.health.own;
   if (ailment === 'pauses') {
-    const cause = `The process of ${nodeId} pauses for ${pausedPercent}% of the time.`;
+    const cause = `${nodeId}'s process is paused ${pausedPercent}% of the time.`;
     return [finding(ailment, nodeId, cause)];
   }
   if (!stats.loopDelay.isOftenLate) return [];
-  return [finding('overloaded', nodeId, `${nodeId} is overloaded: its event loop is often late.`)];
+  return [
+    finding('overloaded', nodeId, `${nodeId} is overloaded: its event loop is often delayed.`),
+  ];
 }
 
 function keyspace({ group }: CheckedParts): Finding[] {
   if (!group.isLeader || !group.isFull) return [];
   const { maxkeys, size } = group.keyspace();
-  const what =
-    maxkeys > 0 && size >= maxkeys ? 'The maximum number of keys is reached' : 'Memory is full';
-  return [finding('memory-full', null, `${what}, and no key can be evicted: writes are refused.`)];
+  const what = maxkeys > 0 && size >= maxkeys ? 'The key limit has been reached' : 'Memory is full';
+  return [
+    finding('memory-full', null, `${what} and no keys can be evicted, so writes are rejected.`),
+  ];
 }
 
 function memoryLimit({ nodeId, report }: CheckedParts): Finding[] {
   const { warning } = report.memory.facts();
   return warning === null
     ? []
-    : [finding('memory-limit', nodeId, `${nodeId} has too little memory.`)];
+    : [finding('memory-limit', nodeId, `${nodeId} doesn't have enough memory.`)];
 }
 
 function diskSpace({ nodeId, machineUsage: { disk } }: CheckedParts): Finding[] {
   if (disk === null || disk.freeBytes * 100 >= disk.totalBytes * freeDiskPercentMin) return [];
   const percent = Math.floor((100 * disk.freeBytes) / disk.totalBytes);
-  return [finding('full-disk', nodeId, `Only ${percent}% of the disk of ${nodeId} is free.`)];
+  return [finding('full-disk', nodeId, `${nodeId}'s disk has only ${percent}% free space.`)];
 }
 
 function certificate({ nodeId, certificates, clock }: CheckedParts): Finding[] {
@@ -115,14 +122,14 @@ function certificate({ nodeId, certificates, clock }: CheckedParts): Finding[] {
   if (due.length === 0) return [];
   const leftMs = Math.min(...due.map(({ expiresAtMs }) => expiresAtMs)) - clock.wallMs();
   const when = leftMs > 0 ? `expires in ${duration(leftMs)}` : 'has expired';
-  return [finding('certificate', nodeId, `A certificate of ${nodeId} ${when}.`)];
+  return [finding('certificate', nodeId, `One of ${nodeId}'s certificates ${when}.`)];
 }
 
 function wallClock({ nodeId, report }: CheckedParts): Finding[] {
   const aheadMs = report.raftNumbers().clockAheadMs;
   if (Math.abs(aheadMs) < clockMsMax) return [];
   const how = `${duration(Math.abs(aheadMs))} ${aheadMs > 0 ? 'fast' : 'slow'}`;
-  return [finding('clock', nodeId, `The clock of ${nodeId} is ${how}.`)];
+  return [finding('clock', nodeId, `${nodeId}'s clock is ${how}.`)];
 }
 
 const checks = [

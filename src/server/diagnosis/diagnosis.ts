@@ -69,14 +69,14 @@ export class Diagnosis {
       yield finding(
         'refused-writes',
         nodeId,
-        `${nodeId} has refused writes for lack of memory in the last minute.`,
+        `${nodeId} rejected writes in the last minute because it ran out of memory.`,
       );
     }
     if (this.rejectedClients.isRecent(stats.rejectedConnections, nowMs)) {
       yield finding(
         'rejected-clients',
         nodeId,
-        `${nodeId} has refused connections in the last minute.`,
+        `${nodeId} rejected connections in the last minute.`,
       );
     }
   }
@@ -92,7 +92,7 @@ export class Diagnosis {
     for (const [key, { logged }] of this.open) {
       if (present.has(key)) continue;
       this.open.delete(key);
-      if (logged !== null) onWarning(fieldsOf(logged), `no longer found: ${logged.cause}`);
+      if (logged !== null) onWarning(fieldsOf(logged), `resolved: ${logged.cause}`);
     }
     for (const [key, each] of present) {
       const state = this.open.get(key) ?? { sinceMs: nowMs, logged: null };

@@ -31,7 +31,9 @@ function* ignoredSettings(parts: NoticeParts): Iterable<Notice> {
       check: 'ignored-setting',
       nodes: [parts.nodeId],
       cause: `The configured ${name} '${configured}' is ignored: the cluster uses '${used}'.`,
-      remedy: `Send CONFIG SET ${name} '${configured}', or correct the flag, variable or file.`,
+      remedy:
+        `Run CONFIG SET ${name} '${configured}', or correct the flag, environment variable or ` +
+        'configuration file.',
     };
   }
 }
@@ -50,8 +52,9 @@ function* replacedPolicy({ nodeId, settings, sharedSettings }: NoticeParts): Ite
     cause: `The ${policySetting} '${requested}' isn't available, so the cluster uses '${used}'.`,
     remedy:
       requested === known
-        ? `Raise the cluster level, and then send CONFIG SET ${policySetting} ${requested}.`
-        : `Set '${used}' or another policy at this node, with CONFIG SET and in its configuration.`,
+        ? `Raise the cluster level, then run CONFIG SET ${policySetting} ${requested}.`
+        : `Choose '${used}' or another policy on this node, both with CONFIG SET and in its ` +
+          'configuration.',
   };
 }
 
@@ -62,8 +65,10 @@ function* missingLimits({ settings, sharedSettings }: NoticeParts): Iterable<Not
   yield {
     check: 'no-command-limits',
     nodes: [],
-    cause: `This cluster comes from an older release, so it has no ${missing.join(' and no ')}.`,
-    remedy: `When the upgrade is final, send CONFIG SET ${values.join(' ')}.`,
+    cause:
+      "This cluster was created by an older release, so it doesn't enforce " +
+      `${missing.join(' or ')}.`,
+    remedy: `Once you no longer need to roll back, run CONFIG SET ${values.join(' ')}.`,
   };
 }
 
@@ -72,7 +77,9 @@ function* leftoverRestore({ nodeId, settings }: NoticeParts): Iterable<Notice> {
   yield {
     check: 'leftover-restore',
     nodes: [nodeId],
-    cause: 'restore-from is left over, so that backup returns if all members lose their data.',
+    cause:
+      'restore-from is still set, so that backup would be restored again if all members lost ' +
+      'their data.',
     remedy: 'Remove the setting, and restart the node.',
   };
 }
@@ -95,10 +102,12 @@ function* movableNodeRedis({ nodeId, settings, clients }: NoticeParts): Iterable
     check: 'movable-node-redis',
     nodes: [nodeId],
     cause:
-      `Clients with node-redis, such as ${[...names].sort().join(', ')}, have asked for ` +
-      'maintenance notifications. Once moved, they may not reconnect after a crash.',
+      `Some node-redis clients, such as ${[...names].sort().join(', ')}, have enabled ` +
+      'maintenance notifications. After being moved to another node, they may not reconnect ' +
+      'if it crashes.',
     remedy:
-      "Give them maintNotifications: 'disabled', or set maint-notifications to no at all nodes.",
+      "Set maintNotifications: 'disabled' in those clients, or set maint-notifications to " +
+      'no on every node.',
   };
 }
 

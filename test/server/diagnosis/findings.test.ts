@@ -35,7 +35,7 @@ it.each(byTier({ quick: 1 }, ['hung-disk', 'slow-disk', 'pauses'] as const))(
     await writeFor(other, check === 'hung-disk' ? 2000 : 25_000);
     expect(await checksAt(other)).toEqual([]);
     expect(sick.log.filter(({ fields }) => fields.check === check).map(({ text }) => text)).toEqual(
-      [expect.stringContaining(remedies[check]), expect.stringContaining('no longer found')],
+      [expect.stringContaining(remedies[check]), expect.stringContaining('resolved: ')],
     );
   },
 );
@@ -45,12 +45,29 @@ it('names a wrong clock, lost nodes and a lost leader', async () => {
   const { leader } = cluster;
   cluster.node('n2').sim.wallOffsetMs -= 5000;
   await pass(15_000);
-  expect(await findingsAt(leader)).toMatchObject([{ cause: 'The clock of n2 is 5 s slow.' }]);
+  expect(await findingsAt(leader)).toMatchObject([{ cause: "n2's clock is 5 s slow." }]);
   cluster.node('n2').crash();
   expect(await checksAt(leader)).toEqual(['unreachable n2']);
   cluster.node('n3').crash();
   await pass(2000);
   expect(await checksAt(leader)).toEqual(['no-leader null', 'unreachable n2', 'unreachable n3']);
+});
+
+it('a node reports an outage only if a majority of the voters has no leader', async () => {
+  const cluster = await startCluster();
+  const [n1, n2, n3] = cluster.nodes as [ScenarioNode, ScenarioNode, ScenarioNode];
+  cluster.isolate(n3);
+  await pass(5000);
+  expect(await n1.command('SET', 'k', 'v')).toBe('OK');
+  const [cutOff] = await findingsAt(n3);
+  expect(cutOff).toMatchObject({ check: 'no-leader', cause: 'No leader could be reached.' });
+  cluster.heal();
+  n1.crash();
+  n2.wipe();
+  await n2.start();
+  await pass(5000);
+  const causes = (await findingsAt(n3)).map(({ cause }) => cause);
+  expect(causes).toContain('No leader: writes fail.');
 });
 
 it('names recover only if the voters with data can be no majority', async () => {
@@ -164,9 +181,9 @@ it('describes disks, certificates, backups and links', async () => {
     ),
   ];
   expect(found.map(({ cause }) => cause)).toEqual([
-    'Only 14% of the disk of n1 is free.',
-    'A certificate of n1 expires in 5 days.',
-    'n1 has written no backup for 3 days.',
+    "n1's disk has only 14% free space.",
+    "One of n1's certificates expires in 5 days.",
+    "n1 hasn't written a backup for 3 days.",
     ...['5 minutes behind', 'paused', 'interrupted', 'refused'].map(
       (is) => `The link eu is ${is}.`,
     ),

@@ -38,7 +38,10 @@ export class StuckQueues {
 
   findings(): Finding[] {
     const { count } = this;
-    const which = count === 1 ? 'A queue or group has' : `${count} queues or groups have`;
-    return count === 0 ? [] : [finding('stuck-queue', null, `${which} jobs and no worker.`)];
+    const which =
+      count === 1 ? 'A queue or consumer group has' : `${count} queues or consumer groups have`;
+    return count === 0
+      ? []
+      : [finding('stuck-queue', null, `${which} jobs but no active workers.`)];
   }
 }

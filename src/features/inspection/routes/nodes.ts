@@ -46,7 +46,11 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
     replaced: parseSpareNodes(server.sharedSettings.clusterSetting(spareNodesSetting)).replaced,
     backupAt: lastBackup(server.sharedSettings)?.takenAtMs ?? null,
   };
-  const findings = mergeFindings(findingsOf(shape.nodes, now), shape.leader !== null);
+  // A leader that is slow to answer this request may still be in contact with its followers.
+  const hasLeader = standings.some(({ leader }) => leader !== null);
+  const answering = shape.voters.filter((id) => said.get(id)?.standing);
+  const isCertain = answering.length > shape.voters.length / 2;
+  const findings = mergeFindings(findingsOf(shape.nodes, now), hasLeader, isCertain);
   const notices = mergeNotices(shape.nodes.flatMap(({ says }) => says?.notices ?? []));
   sendJson(response, 200, { ...shape, findings, notices });
 }
