@@ -115,7 +115,7 @@ export function createClientServer(
     deliver: (message) => served.pubsub.deliver(message),
     answer: (about, details) =>
       served.requests.answer(about, details).catch((error: unknown) => {
-        served.faults.report(`the request '${about}' of another node`, error);
+        served.faults.report(`the '${about}' request from another node`, error);
       }),
   };
 }
@@ -164,8 +164,8 @@ function warnOfRequirepass({ acl, sharedSettings }: Server, logger: NodeHooks['l
     if (hasWarned || !acl.ignoresRequirepass) return;
     hasWarned = true;
     logger.warn(
-      'requirepass of this node is ignored, because the password of the default user was set for ' +
-        'all nodes with ACL SETUSER or CONFIG SET',
+      "ignoring this node's requirepass, because the default user's password was set for " +
+        'the whole cluster with ACL SETUSER or CONFIG SET',
     );
   });
 }

@@ -23,17 +23,17 @@ export async function loadBackup(
     );
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    const advice = 'Nothing was restored: correct this, and start the node again';
+    const advice = 'Nothing was restored. Fix this and restart the node';
     throw new TgError('BAD_CONFIG', `restore-from: ${reason}. ${advice}`, { cause });
   }
 }
 
 async function read(from: string, shardName: string, onProgress: OnProgress) {
   if (/^[a-z][a-z\d+.-]*:\/\//i.test(from)) {
-    throw new CommandError('it takes a local path and no URL, so download the backup first');
+    throw new CommandError('it must be a local path, not a URL, so download the backup first');
   }
   if (!existsSync(from)) {
-    throw new CommandError(`${path.resolve(from)} does not exist, or this user cannot reach it`);
+    throw new CommandError(`${path.resolve(from)} does not exist, or this user can't access it`);
   }
   const part = isFolder(from) ? await partFor(from, undefined, shardName, 'shard-name') : null;
   const file = part === null ? from : path.join(from, part.entry.file);
@@ -43,5 +43,5 @@ async function read(from: string, shardName: string, onProgress: OnProgress) {
   const { state } = backup.machine.shards;
   const name = state?.shards.find(({ id }) => id === state.id)?.name ?? shardName;
   if (shardName === '' || name === shardName) return backup;
-  throw new CommandError(`${file} is of the shard ${name}, but shard-name is ${shardName}`);
+  throw new CommandError(`${file} is a backup of shard ${name}, but shard-name is ${shardName}`);
 }

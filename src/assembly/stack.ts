@@ -13,8 +13,8 @@ export function checkStack(): void {
   if (systemBytes() >= neededBytes + 64 * KiB && hasStack()) return;
   throw new TgError(
     'BAD_CONFIG',
-    `scripts need a stack of ${Math.ceil(neededBytes / KiB)} KiB: remove --stack-size from the ` +
-      'options of Node.js, and let ulimit -s be at least 1024',
+    `scripts need a stack of ${Math.ceil(neededBytes / KiB)} KiB: remove --stack-size from ` +
+      'the Node.js options, and set ulimit -s to at least 1024',
   );
 }
 

@@ -20,14 +20,14 @@ export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<A
   settings.adopt('storage', directory.layout);
   if (!directory.isPrivate) {
     const text =
-      'other users of this machine can read the data directory: make the user that runs the node ' +
-      'its owner, and change its mode to 700';
+      'other users on this machine can read the data directory: change its owner to the ' +
+      'user that runs the node, and its mode to 700';
     hooks.logger.warn({ dataDir }, text);
   }
   if (libraryError !== null) {
     const text =
-      'checksums are computed slowly, as the package @node-rs/crc32 could not be loaded: install ' +
-      'tgcache on this machine, with its optional dependencies';
+      'failed to load @node-rs/crc32, so checksums will be slower: install tgcache on this ' +
+      'machine, including its optional dependencies';
     hooks.logger.warn({ error: String(libraryError) }, text);
   }
   let host: AssembledNode | null = null;

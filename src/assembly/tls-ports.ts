@@ -44,8 +44,8 @@ export class TlsPorts {
     for (const host of hosts) {
       if (this.credentials.covers(host)) continue;
       logger.warn(
-        `clients get the address ${host}, for which the certificate in tls-cert-file is not ` +
-          'valid: advertise a name that it contains, or add this one to it',
+        `the certificate in tls-cert-file is not valid for the advertised address ${host}: ` +
+          'advertise a name that the certificate covers, or add this address to it',
       );
     }
   }

@@ -27,7 +27,7 @@ export class NameLookups {
   /** Returns why a connection to this host is late, or null if the look-up is not the cause. */
   delayOf(host: string): string | null {
     if (!this.running.has(host) || this.recent.has(host)) return null;
-    return `the look-up of the name ${host} has not ended in time; check the name servers`;
+    return `the DNS lookup for ${host} timed out; check the name servers`;
   }
 
   private find(host: string, options: LookupAllOptions): Promise<LookupAddress[]> {

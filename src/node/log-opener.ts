@@ -83,9 +83,9 @@ export class LogOpener {
     const { config, logger } = this.options;
     if (!hasRestoreFrom(config)) return;
     logger.warn(
-      'restore-from is left over and has no effect, as this node belongs to a cluster: remove ' +
-        'it, or that backup returns when all members have lost their data. To restore it now, ' +
-        'stop all nodes and empty their data directories',
+      'ignoring restore-from because this node already belongs to a cluster. Remove the ' +
+        'setting, or that backup will be restored again if all members lose their data. To ' +
+        'restore it now, stop all nodes and empty their data directories',
     );
   }
 
@@ -96,7 +96,10 @@ export class LogOpener {
       await snapshotStore.followLayout?.(level);
     } catch (error) {
       if (error instanceof TgError) throw error;
-      logger.warn({ err: error }, 'the snapshot stays in the previous layout until the next one');
+      logger.warn(
+        { err: error },
+        'keeping the snapshot in the old layout until the next one is written',
+      );
     }
   }
 
@@ -139,7 +142,7 @@ export class LogOpener {
     const failed = (error: unknown) => {
       const code = error instanceof TgError ? error.code : null;
       if (code === 'STORAGE_FAILED' || code === 'UNKNOWN_FORMAT') throw error;
-      logger.warn({ from, error: String(error) }, 'the restored data could not be received');
+      logger.warn({ from, error: String(error) }, 'failed to receive the restored data');
       this.giveUp();
     };
     this.begin(stored.then(() => this.openRestored(), failed));
@@ -197,7 +200,7 @@ export class LogOpener {
   private async restore(configuration: Configuration): Promise<void> {
     const { config, logger } = this.options;
     const path = config.settings.get('restore-from');
-    logger.info({ path }, 'all first members are empty: restoring the backup');
+    logger.info({ path }, 'all initial members are empty: restoring the backup');
     // Meanwhile a member may restart. But it may also lose its directory, or turn up with data.
     const isWanted = () => {
       const now = this.formation.verdict();

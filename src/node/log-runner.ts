@@ -14,6 +14,7 @@ import type { RoleChange } from '../raft/effects.js';
 import type { Message } from '../raft/messages.js';
 import { RaftCore } from '../raft/raft.js';
 import type { Configuration, GroupId, LogIndex, NodeId, Term } from '../raft/types.js';
+import { formedSetting } from '../statemachine/api/entries.js';
 import { KeyLosses } from './consensus/key-losses.js';
 import { RaftDriver } from './consensus/raft-driver.js';
 import { SlowEntries } from './consensus/slow-entries.js';
@@ -428,7 +429,7 @@ export class LogRunner {
     parts.consensus.raiseLevel(level.lowest);
   }
 
-  /** Sends a new hello to the peers when the log has changed the level, and logs a new rise. */
+  /** Sends a new hello to the peers when the log has changed the level, and logs an upgrade. */
   private announceLevels(replayThrough: LogIndex): void {
     const { parts, transport, logger } = this.options;
     let known = parts.group.level;
@@ -438,7 +439,12 @@ export class LogRunner {
       known = to;
       transport.refreshHello();
       if (to < from || parts.state.machine.appliedIndex <= replayThrough) return;
-      logger.info({ from, to }, 'the cluster level has risen; versions below it can no longer run');
+      // A new cluster starts at the level at which it was formed, which is not an upgrade.
+      if (to <= Number(parts.sharedSettings.clusterSetting(formedSetting))) return;
+      logger.info(
+        { from, to },
+        'the cluster level has risen, so older releases can no longer run in this cluster',
+      );
     });
   }
 

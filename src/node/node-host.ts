@@ -11,11 +11,12 @@ import { storedPairs } from '../group/shared-values.js';
 import { spareNodesSetting } from '../group/spare-nodes.js';
 import { formatHostPort, isAnyHost, readHostPort } from '../net/host-port.js';
 import type { Clock, LogStore, PeerHello, SnapshotStore, Trust } from '../ports.js';
-import type { RoleChange } from '../raft/effects.js';
 import type { RaftCore } from '../raft/raft.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import type { NodeConfig } from '../settings/node-config.js';
+import { version } from '../version.js';
 import type { RaftDriver } from './consensus/raft-driver.js';
+import { RoleLog } from './consensus/role-log.js';
 import { clockSlewMaxMs } from './consensus/wall-correction.js';
 import { releaseIdleBuffers } from './idle-buffers.js';
 import { LogOpener } from './log-opener.js';
@@ -364,12 +365,13 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.endIdleChecks = releaseIdleBuffers(this.clock, core, [queue, entryMemory]);
     this.hooks.logger.info(
       {
+        version,
         client: formatHostPort(config.clientAdvertise),
         peer: formatHostPort(config.peerAdvertise),
         snapshotBytes: recovered.snapshotBytes,
         ms: Math.round(this.clock.monotonicMs() - fromMs),
       },
-      hasMembership ? 'started with the log of this directory' : 'started with an empty directory',
+      hasMembership ? 'started with existing data' : 'started with an empty data directory',
     );
   }
 
@@ -490,9 +492,9 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
    */
   private refuseNewerCluster({ nodeId, clusterLevel }: PeerHello): string | null {
     if (clusterLevel <= this.level.own) return null;
-    const what = `works at level ${clusterLevel}, and this version knows ${this.level.own} at most`;
-    this.fail(new TgError('UNKNOWN_FORMAT', `the cluster of ${nodeId} ${what}`));
-    return `${this.config.id} does not know levels above ${this.level.own}`;
+    const what = `is at level ${clusterLevel}, but this version only supports levels up to ${this.level.own}`;
+    this.fail(new TgError('UNKNOWN_FORMAT', `${nodeId}'s cluster ${what}`));
+    return `${this.config.id} does not support levels above ${this.level.own}`;
   }
 
   private tick(): void {
@@ -511,6 +513,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const { config, clock } = this;
     const { settings } = config;
     this.parts.state.loading = true;
+    const roleLog = new RoleLog(this.hooks.logger);
     this.runner = new LogRunner({
       id: config.id,
       incarnation: this.directory.identity.incarnation,
@@ -547,7 +550,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       onConfiguration: (configuration, index) => {
         if (this.peerManager.committed(configuration, index)) this.configured();
       },
-      onRole: (change) => this.roleChanged(change),
+      onRole: (change) => roleLog.changed(change, this.runner!.driver),
       logger: this.hooks.logger,
       onError: (what, error) => {
         if (error instanceof TgError) this.fail(error);
@@ -564,10 +567,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     if (configuration !== null) this.view.configuration = configuration;
     this.transport.refreshHello();
     this.parts.signal.changed();
-  }
-
-  private roleChanged(change: RoleChange): void {
-    this.hooks.logger.info({ ...change }, `is ${change.role}`);
   }
 
   private get core(): RaftCore | null {

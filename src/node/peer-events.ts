@@ -141,7 +141,7 @@ export class PeerEvents implements TransportHandler {
       await runner.installer.receive(from, term, meta, chunks);
     } catch (error) {
       // The sender is notified and retries. This log line shows why this node lags.
-      this.options.logger.warn({ from, error: String(error) }, 'a snapshot could not be received');
+      this.options.logger.warn({ from, error: String(error) }, 'failed to receive a snapshot');
       throw error;
     }
   }

@@ -25,8 +25,8 @@ export function allocatorTrimmer(
     return () => trim(0);
   } catch (error) {
     const text =
-      'costly commands can exceed memory-limit, as the package koffi could not be loaded: ' +
-      'install tgcache on this machine, with its optional dependencies';
+      'failed to load koffi, so expensive commands may exceed memory-limit: install tgcache ' +
+      'on this machine, including its optional dependencies';
     let hasWarned = false;
     return () => {
       if (!hasWarned) logger.warn({ error: String(error) }, text);

@@ -25,11 +25,12 @@ export async function checkBackupTarget(
 ): Promise<void> {
   const refuse = (why: string) => new TgError('BAD_CONFIG', `${file} ${why}`);
   const folder = await stat(path.dirname(file)).catch(() => null);
-  if (folder?.isDirectory() !== true) throw refuse('is in a folder that does not exist');
+  if (folder?.isDirectory() !== true) throw refuse('is in a directory that does not exist');
   const found = await stat(file).catch(() => null);
   if (found === null) return;
-  if (found.isDirectory()) throw refuse('is a folder: add the name of the file');
-  if (!found.isFile()) throw refuse('is not a file: write to standard output instead, with -');
+  if (found.isDirectory()) throw refuse('is a directory: add a file name');
+  if (!found.isFile())
+    throw refuse('is not a regular file: use - to write to standard output instead');
   if (found.size > 0 && !(await beginsWith(file, marks))) {
     throw refuse(`exists and is not ${what}: choose another name`);
   }

@@ -79,7 +79,7 @@ export class BackupReader {
   /** @throws TgError CORRUPT or UNKNOWN_FORMAT, like chunks(). */
   async head(): Promise<BackupHead> {
     const mark = await this.take(backupMark.length, true);
-    if (mark === null || !backupMark.equals(mark)) throw this.wrong('is not a backup of tgcache');
+    if (mark === null || !backupMark.equals(mark)) throw this.wrong('is not a tgcache backup');
     const fields = unseal(await this.part(), this.name);
     const [index, term, clusterId, node, version, takenAtMs, bytes] = fields;
     this.expectedBytes = bytes as number;

@@ -5,6 +5,6 @@ import { freeBytes } from './files.js';
 export async function missingSpace(folder: string, neededBytes: number): Promise<string | null> {
   const free = await freeBytes(folder);
   if (free >= neededBytes) return null;
-  const inMb = (bytes: number) => `${Math.ceil(bytes / 1e6)} MB`;
-  return `${folder} needs ${inMb(neededBytes)}, the disk has ${inMb(free)}`;
+  const mebibytes = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;
+  return `${folder} needs ${mebibytes(neededBytes)}, but only ${mebibytes(free)} is free`;
 }

@@ -111,6 +111,6 @@ async function readStored(file: string): Promise<Stored | null> {
     Number.isSafeInteger(term) &&
     (votedFor === null || typeof votedFor === 'string');
   if (!sound) throw new TgError('CORRUPT', `${file} is damaged`);
-  if (!isLayout(layout)) throw new TgError('UNKNOWN_FORMAT', `${file} names the layout ${layout}`);
+  if (!isLayout(layout)) throw new TgError('UNKNOWN_FORMAT', `${file} specifies layout ${layout}`);
   return { identity: { nodeId, clusterId, incarnation, term: term as Term, votedFor }, layout };
 }

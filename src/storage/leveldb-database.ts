@@ -438,7 +438,7 @@ export async function isLocked(path: string): Promise<boolean> {
 }
 
 export function usedByAnother(path: string): TgError {
-  return new TgError('DIRECTORY_LOCKED', `another process uses ${path}`);
+  return new TgError('DIRECTORY_LOCKED', `another process is using ${path}`);
 }
 
 function openError(path: string, error: unknown): TgError {

@@ -56,7 +56,7 @@ export class LogOutline {
     if (current !== undefined) return new LogOutline(file, before, current, true);
     const isBack = isSame(before, named.salt) || isSame(noSalt.salt, named.salt);
     if (named.marked || (fields !== null && isBack)) {
-      const lost = fields === null ? 'is missing' : 'tells of a newer log than LevelDB has';
+      const lost = fields === null ? 'is missing' : 'describes a newer log than the one in LevelDB';
       throw new TgError('CORRUPT', `${file} ${lost}`);
     }
     const { salt } = named;
@@ -78,10 +78,7 @@ export class LogOutline {
       const other = expected[at];
       if (one?.index === other?.index && one?.term === other?.term) continue;
       const index = Math.min(one?.index ?? last, other?.index ?? last);
-      throw new TgError(
-        'CORRUPT',
-        `entry ${index} of the log is not the one ${this.file} tells of`,
-      );
+      throw new TgError('CORRUPT', `log entry ${index} does not match ${this.file}`);
     }
   }
 

@@ -115,7 +115,7 @@ export async function refuseRunning(dir: string): Promise<void> {
 }
 
 export function nodeRuns(dir: string): TgError {
-  return new TgError('DIRECTORY_LOCKED', `another process uses ${dir}: stop the node first`);
+  return new TgError('DIRECTORY_LOCKED', `another process is using ${dir}: stop the node first`);
 }
 
 export interface Owner {

@@ -107,7 +107,7 @@ export class PeerConnection {
       const host = socket.connecting ? readHostPort(dialed?.address ?? '')?.host : undefined;
       const delay = host === undefined ? null : nameLookups.delayOf(host);
       if (!this.#open)
-        this.frames.close(delay ?? 'no hello in time; is that the peer port of a node?');
+        this.frames.close(delay ?? "the handshake timed out; is this a node's peer port?");
     });
     const ready = isEncrypted(socket) ? 'secureConnect' : 'connect';
     if (dialed !== null) socket.once(ready, () => this.#begin());
@@ -233,7 +233,7 @@ export class PeerConnection {
       return;
     }
     if (refusal.usesTls === true && this.#shouldRetryWithTls()) {
-      this.frames.close('the peer uses TLS, so it is tried again');
+      this.frames.close('the peer uses TLS; retrying with TLS');
       return;
     }
     const first = this.#peer === null;
@@ -330,7 +330,7 @@ function closeWhenSilent(
     silentChecks = frames.bytesRead === bytesRead ? silentChecks + 1 : 0;
     bytesRead = frames.bytesRead;
     if (silentChecks >= checksPerSilence && !isTolerated())
-      frames.close(`silent for ${silenceMs} ms`);
+      frames.close(`no response for ${silenceMs} ms`);
     else if (frames.bytesSent === bytesSent) frames.write(frameType.ping);
     bytesSent = frames.bytesSent;
   });

@@ -15,8 +15,9 @@ import type { PeerConnection } from './peer-connection.js';
 import type { PeerLink } from './peer-link.js';
 
 export interface PeerStateEvents {
-  onPeerUp(peer: PeerHello): void;
-  onPeerDown(peer: NodeId): void;
+  /** Also called when a connected peer changes its hello, in which case `wasDown` is false. */
+  onPeerUp(peer: PeerHello, wasDown: boolean): void;
+  onPeerDown(peer: PeerState, reason: string): void;
   /** A message was dropped because it exceeds the maximum size. */
   onTooLarge(peer: NodeId, bytes: number): void;
 }
@@ -64,7 +65,7 @@ export class PeerState {
     const old = this.#link;
     this.#link = link;
     this.#dropping = true;
-    old?.close('no longer called');
+    old?.close('the peer was removed or its address changed');
     this.#dropping = false;
   }
 
@@ -96,7 +97,8 @@ export class PeerState {
     const silent = askedAt !== null && rivals.every((rival) => rival!.lastContactMs <= askedAt);
     if (rivals.length === 0 || (silent && now - askedAt >= answerMs)) {
       this.#rivalAskedAtMs = null;
-      for (const rival of rivals) rival!.frames.close('silent, and its id is in use again');
+      for (const rival of rivals)
+        rival!.frames.close('not responding, and another process is using its id');
       return null;
     }
     if (!silent) {
@@ -121,29 +123,31 @@ export class PeerState {
     const old = this.#incoming;
     this.#incoming = connection;
     if (old === null) return;
-    this.#down();
-    old.frames.close('replaced by a newer connection');
+    const reason = 'replaced by a newer connection';
+    this.#down(reason);
+    old.frames.close(reason);
   }
 
   renewed(connection: PeerConnection): void {
     const { peer: hello, sequence } = connection;
     if (hello === null) return;
+    const wasDown = this.#hello === null;
     if (this.#hello !== null) {
       // Both connections may deliver the same hello, and an older one may arrive later.
       if (sequence < this.#sequence || sameHello(this.#hello, hello)) return;
     }
     this.#hello = hello;
     this.#sequence = sequence;
-    this.#events.onPeerUp(hello);
+    this.#events.onPeerUp(hello, wasDown);
   }
 
-  lost(connection: PeerConnection): void {
+  lost(connection: PeerConnection, reason: string): void {
     if (connection === this.#outgoing) this.#outgoing = null;
     else if (connection === this.#incoming) this.#incoming = null;
     else return;
     const other = this.#connection();
     if (other !== null && this.#dropping) return;
-    this.#down();
+    this.#down(reason);
     other?.frames.write(frameType.ping);
   }
 
@@ -251,10 +255,10 @@ export class PeerState {
     return waiting < this.#outputBytesMax;
   }
 
-  #down(): void {
+  #down(reason: string): void {
     if (this.#hello === null) return;
     this.#hello = null;
-    this.#events.onPeerDown(this.id);
+    this.#events.onPeerDown(this, reason);
   }
 }
 

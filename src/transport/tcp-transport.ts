@@ -93,6 +93,8 @@ export class TcpTransport implements Transport {
   readonly #connections = new Set<PeerConnection>();
   /** Accepted connections that have not completed the hello. */
   readonly #handshakes = new Set<PeerConnection>();
+  /** Connections for messages that have completed the hello. */
+  readonly #established = new WeakSet<PeerConnection>();
   readonly #refusals: RefusalLog;
   readonly #receivers = new Map<PeerConnection, SnapshotReceiver>();
   readonly #gate = new SnapshotGate();
@@ -120,7 +122,8 @@ export class TcpTransport implements Transport {
       keepAlive: true,
       refusal: () => this.#refusal(),
       onSocket: (socket) => this.#accepted(socket),
-      onError: (error) => this.#warn({ error: error.message }, 'accept failed'),
+      onError: (error) =>
+        this.#warn({ error: error.message }, 'failed to accept a peer connection'),
     });
     this.#peerEvents = this.#eventsOf({
       onOpen: (connection) => this.#opened(connection),
@@ -156,8 +159,8 @@ export class TcpTransport implements Transport {
   async stop(): Promise<void> {
     if (this.#stopped) return;
     this.#stopped = true;
-    for (const peer of this.#peers.values()) peer.close('this node stops');
-    for (const connection of this.#connections) connection.frames.close('this node stops');
+    for (const peer of this.#peers.values()) peer.close('this node is stopping');
+    for (const connection of this.#connections) connection.frames.close('this node is stopping');
     await this.#listener.closeNow();
   }
 
@@ -208,7 +211,7 @@ export class TcpTransport implements Transport {
 
   #introduceOnce(address: string): Promise<PeerHello> {
     return new Promise((resolve, reject) => {
-      if (this.#stopped) throw new Error(`no introduction from ${address}: this node stops`);
+      if (this.#stopped) throw new Error(`no introduction from ${address}: this node is stopping`);
       const events = this.#eventsOf({
         onOpen: (connection) => {
           if (connection.peer !== null) resolve(connection.peer);
@@ -241,7 +244,7 @@ export class TcpTransport implements Transport {
     chunks: AsyncIterable<Uint8Array>,
   ): Promise<void> {
     const address = this.#peers.get(to)?.link?.address;
-    if (this.#stopped) throw new Error('snapshot not sent: this node stops');
+    if (this.#stopped) throw new Error('snapshot not sent: this node is stopping');
     if (address === undefined) throw new Error(`no address of node ${to} is known`);
     const sender = new SnapshotSender({ group, term, meta }, chunks);
     const events = this.#eventsOf({
@@ -300,16 +303,19 @@ export class TcpTransport implements Transport {
 
   #upAndDown(): ConstructorParameters<typeof PeerState>[1] {
     return {
-      onPeerUp: (hello) => {
-        this.#logger?.info({ peer: hello.nodeId }, 'peer is up');
+      onPeerUp: (hello, wasDown) => {
+        if (wasDown) this.#logger?.info({ peer: hello.nodeId }, 'peer is up');
         this.#live().onPeerUp(hello);
       },
-      onPeerDown: (peer) => {
+      onPeerDown: ({ id, link }, reason) => {
         if (this.#stopped) return;
-        this.#logger?.info({ peer }, 'peer is down');
-        this.#live().onPeerDown(peer);
+        // A node without a link isn't a member, for example because it was just removed.
+        const level = link === null ? 'info' : 'warn';
+        this.#logger?.[level]({ peer: id, address: link?.address, reason }, 'peer is down');
+        this.#live().onPeerDown(id);
       },
-      onTooLarge: (peer, bytes) => this.#warn({ peer, bytes }, 'dropped a message above the limit'),
+      onTooLarge: (peer, bytes) =>
+        this.#warn({ peer, bytes }, 'dropped a message that exceeds the size limit'),
     };
   }
 
@@ -322,7 +328,7 @@ export class TcpTransport implements Transport {
   #newLink(id: NodeId, addresses: readonly string[]): PeerLink | null {
     const usable = addresses.filter((address) => readHostPort(address) !== null);
     if (usable.length < addresses.length) {
-      this.#warn({ peer: id, addresses }, 'the address of a peer is not HOST:PORT');
+      this.#warn({ peer: id, addresses }, "a peer's address is not HOST:PORT");
     }
     if (usable.length === 0) return null;
     return new PeerLink(usable, {
@@ -384,6 +390,7 @@ export class TcpTransport implements Transport {
     }
     const peer = this.#peer(hello.nodeId);
     if (peer.link?.owns(connection)) peer.link.opened();
+    this.#established.add(connection);
     peer.opened(connection);
   }
 
@@ -406,14 +413,20 @@ export class TcpTransport implements Transport {
     this.#receivers.delete(connection);
     const peer = this.#ownerOf(connection);
     if (peer === null) return;
-    if (reason !== peer.lastReason) {
-      const address = connection.address ?? peer.link?.address;
-      this.#logger?.info({ peer: peer.id, address, reason }, 'the connection to a node ended');
-    }
-    peer.lastReason = reason;
+    // The loss of an established connection is logged once, as "peer is down".
+    if (!this.#established.delete(connection)) this.#logClosed(peer, connection, reason);
     if (peer.link?.owns(connection)) peer.link.ended();
-    peer.lost(connection);
+    peer.lost(connection, reason);
     if (peer.idle) this.#peers.delete(peer.id);
+  }
+
+  /** Logs a failed attempt to connect, or the end of a snapshot stream, unless it is a repeat. */
+  #logClosed(peer: PeerState, connection: PeerConnection, reason: string): void {
+    if (this.#stopped || reason === peer.lastReason) return;
+    peer.lastReason = reason;
+    const address = connection.address ?? peer.link?.address;
+    const text = connection.dialed ? 'failed to connect to peer' : 'connection from peer closed';
+    this.#logger?.info({ peer: peer.id, address, reason }, text);
   }
 
   /**

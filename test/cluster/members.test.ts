@@ -162,7 +162,7 @@ describe('members', () => {
       const ended = await member([leader], 'remove', other.id);
       return ended.code === 1 ? ended : null;
     });
-    expect(refused.err).toContain('only a minority would be reachable');
+    expect(refused.err).toContain('is unreachable, so the cluster would lose its majority');
     expect(await member([leader], 'add', `${other.id}=127.0.0.1:1`)).toMatchObject({
       code: 1,
       err: expect.stringContaining('remove it first'),

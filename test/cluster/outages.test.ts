@@ -84,8 +84,8 @@ it.each(
   expect(hasLeader()).toBe(true);
   await expectLate(lateMs);
   const logs = JSON.stringify(nodes.map(({ log }) => log));
-  expect(logs).toContain('the election waits because the wall clocks');
-  expect(logs).toContain('it is not known how long the cluster was down');
+  expect(logs).toContain('delaying the election because the nodes');
+  expect(logs).toContain('tell how long the cluster was down');
 });
 
 it('a correction of the wall clock in the last entry is not taken for an outage', {
@@ -161,6 +161,6 @@ it('nodes learn the time over links that always take more than half a timeout', 
   const lostMs = now();
   const leader = await cluster.ready();
   expect(now() - lostMs).toBeLessThan(10_000);
-  expect(JSON.stringify(leader.log)).not.toContain('the election waits');
+  expect(JSON.stringify(leader.log)).not.toContain('delaying the election');
   expect(await lateMsAt(leader)).toBeCloseTo(0, -3);
 });

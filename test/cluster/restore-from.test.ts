@@ -265,7 +265,7 @@ describe('a setting that is left over', () => {
     for (const node of cluster.nodes) node.crash();
     await startAll(cluster);
     await expectWhole(cluster, 'friday');
-    expect(logOf(n1)).toContain('restore-from is left over');
+    expect(logOf(n1)).toContain('ignoring restore-from');
   });
 
   it('lets a node without its disk return as a learner, also if it starts alone', async () => {
@@ -287,7 +287,9 @@ describe('a setting that is left over', () => {
     for (const node of [n1, n2]) node.wipe();
     await startAll(cluster);
     await expectNoService(n1, n2);
-    expect(logOf(n1)).toContain('no backup is restored, as n3 belongs to a cluster');
+    expect(logOf(n1)).toContain(
+      'not restoring the backup, because n3 already belongs to a cluster',
+    );
     n3.wipe();
     await n3.start();
     await expectWhole(cluster, 'monday');

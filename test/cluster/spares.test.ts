@@ -30,7 +30,7 @@ it('a spare replaces a lost leader, which becomes a spare when it returns', asyn
   await reported('replaced', lost.id);
   const logs = staying.flatMap(({ log }) => log.map(({ text }) => text)).join('\n');
   expect(logs).toMatch(
-    new RegExp(`${lost.id} has been unreachable for \\d+ s: the spare n4 replaces it`),
+    new RegExp(`${lost.id} has been unreachable for \\d+ s: replacing it with the spare n4`),
   );
 
   // The returning node does not know the new member yet, and only the leader can take it back.

@@ -26,7 +26,7 @@ function start() {
 
 it('attempts that are shorter than a look-up share it, and then use its answer', async () => {
   const { server, attempt } = start();
-  for (let nth = 0; nth < 5; nth++) expect(await attempt(1000)).toContain('look-up of the name n1');
+  for (let nth = 0; nth < 5; nth++) expect(await attempt(1000)).toContain('DNS lookup for n1');
   await vi.advanceTimersByTimeAsync(3000);
   expect(server.asked).toBe(1);
   expect(await attempt(netLimits.lookupPatienceMs)).toBe('10.0.0.1');
@@ -39,11 +39,11 @@ it('a quick answer always counts, also that a name is gone', async () => {
     expect(await attempt(1000)).toBe(address || 'not found');
   }
   server.delayMs = 5050;
-  expect(await attempt(1000)).toContain('look-up');
+  expect(await attempt(1000)).toContain('DNS lookup');
 });
 
 it('an old answer is not used', async () => {
   const { attempt } = start();
   await attempt(5050 + netLimits.lookupAgeMsMax);
-  expect(await attempt(1000)).toContain('look-up');
+  expect(await attempt(1000)).toContain('DNS lookup');
 });

@@ -182,7 +182,7 @@ describe('clients', () => {
   it('send nothing to a server that they do not trust', async () => {
     mode = 'no';
     expect(await say({ ca: other.cert })).toMatch(/SELF_SIGNED|UNABLE_TO/);
-    await expect.poll(() => lines[0]).toMatch('may not trust the certificate');
+    await expect.poll(() => lines[0]).toMatch("may not trust this node's certificate");
   });
 
   it('that connect again and again do not fill the log', async () => {

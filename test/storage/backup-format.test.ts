@@ -59,7 +59,7 @@ describe('a backup', () => {
     for (let at = 0; at < whole.length; at++) {
       const damaged = Buffer.from(whole);
       damaged[at] = damaged[at]! ^ (1 << (at % 8));
-      const expected = at < backupMark.length ? 'is not a backup' : 'is damaged after byte';
+      const expected = at < backupMark.length ? 'is not a tgcache backup' : 'is damaged after byte';
       await expect(read(damaged, 5000), `byte ${at}`).rejects.toThrow(expected);
     }
   });
@@ -69,7 +69,7 @@ describe('a backup', () => {
     const other = await joined(encodeBackup(head, given([Buffer.alloc(all.length)])));
     const mixed = Buffer.concat([whole.subarray(0, whole.length - 60), other.subarray(-60)]);
     await expect(read(mixed)).rejects.toThrow('its digest does not match');
-    await expect(read(Buffer.from('hello'))).rejects.toThrow('is not a backup of tgcache');
+    await expect(read(Buffer.from('hello'))).rejects.toThrow('is not a tgcache backup');
   });
 });
 
@@ -113,9 +113,9 @@ describe('the file', () => {
     await checkBackupTarget(file);
     writeFileSync(file, 'letters to a friend');
     await expect(checkBackupTarget(file)).rejects.toThrow('exists and is not a backup');
-    await expect(checkBackupTarget(dir)).rejects.toThrow('is a folder: add the name of the file');
+    await expect(checkBackupTarget(dir)).rejects.toThrow('is a directory: add a file name');
     const elsewhere = path.join(dir, 'none', 'b');
-    await expect(checkBackupTarget(elsewhere)).rejects.toThrow('a folder that does not exist');
-    await expect(checkBackupTarget('/dev/null')).rejects.toThrow('is not a file');
+    await expect(checkBackupTarget(elsewhere)).rejects.toThrow('a directory that does not exist');
+    await expect(checkBackupTarget('/dev/null')).rejects.toThrow('is not a regular file');
   });
 });

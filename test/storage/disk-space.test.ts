@@ -145,7 +145,9 @@ describe('snapshots', () => {
     const directory = await open();
     const store = await directory.snapshotStore(1);
     const staged = store.stage(metaAt(1, 1), Number.MAX_SAFE_INTEGER);
-    await expect(staged).rejects.toThrow(/^no space left for a snapshot: .* the disk has/);
+    await expect(staged).rejects.toThrow(
+      /^no space left for a snapshot: .* MiB, but only \d+ MiB is free/,
+    );
     await take(store, 2, 1);
     expect(await store.latest()).toEqual(metaAt(2, 1));
     await directory.close();

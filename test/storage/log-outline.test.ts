@@ -89,7 +89,7 @@ describe('the outline of the log', () => {
     await name(dir, before);
     await expect(afterAllVerbs(dir, () => start(dir))).rejects.toMatchObject({
       code: 'CORRUPT',
-      message: expect.stringContaining('outline-1 tells of a newer log than LevelDB has'),
+      message: expect.stringContaining('outline-1 describes a newer log than the one in LevelDB'),
     });
   });
 
@@ -106,7 +106,10 @@ describe('the outline of the log', () => {
     const copy = newDir();
     cpSync(dir, copy, { recursive: true });
     // What the older build named is back: LevelDB lost all that came later.
-    const lost = { code: 'CORRUPT', message: expect.stringContaining('newer log than LevelDB') };
+    const lost = {
+      code: 'CORRUPT',
+      message: expect.stringContaining('newer log than the one in LevelDB'),
+    };
     await name(copy, left);
     await expect(afterAllVerbs(copy, () => start(copy))).rejects.toMatchObject(lost);
     await inLevelDb(copy, (database) => database.batch([{ type: 'del', key }], true));

@@ -308,6 +308,29 @@ describe('TcpTransport', () => {
     expect(Math.min(...waits.slice(-2))).toBeGreaterThan(30);
   });
 
+  it('logs a peer once when it comes up, and warns once with the reason when it is lost', async () => {
+    const logger = { info: vi.fn(), warn: vi.fn() };
+    const [a, b] = [await world.start('a', { logger }), await world.start('b')];
+    a.transport.setPeers([{ id: 'b', peerAddress: b.address }]);
+    b.transport.setPeers([{ id: 'a', peerAddress: a.address }]);
+    await until('both up', () => a.handler.isUp('b') && b.handler.isUp('a'));
+    const hello = { ...b.handler.hello(), zone: 'moved' };
+    vi.spyOn(b.handler, 'hello').mockReturnValue(hello);
+    b.transport.refreshHello();
+    await until('the new hello', () => a.handler.hellos.at(-1)?.zone === 'moved');
+    const infos = () => logger.info.mock.calls.map(([, text]) => text);
+    expect(infos()).toEqual(['peer is up']);
+    await b.transport.stop();
+    await until('a failed attempt', () => infos().includes('failed to connect to peer'));
+    expect(logger.warn.mock.calls.filter(([, text]) => text.includes('peer is'))).toEqual([
+      [
+        { peer: 'b', address: b.address, reason: expect.stringMatching(/closed|ECONN|EPIPE/) },
+        'peer is down',
+      ],
+    ]);
+    expect(infos().filter((text) => text.startsWith('peer is'))).toEqual(['peer is up']);
+  });
+
   it('does without a peer whose address is none', async () => {
     const warn = vi.fn();
     const node = await world.start('a', { logger: { info: () => {}, warn } });

@@ -109,7 +109,7 @@ export class BackupSchedule {
       const text = String(error).replace(/\d+/g, '');
       // A full disk is reported once, not every minute.
       if (!this.isStopped && text !== this.lastError) {
-        this.options.logger.warn({ error: String(error) }, 'a backup could not be written');
+        this.options.logger.warn({ error: String(error) }, 'failed to write a backup');
       }
       this.lastError = text;
     }

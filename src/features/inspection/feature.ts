@@ -47,8 +47,8 @@ export const inspection: HttpFeature<Inspection> = {
 };
 
 const jobsEvicted =
-  'keys without a TTL were evicted while clients use queues, so jobs may be lost: set ' +
-  'maxmemory-policy to volatile-tlru, without default-ttl and max-ttl';
+  'evicted keys without a TTL while queues are in use, so jobs may be lost: set ' +
+  'maxmemory-policy to volatile-tlru, and leave default-ttl and max-ttl unset';
 
 function createParts({ server, logger, use }: FeatureHost) {
   const { nodeId, group, sharedSettings, report, clock, chance, others, table, faults } = server;

@@ -26,7 +26,7 @@ export const links: HttpFeature<LinkParts> = {
   metrics: ({ parts }) => linkMetrics(parts.linkClients.statuses),
 };
 
-const memoryOnly = 'the changes for links are only kept in memory, as their files cannot be used';
+const memoryOnly = "can't use the change files for links, so changes are kept in memory only";
 
 function create({ server, machine, logger }: FeatureHost): LinkParts {
   const { group, sharedSettings, report, clock, others, listeners, table, chance } = server;

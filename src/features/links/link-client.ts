@@ -160,8 +160,8 @@ export class LinkClient {
     this.isLate = isLate;
     if (isLate) {
       const details = { link: this.name, delayMs: Math.round(delayMs), error: this.status.error };
-      logger.warn(details, 'the keys of a link are not current');
-    } else logger.info({ link: this.name }, 'the keys of the link are current again');
+      logger.warn(details, "the link's keys are out of date");
+    } else logger.info({ link: this.name }, "the link's keys are up to date again");
   }
 
   stop(): void {
@@ -241,7 +241,10 @@ export class LinkClient {
     if (connection.isClosed) return;
     const error = refusedText(opened.refused ?? {}, this.name, ownName(sharedSettings) ?? '');
     if (error !== null && error !== this.error) {
-      logger.warn({ link: this.name, error }, 'the other cluster refuses a prefix of the link');
+      logger.warn(
+        { link: this.name, error },
+        "the other cluster rejected one of the link's prefixes",
+      );
     }
     this.error = error;
     this.tooOldCount = 0;
@@ -399,7 +402,7 @@ export class LinkClient {
     const isEnd = this.position.copy !== null && copying.length === 0;
     if (isFirst) {
       this.copies++;
-      logger.info({ link: this.name, prefixes: copying }, 'the link copies all keys');
+      logger.info({ link: this.name, prefixes: copying }, 'the link is copying all keys');
       this.lacking.restart();
     }
     await linkHomes.hear(batch.homes, served);

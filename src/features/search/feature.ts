@@ -43,8 +43,8 @@ function create({ server, logger }: FeatureHost): Search {
     hasWarned = true;
     logger.warn(
       { cause },
-      'WebAssembly cannot be loaded, so searches for vectors are several times slower: ' +
-        'remove any limit of the address space (ulimit -v, LimitAS)',
+      'failed to load WebAssembly, so vector searches will be several times slower: remove ' +
+        'any address space limit (ulimit -v, LimitAS)',
     );
   };
   return {

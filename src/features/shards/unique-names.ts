@@ -83,7 +83,8 @@ export function renaming(log: ShardLog, logger: Pick<Logger, 'warn'>): Work {
       await log.apply('describe', { facts });
       logger.warn(
         { from, to: facts.name },
-        'two shards had one name, so this one was renamed: change its shard-name if that is set',
+        'renamed this shard because another one has the same name: update shard-name if it ' +
+          'is set',
       );
     },
   };

@@ -268,8 +268,8 @@ export class IoProcesses {
     child.kill('SIGKILL');
     this.options.logger.warn(
       {},
-      `this node runs version ${version}, but the program on the disk is ${found}, so it uses ` +
-        `${this.ready.size} of ${this.options.count} io-processes: restart the node`,
+      `this node is running version ${version} but ${found} is installed, so only ` +
+        `${this.ready.size} of ${this.options.count} io-processes are in use: restart the node`,
     );
   }
 
@@ -280,17 +280,17 @@ export class IoProcesses {
     const nowMs = performance.now();
     this.ends = [...this.ends.filter((ms) => nowMs - ms < minuteMs), nowMs];
     const lost = process?.sockets.size ?? 0;
-    const what = `an I/O process has ended (${why}) and disconnected ${lost} clients`;
+    const what = `an I/O process exited (${why}), disconnecting ${lost} clients`;
     if (this.ends.length < netLimits.ioProcessEndsMax) {
-      this.options.logger.warn({}, `${what}; another one starts`);
+      this.options.logger.warn({}, `${what}; starting a new one`);
       void this.add();
       return;
     }
     this.options.logger.warn(
       {},
-      `${what}; that has happened ${this.ends.length} times in a minute, so it is not replaced, ` +
-        `and ${this.ready.size} of ${this.options.count} io-processes are left. Without any, the ` +
-        'node serves clients itself. Restart it when the cause is removed',
+      `${what}; this has happened ${this.ends.length} times in a minute, so it is not ` +
+        `replaced, and ${this.ready.size} of ${this.options.count} io-processes are left. If ` +
+        'none are left, the node serves clients itself. Fix the cause, then restart the node',
     );
   }
 }

@@ -33,20 +33,17 @@ export function certificateProblem(socket: TLSSocket, isRequired: boolean): stri
 const handshakeProblems: readonly (readonly [RegExp, string])[] = [
   [
     /ALERT_(UNKNOWN_CA|BAD_CERTIFICATE)|ALERT_CERTIFICATE_UNKNOWN/,
-    'the client does not trust the certificate of this node',
+    "the client does not trust this node's certificate",
   ],
-  [/ALERT_CERTIFICATE_EXPIRED/, 'the client found that the certificate of this node has expired'],
+  [/ALERT_CERTIFICATE_EXPIRED/, "the client reports that this node's certificate has expired"],
   [
     /UNSUPPORTED_PROTOCOL|ALERT_PROTOCOL_VERSION/,
     'the client supports none of the versions in tls-protocols',
   ],
-  [
-    /NO_SHARED_CIPHER|ALERT_HANDSHAKE_FAILURE/,
-    'the client supports none of the ciphers of this node',
-  ],
+  [/NO_SHARED_CIPHER|ALERT_HANDSHAKE_FAILURE/, "the client supports none of this node's ciphers"],
   [
     /NO_SHARED_GROUP|NO_SUITABLE_KEY_SHARE/,
-    'the client supports none of the elliptic curves of this node',
+    "the client supports none of this node's elliptic curves",
   ],
   [/HANDSHAKE_TIMEOUT/, 'the client did not complete the TLS handshake in time'],
 ];

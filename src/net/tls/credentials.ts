@@ -143,7 +143,10 @@ export class Credentials {
     const problem = this.renew(files);
     if (problem === null || this.refused !== before || this.reported === before) return;
     this.reported = before;
-    logger.warn({ reason: problem }, 'changed TLS files cannot be used; the previous ones stay');
+    logger.warn(
+      { reason: problem },
+      'the changed TLS files cannot be used; keeping the previous ones',
+    );
   }
 
   /** Reads files and settings at once, for CONFIG SET. Returns why they cannot be used, or null. */
@@ -169,7 +172,7 @@ export class Credentials {
     this.refused = '';
     this.version++;
     const expires = this.loaded.own?.certificate.validTo;
-    logger.info({ expires }, 'uses the changed TLS files for new connections');
+    logger.info({ expires }, 'reloaded the TLS files for new connections');
     for (const run of this.watchers) run();
     void this.certified.trust(this.trusted);
     return null;
@@ -232,7 +235,7 @@ function authoritiesIn({ texts, folder }: TlsFiles, name: string): readonly X509
   const readable = folder.map((file) => texts.get(file)).filter((text) => typeof text === 'string');
   const found = readable.flatMap(parseReadable).filter(({ ca }) => ca);
   if (found.length > 0) return found;
-  throw new TgError('BAD_CONFIG', `tls-ca-cert-dir ${name} contains no certificate of a CA`);
+  throw new TgError('BAD_CONFIG', `tls-ca-cert-dir ${name} contains no CA certificates`);
 }
 
 function parseReadable(text: string): X509Certificate[] {

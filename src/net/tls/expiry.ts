@@ -43,8 +43,7 @@ export class ExpiryLog {
       if (now - (this.loggedAtMs.get(serial) ?? 0) < dayMs) continue;
       this.loggedAtMs.set(serial, now);
       const expires = new Date(expiresAtMs).toISOString();
-      const what =
-        use === 'authority' ? 'the certificate of the CA' : 'the certificate of this node';
+      const what = use === 'authority' ? 'the CA certificate' : "this node's certificate";
       const state = expiresAtMs < now ? 'has expired' : 'expires soon';
       this.logger.warn({ name, expires }, `${what} ${state}: renew it`);
     }

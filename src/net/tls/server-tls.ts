@@ -194,8 +194,8 @@ export class ServerTls {
     this.starting.delete(key);
     if (!start.speaksTls) return;
     const reason =
-      'the client left during the TLS handshake; it may not trust the certificate of this node, ' +
-      'or its timeout has passed';
+      "the client disconnected during the TLS handshake; it may not trust this node's " +
+      'certificate, or it may have timed out';
     this.options.refusals.refused(reason, start.address);
   }
 

@@ -8,5 +8,5 @@ import type { StateMachine } from '../../statemachine/state-machine.js';
 export function entryFailure(index: LogIndex, { command }: StateMachine, cause: unknown): TgError {
   if (cause instanceof TgError && cause.code !== 'INVARIANT') return cause;
   const entry = command === null ? `entry ${index}` : `entry ${index} (${shownName(command)})`;
-  return new EntryError(index, `${entry} of the log could not be applied: ${cause}`, { cause });
+  return new EntryError(index, `log ${entry} could not be applied: ${cause}`, { cause });
 }

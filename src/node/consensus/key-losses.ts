@@ -46,7 +46,7 @@ export class KeyLosses {
     if (index <= this.options.replayThrough || hooks.applyingOrigin === this.loggedOrigin) return;
     this.loggedOrigin = hooks.applyingOrigin;
     const what = database === null ? 'FLUSHALL' : `FLUSHDB of database ${database}`;
-    logger.info({ index, keys, ...this.loggedOrigin?.logFields }, `${what} removes all keys`);
+    logger.info({ index, keys, ...this.loggedOrigin?.logFields }, `${what} is removing all keys`);
   };
 
   endEntry(): void {
@@ -61,8 +61,9 @@ export class KeyLosses {
     const { maxmemory, maxkeys, usedBytes, size: keys } = state.machine.keyspace;
     logger.warn(
       { index, maxmemory, usedBytes, maxkeys, keys },
-      'most keys no longer fit maxmemory or maxkeys, and are evicted. If that is a mistake, ' +
-        `raise the limit now: 'tgcache-node backup extract --before ${index}' gets them back`,
+      'evicting most keys because they no longer fit within maxmemory or maxkeys. If this ' +
+        "is a mistake, raise the limit now, and recover the keys with 'tgcache-node backup " +
+        `extract --before ${index}'`,
     );
   }
 

@@ -98,6 +98,8 @@ export class RaftDriver {
   private willApply = false;
   /** Commit index that this leader has sent to all followers, which apply the same entries. */
   private announcedThrough: LogIndex = 0;
+  /** Whether a leadership transfer was in progress when this node last acted as the leader. */
+  wasTransferring = false;
   private pumpScheduled = false;
   private watchesCommit = false;
   private failed = false;
@@ -312,6 +314,7 @@ export class RaftDriver {
   private executeSome(effects: Effects): void {
     const { arrivals, clock } = this.options;
     if (effects.roleChange !== null) this.roleChanged(effects.roleChange);
+    if (this.core.role === 'leader') this.wasTransferring = this.core.transferTarget !== null;
     this.send(effects.messages);
     if (effects.write !== null) {
       arrivals.came(effects.write, clock.elapsedMs());

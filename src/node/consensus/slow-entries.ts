@@ -44,8 +44,8 @@ export class SlowEntries {
     const names = [...new Set(listCommands(data).map(({ command }) => command))].join(', ');
     this.options.logger.warn(
       { index },
-      `the last process of this node ended within entry ${index} (${names}), which is now ` +
-        `applied again. If that stops or blocks all nodes, ${adviceForEntry(index)}`,
+      `this node last exited while applying entry ${index} (${names}), and is now applying ` +
+        `it again. If that crashes or blocks every node, ${adviceForEntry(index)}`,
     );
   }
 

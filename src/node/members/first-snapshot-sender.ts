@@ -52,7 +52,9 @@ export class FirstSnapshotSender {
     const awaited = this.awaited();
     const names = awaited.join(', ');
     if (names !== '' && names !== this.lastAwaited) {
-      logger.info(`the first election waits until these members have the restored data: ${names}`);
+      logger.info(
+        `delaying the first election until these members have the restored data: ${names}`,
+      );
     }
     this.lastAwaited = names;
     for (const id of awaited) {
@@ -73,7 +75,7 @@ export class FirstSnapshotSender {
       await send(to, snapshotStore.read(meta));
       logger.info({ to }, 'sent the restored data');
     } catch (error) {
-      logger.warn({ to, error: String(error) }, 'the restored data could not be sent');
+      logger.warn({ to, error: String(error) }, 'failed to send the restored data');
     }
     this.dueMs.set(to, clock.monotonicMs() + retryMs);
   }

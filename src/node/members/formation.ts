@@ -88,25 +88,25 @@ export function waitingNote(config: NodeConfig, missing: readonly NodeId[]): Not
   if (missing.length > 0) {
     const others = initialCluster.filter((member) => missing.includes(member.id));
     const places = others.map((member) => `${member.id} at ${member.peerAddress}`).join(', ');
-    return { level: 'info', text: `waiting for the other first members: ${places}` };
+    return { level: 'info', text: `waiting for the other initial members: ${places}` };
   }
   if (join.length > 0) {
     return { level: 'info', text: `waiting to join through ${join.join(', ')}` };
   }
   const text =
-    'this node is not in a cluster yet and does not serve clients: ' +
-    `for a new cluster of one start it with --initial-cluster ${selfOf(config)}; for an existing ` +
-    `one run '${addCommand(config, 'HOST:PORT')}', the client address of a member`;
+    "this node is not in a cluster yet, so it can't serve clients. To create a single-node " +
+    `cluster, start it with --initial-cluster ${selfOf(config)}. To join an existing ` +
+    `cluster, run '${addCommand(config, 'HOST:PORT')}' with a member's client address`;
   return { level: 'warn', text };
 }
 
 /** Returns the log message for the verdict `expect`. */
 export function expectingNote(peer: NodeId, isFirstMember: boolean): Note {
-  if (isFirstMember)
-    return { level: 'info', text: `waiting for the data of the cluster of ${peer}` };
+  if (isFirstMember) return { level: 'info', text: `waiting for data from ${peer}'s cluster` };
   const text =
-    `no backup is restored, as ${peer} belongs to a cluster: waiting for its leader. If that ` +
-    'cluster has lost its majority, recover it, or stop all nodes and empty their directories';
+    `not restoring the backup, because ${peer} already belongs to a cluster: waiting for ` +
+    'its leader. If that cluster has lost its majority, recover it, or stop all nodes and ' +
+    'empty their data directories';
   return { level: 'warn', text };
 }
 

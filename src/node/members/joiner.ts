@@ -69,7 +69,7 @@ export class Joiner {
     const [first] = answers;
     if (first === undefined) return;
     if (answers.some((answer) => answer.clusterId !== first.clusterId)) {
-      return this.say('cannot join: the addresses of --join belong to different clusters');
+      return this.say('cannot join: the --join addresses belong to different clusters');
     }
     const newest = answers.reduce((best, each) =>
       each.configurationIndex > best.configurationIndex ? each : best,
@@ -98,8 +98,8 @@ export class Joiner {
 /** Returns why a node with this id is refused. */
 export function idTaken(named: Pick<Member, 'id' | 'peerAddress'>, peerAddress: string): string {
   return (
-    `${named.id} is the member at ${named.peerAddress}, not ${peerAddress}: ` +
-    `choose another id, or if this node replaces it, ` +
-    `run 'tgcache-node member add ${named.id}=${peerAddress}'`
+    `${named.id} is already a member at ${named.peerAddress}, not ${peerAddress}: choose ` +
+    "another id or, if this node replaces it, run 'tgcache-node member add " +
+    `${named.id}=${peerAddress}'`
   );
 }

@@ -101,11 +101,13 @@ export class MemberChanges implements Membership {
     const core = this.core!;
     if (core.configuration.voters.includes(id)) return failed(`ERR ${id} is a voter, not a spare`);
     if (memberOf(core.configuration, id)?.staysLearner !== true) {
-      return failed(`ERR ${id} becomes a voter once it has caught up: remove it first`);
+      return failed(
+        `ERR can't make ${id} a spare: it is about to become a voter, so remove it first`,
+      );
     }
     return (await spares.mark(id))
       ? done(`${id} is a spare, which replaces a lost member`)
-      : failed(`TRYAGAIN ${id} is a learner and not yet a spare`);
+      : failed(`TRYAGAIN ${id} was added as a learner, but isn't marked as a spare yet`);
   }
 
   private addLearner(id: string, address: string, staysLearner: boolean): Promise<MemberOutcome> {
@@ -116,11 +118,13 @@ export class MemberChanges implements Membership {
       const known = memberOf(configuration, id);
       if (known?.peerAddress === address) return done(`${id} is a ${roleIn(configuration, id)}`);
       const other = configuration.members.find(({ peerAddress }) => peerAddress === address);
-      if (other !== undefined) return failed(`ERR ${address} is the address of ${other.id}`);
+      if (other !== undefined)
+        return failed(`ERR can't add ${id}: ${address} is already used by ${other.id}`);
       if (known !== undefined) {
         if (this.options.view.isConnected(id)) {
           return failed(
-            `ERR ${id} is the member at ${known.peerAddress} and is running: remove it first`,
+            `ERR can't add ${id}: it is already running at ${known.peerAddress}, so remove ` +
+              'it first',
           );
         }
         return { wanted: readdressed(configuration, id, address), note: `${id} is at ${address}` };
@@ -142,7 +146,9 @@ export class MemberChanges implements Membership {
         return failed(`TRYAGAIN ${id} has not caught up yet`);
       }
       const wanted = promoted(configuration, id);
-      return this.quorumFault(core, wanted) ?? { wanted, note: `${id} is a voter` };
+      return (
+        this.quorumFault(core, wanted, `promote ${id}`) ?? { wanted, note: `${id} is a voter` }
+      );
     });
   }
 
@@ -182,8 +188,10 @@ export class MemberChanges implements Membership {
     }
     if (!Number.isFinite(health.rankOf(target))) {
       const isWrong = health.of(target).ailment === 'wrong-data';
-      const why = isWrong ? `data of ${target} needs repair` : `disk of ${target} does not keep up`;
-      return failed(`ERR the ${why}: choose another node`);
+      const why = isWrong ? 'data needs repair' : "disk can't keep up";
+      return failed(
+        `ERR can't transfer leadership to ${target}: its ${why}, so choose another node`,
+      );
     }
     const idleWithinMs = this.options.group.status.isStalled ? 0 : transferMs / 2;
     return whileHeld({ operations, clock, idleWithinMs }, () => this.transferTo(core, target));
@@ -202,7 +210,7 @@ export class MemberChanges implements Membership {
     await until(this.options.clock, transferMs, settled);
     if (core.leader === target) return done(`${target} leads`);
     if (core.role === 'leader') return failed(`TRYAGAIN ${target} did not take over in time`);
-    return failed(`TRYAGAIN ${core.leader ?? 'no node'} is the leader instead of ${target}`);
+    return failed(`TRYAGAIN ${core.leader ?? 'no node'} became the leader instead of ${target}`);
   }
 
   private get core(): RaftCore | null {
@@ -220,8 +228,10 @@ export class MemberChanges implements Membership {
     const { configuration } = core;
     if (memberOf(configuration, id) === undefined) return done(`${id} is not a member`);
     const wanted = without(configuration, id);
-    if (wanted.voters.length === 0) return failed(`ERR ${id} is the only voter`);
-    const fault = configuration.voters.includes(id) ? this.quorumFault(core, wanted) : null;
+    if (wanted.voters.length === 0) return failed(`ERR can't remove ${id}: it is the only voter`);
+    const fault = configuration.voters.includes(id)
+      ? this.quorumFault(core, wanted, `remove ${id}`)
+      : null;
     if (fault !== null) return fault;
     this.options.reconciler.decline(id);
     return { wanted, note: `${id} is no longer a member` };
@@ -237,7 +247,9 @@ export class MemberChanges implements Membership {
       planned = this.planNow(plan);
       if (isPlan(planned) && !keepsQuorum(planned.wanted, stored)) {
         const late = planned.wanted.voters.filter((id) => !stored.has(id)).join(', ');
-        return failed(`TRYAGAIN too few of the future voters keep up with the log (not: ${late})`);
+        return failed(
+          `TRYAGAIN too few of the resulting voters are keeping up with the log (behind: ${late})`,
+        );
       }
     }
     return isPlan(planned) ? this.propose(this.options.driver()!, planned) : planned;
@@ -292,7 +304,7 @@ export class MemberChanges implements Membership {
    * may retry if the missing voters are connected and have only not answered this leader yet, as
    * after a recent change of leader.
    */
-  private quorumFault(core: RaftCore, wanted: Configuration): MemberOutcome | null {
+  private quorumFault(core: RaftCore, wanted: Configuration, action: string): MemberOutcome | null {
     const { view } = this.options;
     const storing = this.options.storing(core);
     if (keepsQuorum(wanted, storing)) return null;
@@ -300,10 +312,12 @@ export class MemberChanges implements Membership {
     const missing = wanted.voters.filter((id) => !storing.has(id));
     const soon = missing.filter((id) => view.isConnected(id) && !answering.has(id));
     const code = keepsQuorum(wanted, new Set([...storing, ...soon])) ? 'TRYAGAIN' : 'ERR';
-    const named = missing.map((id) => (answering.has(id) ? `${id} with a hung disk` : id));
+    const named = missing.map((id) =>
+      answering.has(id) ? `${id} has a hung disk` : `${id} is unreachable`,
+    );
     return failed(
-      `${code} of the voters ${wanted.voters.join(', ')} only a minority would be reachable ` +
-        `(not now: ${named.join(', ')}); bring them back or remove them first`,
+      `${code} can't ${action}: ${named.join(' and ')}, so the cluster would lose its ` +
+        `majority. Restore or remove ${named.length === 1 ? 'that node' : 'those nodes'} first`,
     );
   }
 
@@ -313,7 +327,7 @@ export class MemberChanges implements Membership {
   }
 }
 
-const pending = failed('TRYAGAIN another change of the members or the leader is in progress');
+const pending = failed('TRYAGAIN another membership change or leadership transfer is in progress');
 const uncertain = failed(
   'UNCERTAIN the change was not committed in time; it may or may not take effect',
 );

@@ -150,8 +150,8 @@ export class PeerManager {
     if (!isWaiting || !isOutside || !this.given.has(nodeId) || this.hasAdvised) return;
     this.hasAdvised = true;
     logger.warn(
-      `this node is not a member of the cluster of ${nodeId}: ` +
-        `to add it, run '${addCommand(config, clientAddress)}'`,
+      `this node is not a member of ${nodeId}'s cluster: to add it, run ` +
+        `'${addCommand(config, clientAddress)}'`,
     );
   }
 
@@ -235,9 +235,8 @@ export class PeerManager {
     if (peer.level < oldestPeer.level) {
       const { release } = oldestPeer;
       return (
-        `${config.id} works only with nodes of release ${release} or later: ` +
-        `start a newer version of tgcache on ${nodeId}. ` +
-        `To upgrade without downtime, bring all nodes to ${release} first`
+        `${config.id} requires nodes of release ${release} or later: start a newer version ` +
+        `of tgcache on ${nodeId}. To avoid downtime, upgrade all nodes to ${release} first`
       );
     }
     // An older release would take this node for an empty one, and form a cluster without the data.
@@ -254,7 +253,7 @@ export class PeerManager {
     const { logged } = this.options.level;
     // A member is accepted. It gets the entry that raised the level and then stops with advice.
     if (named === undefined && peer.level < logged) {
-      return `this cluster works at level ${logged}: start a newer version of tgcache on ${nodeId}`;
+      return `this cluster is at level ${logged}: start a newer version of tgcache on ${nodeId}`;
     }
     if (named === undefined || named.incarnation === incarnation) return null;
     // A node that lost its directory returns without a request to join, possibly under another

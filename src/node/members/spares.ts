@@ -128,7 +128,7 @@ export class Spares {
     const state = answers ? 'stuck' : 'unreachable';
     this.options.logger.warn(
       { lost, spare },
-      `${lost} has been ${state} for ${seconds} s: the spare ${spare} replaces it`,
+      `${lost} has been ${state} for ${seconds} s: replacing it with the spare ${spare}`,
     );
     return replaced(configuration, lost, spare);
   }

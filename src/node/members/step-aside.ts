@@ -62,7 +62,7 @@ export class StepAside {
     // A node with wrong data still stores entries and votes.
     if (target === null || !(isWrong || isMajority(core, reachable))) return;
     if (!servesNone && health.of(target).isResting) return;
-    logger.warn({ ailment, to: target }, 'transfers the leadership to a healthier node');
+    logger.warn({ ailment, to: target }, 'transferring leadership to a healthier node');
     void this.transfer(reachable);
   }
 

@@ -121,8 +121,8 @@ export class NodeMemory implements MemoryReport {
     );
     if (tooSmall == null) return null;
     return (
-      `it does not fit a memory-limit of ${mebibytes(tooSmall.limitBytes)}, so the cache would ` +
-      'become smaller than it is now. Raise memory-limit first'
+      `it does not fit in a memory-limit of ${mebibytes(tooSmall.limitBytes)}, so the cache ` +
+      'would shrink. Raise memory-limit first'
     );
   }
 
@@ -175,7 +175,7 @@ export class NodeMemory implements MemoryReport {
 
   get warning(): string | null {
     const { limit, maxmemory, options } = this;
-    const name = `the memory-limit of ${options.self} (${mebibytes(limit.limitBytes)})`;
+    const name = `${options.self}'s memory-limit (${mebibytes(limit.limitBytes)})`;
     const hard = withHardLimit(limit);
     if (hard.limitBytes < limit.limitBytes && !isAmple(hard, maxmemory)) {
       return (
@@ -189,20 +189,20 @@ export class NodeMemory implements MemoryReport {
     }
     if (!hasAmple && maxmemory > autoMaxmemory(limit)) {
       return (
-        `maxmemory (${mebibytes(maxmemory)}) does not fit ${name}, which has space for ` +
-        `${mebibytes(autoMaxmemory(limit))}: ${this.effect('the cache stays smaller')}. Give the ` +
-        'node more memory, or run CONFIG SET maxmemory auto'
+        `maxmemory (${mebibytes(maxmemory)}) does not fit in ${name}, which has space for ` +
+        `${mebibytes(autoMaxmemory(limit))}: ${this.effect('the cache stays smaller')}. ` +
+        'Give the node more memory, or run CONFIG SET maxmemory auto'
       );
     }
     if (this.isDataTooLarge) {
       return (
-        `the data fills ${name}: ${this.effect('writes get OOM')}. Delete keys, give the node ` +
+        `the data fills ${name}: ${this.effect('writes fail with OOM')}. Delete keys, give the node ` +
         'more memory, or evict keys with maxmemory auto'
       );
     }
     const { clients } = this.shares;
     if (!isBinding(limit, this.shared) || this.clientsBytesMax <= clients) return null;
-    return `maxmemory-clients does not fit ${name}: lower it to ${mebibytes(clients)}`;
+    return `maxmemory-clients does not fit in ${name}: lower it to ${mebibytes(clients)}`;
   }
 
   private get capacityBytes(): number {

@@ -100,7 +100,7 @@ export class SnapshotInstaller {
     const ms = Math.round(clock.monotonicMs() - fromMs);
     this.options.logger.info(
       { index: meta.lastIncludedIndex, bytes, ms },
-      'loaded a snapshot of the leader',
+      'loaded a snapshot from the leader',
     );
     const sender = meta.configuration.members.find(({ id }) => id === from);
     return () => {

@@ -342,7 +342,7 @@ export class Snapshotter {
     try {
       for await (const chunk of this.options.snapshotStore.read(meta)) {
         if (this.options.isWrong())
-          throw new Error('the data of this node is wrong: use another one');
+          throw new Error("this node's data needs repair: use another node");
         yield chunk;
       }
     } catch (error) {
@@ -428,7 +428,7 @@ export class Snapshotter {
     const { allocatedBytes } = keyspace();
     return this.boundView(openView(), () =>
       snapshotStore.openSpool(allocatedBytes).catch((error: unknown) => {
-        onError('a snapshot gets no temporary file, and takes more memory instead', error);
+        onError("can't use a temporary file for the snapshot, so it will use more memory", error);
         return null;
       }),
     );
@@ -558,7 +558,10 @@ export class Snapshotter {
     const fromMs = clock.monotonicMs();
     await transport.sendSnapshot(to, groupId, driver.core.term, meta, this.passOn(meta));
     const ms = Math.round(clock.monotonicMs() - fromMs);
-    logger.info({ ...about, ms }, 'sent a snapshot, as the log lacked entries that a node needed');
+    logger.info(
+      { ...about, ms },
+      'sent a snapshot to a node that needed entries that are no longer in the log',
+    );
     return meta;
   }
 }

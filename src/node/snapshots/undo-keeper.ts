@@ -125,9 +125,9 @@ export class UndoKeeper {
     });
     return this.enqueue(async () => {
       if (replaced === 'disputed' && this.disputedIndexes.length >= nodeLimits.undoSpansMax)
-        throw new Error('the maximum number of such copies is reached');
+        throw new Error('the limit on such copies has been reached');
       if (this.isWanted(loss())) await this.copyWithRetries(loss);
-    }, `the ${replaced} data of this node is replaced without a copy`);
+    }, `replacing this node's ${replaced} data without keeping a copy`);
   }
 
   /** Deletes the copies of the disputed states before this index. */
@@ -169,7 +169,7 @@ export class UndoKeeper {
 
   private enqueue(
     step: () => Promise<void>,
-    failure = 'a copy in the folder undo could not be kept or deleted',
+    failure = 'failed to keep or delete a copy in the undo directory',
   ): Promise<void> {
     this.steps++;
     this.work = this.work
@@ -203,7 +203,10 @@ export class UndoKeeper {
       } catch (error) {
         const isLasting = this.isStopped || error instanceof LastingFailure || isCorruption(error);
         if (isLasting || attempt === nodeLimits.undoAttemptsMax) throw error;
-        logger.warn({ error: String(error) }, 'the copy to the folder undo failed: trying again');
+        logger.warn(
+          { error: String(error) },
+          'failed to copy data to the undo directory: retrying',
+        );
       }
       await new Promise<void>((resolve) => clock.after(nodeLimits.undoRetryMs, resolve));
     }
@@ -248,10 +251,10 @@ export class UndoKeeper {
     if (replaced === undefined) {
       logger.info(
         { index: through.index },
-        'keeps the data from before this entry for undo-window',
+        'keeping the data from before this entry for undo-window',
       );
     } else {
-      const text = `keeps its ${replaced} data for backup extract --before ${through.index + 1}`;
+      const text = `keeping this node's ${replaced} data for backup extract --before ${through.index + 1}`;
       logger.warn({ index: through.index }, text);
     }
   }
@@ -277,7 +280,7 @@ export class UndoKeeper {
 
   private async checkSpace(bytes: number): Promise<void> {
     if (!(await this.hasSpace(bytes)))
-      throw new LastingFailure('the disk has too little free space');
+      throw new LastingFailure("there isn't enough free disk space");
   }
 
   /** The next snapshot, its spool and the log come first. */
@@ -297,8 +300,8 @@ export class UndoKeeper {
       const what =
         dropped.replaced === undefined
           ? 'this entry can no longer be undone'
-          : `has deleted the copy of its ${dropped.replaced} data`;
-      this.options.logger.warn({ index }, `${what}: the disk is filling`);
+          : `deleted the copy of this node's ${dropped.replaced} data`;
+      this.options.logger.warn({ index }, `${what}: the disk is filling up`);
     }
   }
 

@@ -152,8 +152,8 @@ export class ClockStarter {
     this.refusedAtMs = nowMs;
     if (beforeMs < electionTimeoutMs && this.waitedMs >= electionTimeoutMs) {
       logger.warn(
-        'the election waits because the wall clocks of the nodes disagree or are reported late: ' +
-          'start the other members, and check that NTP works on all machines',
+        "delaying the election because the nodes' clocks disagree or haven't been reported " +
+          'yet: start the other members, and check that NTP is working on every machine',
       );
     }
     return this.waitedMs >= waitTimeouts * electionTimeoutMs;
@@ -176,8 +176,8 @@ export class ClockStarter {
     const { needed } = wallClocks;
     if (this.waitedMs > 0 && !this.isTimeKnown) {
       logger.warn(
-        'it is not known how long the cluster was down, so keys from before may expire at the ' +
-          'wrong time: check that NTP works on all machines',
+        "can't tell how long the cluster was down, so existing keys may expire at the wrong " +
+          'time: check that NTP is working on every machine',
       );
     }
     const readings = this.readings();

@@ -74,7 +74,7 @@ export class WallClocks {
     const { logger } = this.options;
     const { aheadMs } = this;
     if (Math.abs(aheadMs) <= clockToleranceMs) {
-      if (this.hasWarned) logger.info('the wall clock of this node is right again');
+      if (this.hasWarned) logger.info("this node's clock is correct again");
       this.hasWarned = false;
       this.wrongSinceMs = null;
       return;
@@ -85,8 +85,8 @@ export class WallClocks {
     const seconds = Math.round(Math.abs(aheadMs) / 1000);
     const where = aheadMs > 0 ? 'ahead of' : 'behind';
     logger.warn(
-      `the wall clock of this node is ${seconds} s ${where} those of the other nodes: correct ` +
-        'it, and check that NTP works on this machine',
+      `this node's clock is ${seconds} s ${where} the other nodes' clocks: correct it, and ` +
+        'check that NTP is working on this machine',
     );
   }
 

@@ -65,7 +65,7 @@ export class Scrubber {
     this.isRepairDue = false;
     await this.scrub();
     if (this.damage!.isRepaired)
-      return logger.warn({}, 'a new snapshot has replaced the damaged file');
+      return logger.warn({}, 'replaced the damaged file with a new snapshot');
     // The damage is in something that no snapshot replaces. The next scrub tries again.
     this.isRepairDue = false;
   }
@@ -79,14 +79,14 @@ export class Scrubber {
       await logStore.checkFiles?.(this.rest);
       if (await this.readRecords()) {
         const ms = Math.round(clock.monotonicMs() - fromMs);
-        logger.info({ ms }, 'read the snapshot and the log of this node, and found no damage');
+        logger.info({ ms }, "checked this node's snapshot and log, and found no damage");
       }
       if (this.damage !== null && !this.isRepairDue)
         this.damage = { ...this.damage, isRepaired: true };
     } catch (error) {
       if (driver.stopped || this.isRepairDue) return;
       if (isCorruption(error) || diskTrouble(error) === 'device') this.found(error as Error);
-      else logger.warn({ error: String(error) }, 'the files of this node could not be checked');
+      else logger.warn({ error: String(error) }, "failed to check this node's files");
     }
   }
 

@@ -226,7 +226,8 @@ export class Verifier {
     const { own, result } = this;
     if (result?.clearedIndex !== undefined) this.options.undo.disputeCleared(result.clearedIndex);
     if (own?.isOut && own.differedIndex > this.trust.wrongIndex) {
-      const text = 'the data of this node differs from that of the majority: it stops serving';
+      const text =
+        "this node's data differs from the majority's, so it has stopped serving clients";
       if (!state.isWrong) logger.error({ index: own.differedIndex }, text);
       this.saveOrFail({ wrongIndex: own.differedIndex }, 'the result of a check');
     }
@@ -234,7 +235,7 @@ export class Verifier {
     if (isWrong !== state.isWrong) {
       state.isWrong = isWrong;
       health.verdictChanged();
-      if (!isWrong && !state.loading) logger.info({}, 'the data of this node is right again');
+      if (!isWrong && !state.loading) logger.info({}, "this node's data has been repaired");
     }
     const wasOut = (id: NodeId) => before?.nodes.some((each) => each.id === id && each.isOut);
     if (isEntry && result?.nodes.some(({ id, isOut }) => isOut && !wasOut(id)))
@@ -288,7 +289,7 @@ export class Verifier {
       const result = trackDispute(judged, this.result, collected.reports, clears);
       const results = Object.fromEntries(result.nodes.map((node) => [node.id, node.result]));
       if ((await sharedSettings.propose([[verificationSetting, JSON.stringify(result)]])) === null)
-        logger.info({ index: result.index, results }, 'compared the data of the nodes');
+        logger.info({ index: result.index, results }, 'finished a consistency check');
       const nowMs = clock.monotonicMs();
       const restMs = nodeLimits.checkRestShare * (nowMs - fromMs);
       this.restsUntilMs = nowMs + Math.max(nodeLimits.checkGapMs, restMs);

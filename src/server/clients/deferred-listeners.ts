@@ -51,8 +51,7 @@ export class DeferredListeners {
       const { failedChecks } = group.status;
       if (failedChecks.length > 0) {
         if (!this.isStuck()) return;
-        const text =
-          'opening the client port for operators, because this node is not getting ready';
+        const text = "this node still isn't ready, so it is opening the client port for operators";
         onWarning({ failedChecks }, text);
       }
       this.stopChecking();

@@ -118,7 +118,7 @@ it('a snapshot is written although the copy has no space', async () => {
   node.disk.memory.undo.free = 0;
   await snapshot(node);
   await expect(extract(node, index)).rejects.toThrow('no longer goes back');
-  expect(JSON.stringify(node.log)).toContain('too little free space');
+  expect(JSON.stringify(node.log)).toContain('enough free disk space');
 });
 
 it.each([

@@ -117,7 +117,7 @@ it('deletes old ones on a full disk, writes no snapshot there, and reports it on
   for (const name of old) writeFileSync(path.join(dir, name), '');
   group.usedBytes = 1e15;
   const openBackup = vi.spyOn(group, 'openBackup');
-  await logs('a backup could not be written');
+  await logs('failed to write a backup');
   expect(names()).toEqual(old.slice(1));
 
   // The errors of the next attempts name another size.
@@ -151,7 +151,7 @@ it('does not create a directory again that has disappeared, nor uses another dis
 
 it('reports a failure once, and tries again', async () => {
   group.backupsWork = false;
-  await logs('a backup could not be written');
+  await logs('failed to write a backup');
   for (let nth = 0; nth < 20; nth++) {
     clock.turn();
     await new Promise((resolve) => setImmediate(resolve));

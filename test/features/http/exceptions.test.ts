@@ -198,5 +198,5 @@ it('in the answer to another node, which counts as silent', async () => {
   const other = cluster.node('n2');
   vi.spyOn(other.use(features.inspection).jobs, 'reports', 'get').mockImplementation(fail);
   expect(await getJson<Jobs>(cluster.leader, '/v1/jobs')).toMatchObject({ silent: ['n2'] });
-  expect(faults(other)).toEqual(["the request 'jobs' of another node"]);
+  expect(faults(other)).toEqual(["the 'jobs' request from another node"]);
 });

@@ -175,7 +175,7 @@ describe('a follower whose disk hangs', () => {
     expect(await failure(client.call('PING'))).toContain('closed');
     expect(String(await n1.command('CLUSTER', 'SLOTS'))).not.toContain(`,${n2.port},`);
     expect(await failure(n1.command('TGCACHE', 'TRANSFER-LEADER', 'n2'))).toContain(
-      'the disk of n2',
+      "to n2: its disk can't keep up",
     );
   });
 
@@ -284,9 +284,9 @@ it('a hung disk is no part of a majority, also before its node knows of it', asy
   const { n1, n2, n3 } = await three();
   const remove = (id: string) => failure(n1.command('TGCACHE', 'MEMBER', 'REMOVE', id));
   sicken(n2, 'hung-disk');
-  expect(await remove('n3')).toMatch(/TRYAGAIN too few .*n2|n2 with a hung disk/);
+  expect(await remove('n3')).toMatch(/TRYAGAIN too few .*n2|n2 has a hung disk/);
   await pass(1000);
-  for (const id of ['n1', 'n3']) expect(await remove(id)).toMatch(/ERR .*n2 with a hung disk/);
+  for (const id of ['n1', 'n3']) expect(await remove(id)).toMatch(/ERR .*n2 has a hung disk/);
   expect(await n1.command('SENTINEL', 'CKQUORUM', 'tgcache')).toContain('OK 2 usable');
   expect(await remove('n2')).toContain('OK');
   expect(await n3.command('SET', 'a', 1)).toBe('OK');

@@ -50,13 +50,17 @@ async function textOf(outcome: Promise<unknown>): Promise<string> {
 describe('a leader that did not hear of all voters', () => {
   it('refuses a removal that would leave only a minority', async () => {
     const changes = leader(['n2'], ['n2']);
-    expect(await textOf(changes.remove('n2'))).toMatch(/^ERR .* \(not now: n3, n4\)/);
+    expect(await textOf(changes.remove('n2'))).toMatch(
+      /^ERR can't remove n2: n3 is unreachable and n4 is unreachable, so the cluster/,
+    );
     expect(await textOf(changes.transferLeadership('n3'))).toBe('ERR n3 is not reachable');
   });
 
   it('asks to try again while those that are connected may answer yet', async () => {
     const changes = leader(['n2', 'n3'], ['n2']);
-    expect(await textOf(changes.remove('n2'))).toMatch(/^TRYAGAIN .* \(not now: n3, n4\)/);
+    expect(await textOf(changes.remove('n2'))).toMatch(
+      /^TRYAGAIN can't remove n2: n3 is unreachable and n4 is unreachable, so the cluster/,
+    );
     expect(await textOf(changes.transferLeadership('n3'))).toBe('TRYAGAIN n3 is not reachable');
   });
 });

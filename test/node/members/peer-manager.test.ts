@@ -96,7 +96,7 @@ describe('PeerManager', () => {
     made.peerUp(restored);
     made.peerUp(restored);
     expect(warnings).toEqual([
-      'this node is not a member of the cluster of n2: to add it, run ' +
+      "this node is not a member of n2's cluster: to add it, run " +
         `'tgcache-node member add n1=h:1 --connect ${restored.clientAddress}'`,
     ]);
   });
@@ -135,7 +135,7 @@ describe('PeerManager', () => {
     const refusal = (changes: Partial<PeerHello>) =>
       made.refusal({ ...helloOf('n2'), ...memberOf('n2'), ...changes });
     expect(refusal({})).toBeNull();
-    expect(refusal({ level: 1 })).toContain('n1 works only with nodes of release 0.2.0 or later');
+    expect(refusal({ level: 1 })).toContain('n1 requires nodes of release 0.2.0 or later');
     expect(refusal({ clusterId: 'another' })).toContain('this is cluster cluster-1');
     const elsewhere = { incarnation: 'x', peerAddress: 'h:2' };
     expect(refusal({ ...elsewhere, joining: true })).toContain('choose another id');

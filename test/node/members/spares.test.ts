@@ -93,7 +93,7 @@ describe('spares', () => {
     expect(change?.voters).toEqual(['n1', 'n2', 'n4']);
     expect(change?.members).toEqual(['n1', 'n2', 'n4'].map(memberOf));
     expect(parseSpareNodes(text).replaced).toMatchObject([{ node: 'n3', by: 'n4' }]);
-    expect(warnings).toEqual(['n3 has been unreachable for 20 s: the spare n4 replaces it']);
+    expect(warnings).toEqual(['n3 has been unreachable for 20 s: replacing it with the spare n4']);
   });
 
   it('do nothing for a member that returns in time, however often', async () => {

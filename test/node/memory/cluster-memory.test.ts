@@ -52,7 +52,7 @@ describe('without maxmemory', () => {
       expect(await info(node, 'memory_capacity_used')).toBe(used);
       await expect(node.command('SET', 'a', 1)).rejects.toThrow(full);
     }
-    expect(await info(cluster.node('n3'), 'memory_warning')).toContain('writes get OOM');
+    expect(await info(cluster.node('n3'), 'memory_warning')).toContain('writes fail with OOM');
     await cluster.leader.command('DEL', 'k0');
     expect(await cluster.leader.command('SET', 'a', 1)).toBe('OK');
     await cluster.equalDigest();

@@ -51,8 +51,14 @@ it('newer features are refused until TGCACHE RAISE-LEVEL, which each node logs',
   expect(await cluster.followers[0]!.command('TGCACHE', 'RAISE-LEVEL')).toBe(newestLevel());
   for (const node of cluster.nodes) {
     expect(await node.command('JSON.SET', 'j', '$', 1)).toBe('OK');
-    expect(rises(node).slice(1)).toEqual([{ from: 5, to: newestLevel() }]);
+    expect(rises(node)).toEqual([{ from: 5, to: newestLevel() }]);
   }
+});
+
+it('a new cluster does not log a level rise', async () => {
+  const { nodes, leader } = await startCluster();
+  await pass(2000);
+  expect([leader.group.level, nodes.flatMap(rises)]).toEqual([newestLevel(), []]);
 });
 
 it('a restart does not log a rise again', async () => {

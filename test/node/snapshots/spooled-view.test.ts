@@ -67,7 +67,7 @@ it('stays in memory if the disk has no space for a spool', async () => {
   const { reply, copiedBytes } = await saveSlowly();
   expect(reply).toBe('OK');
   expect(copiedBytes).toBeGreaterThan(keys.length * valueBytes);
-  expect(JSON.stringify(node.log)).toContain('takes more memory');
+  expect(JSON.stringify(node.log)).toContain('will use more memory');
   await expectWholeAfterCrash();
 });
 

@@ -56,7 +56,7 @@ it('reports once that the clock of this node is wrong, and when it is right agai
   pass(-72 * hourMs);
   expect(logged.splice(0)).toHaveLength(1);
   pass(0);
-  expect(logged).toEqual([expect.stringMatching(/right again/)]);
+  expect(logged).toEqual([expect.stringMatching(/correct again/)]);
 });
 
 it('reports the difference to the median if no majority agrees', () => {

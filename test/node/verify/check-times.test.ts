@@ -23,7 +23,7 @@ it('a leader forgets a request for a check after entries that it has lost', asyn
   await verified;
   await cluster.changeLeader(leader);
   await pass(5000);
-  expect(JSON.stringify(leader.log).match(/compared the data/g)).toBeNull();
+  expect(JSON.stringify(leader.log).match(/finished a consistency check/g)).toBeNull();
 });
 
 it('a check does not wait for the snapshot of a node whose disk hangs', async () => {

@@ -165,7 +165,7 @@ it('a dispute that a transfer ends stays, with its copy, until it is cleared', a
   await n3.start();
   await pass(1000);
   expect(await verify(n1)).toEqual(['disputed', 'disputed', 'disputed']);
-  expect(await findingsAt(n1)).toContain('the data of n3 was replaced');
+  expect(await findingsAt(n1)).toContain('the data on n3 was replaced');
   const value = Number(/--before (\d+)/.exec(await findingsAt(n3))![1]);
   const { pieces } = await extractBackup(historyOf(n3), { by: 'index', value });
   let backup = '';
@@ -184,22 +184,22 @@ it('a disputed node without space for a copy says so, and catches up', async () 
   expect(JSON.stringify(n3.log)).toContain('disputed data of this node is replaced without a copy');
   expect(await read(n3)).toBe('9000');
   await verify(n1);
-  expect(await findingsAt(n1)).toContain('the data of n3 was replaced');
+  expect(await findingsAt(n1)).toContain('the data on n3 was replaced');
 });
 
 it('a node whose disk fills says that its copy is deleted, and the dispute stays', async () => {
   const { n1, n3 } = await startDispute();
   await overwrite(n3, n1);
   await pass(1500);
-  expect(await findingsAt(n3)).toContain('keeps a copy');
+  expect(await findingsAt(n3)).toContain('has kept a copy');
   n3.disk.memory.undo.free = 0;
   await pass(1500);
   expect(await n3.disk.memory.undo.list()).toEqual([]);
   expect(JSON.stringify(n3.log)).toContain('has deleted the copy of its disputed data');
   expect(JSON.stringify(n3.log)).not.toContain('undone');
-  expect(await findingsAt(n3)).not.toContain('keeps a copy');
+  expect(await findingsAt(n3)).not.toContain('has kept a copy');
   expect(await verify(n1)).toEqual(['disputed', 'disputed', 'disputed']);
-  expect(await findingsAt(n1)).toContain('the data of n3 was replaced');
+  expect(await findingsAt(n1)).toContain('the data on n3 was replaced');
 });
 
 it('a node that was down during the dispute keeps a copy too', { tags: 'release' }, async () => {
@@ -209,7 +209,7 @@ it('a node that was down during the dispute keeps a copy too', { tags: 'release'
   damage(n1);
   expect(await verify(n1)).toEqual(['disputed', 'disputed', 'not checked']);
   await overwrite(n3, n1);
-  expect(await findingsAt(n3)).toContain('keeps a copy');
+  expect(await findingsAt(n3)).toContain('has kept a copy');
 });
 
 it('a dispute stays if the node loses its disk', { tags: 'release' }, async () => {
@@ -219,7 +219,7 @@ it('a dispute stays if the node loses its disk', { tags: 'release' }, async () =
   await cluster.ready();
   await pass(3000);
   await verify(n1);
-  expect(await findingsAt(n1)).toContain('the data of n3 was replaced');
+  expect(await findingsAt(n1)).toContain('the data on n3 was replaced');
 });
 
 it('a dispute ends by itself if the nodes become equal without a transfer', {
@@ -261,7 +261,7 @@ it('a node that differs after three repairs stays out, and says why', {
   }
   await pass(2 * nodeLimits.checkGapMs);
   expect(await read(n2)).toContain('needs repair');
-  expect(await n2.command('INFO', 'findings')).toContain('differs again after 3 repairs');
+  expect(await n2.command('INFO', 'findings')).toContain('diverged again after 3 repairs');
 });
 
 const transfer =
@@ -292,7 +292,9 @@ it('exceptions at all nodes undo their scripts, and cause one check a minute', a
     await pass(1000);
   }
   expect(await Promise.all([n1, n2, n3].map(read))).toEqual(['1000', '1000', '1000']);
-  const logged = JSON.stringify(n1.log).match(/internal error in a script|compared the data/g);
+  const logged = JSON.stringify(n1.log).match(
+    /internal error in a script|finished a consistency check/g,
+  );
   expect(logged).toHaveLength(2);
 });
 

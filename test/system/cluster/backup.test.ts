@@ -155,7 +155,7 @@ it('one survivor of three becomes a cluster with everything that it acknowledged
   const digest = await cluster.equalDigest();
   const size = await cluster.command(survivor!, 'DBSIZE');
   const recover = ['recover', '--data-dir', dataDir(survivor!)];
-  expect((await run(...recover)).error).toContain('another process uses');
+  expect((await run(...recover)).error).toContain('another process is using');
   await cluster.terminate(survivor!);
   const refused = await run(...recover, '--yes');
   expect(refused).toMatchObject({ code: 1, error: expect.stringContaining(`${lost[0]} at `) });

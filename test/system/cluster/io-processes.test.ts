@@ -40,7 +40,7 @@ class CountingClient {
 
 /** Returns how many clients the node has disconnected, by its log. */
 function disconnected(): number {
-  const lines = [...cluster.log('n1').matchAll(/has ended \(SIGKILL\) and disconnected (\d+)/g)];
+  const lines = [...cluster.log('n1').matchAll(/exited \(SIGKILL\), disconnecting (\d+)/g)];
   return lines.reduce((sum, [, clients]) => sum + Number(clients), 0);
 }
 

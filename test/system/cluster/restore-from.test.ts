@@ -114,7 +114,7 @@ it('a backup that cannot be used is refused with the cause', async () => {
     expect(loadBackup({ get: (name) => (name === 'shard-name' ? shard : from) })).rejects;
   await refusal('s3://bucket/monday').toThrow('no URL');
   await refusal(fileOf('none')).toThrow('none does not exist');
-  await refusal(program).toThrow('is not a backup');
+  await refusal(program).toThrow('is not a tgcache backup');
   await refusal(dir).toThrow('manifest.json is missing');
   await refusal(fileOf('shards')).toThrow('choose one of a, b with shard-name');
   await refusal(fileOf('shards'), 'c').toThrow('no shard called c');

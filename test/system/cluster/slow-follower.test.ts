@@ -32,7 +32,8 @@ async function write(client: PlainClient, megabytes: number): Promise<void> {
   for (let at = 0; at < megabytes; at++) expect(await writeOne(client, at)).toBe('OK');
 }
 
-const loaded = (id: string) => cluster.log(id).split('loaded a snapshot of the leader').length - 1;
+const loaded = (id: string) =>
+  cluster.log(id).split('loaded a snapshot from the leader').length - 1;
 
 describe('a slow follower', () => {
   it('requirement 25: one that is stopped costs the leader bounded memory', async () => {

@@ -127,7 +127,7 @@ describe('one node', () => {
     ];
     const alone = await started(flags('data'));
     const way = `--initial-cluster n1=127.0.0.1:${peer}`;
-    expect(alone.text).toContain(`start it with ${way}; for an existing one run`);
+    expect(alone.text).toContain(`start it with ${way}. To join an existing cluster, run`);
     expect(alone.text).toContain(`member add n1=127.0.0.1:${peer} --connect`);
 
     const sameDirectory = run(...flags('data'));
@@ -165,7 +165,7 @@ describe('one node', () => {
       ...['--initial-cluster', `n1=127.0.0.1:${peer},n2=127.0.0.1:1,n3=127.0.0.1:2`],
     ];
     const node = await started(words);
-    expect(node.text).toContain('waiting for the other first members: n2 at 127.0.0.1:1, n3 at');
+    expect(node.text).toContain('waiting for the other initial members: n2 at 127.0.0.1:1, n3 at');
     node.child.kill('SIGTERM');
     expect(await node.ended).toBe(0);
     rmSync(path.join(dir, 'data', 'identity'));

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { RespPipe } from '../../harness/conformance/resp-pipe.js';
 import { freePorts, program, TestCluster, waitFor } from '../../harness/processes/clusters.js';
 
-const slowChecksums = 'checksums are computed slowly';
+const slowChecksums = 'checksums will be slower';
 
 it('a node without the library for checksums serves, and says what to install', async () => {
   const env = () => ({ NAPI_RS_NATIVE_LIBRARY_PATH: path.join(tmpdir(), 'missing.node') });

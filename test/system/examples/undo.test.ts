@@ -73,8 +73,7 @@ it('a FLUSHALL is undone after the cache was filled again', async () => {
 it('an entry that throws on all nodes is left out', async () => {
   const { page, type, client, goBack } = await start(planted);
   await expect(client.lrem('list', 0, 'throws')).rejects.toThrow();
-  const advice =
-    /entry (\d+) \(LREM\) of the log could not be applied.*backup extract.*--before \1/;
+  const advice = /entry (\d+) \(LREM\) could not be applied.*backup extract.*--before \1/;
   const logs = () => type('find tgcache-data -maxdepth 2 -name "*.log" -exec cat {} +');
   const [, index] = await waitFor('the advice', async () => advice.exec(await logs()));
   await type(page.take('cluster stop'));
@@ -93,8 +92,8 @@ it('a start names the entry in which the last process died, before it dies too',
   cluster.restart('n1');
   await expect(cluster.command(await cluster.ready(), 'LREM', 'l', '0', 'dies')).rejects.toThrow();
   await waitFor('its end', () => !cluster.isRunning('n1') || null);
-  expect(cluster.log('n1')).not.toContain('ended within');
+  expect(cluster.log('n1')).not.toContain('exited while applying');
   cluster.restart('n1');
   await waitFor('its end', () => !cluster.isRunning('n1') || null);
-  expect(cluster.log('n1')).toMatch(/ended within entry (\d+) \(LREM\).*--before \1/);
+  expect(cluster.log('n1')).toMatch(/exited while applying entry (\d+) \(LREM\).*--before \1/);
 });

@@ -246,7 +246,7 @@ describe('an I/O process that ends', () => {
     process.kill(pids()[0]!, 'SIGKILL');
     await waitFor('lost connections', () => (node.server.clients.size === 3 ? true : null));
     expect(warnings()).toEqual([
-      'an I/O process has ended (SIGKILL) and disconnected 3 clients; another one starts',
+      'an I/O process exited (SIGKILL), disconnecting 3 clients; starting a new one',
     ]);
     await waitFor('the end of these', () =>
       clients.filter(({ closed }) => closed).length === 3 ? true : null,
@@ -271,7 +271,7 @@ describe('an I/O process that ends', () => {
       publish(payload);
       await new Promise((resolve) => setImmediate(resolve));
     }
-    expect(warnings()[0]).toMatch(/ended \(SIGKILL\) and disconnected 60 clients/);
+    expect(warnings()[0]).toMatch(/exited \(SIGKILL\), disconnecting 60 clients/);
     for (const client of clients) await client.rest();
   });
 
@@ -384,7 +384,7 @@ it('a program of another version on the disk is not used', async () => {
   const { warned, ping } = await startProgram(
     "process.send('0.0.1'); process.on('message', () => {})",
   );
-  expect(warned).toEqual([expect.stringMatching(/program on the disk is 0\.0\.1.*: restart/)]);
+  expect(warned).toEqual([expect.stringMatching(/but 0\.0\.1 is installed.*: restart/)]);
   await waitFor('its end', () => (pids().length === 0 ? true : null));
   expect(await ping()).toBe('PONG');
 });

@@ -124,7 +124,8 @@ it('fires the alert for them, with the metrics of the leader', async () => {
     exp_labels: { severity: 'warning', db: '0', ...labels },
     exp_annotations: {
       summary: `${who} has no worker or keeps growing`,
-      action: 'Start workers, or more of them. The page Queues of the console shows details.',
+      action:
+        "Check that your workers are running. The console's Queues page shows which queue is stuck.",
       manual: 'docs/reference/findings-and-alerts.md',
     },
   });

@@ -80,7 +80,7 @@ export class Mover {
       await peers.using(target, (connection) => this.step(move, connection));
     } catch (error) {
       if (error instanceof MoveFailure) {
-        logger.warn({ to: target.name, reason: error.reason }, 'a move of slots has failed');
+        logger.warn({ to: target.name, reason: error.reason }, 'slot migration failed');
         await log.apply('stop', { name: move.name, outcome: 'failed', message: error.reason });
       }
       // Commands may be waiting, so this does not wait for the next attempt.
@@ -103,7 +103,7 @@ export class Mover {
       this.driver = null;
     }
     const to = shardOf(log.known(), move.to)!.name;
-    logger.info({ to, slots: rangesText(giving.slots) }, 'slots were moved to another shard');
+    logger.info({ to, slots: rangesText(giving.slots) }, 'migrated slots to another shard');
   }
 
   /** Closes a step that has lost its driver. */

@@ -145,9 +145,9 @@ export class ClientEviction {
     this.parts.stats.evictedClients++;
     this.parts.onWarning(
       { client: id, address, clientName: session.name, bytes },
-      `closed the client ${address}: it has ${cause}, and all clients ` +
-        `together need more than maxmemory-clients (${this.budget.size} bytes). Let it ${verb} ` +
-        'faster, or raise that setting',
+      `closed the client ${address}: it has ${cause}, and total client memory exceeds ` +
+        `maxmemory-clients (${this.budget.size} bytes). Make the client ${verb} faster, or ` +
+        'raise the setting',
     );
     client.close();
   }

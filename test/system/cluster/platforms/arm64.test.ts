@@ -70,7 +70,7 @@ async function compute(key: string): Promise<void> {
 }
 
 it('the arm64 node agrees with the others as follower, as leader and after a crash', async () => {
-  expect(cluster.log('n1')).not.toMatch(/could not be loaded/);
+  expect(cluster.log('n1')).not.toMatch(/could not be loaded|failed to load/);
   expect((await cluster.info('n1', 'server')).get('os')).toMatch(/arm64|aarch64/);
   await compute('following');
   await cluster.equalDigest(withinMs);

@@ -129,7 +129,7 @@ describe('a cluster', () => {
     await cluster.lead('n2');
     await nodes.command('n2', 'SET', 'before', 'v');
     await cluster.restart('n1', 'this');
-    const advice = 'n1 works only with nodes of release 0.4.0 or later: start a newer version';
+    const advice = 'n1 requires nodes of release 0.4.0 or later: start a newer version';
     const isAdvised = () => nodes.ids.every((id) => nodes.log(id).includes(advice)) || null;
     await waitFor('the advice in all logs', isAdvised);
     await nodes.command(await nodes.leader(), 'SET', 'meanwhile', 'v');

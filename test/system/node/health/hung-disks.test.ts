@@ -53,7 +53,7 @@ it.each(['leader', 'follower'])('a %s whose disk hangs says so, and writes go on
   await waitFor('the end of readiness', async () => (await get('/readyz')).status === 503 || null);
   expect(await cluster.command(sick, 'PING')).toBe('PONG');
   expect(await (await get('/metrics')).text()).toContain('findings{check="hung-disk"} 1');
-  const stdout = expect.stringContaining(`Problem: The disk of ${sick} hangs`);
+  const stdout = expect.stringContaining(`Problem: ${sick}'s disk is hanging`);
   expect(status(sick)).toMatchObject({ status: 0, stdout });
   expect(status(healthy, '--check')).toMatchObject({ status: 1, stdout });
 

@@ -32,7 +32,7 @@ function flip(dir: string, pattern: RegExp): true | null {
 
 const repaired = (cluster: TestCluster, id: string) =>
   waitFor('the repair', async () =>
-    /was damaged, and is repaired/.exec(String(await cluster.command(id, 'INFO', 'findings'))),
+    /was damaged and has been repaired/.exec(String(await cluster.command(id, 'INFO', 'findings'))),
   );
 
 it.each([
