@@ -1,4 +1,4 @@
-/** The sentences about the history of a key, and about the busiest keys. */
+/** What the key history and the Busiest keys page show. */
 import { expect, it } from 'vitest';
 import type { BusiestKeyPage } from '../../src/features/inspection/shapes/busiest-keys.js';
 import type {
@@ -6,8 +6,9 @@ import type {
   PastKeyChange,
 } from '../../src/features/inspection/shapes/key-history.js';
 import { rate } from '../../web/data/format.js';
-import { meaningOf, titleOf, withoutIdle } from '../../web/pages/busiest-keys/texts.js';
-import { meaning, title } from '../../web/pages/changes/history-texts.js';
+import { emptyTitle, withoutIdle } from '../../web/pages/busiest-keys/texts.js';
+import { historyStats, emptyTitle as noHistory } from '../../web/pages/changes/history-texts.js';
+import { valuesOf } from './stats.js';
 
 const client = { node: 'n1', id: 1, name: '', address: '10.0.0.5:51234', user: 'ann' };
 const change = (given: Partial<PastKeyChange>): PastKeyChange => ({
@@ -26,42 +27,48 @@ const history = (given: Partial<KeyHistoryPage>): KeyHistoryPage => ({
   ...given,
 });
 
-it.each<[Partial<KeyHistoryPage>, RegExp]>([
-  [{ changes: [change({})] }, /^k was deleted by ann \(10\.0\.0\.5:51234\) with DEL at [\d:]+\. $/],
+const time = expect.stringMatching(/[\d:]{8}$/);
+const lateSince = { deleted: Date.now(), expired: 0, changed: 0 };
+const deleted = { 'Last event': 'deleted', Time: time, Command: 'DEL' };
+
+it.each<[string, Partial<KeyHistoryPage>, object]>([
+  ['a deletion', { changes: [change({})] }, { ...deleted, Client: '10.0.0.5:51234', User: 'ann' }],
   [
-    { changes: [change({ client: { ...client, user: 'default', name: 'shop' } })] },
-    /^k was deleted by shop with DEL at/,
+    'a named client',
+    { changes: [change({ client: { ...client, name: 'shop' } })] },
+    { ...deleted, Client: 'shop', User: 'ann' },
   ],
   [
-    { changes: [change({ client: null })] },
-    /^k was deleted with DEL at [\d:]+\. The client is not known: a node has restarted/,
-  ],
-  [{ changes: [change({ cause: 'flushed', client: null })] }, /^k was deleted with all other keys/],
-  [
+    'an unknown client',
+    { changes: [change({ cause: 'flushed', client: null })] },
     {
-      changes: [
-        change({ cause: 'evicted', command: null, client: null }),
-        change({ cause: 'created', timeMs: 0 }),
-      ],
+      ...deleted,
+      'Last event': 'flushed',
+      Client: expect.stringMatching(/^unknown a node restarted/),
     },
-    /^k was evicted to free memory at .*\. It was created by .* earlier\.$/,
   ],
   [
-    // The node does not know whether the key was removed after this change.
-    {
-      changes: [change({ cause: 'created' })],
-      since: { deleted: Date.now(), expired: 0, changed: 0 },
-    },
-    /^k was created by .*\. Whether it was removed before [\d:]+ is not known\.$/,
+    'an eviction, which has no client',
+    { changes: [change({ cause: 'evicted', command: null, client: null })] },
+    { 'Last event': 'evicted', Time: time },
   ],
-  [{}, /^No client has set k\. Check the name/],
-  [{ since: { deleted: 0, expired: 0, changed: 9 } }, /^Nothing has removed k\. Check the name/],
   [
-    { since: { deleted: Date.now(), expired: 0, changed: 0 }, silent: ['n3'] },
-    /^Nothing has removed k since [\d:]+\. Earlier changes are not known\. .* n3 did not respond/,
+    'that a later removal may be unknown',
+    { changes: [change({ cause: 'created' })], since: lateSince },
+    expect.objectContaining({ 'Last event': 'created', 'Removals known since': time }),
   ],
-])('%j: %s', (given, text) => {
-  expect(`${title('k', history(given))} ${meaning(history(given))}`).toMatch(text);
+  ['that earlier removals are unknown', { since: lateSince }, { 'Removals known since': time }],
+])('the key history shows %s', (_, given, values) => {
+  expect(valuesOf(historyStats(history(given)))).toEqual(values);
+});
+
+it('an empty key history claims only what the nodes remember', () => {
+  const all = [{}, { since: { deleted: 0, expired: 0, changed: 9 } }, { since: lateSince }];
+  expect(all.map((given) => noHistory(history(given)))).toEqual([
+    'This key has never been set',
+    'This key has never been removed',
+    'No recent changes recorded',
+  ]);
 });
 
 const page = (given: Partial<BusiestKeyPage>): BusiestKeyPage => ({
@@ -73,16 +80,12 @@ const page = (given: Partial<BusiestKeyPage>): BusiestKeyPage => ({
   ...given,
 });
 
-it('says in one sentence what is busy', () => {
+it('leaves out idle keys, and tells even traffic from none', () => {
   const busy = { key: 'user%3A1', readsPerSecond: 90, writesPerSecond: 0, share: 0.123 };
-  expect(titleOf(page({ keys: [busy] }))).toBe(
-    'user:1 is used most: 12.3% of all reads and writes',
-  );
-  expect(titleOf(page({ readsPerSecond: 900 }))).toBe('No key is used much more than others');
-  expect(titleOf(page({}))).toBe('No key is busy');
+  expect(emptyTitle(page({ readsPerSecond: 900 }))).toBe('No hot keys');
+  expect(emptyTitle(page({}))).toBe('No recent traffic');
   const idle = { key: 'once', readsPerSecond: 0.02, writesPerSecond: 0, share: 0.001 };
   expect(withoutIdle(page({ keys: [busy, idle] })).keys).toEqual([busy]);
-  expect(meaningOf(page({ silent: ['n2', 'n3'] }))).toMatch(/Uses at n2 and n3 are missing\.$/);
   expect([0, 0.04, 0.5, 9.96, 12.4, 1204].map(rate)).toEqual([
     '0',
     '< 0.1',

@@ -2,7 +2,13 @@
 import { describe, expect, it } from 'vitest';
 import type { Eviction, EvictionRow } from '../../src/features/inspection/shapes/eviction.js';
 import { bytesOfText } from '../../web/data/format.js';
-import { limitOf, meaning, reason, title } from '../../web/pages/eviction/texts.js';
+import {
+  evictionFindings,
+  evictionStats,
+  limitOf,
+  reason,
+} from '../../web/pages/eviction/texts.js';
+import { valuesOf } from './stats.js';
 
 const MB = 2 ** 20;
 const none = { keys: 0, bytes: 0, uses: [0, 0, 0, 0] };
@@ -25,92 +31,97 @@ function view(given: Partial<Eviction>): Eviction {
   return { ...limits, ...now, queues, kept, lately, evictedWithoutTtlMsAgo: null, ...given };
 }
 
-const says = (given: Partial<Eviction>) => {
+/** Returns the figures and then the findings, one per line. */
+const shows = (given: Partial<Eviction>) => {
   const whole = view(given);
   const limit = limitOf(whole);
-  return `${title(whole, limit)} ${meaning(whole, limit)}`;
+  const stats = Object.entries(valuesOf(evictionStats(whole, limit))).map((pair) =>
+    pair.join(': '),
+  );
+  const findings = evictionFindings(whole, limit).map(
+    ({ cause, remedy }) => `! ${cause} ${remedy}`,
+  );
+  return [...stats, ...findings].join('\n');
 };
 const full = { maxmemory: MB, nextFrom: 'probation' } as const;
 
-describe('the page says', () => {
+describe('the Eviction page shows', () => {
   it.each<[string, Partial<Eviction>, RegExp]>([
-    ['no limit', {}, /^No limit is set, so no keys are evicted\. 1,000 keys take 1\.0 MB/],
-    ['far below the limit', { maxmemory: 4 * MB }, /^No evictions: 25% of 4\.0 MB is used\./],
+    ['no limit', {}, /^Memory used: 1\.0 MiB\nKeys: 1,000\n.*\n! No limit is set/],
     [
-      'below a limit that was just raised',
-      { maxmemory: 4 * MB, lately: { ...lately, evictedPerMinute: 41 } },
-      /^No evictions now: 25% of 4\.0 MB is used\./,
+      'usage below the limit',
+      { maxmemory: 4 * MB },
+      /of 4\.0 MiB.*Limit used: 25%\nEvictions: 0[^!]*$/s,
     ],
     [
-      'keys that stay',
+      'protected keys',
       { maxmemory: 4 * MB, kept: { keys: 2, bytes: MB, prefixes: 'bull:' } },
-      /2 keys with 1\.0 MB are never evicted: queues, and those that begin with bull:\./,
+      /Protected keys: 2 \(1\.0 MiB\)/,
     ],
     [
-      'jobs that may be lost',
+      'that jobs may be lost',
       { ...full, evictedWithoutTtlMsAgo: 120_000 },
-      /Jobs may be lost: a key without a TTL was evicted 2 minutes ago\. .* volatile-tlru keeps/,
+      /! Jobs may be lost: .* 2 minutes ago\. .* volatile-tlru/,
     ],
-    ['nothing of them after an hour', { ...full, evictedWithoutTtlMsAgo: 3_700_000 }, /^[^J]*$/],
+    ['no such warning after an hour', { ...full, evictedWithoutTtlMsAgo: 3_700_000 }, /^[^!]*$/],
     [
-      'growing',
+      'a forecast while usage grows',
       { maxmemory: 4 * MB, lately: { ...lately, bytesPerMinute: MB / 60 } },
-      /limit is reached in 3 hours/,
+      /Time until full: 3 hours/,
     ],
     [
       'no forecast once the growth has ended',
       { maxmemory: 4 * MB, lately: { ...lately, bytesPerMinute: MB, recentBytesPerMinute: 0 } },
-      /^(?!.*limit is reached)/,
+      /^(?!.*until full)/s,
     ],
-    ['full and quiet', full, /^Memory is full\. No key was evicted in the last minute\./],
     [
-      'full',
+      'no finding if the limit is sufficient',
       { ...full, lately: { ...lately, evicted: 2460, returned: 29, evictedPerMinute: 41 } },
-      /^Memory is full: 41 keys are evicted per minute\. Only 1\.2% .* 1\.0 MB is sufficient\./,
+      /100%\nEvictions: 41 last minute\nEvicted and rewritten: 1\.2%[^!]*$/,
     ],
     [
-      'full, and of no use',
-      {
-        ...full,
-        lately: { ...lately, evicted: 45_000, evictedPerMinute: 750, hits: 6, misses: 994 },
-      },
-      /^Memory is full: .* Only 0% .* within the hour, but only 0\.6% of reads found a key\./,
+      'a low hit ratio',
+      { ...full, lately: { ...lately, evicted: 45_000, hits: 6, misses: 994 } },
+      /Hit ratio on this node: 0\.6%/,
     ],
     [
-      'too small',
-      { ...full, lately: { ...lately, evicted: 100, returned: 50, evictedPerMinute: 1 } },
-      /: 1 key is evicted per minute\. 50% .* a limit above 1\.0 MB would keep them\./,
+      'that the limit is too low',
+      { ...full, lately: { ...lately, evicted: 100, returned: 50 } },
+      /rewritten: 50%.*\n! .* Raise the limit above 1\.0 MiB/,
     ],
     [
-      'too early to judge',
-      { ...full, lately: { ...lately, overMs: 60_000, evicted: 12, evictedPerMinute: 12 } },
-      /12 keys evicted in the last 60 s; none of them set again so far\./,
+      'no advice while it is too early to judge',
+      { ...full, lately: { ...lately, overMs: 60_000, evicted: 12, returned: 6 } },
+      /rewritten: 50% last 60 s$/,
     ],
-    ['keys', { maxkeys: 1000, nextFrom: 'main' }, /^The maximum number of keys is reached/],
     [
-      'nothing can be evicted',
+      'the key limit',
+      { maxkeys: 1000, nextFrom: null },
+      /1,000 of 1,000.*! The key limit has been reached/s,
+    ],
+    [
+      'that nothing can be evicted',
       { ...full, nextFrom: null },
-      /no key can be evicted: writes are rejected/,
+      /! Memory is full .* writes are rejected/,
     ],
     [
-      'rejecting writes',
+      'that the policy rejects writes',
       { ...full, policy: 'noeviction' },
-      /^Memory is full, so writes are rejected\. *$/,
+      /! Memory is full .* writes are rejected/,
     ],
-    ['a loop', { ...full, seesLoop: true }, /more keys than fit/],
     [
-      'a loop in which no evicted key returns in time',
-      { ...full, seesLoop: true, lately: { ...lately, evicted: 45_000, evictedPerMinute: 750 } },
-      /^Memory is full: 750 keys are evicted per minute\. An application cycles/,
+      'a loop, without the misleading share of rewritten keys',
+      { ...full, seesLoop: true, lately: { ...lately, evicted: 45_000 } },
+      /^(?!.*rewritten).*more keys than fit/s,
     ],
-  ])('%s', (_, given, text) => expect(says(given)).toMatch(text));
+  ])('%s', (_, given, text) => expect(shows(given)).toMatch(text));
 
   it('why a small key is evicted although it counts as used', () => {
     const row = { why: 'unproven', uses: 1, usesForSize: 1, changedMsAgo: 120_000 } as EvictionRow;
     expect(reason(row)).toMatch(
-      /^Not used since it was written 2 minutes ago; counts as used once more/,
+      /^No use recorded since it was written 2 minutes ago \(small keys get one extra use\)/,
     );
-    expect(reason({ ...row, usesForSize: 0 })).toBe('Used once only');
+    expect(reason({ ...row, usesForSize: 0 })).toBe('Only used once');
   });
 
   it.each([
@@ -118,6 +129,7 @@ describe('the page says', () => {
     ['1.5mb', 1.5 * MB],
     ['512 k', 512 * 1024],
     ['2Gi', 2 ** 31],
+    ['1.0 MiB', MB],
     ['0', 0],
     ['much', null],
     ['-1', null],

@@ -6,7 +6,8 @@ import type {
   LogPage,
 } from '../../src/features/inspection/shapes/log.js';
 import { joined, readable, rowsOf } from '../../web/pages/log/rows.js';
-import { sentence, whatItDid } from '../../web/pages/log/texts.js';
+import { logStats, whatItDid } from '../../web/pages/log/texts.js';
+import { valuesOf } from './stats.js';
 
 const set = (key: string): LogEntrySummary => ({
   kind: 'commands',
@@ -75,18 +76,29 @@ describe('rows of the log', () => {
 describe('texts about the log', () => {
   it('describe the state of the log', () => {
     const log = page([entry(5)]);
-    const now = 5000;
-    expect(sentence({ ...log, ...fast }, now)).toBe(
-      '212 entries per second, each on two disks within 2 ms.',
+    expect(valuesOf(logStats({ ...log, ...fast }))).toEqual({
+      'Entries/s': '212',
+      'Slowest commit': '1.2 ms',
+      'Commit index': '5',
+      Uncommitted: '0',
+      'Latest entry stored on': '3 of 3 (quorum: 2)',
+    });
+    const disks = log.disks.map((disk, at) => ({ ...disk, through: at === 0 ? 5 : 4 }));
+    const lately = { entries: 0, ms: 10_000, slowestMs: null };
+    expect(valuesOf(logStats({ ...log, commitIndex: 3, disks, lately }))).toMatchObject({
+      'Entries/s': '0',
+      'Slowest commit': '–',
+      Uncommitted: '2',
+      'Latest entry stored on': '1 of 3 (quorum: 2)',
+    });
+  });
+
+  it('do not count unreachable nodes as lacking a committed entry', () => {
+    const log = page([entry(5)]);
+    const disks = log.disks.map((disk, at) =>
+      at === 0 ? disk : { ...disk, through: null, answers: false },
     );
-    const quiet = { lately: { entries: 0, ms: 10_000, slowestMs: null } };
-    expect(sentence({ ...log, ...quiet }, now)).toMatch(/No new entries.*all three disks/);
-    const lost = { leader: null, commitIndex: 3 };
-    expect(sentence({ ...log, ...lost }, now)).toBe('No leader: 2 entries wait for a majority.');
-    const alone = log.disks.map((disk, at) => ({ ...disk, through: at === 0 ? 5 : 4 }));
-    expect(sentence({ ...log, commitIndex: 4, disks: alone }, 9000)).toBe(
-      '1 entry waits: on one of two required disks.',
-    );
+    expect(valuesOf(logStats({ ...log, disks }))['Latest entry stored on']).toMatch(/^≥ 2 of 3/);
   });
 
   it('describe an entry', () => {
@@ -100,13 +112,13 @@ describe('texts about the log', () => {
       return [text, small].filter(Boolean).join(' | ');
     };
     expect(text(members('learns', false))).toBe('n4 joined and is a learner');
-    expect(text(members('votes', true))).toBe('n4 is a voter | it has caught up');
+    expect(text(members('votes', true))).toBe('n4 is a voter | after catching up');
     expect(text(members('left', true))).toBe('n4 left');
     const first = { name: 'LINK-APPLY', key: null, isCut: false, moreKeys: 0, db: 0 };
     expect(text({ kind: 'commands', first, commands: 1, isTransaction: false })).toBe(
       'Keys copied by a link',
     );
     expect(text({ kind: 'time' }, { expired: 31 })).toBe('Clock update | 31 keys expired');
-    expect(text(set('a'), { bytes: 18_432, evicted: 2 })).toBe('18.0 KB, 2 keys evicted');
+    expect(text(set('a'), { bytes: 18_432, evicted: 2 })).toBe('18.0 KiB, 2 keys evicted');
   });
 });

@@ -1,4 +1,4 @@
-/** The texts at the top of the page Nodes, for nodes in different states. */
+/** The figures and findings on the Nodes page, for nodes in different states. */
 
 import { expect, it } from 'vitest';
 import type {
@@ -9,8 +9,9 @@ import type {
 } from '../../src/features/inspection/shapes/nodes.js';
 import type { QueuePage } from '../../src/features/inspection/shapes/queues.js';
 import { mergeFindings, remedies, unreachable } from '../../src/group/findings.js';
-import { whyNoLeader, whyNotLead } from '../../web/pages/nodes/health.js';
-import { sentenceOf } from '../../web/pages/nodes/sentence.js';
+import { noLeaderDetails, whyNotLead } from '../../web/pages/nodes/health.js';
+import { nodeFindings, nodeStats } from '../../web/pages/nodes/summary.js';
+import { causesOf, valuesOf } from './stats.js';
 
 const now = 1_000_000;
 const upToDate: Omit<Follower, 'node'> = {
@@ -51,67 +52,93 @@ function cluster(
 const silent = { silentSince: now - 20_000, follows: null };
 const [n1, n2, n3, n4, n5] = ['n1', 'n2', 'n3', 'n4', 'n5'].map((id) => row(id)) as NodeRow[];
 
-const all = 'Each write reaches 2 of 3 nodes before it is answered.';
+function shows(nodes: ClusterNodes, queues: QueuePage | null = null) {
+  const findings = nodeFindings(nodes, queues, now);
+  return { ...valuesOf(nodeStats(nodes, findings)), findings: causesOf(findings) };
+}
 
-it.each<[string, string, ClusterNodes]>([
-  ['Healthy: any one node can fail.', all, cluster([n1!, n2!, n3!])],
+it.each<[string, ClusterNodes, string, string[]]>([
+  ['three voters', cluster([n1!, n2!, n3!]), '1', []],
+  ['five voters', cluster([n1!, n2!, n3!, n4!, n5!]), '2', []],
   [
-    'Healthy: any two nodes can fail.',
-    'Each write reaches 3 of 5 nodes before it is answered.',
-    cluster([n1!, n2!, n3!, n4!, n5!]),
-  ],
-  [
-    'No node can fail now.',
-    'n3 has no vote until it has caught up, in about 40 s. Each write needs both n1 and n2.',
+    'a joining node',
     cluster([n1!, n2!, row('n3', { role: 'learner', snapshot: 0.8 })]),
+    '0',
+    ['info: n3 is catching up.'],
   ],
-  ['Healthy, but there is only one voter.', 'With three nodes, any one can fail.', cluster([n1!])],
+  ['one voter', cluster([n1!]), '0', ['info: The cluster has only one voter.']],
   [
-    'No leader: writes fail.',
-    `${remedies['no-leader']} n2 has been unreachable for 20 s. n3 is unreachable. ` +
-      remedies.unreachable,
-    {
-      ...cluster([n1!, row('n2', silent), row('n3', silent)], null),
-      findings: mergeFindings([unreachable('n2', 20_000), unreachable('n3', null)], false),
-    },
-  ],
-  [
-    'Healthy: any one node can fail.',
-    `n4 replaced n3 20 s ago. ${all}`,
+    'a replaced node',
     cluster([n1!, n2!, n4!], 'n1', [{ node: 'n3', by: 'n4', at: now - 20_000, awayMs: 300_000 }]),
+    '1',
+    ['info: The spare n4 replaced n3 20 s ago.'],
   ],
   [
-    'Healthy: any one node can fail.',
-    `n4 has not been started yet. ${all}`,
+    'a node that never connected',
     cluster([n1!, n2!, n3!, row('n4', { role: 'learner', silentSince: 0 })]),
+    '1',
+    ['info: n4 has never connected.'],
   ],
-])('%s %s', (title, more, nodes) => {
-  const timeLeft = new Map([['n3', 40_000]]);
-  expect(sentenceOf({ cluster: nodes, timeLeft, now })).toEqual({ title, more });
+])('a cluster with %s is healthy', (_, nodes, tolerated, findings) => {
+  expect(shows(nodes)).toMatchObject({
+    Status: 'Healthy',
+    'Failures tolerated': tolerated,
+    findings,
+  });
 });
 
-it('is not healthy with a stuck queue, and names one that grows', () => {
-  const say = (state: string, counts: object) => {
+it('is not healthy with a stuck queue, and lists one that grows', () => {
+  const withQueue = (state: string, counts: object) => {
     const mail = { key: 'mail', db: 0, state, length: 50, change: 9, stuckMs: 40_000, groups: [] };
-    const queues = { queues: [mail], stuck: 0, growing: 0, ...counts } as unknown as QueuePage;
-    const others = { timeLeft: new Map(), now };
-    return sentenceOf({ cluster: cluster([n1!, n2!, n3!]), queues, ...others });
+    const queues = { queues: [mail], stuck: 0, growing: 0, silent: [], ...counts };
+    return shows(cluster([n1!, n2!, n3!]), queues as unknown as QueuePage);
   };
-  expect(say('stuck', { stuck: 1 }).title).toBe(
-    'The queue “mail” grows to 50 jobs, and no worker has taken one for 40 s.',
-  );
-  expect(say('grows', { growing: 1 }).more).toBe(`The queue “mail” grows: it has 50 jobs. ${all}`);
+  expect(withQueue('stuck', { stuck: 1 })).toMatchObject({
+    Status: 'Needs attention',
+    findings: ['warning: Queue “mail” has 50 jobs, and no worker has taken one for 40 s.'],
+  });
+  expect(withQueue('grows', { growing: 1 })).toMatchObject({
+    Status: 'Healthy',
+    findings: ['info: Queue “mail” has 50 jobs and is growing.'],
+  });
 });
 
-it('says why there is no leader', () => {
-  expect(whyNoLeader(cluster([], null))).toBe(
-    'This node is in no cluster yet. Its log says how to add it.',
+const following = (leader: string | null) => ({
+  says: { standing: { leader, behindMs: null } } as NodeFacts,
+});
+
+it('a node that is cut off reports an unknown state, with one row per finding', () => {
+  const nodes = cluster([row('n1', following(null)), row('n2', silent), row('n3', silent)], null);
+  const findings = mergeFindings(
+    [unreachable('n2', 20_000), unreachable('n3', null)],
+    false,
+    false,
   );
-  const silentTwo = cluster([n1!, row('n2', silent), row('n3', silent)], null);
-  const says = { standing: { behindMs: null } } as NodeFacts;
-  expect(whyNoLeader({ ...silentTwo, nodes: [row('n1', { says })] })).toBe(
-    'n2 and n3 are unreachable: 2 of 3 voters are needed. Reads fail too.',
-  );
+  expect(shows({ ...nodes, findings })).toEqual({
+    Status: 'Unknown',
+    'Voters reachable': '1 of 3 from n1',
+    Quorum: '2 of 3',
+    findings: [
+      "unknown: n1 can't reach n2 and n3, so it can't tell whether the cluster has a leader.",
+      'warning: n2 has been unreachable for 20 s.',
+      'warning: n3 is unreachable.',
+    ],
+  });
+  expect(nodeFindings({ ...nodes, findings }, null, now)[1]!.remedy).toBe(remedies.unreachable);
+});
+
+it('reports an outage only if a majority responds and follows no leader', () => {
+  const withSecond = (leader: string | null) =>
+    cluster([row('n1', following(null)), row('n2', following(leader)), row('n3', silent)], null);
+  expect(shows({ ...withSecond(null), findings: mergeFindings([], false) })).toMatchObject({
+    Status: 'Unavailable',
+    findings: ['critical: No leader: writes fail.'],
+  });
+  expect(shows(withSecond('n3'))).toMatchObject({ Status: 'Unknown' });
+});
+
+it('explains that a node has not joined a cluster', () => {
+  expect(noLeaderDetails(cluster([], null))[0]).toBe("n1 hasn't joined a cluster yet.");
 });
 
 it('says why a node cannot lead', () => {
@@ -119,8 +146,8 @@ it('says why a node cannot lead', () => {
   const late = row('n2', { follows: { node: 'n2', ...upToDate, needsSnapshot: true } });
   expect([n2!, late, n3!, row('n2', silent)].map((node) => whyNotLead(node, voters))).toEqual([
     null,
-    'cannot lead: catching up',
-    'cannot lead: no vote',
+    'catching up',
+    'not a voter',
     'unreachable',
   ]);
 });

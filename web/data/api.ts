@@ -7,6 +7,9 @@ import { chosenShard, pathAt } from './chosen-shard.js';
 import { afterActiveMs } from './timeout.js';
 import { upload } from './upload.js';
 
+/** The message for a request that no node answered. */
+export const noResponse = "The console can't reach any node.";
+
 /** The error response of a node. */
 export class ResponseError extends Error {
   constructor(
@@ -74,7 +77,7 @@ export interface RequestOptions extends RequestInit {
  */
 function checkPath(path: string): void {
   if (!/\/\.\.?(?=[/?]|$)/.test(path)) return;
-  const why = 'Browsers cannot request a key with this name. Use the page Commands.';
+  const why = "Browsers can't request a key with this name. Use the Commands page instead.";
   throw new ResponseError(400, why);
 }
 
@@ -184,9 +187,9 @@ interface Answer {
 /** Asks the first site. Asks the next one when that fails, or in parallel when it is slow. */
 async function askAny(sites: readonly string[], path: string, done: AbortSignal): Promise<Answer> {
   const [to, ...rest] = sites;
-  if (to === undefined || done.aborted) throw new Error('No node responds.');
+  if (to === undefined || done.aborted) throw new Error(noResponse);
   const own = send(to, path, { signal: done, msMax: soonMsMax, shard: null }).then((response) => {
-    if (isLoginUnknown(to, response)) throw new Error('The login is not valid at that node.');
+    if (isLoginUnknown(to, response)) throw new Error("You aren't logged in to that node.");
     return { to, response };
   });
   const failed = own.then(

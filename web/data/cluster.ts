@@ -25,6 +25,9 @@ export interface ClusterNow {
   readonly silentSince: number | null;
 }
 
+/** Explains why controls that write are disabled. */
+export const noLeaderHint = "Editing is disabled because this node can't reach a leader.";
+
 const everyMs = 1000;
 const urgentMs = 300;
 const hiddenMs = 10_000;

@@ -26,9 +26,9 @@ export function rate(perSecond: number): string {
   return perSecond < 0.1 ? '< 0.1' : perSecond.toFixed(1);
 }
 
-const units = ['B', 'KB', 'MB', 'GB', 'TB'] as const;
+const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const;
 
-/** 2560: 2.5 KB */
+/** 2560: 2.5 KiB */
 export function size(bytes: number): string {
   let value = bytes;
   let unit = 0;
@@ -37,11 +37,11 @@ export function size(bytes: number): string {
   return `${text} ${units[unit]}`;
 }
 
-/** Parses a size such as 1.5 GB, 512mb or 4096. Returns null for any other text. */
+/** Parses a size such as 1.5 GiB, 512mb or 4096. Returns null for any other text. */
 export function bytesOfText(text: string): number | null {
   const [, figure, letter = ''] = /^\s*(\d+(?:\.\d+)?)\s*([kmgt]?)i?b?\s*$/i.exec(text) ?? [];
   if (figure === undefined) return null;
-  const unit = (units as readonly string[]).indexOf(`${letter.toUpperCase()}B`);
+  const unit = units.findIndex((each) => each[0] === (letter.toUpperCase() || 'B'));
   const bytes = Math.round(Number(figure) * 1024 ** unit);
   return Number.isSafeInteger(bytes) ? bytes : null;
 }
@@ -79,7 +79,7 @@ export function clock(unixMs: number, withMs = false): string {
 export function moment(unixMs: number): string {
   const at = new Date(unixMs);
   if (at.toDateString() === new Date().toDateString()) return clock(unixMs);
-  const day = at.toLocaleDateString('en-GB', { day: 'numeric', month: 'short', year: 'numeric' });
+  const day = at.toLocaleDateString('en-GiB', { day: 'numeric', month: 'short', year: 'numeric' });
   return `${day}, ${clock(unixMs)}`;
 }
 

@@ -11,10 +11,10 @@ import { goTo } from './route.js';
 import { chooseShard, shardNames } from './shards.js';
 
 const because = {
-  'hung-disk': ', because its disk hung',
-  'slow-disk': ', because its disk was slow',
-  'wrong-data': ', because its data differed',
-  pauses: ', because its process kept pausing',
+  'hung-disk': ' because its disk was hanging',
+  'slow-disk': ' because its disk was slow',
+  'wrong-data': ' because its data had diverged',
+  pauses: ' because its process kept pausing',
 } as const;
 
 export function leaderChangeReason(why: LeaderReason): string {
@@ -24,11 +24,11 @@ export function leaderChangeReason(why: LeaderReason): string {
     case 'silent':
       return `${why.node} did not respond for ${about(why.ms)}.`;
     case 'handed-over':
-      return `${why.node} transferred the leadership${why.ailment ? because[why.ailment] : ''}.`;
+      return `${why.node} transferred leadership${why.ailment ? because[why.ailment] : ''}.`;
     case 'cut-off':
-      return `${why.node} lost contact with a majority, and was elected again.`;
+      return `${why.node} lost contact with a majority and was re-elected.`;
     case 'restarted':
-      return 'The nodes had just started, and there was no leader.';
+      return 'The nodes restarted.';
     case 'unknown':
       return 'The reason is unknown.';
   }
@@ -39,10 +39,12 @@ export function leaderChangeImpact({ why, withoutWritesMs, notKnown }: LeaderTer
   if (why.kind === 'first' || withoutWritesMs === null) return '';
   const time = withoutWritesMs < 100 ? `${withoutWritesMs} ms` : about(withoutWritesMs);
   if (why.kind === 'handed-over' && notKnown === 0)
-    return `No command failed, writes paused for ${time}`;
+    return `Writes paused for ${time}, no commands failed`;
   const open =
-    notKnown === null || notKnown === 0 ? '' : `, ${plural(notKnown, 'write')} with unknown result`;
-  return `${time} without writes${open}, no acknowledged write lost`;
+    notKnown === null || notKnown === 0
+      ? ''
+      : `, ${plural(notKnown, 'write')} with an unknown outcome`;
+  return `Writes unavailable for ${time}${open}, no acknowledged writes lost`;
 }
 
 /** The new leader records the change as soon as it can, and may add details later. */
@@ -63,7 +65,7 @@ export async function announceNewLeader(term: number): Promise<void> {
       goTo('#nodes');
     };
     return showNote('done', `${row.leader} is the new leader`, text, [
-      { text: 'Show nodes', run: show },
+      { text: 'View nodes', run: show },
     ]);
   }
 }

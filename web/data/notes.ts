@@ -76,7 +76,7 @@ export function reportOutcome(outcome: Outcome, texts: OutcomeTexts): void {
     const offered = retry === undefined ? [] : [{ text: 'Retry', run: inSameShard(retry) }];
     return showNote('not-done', `Failed: ${about}`, outcome.why, offered);
   }
-  const text = `${outcome.why} The change may still take effect, at most once.`;
+  const text = `${outcome.why} The change may or may not be applied, but never more than once.`;
   const offered = check === undefined ? [] : [{ text: 'Check now', run: inSameShard(check) }];
   showNote('not-known', unknownTitle(about), text, offered);
 }

@@ -67,12 +67,13 @@ export async function visit<T>(
 }
 
 export function missingShard(shard: string, error: unknown): MissingShard {
-  const why = error instanceof ResponseError ? reasonIn(error.message) : 'There is no response.';
+  const why = error instanceof ResponseError ? reasonIn(error.message) : 'No response.';
   return { shard, why };
 }
 
 /** Returns an error of a read as a sentence. */
 export function reasonIn(error: string): string {
+  if (error.endsWith('no leader is known')) return "The node can't reach a leader.";
   return error.replace(/^CLUSTERDOWN the (.*); nothing was done$/, 'The $1.');
 }
 
@@ -82,9 +83,9 @@ export async function readAll<T>(path: string, options: RequestOptions = {}): Pr
   return visit(shards, (shard) => readJson<T>(path, { ...options, shard }));
 }
 
-/** Returns "the shard a" or "the shards a and b". */
+/** Returns "shard a" or "shards a and b". */
 export function shardsText(names: readonly string[]): string {
-  return `the ${names.length === 1 ? 'shard' : 'shards'} ${joined(names)}`;
+  return `${names.length === 1 ? 'shard' : 'shards'} ${joined(names)}`;
 }
 
 /** Says where a search has looked, as in " in all 3 shards". Empty if there are no shards. */

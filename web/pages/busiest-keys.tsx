@@ -1,7 +1,7 @@
-/** The page Busiest keys: which keys clients read and write most, at all nodes. */
+/** The Busiest keys page: which keys clients read and write most, at all nodes. */
 import { useState } from 'preact/hooks';
 import type { BusiestKeyPage, BusyKey } from '../../src/features/inspection/shapes/busiest-keys.js';
-import { count, percent, rate } from '../data/format.js';
+import { percent, plural, rate } from '../data/format.js';
 import { usePolled } from '../data/poll.js';
 import { linkTo } from '../data/route.js';
 import { Bar } from '../parts/bar.js';
@@ -9,8 +9,9 @@ import { useCalmRows } from '../parts/calm-rows.js';
 import { Empty } from '../parts/empty.js';
 import { FoldingTable } from '../parts/folding-table.js';
 import { KeyLink } from '../parts/key-name.js';
-import { PageSummary } from '../parts/page-summary.js';
-import { meaningOf, titleOf, withoutIdle } from './busiest-keys/texts.js';
+import { PageHeader } from '../parts/page-header.js';
+import { Stats } from '../parts/stats.js';
+import { emptyTitle, withoutIdle } from './busiest-keys/texts.js';
 import { Databases } from './keys/databases.js';
 
 const everyMs = 2000;
@@ -70,34 +71,43 @@ export function BusiestKeys() {
   const path = `v1/busiest-keys?db=${db}`;
   const polled = usePolled<BusiestKeyPage>(path, everyMs);
   // The last response may be about another database.
-  const { value, refusal } = polled.path === path ? polled : { value: null, refusal: null };
-  const page = value && withoutIdle(value);
+  const source = polled.path === path ? polled : { ...polled, value: null, refusal: null };
+  const page = source.value && withoutIdle(source.value);
   const { hidden = 0 } = page ?? {};
   return (
     <div class="page">
-      {page === null ? (
-        <PageSummary title="Busiest keys" isLoading={refusal === null} />
-      ) : (
-        <PageSummary title={titleOf(page)} more={meaningOf(page)} />
+      <PageHeader
+        title="Busiest keys"
+        description="Estimated rates over about the last minute. Near cache hits aren't included."
+        source={source}
+        silent={page?.silent}
+      />
+      {page !== null && (
+        <Stats
+          stats={[
+            ['Reads/s', rate(page.readsPerSecond)],
+            ['Writes/s', rate(page.writesPerSecond)],
+          ]}
+        />
       )}
       <section class="panel" aria-labelledby="busiest">
         <header>
-          <h2 id="busiest">Busiest keys</h2>
-          <p>reads and writes of clients, estimated</p>
+          <h2 id="busiest">Top keys</h2>
+
           <div class="end">
             <Databases value={db} round={1} onChoose={setDb} />
           </div>
         </header>
-        {refusal !== null && <Empty icon="warn" isBad title="No data" more={refusal} />}
         {page !== null && page.keys.length > 0 && <Table page={page} db={db} />}
         {page !== null && page.keys.length === 0 && (
-          <Empty icon="keys" title={titleOf(page)} more="Busy keys appear automatically." />
+          <Empty
+            icon="keys"
+            title={emptyTitle(page)}
+            more="Frequently used keys will appear here."
+          />
         )}
         {hidden > 0 && (
-          <p class="older quiet-text">
-            {count(hidden)} more {hidden === 1 ? 'key is' : 'keys are'} not shown: you have no
-            permission to read {hidden === 1 ? 'it' : 'them'}.
-          </p>
+          <p class="older quiet-text">{plural(hidden, 'more key')} hidden by your permissions.</p>
         )}
       </section>
     </div>

@@ -1,11 +1,11 @@
 /**
- * The page Changes: changes to keys as they happen, newest first. The list pauses while the user
+ * The Changes page: changes to keys as they happen, newest first. The list pauses while the user
  * reads.
  */
 import type { VNode } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { useNow } from '../data/clock.js';
-import { about, clock, count, plural } from '../data/format.js';
+import { about, clock, count, plural, rate } from '../data/format.js';
 import { useIsRead } from '../data/reading.js';
 import { goTo, linkTo, usePlace } from '../data/route.js';
 import { useShortcuts } from '../data/shortcuts.js';
@@ -15,10 +15,11 @@ import { FoldingTable } from '../parts/folding-table.js';
 import { HistoryLink } from '../parts/history-link.js';
 import { Icon } from '../parts/icon.js';
 import { KeyLink } from '../parts/key-name.js';
-import { PageSummary } from '../parts/page-summary.js';
+import { PageHeader } from '../parts/page-header.js';
 import { PatternField } from '../parts/pattern-field.js';
 import { PauseButton, PauseStatus } from '../parts/pause-updates.js';
 import { Segments } from '../parts/segments.js';
+import { Stats } from '../parts/stats.js';
 import { type ChangeHandlers, follow } from './changes/follow.js';
 import { KeyHistory } from './changes/key-history.js';
 import { ChangeList, type Row } from './changes/list.js';
@@ -38,35 +39,25 @@ function queryOf(match: string, only: Only): string {
   return `newest=${newestMax}${named}${only && `&only=${only}`}`;
 }
 
-function sentence(list: ChangeList, match: string): string {
-  const where = match === '' ? '' : ` for ${match}`;
-  const perSecond = list.inLast(5) / 5;
-  if (perSecond >= 1) return `${plural(Math.round(perSecond), 'change')} per second${where}`;
-  const inMinute = list.inLast(60);
-  if (inMinute > 0) return `${plural(inMinute, 'change')} in the last minute${where}`;
+/** Without a connection, the figures are unknown rather than zero. */
+function Rates({ list, isLive }: { list: ChangeList; isLive: boolean }) {
+  const now = useNow();
   const newest = list.value.rows.find((row) => row.kind === 'change');
-  if (newest === undefined) return `No changes${where} yet`;
-  return `Last change${where} ${about(Date.now() - newest.change.timeMs)} ago`;
-}
-
-function Title({ list, match, isLost }: { list: ChangeList; match: string; isLost: boolean }) {
-  useNow();
+  const ifLive = (text: string | undefined) => (isLive && text) || '–';
   return (
-    <PageSummary
-      title={isLost ? 'Changes' : sentence(list, match)}
-      more="Keys that are set, deleted, expired or evicted, in the order of the log."
-    >
-      <div class="acts">
-        <HistoryLink db={0} id={keyOfSearch(match)} />
-      </div>
-    </PageSummary>
+    <Stats
+      stats={[
+        ['Changes/s', ifLive(rate(list.inLast(5) / 5))],
+        ['Received', ifLive(count(list.inLast(60))), 'last minute'],
+        ['Last change', ifLive(newest && `${about(now - newest.change.timeMs)} ago`)],
+      ]}
+    />
   );
 }
 
 function ChangeRow({ row }: { row: Row }) {
   if (row.kind === 'others') {
-    const text =
-      row.count === null ? 'Some changes are missing here' : plural(row.count, 'more change');
+    const text = row.count === null ? 'Some changes were missed' : plural(row.count, 'more change');
     return (
       <tr role="row" class="others">
         <td role="cell" colSpan={5}>
@@ -207,13 +198,21 @@ function AllChanges() {
   };
   return (
     <div class="page">
-      <Title list={list} match={match} isLost={isLive === false} />
+      <PageHeader
+        title="Changes"
+        description="A live feed of keys as they are set, deleted, expired or evicted."
+      >
+        <div class="acts">
+          <HistoryLink db={0} id={keyOfSearch(match)} />
+        </div>
+      </PageHeader>
+      {refusal === null && <Rates list={list} isLive={isLive === true} />}
       <section class="panel" aria-label="Changes, newest first">
         <header class="stream-tools" ref={tools}>
           <PauseButton isStopped={isStopped} onClick={() => setStopped(!isStopped)} />
           <PatternField
             label="Filter keys"
-            placeholder="Name or user:*"
+            placeholder="Filter by name or pattern"
             value={match}
             onChange={(typed) => goTo(linkTo('changes', { match: typed }), { replace: true })}
           />
@@ -224,13 +223,9 @@ function AllChanges() {
           {rows.length > 0 && (
             <Table rows={rows} showsAll={showsAll} onShowAll={() => setShowsAll(true)} />
           )}
-          {refusal !== null && <Empty icon="lock" title="Not allowed" more={refusal} />}
+          {refusal !== null && <Empty icon="lock" title="Couldn't load changes" more={refusal} />}
           {refusal === null && rows.length === 0 && (
-            <Empty
-              icon="edit"
-              title="Waiting for changes"
-              more="New changes appear automatically."
-            />
+            <Empty icon="edit" title="Waiting for changes" more="New changes will appear here." />
           )}
         </div>
       </section>

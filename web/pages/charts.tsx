@@ -1,4 +1,4 @@
-/** The page Charts: the last hour in six charts, for one node or for all nodes together. */
+/** The Charts page: the last hour in six charts, for one node or for all nodes together. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { Leaders, LeaderTerm } from '../../src/features/inspection/shapes/leaders.js';
 import type { MetricHistoryResponse } from '../../src/features/inspection/shapes/metric-history.js';
@@ -6,14 +6,15 @@ import { clockMinutes } from '../data/format.js';
 import { leaderChangeReason } from '../data/leaders.js';
 import { usePolled } from '../data/poll.js';
 import { linkTo } from '../data/route.js';
+import type { Stat } from '../data/summary.js';
 import { useVisitedCluster } from '../data/visited-cluster.js';
-import { Empty } from '../parts/empty.js';
-import { PageSummary } from '../parts/page-summary.js';
+import { PageHeader } from '../parts/page-header.js';
 import { Segments } from '../parts/segments.js';
+import { Stats } from '../parts/stats.js';
 import { Chart } from './charts/chart.js';
 import { FigureTable } from './charts/figure-table.js';
 import { chartsOf } from './charts/kinds.js';
-import { type Minutes, summaryOf } from './charts/summary.js';
+import { totalsOf } from './charts/totals.js';
 
 const spans = [
   ['5', '5 min'],
@@ -32,39 +33,23 @@ const inWords: Readonly<Record<Span, string>> = {
   60: 'last hour',
 };
 
-/** After a restart, a node does not know its own past. The others do. */
-function unknownBefore({ times, columns, nodes }: MetricHistoryResponse): string {
+/** A restarted node has lost its history, so totals for all nodes begin later than the others. */
+function trafficSince({ times, columns, nodes }: MetricHistoryResponse): Stat {
   const [known, sums] = [columns.memoryBytes, columns.reads].map((column) =>
     column.findIndex((value) => value !== null),
   ) as [number, number];
-  if (nodes.length < 2 || sums <= known) return '';
-  const at = clockMinutes(times[sums]!);
-  const why = `The traffic before ${at} is unknown, as a node was started then.`;
-  return `${why} Choose another node to see its own. `;
+  const [from, since] = [known, sums].map((row) => clockMinutes(times[row] ?? 0));
+  const isLater = nodes.length > 1 && sums > known && since !== from;
+  return ['Traffic known since', isLater ? since! : null, '(a node started)'];
 }
 
-function More({
-  figures,
-  terms,
-}: {
-  figures: MetricHistoryResponse;
-  terms: readonly LeaderTerm[];
-}) {
-  const { silent } = figures;
-  const [newest] = terms;
+function LastElection({ term }: { term: LeaderTerm | undefined }) {
+  if (term === undefined) return null;
   return (
-    <>
-      {silent.length > 0 && `Data of ${silent.join(', ')} is missing. `}
-      {unknownBefore(figures)}
-      {newest !== undefined && (
-        <>
-          The {terms.length > 1 && 'last '}dotted line shows when{' '}
-          <a href={linkTo('nodes')}>{newest.leader} was elected</a>.{' '}
-          {leaderChangeReason(newest.why)}{' '}
-        </>
-      )}
-      For longer periods, collect <code>/metrics</code> with Prometheus.
-    </>
+    <p class="hint">
+      Dotted lines mark elections. Most recently,{' '}
+      <a href={linkTo('nodes')}>{term.leader} was elected</a>. {leaderChangeReason(term.why)}
+    </p>
   );
 }
 
@@ -109,41 +94,37 @@ export function Charts() {
   const [node, setNode] = useState('');
   const [row, setRow] = useState<number | null>(null);
   const words = new URLSearchParams({ minutes: span, ...(node === '' ? {} : { node }) });
-  const { value: figures, refusal } = usePolled<MetricHistoryResponse>(
-    `v1/figures?${words}`,
-    everyMs[span],
-  );
+  const polled = usePolled<MetricHistoryResponse>(`v1/figures?${words}`, everyMs[span]);
+  const figures = polled.value;
   const { value: leaders } = usePolled<Leaders>('v1/cluster/leaders', leadersEveryMs);
   const kinds = useMemo(() => (figures === null ? [] : chartsOf(figures)), [figures]);
   useEffect(() => {
     if (picked === null && figures !== null) setPicked(fittingSpan(figures));
   }, [picked, figures]);
-  const chosen = (
-    <div class="acts">
-      <Segments label="Time range" options={spans} value={span} onChoose={setPicked} />
-      <NodePick node={node} onPick={setNode} />
-    </div>
-  );
-  if (figures === null) {
-    return (
-      <div class="page">
-        <PageSummary title="Charts" isLoading={refusal === null}>
-          {chosen}
-        </PageSummary>
-        {refusal !== null && <Empty icon="warn" isBad title="No data" more={refusal} />}
+  const header = (
+    <PageHeader
+      title="Charts"
+      description={
+        <>
+          For longer time ranges, scrape <code>/metrics</code> with Prometheus.
+        </>
+      }
+      source={polled}
+      silent={figures?.silent}
+    >
+      <div class="acts">
+        <Segments label="Time range" options={spans} value={span} onChoose={setPicked} />
+        <NodePick node={node} onPick={setNode} />
       </div>
-    );
-  }
+    </PageHeader>
+  );
+  if (figures === null) return <div class="page">{header}</div>;
   const terms = termsIn(figures, leaders);
   const elections = terms.map(({ since, leader }) => ({ at: since, leader })).reverse();
   return (
     <div class="page">
-      <PageSummary
-        title={summaryOf(figures, terms, Number(span) as Minutes)}
-        more={<More figures={figures} terms={terms} />}
-      >
-        {chosen}
-      </PageSummary>
+      {header}
+      <Stats stats={[...totalsOf(figures, terms), trafficSince(figures)]} />
       <div class="charts">
         {kinds.map((kind, nth) => (
           <Chart
@@ -154,6 +135,7 @@ export function Charts() {
           />
         ))}
       </div>
+      <LastElection term={terms[0]} />
       <FigureTable kinds={kinds} times={figures.times} />
     </div>
   );

@@ -1,4 +1,4 @@
-/** The page Commands: a command line for all commands that the user may run, with help. */
+/** The Commands page: a command line for all commands that the user may run, with help. */
 import type { RefObject } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { goTo, linkTo, usePlace } from '../data/route.js';
@@ -116,7 +116,7 @@ export function Commands() {
   return (
     <div class="console">
       <section aria-label="Command line">
-        <h1 class="sr">Command line</h1>
+        <h1 class="pane-title">Commands</h1>
         <Replies onCheck={run} />
         <Prompt
           line={line}

@@ -1,51 +1,67 @@
-/** The page Eviction: which keys are evicted next and why, and the memory limit. */
+/** The Eviction page: which keys are evicted next and why, and the memory limit. */
 import { useState } from 'preact/hooks';
 import type { Eviction as View } from '../../src/features/inspection/shapes/eviction.js';
-import { clock } from '../data/format.js';
 import { usePolled } from '../data/poll.js';
 import { useRights } from '../data/session.js';
-import { Empty } from '../parts/empty.js';
+import { Findings } from '../parts/findings.js';
 import { Icon } from '../parts/icon.js';
-import { PageSummary } from '../parts/page-summary.js';
+import { PageHeader } from '../parts/page-header.js';
+import { Stats } from '../parts/stats.js';
 import { LimitDialog } from './eviction/limit-dialog.js';
 import { NextKeys } from './eviction/next-keys.js';
 import { Queues } from './eviction/queues.js';
-import { isFull, limitOf, meaning, title } from './eviction/texts.js';
+import { evictionFindings, evictionStats, isFull, limitOf } from './eviction/texts.js';
 
 const everyMs = 5000;
 
+function Prefixes({ prefixes }: { prefixes: string }) {
+  if (prefixes === '') return null;
+  return (
+    <div>
+      <dt>Protected prefixes</dt>
+      <dd class="badges">
+        {prefixes.split(' ').map((prefix) => (
+          <bdi class="type" key={prefix}>
+            {prefix}
+          </bdi>
+        ))}
+      </dd>
+    </div>
+  );
+}
+
 export function Eviction() {
-  const {
-    value: view,
-    asOf,
-    isLive,
-    refusal,
-    refresh,
-  } = usePolled<View>('v1/eviction?count=0', everyMs);
+  const polled = usePolled<View>('v1/eviction?count=0', everyMs);
+  const { value: view, refresh } = polled;
   const { mayChange } = useRights();
   const [isDialogOpen, setDialogOpen] = useState(false);
-  if (view === null) {
+  if (view === null)
     return (
       <div class="page">
-        <PageSummary title="Eviction" isLoading={refusal === null} />
-        {refusal !== null && <Empty icon="silent" isBad title="No response" more={refusal} />}
+        <PageHeader title="Eviction" source={polled} />
       </div>
     );
-  }
   const limit = limitOf(view);
-  const old = isLive && refusal === null ? '' : ` As of ${clock(asOf)}.`;
   return (
     <div class="page">
-      <PageSummary title={title(view, limit)} more={meaning(view, limit) + old}>
+      <PageHeader
+        title="Eviction"
+        description="Every node evicts the same keys. Reads are only recorded once usage approaches the limit."
+        source={polled}
+      >
         {mayChange('config|set') && (
           <div class="acts">
             <button class="btn" type="button" onClick={() => setDialogOpen(true)}>
               <Icon name="edit" />
-              {limit === null ? 'Set a limit' : 'Change the limit'}
+              {limit === null ? 'Set limit' : 'Edit limit'}
             </button>
           </div>
         )}
-      </PageSummary>
+      </PageHeader>
+      <Stats stats={evictionStats(view, limit)}>
+        <Prefixes prefixes={view.kept.prefixes} />
+      </Stats>
+      <Findings rows={evictionFindings(view, limit)} />
       {limit !== null && view.policy !== 'noeviction' && (
         <>
           <Queues view={view} limit={limit} />

@@ -1,4 +1,4 @@
-/** The page Keys: folders, the list of keys, and the value of the open key. */
+/** The Keys page: folders, the list of keys, and the value of the open key. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { cluster } from '../data/cluster.js';
 import { clock, plural, size } from '../data/format.js';
@@ -86,7 +86,7 @@ export function Keys() {
   const styles = ['panes', at !== null && 'opened', showsTree && 'as-tree', !hasValue && 'wide'];
   return (
     <div class={styles.filter(Boolean).join(' ')}>
-      <h1 class="sr">Keys</h1>
+      <h1 class="pane-title">Keys</h1>
       <section class="pane folders" aria-label="Folders">
         <div class="pane-head">
           <div class="line">

@@ -1,33 +1,19 @@
-/** The page Log: the newest entries, or those around one entry, and the nodes that have them. */
+/** The Raft log page: the newest entries, or those around one entry, and the nodes that have them. */
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { LogPage } from '../../src/features/inspection/shapes/log.js';
-import { useNow } from '../data/clock.js';
 import { count, plural } from '../data/format.js';
 import { useIsRead } from '../data/reading.js';
 import { goTo, linkTo, usePlace } from '../data/route.js';
 import { useShortcuts } from '../data/shortcuts.js';
 import { Empty } from '../parts/empty.js';
-import { PageSummary } from '../parts/page-summary.js';
+import { PageHeader } from '../parts/page-header.js';
 import { PatternField } from '../parts/pattern-field.js';
 import { PauseButton, PauseStatus } from '../parts/pause-updates.js';
+import { Stats } from '../parts/stats.js';
 import { useLog, type Wanted } from './log/follow.js';
 import { Signs } from './log/signs.js';
 import { Stream } from './log/stream.js';
-import { inWords, sentence } from './log/texts.js';
-
-function Title({ page }: { page: LogPage | null }) {
-  const now = useNow();
-  if (page === null) return <PageSummary title="The log" />;
-  const { majority, disks } = page;
-  const where = disks.length === 1 ? 'on disk' : `on the disks of ${inWords(majority)} nodes`;
-  const safe = `Once it is ${where}, it cannot get lost.`;
-  return (
-    <PageSummary
-      title={sentence(page, now)}
-      more={`Every change is an entry, in the same order on all nodes. ${safe}`}
-    />
-  );
-}
+import { logStats } from './log/texts.js';
 
 /** Says why the wanted entries are missing. Shows nothing if they are in the list. */
 function Missing({ wanted: { match, entry }, page }: { wanted: Wanted; page: LogPage }) {
@@ -36,17 +22,17 @@ function Missing({ wanted: { match, entry }, page }: { wanted: Wanted; page: Log
     if (entries.some(({ index }) => index === entry)) return null;
     const title =
       entry > lastIndex
-        ? `Entry ${count(entry)} does not exist yet`
-        : `Entry ${count(entry)} is no longer in the memory of this node`;
-    return <Empty icon="log" title={title} more={`The newest one is ${count(lastIndex)}.`} />;
+        ? `Entry ${count(entry)} doesn't exist yet`
+        : `Entry ${count(entry)} is no longer in this node's memory`;
+    return <Empty icon="log" title={title} more={`The latest entry is ${count(lastIndex)}.`} />;
   }
   if (entries.length > 0) return null;
   const looked = plural(Math.max(0, lastIndex - lookedTo + 1), 'entry', 'entries');
   return (
     <Empty
       icon="search"
-      title={match === '' ? 'There are no entries' : `No entries match ${match}`}
-      more={`Searched the newest ${looked}. New ones appear automatically.`}
+      title={match === '' ? 'No entries' : `No entries match ${match}`}
+      more={`Searched the latest ${looked}. New matches will appear here.`}
     />
   );
 }
@@ -89,7 +75,11 @@ export function Log() {
   const newer = log.newer > 0 ? plural(log.newer, 'newer entry', 'newer entries') : null;
   return (
     <div class="page">
-      <Title page={shown} />
+      <PageHeader
+        title="Raft log"
+        description="Every change is a log entry. An entry is committed once a majority of the voters has stored it."
+      />
+      {shown !== null && isLive && <Stats stats={logStats(shown)} />}
       <section class="panel" aria-label="Entries, newest first">
         <header class="stream-tools" ref={tools}>
           {entry === null ? (
@@ -97,14 +87,14 @@ export function Log() {
               <PauseButton isStopped={isStopped} onClick={() => setStopped(!isStopped)} />
               <PatternField
                 label="Filter keys"
-                placeholder="Name or user:*"
+                placeholder="Filter by key name or pattern"
                 value={match}
                 onChange={setMatch}
               />
             </>
           ) : (
             <a class="btn" href={linkTo('log')}>
-              Newest entries
+              Latest entries
             </a>
           )}
           <EntryField entry={entry} />
@@ -113,7 +103,7 @@ export function Log() {
           <PauseStatus {...{ isLive, isStopped, isHeld, newer }} onShow={showNewer} />
         )}
         <div ref={list}>
-          {refusal !== null && <Empty icon="lock" title="Not allowed" more={refusal} />}
+          {refusal !== null && <Empty icon="lock" title="Couldn't load the log" more={refusal} />}
           {refusal === null && shown !== null && <Stream page={shown} wanted={wanted} />}
           {shown !== null && <Missing wanted={wanted} page={shown} />}
         </div>

@@ -1,17 +1,19 @@
 /**
- * The page Bulk actions: the keys that match a pattern are counted, the user types their number,
+ * The Bulk actions page: the keys that match a pattern are counted, the user types their number,
  * and a job on a node processes them. The selection is part of the address, so that other pages can
  * link to it.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { ResponseError } from '../data/api.js';
+import { noResponse, ResponseError } from '../data/api.js';
 import { useNow } from '../data/clock.js';
-import { about, clock, count, plural } from '../data/format.js';
+import { about, clock, count } from '../data/format.js';
+import { typeName } from '../data/key-kinds.js';
 import { usePolled } from '../data/poll.js';
 import { goTo, linkTo, usePlace } from '../data/route.js';
 import { useRights } from '../data/session.js';
-import { scopeText, shardsText, sumOf } from '../data/shards.js';
-import { PageSummary } from '../parts/page-summary.js';
+import { reasonIn, scopeText, sumOf } from '../data/shards.js';
+import { PageHeader } from '../parts/page-header.js';
+import { Stats } from '../parts/stats.js';
 import {
   type Action,
   actions,
@@ -51,8 +53,7 @@ function useCount() {
       setState({ ...nothing, counted: await countKeys(chosen, action === 'delete', signal) });
     } catch (error) {
       if (signal.aborted) return;
-      const trouble =
-        error instanceof ResponseError ? error.message : 'No node responds. Count again.';
+      const trouble = error instanceof ResponseError ? reasonIn(error.message) : noResponse;
       setState({ ...nothing, trouble });
     }
   };
@@ -68,59 +69,50 @@ interface SummaryProps extends Count {
 
 function Summary({ action, counted, isCounting, jobs }: SummaryProps) {
   const now = useNow();
-  if (action === 'import') {
-    const more = (
-      <>
-        From an export, an RDB file of Redis or Valkey, or any file with keys and values.{' '}
-        <code>ttl</code> is in seconds, <code>ttlMs</code> in milliseconds.
-      </>
-    );
-    return <PageSummary title="Import keys" more={more} />;
-  }
-  if (isCounting)
-    return <PageSummary title="Counting…" more="All keys of the database are searched." />;
+  if (action === 'import') return null;
+  if (isCounting) return <Stats stats={[['Matching keys', 'Counting…']]} />;
   if (counted !== null) {
     const { db, match, type } = counted.chosen;
-    const words = (
-      <>
-        Counted {about(now - counted.at)} ago for <code>{match}</code>
-        {type !== '' && `, only the type ${type},`} in database {db}
-        {scopeText(counted.missing)}.
-        {action !== 'export' && ' Keys that are set later are not changed.'}
-      </>
-    );
-    const isNone = counted.keys === 0;
-    const title = isNone
-      ? `No keys match${scopeText(counted.missing)}.`
-      : `${plural(counted.keys, 'key')} counted. Nothing is changed yet.`;
-    return <PageSummary title={title} more={words} />;
-  }
-  if (jobs === null) return <PageSummary title="Bulk actions" />;
-  const job = jobs.find((each) => !hasEnded(each)) ?? jobs[0];
-  if (job === undefined) {
     return (
-      <PageSummary
-        title="No job has run yet."
-        more="Keys are counted before anything is changed. Keys that are set later are not changed."
+      <Stats
+        stats={[
+          ['Matching keys', count(counted.keys), scopeText(counted.missing).trim()],
+          ['Pattern', match],
+          ['Type', typeName(type) || null],
+          ['Database', db],
+          ['Counted', `${about(now - counted.at)} ago`],
+        ]}
       />
     );
   }
+  const job = jobs?.find((each) => !hasEnded(each)) ?? jobs?.[0];
+  // The row stays, so that the form doesn't move while the user types.
+  if (jobs === null || job === undefined) return <Stats stats={[['Matching keys', '–']]} />;
   const all = jobsLike(job, jobs);
   const [done, keys] = [sumOf(all, (each) => each.done), sumOf(all, (each) => each.keys)];
-  const title = `${count(done)} of ${plural(keys, 'key')} ${actions[job.action].done}.`;
   const shards = all.flatMap(({ shard }) => shard ?? []).sort();
-  const why = all.find((each) => each.why !== null)?.why ?? null;
-  const which = hasEnded(job)
-    ? `The last job, at ${clock(job.startedAt)}, processed`
-    : 'A job processes';
-  const more = (
-    <>
-      {which} <code>{patternText(job)}</code> in database {job.db}
-      {shards.length > 0 && ` of ${shardsText(shards)}`}.{why !== null && ` It failed: ${why}`}
-    </>
+  return (
+    <Stats
+      stats={[
+        [hasEnded(job) ? 'Last job' : 'Current job', actions[job.action].offer],
+        [`Keys ${actions[job.action].done}`, `${count(done)} of ${count(keys)}`],
+        ['Pattern', patternText(job)],
+        ['Database', String(job.db)],
+        ['Shards', shards.join(', ') || null],
+        ['Started', clock(job.startedAt)],
+      ]}
+    />
   );
-  return <PageSummary title={title} more={more} />;
 }
+
+const description =
+  'Keys are counted before anything changes. Keys written after that are skipped.';
+const importDescription = (
+  <>
+    Import a tgcache export, a Redis or Valkey RDB file, or a CSV or JSON file. Specify{' '}
+    <code>ttl</code> in seconds or <code>ttlMs</code> in milliseconds.
+  </>
+);
 
 export function ManyKeys() {
   const { words } = usePlace();
@@ -150,6 +142,10 @@ export function ManyKeys() {
   };
   return (
     <div class="page">
+      <PageHeader
+        title="Bulk actions"
+        description={action === 'import' ? importDescription : description}
+      />
       <Summary {...state} action={action} jobs={value?.jobs ?? null} />
       <div class="jobs">
         <Form

@@ -1,5 +1,5 @@
 /**
- * The page Nodes: the state of each node, the impact of failures, the last leaders, and changes of
+ * The Nodes page: the state of each node, the impact of failures, the last leaders, and changes of
  * members.
  */
 
@@ -13,9 +13,10 @@ import { cluster as clusterNow } from '../data/cluster.js';
 import { usePolled } from '../data/poll.js';
 import { useRights } from '../data/session.js';
 import { useStore } from '../data/store.js';
-import { Empty } from '../parts/empty.js';
+import { Findings } from '../parts/findings.js';
 import { Icon } from '../parts/icon.js';
-import { PageSummary } from '../parts/page-summary.js';
+import { PageHeader } from '../parts/page-header.js';
+import { Stats } from '../parts/stats.js';
 import { AddNode, HowToStart, RemoveNode, TransferLeadership } from './nodes/dialogs.js';
 import { IfOneFails } from './nodes/if-one-fails.js';
 import { LeadershipHistory } from './nodes/leadership-history.js';
@@ -23,8 +24,7 @@ import { Links } from './nodes/links.js';
 import { useTimeLeft } from './nodes/log-share.js';
 import { MemoryPlan } from './nodes/memory-plan.js';
 import { type NodeDialog, NodeTable } from './nodes/node-table.js';
-import { Notices } from './nodes/notices.js';
-import { sentenceOf } from './nodes/sentence.js';
+import { nodeFindings, nodeStats } from './nodes/summary.js';
 import { ThisCluster } from './nodes/this-cluster.js';
 
 const nodesMs = 1000;
@@ -56,7 +56,8 @@ function OpenDialog({
 
 export function Nodes() {
   const { may, mayChange } = useRights();
-  const { value: cluster, refusal } = usePolled<ClusterNodes>('v1/cluster/nodes', nodesMs);
+  const polled = usePolled<ClusterNodes>('v1/cluster/nodes', nodesMs);
+  const cluster = polled.value;
   const { value: leaders } = usePolled<Leaders>('v1/cluster/leaders', leadersMs);
   const links = usePolled<LinksReport>('v1/links', linksMs).value?.links ?? [];
   const queues = usePolled<QueuePage>(may('type') ? 'v1/queues?count=10' : null, queuesMs).value;
@@ -64,39 +65,42 @@ export function Nodes() {
   const timeLeft = useTimeLeft(cluster);
   const now = useNow();
   const [question, setQuestion] = useState<Question | null>(null);
-  if (cluster === null) {
-    return refusal === null ? null : (
-      <Empty icon="lock" title="Nodes could not be loaded" more={refusal} />
+  if (cluster === null)
+    return (
+      <div class="page">
+        <PageHeader title="Nodes" source={polled} />
+      </div>
     );
-  }
-  const { title, more } = isSilent
-    ? { title: 'The state of the nodes is unknown.', more: 'This is their last known state.' }
-    : sentenceOf({ cluster, queues, timeLeft, now });
+  // Old data says nothing about the cluster's health now.
+  const isStale = isSilent || !polled.isLive || polled.refusal !== null;
+  const findings = isStale ? [] : nodeFindings(cluster, queues, now);
   const terms = leaders?.terms ?? [];
   return (
     <div class="page">
-      <PageSummary title={title} more={more}>
+      <PageHeader title="Nodes" source={polled}>
         {queues !== null && queues.stuck + queues.growing > 0 && (
           <a class="btn" href="#queues">
             <Icon name="queue" />
-            Show the queues
+            View queues
           </a>
         )}
         {mayChange('tgcache|member') && (
           <div class="acts">
             <button class="btn" type="button" onClick={() => setQuestion({ what: 'add', id: '' })}>
               <Icon name="add" />
-              Add a node
+              Add node
             </button>
           </div>
         )}
-      </PageSummary>
+      </PageHeader>
+      <Stats stats={isStale ? [['Status', 'Unknown']] : nodeStats(cluster, findings)} />
+      <Findings rows={findings} />
       <NodeTable
         cluster={cluster}
         timeLeft={timeLeft}
         onAsk={(what, id) => setQuestion({ what, id })}
       />
-      <Notices cluster={cluster} />
+
       <Links links={links} />
       <div class="split">
         <section class="panel" aria-labelledby="history">
@@ -106,7 +110,7 @@ export function Nodes() {
           <LeadershipHistory terms={terms} />
         </section>
         <div class="stack">
-          {!isSilent && <IfOneFails cluster={cluster} />}
+          {!isStale && cluster.leader !== null && <IfOneFails cluster={cluster} />}
           <ThisCluster cluster={cluster} newest={terms[0]} />
         </div>
       </div>

@@ -1,15 +1,17 @@
-/** The page Queues: which queues and consumer groups have jobs, and whether workers take them. */
+/** The Queues page: which queues and consumer groups have jobs, and whether workers take them. */
 import type { GroupRow, QueuePage, QueueRow } from '../../src/features/inspection/shapes/queues.js';
 import { keyText } from '../data/bytes.js';
 import { about, count, plural } from '../data/format.js';
 import { usePolled } from '../data/poll.js';
 import { useCalmRows } from '../parts/calm-rows.js';
 import { Empty } from '../parts/empty.js';
+import { Findings } from '../parts/findings.js';
 import { FoldingTable } from '../parts/folding-table.js';
 import { distinctTitles } from '../parts/name-parts.js';
-import { PageSummary } from '../parts/page-summary.js';
+import { PageHeader } from '../parts/page-header.js';
+import { Stats } from '../parts/stats.js';
 import { KeyCell, NumberCell, StateCell, TrendCell } from './queues/cells.js';
-import { summaryOf } from './queues/texts.js';
+import { queueFindings, queueStats } from './queues/texts.js';
 
 const everyMs = 2000;
 
@@ -18,10 +20,10 @@ const idOf = ({ db, key }: QueueRow) => `${db} ${key}`;
 const queueColumns = [
   ['Queue'],
   ['State', 'w-state'],
-  ['Trend, last minute', 'w-trend'],
+  ['Trend (1 min)', 'w-trend'],
   ['Length', 'w-figure', 'num'],
   ['Oldest entry', 'w-seen', 'num'],
-  ['Returned', 'w-figure', 'num'],
+  ['Requeued', 'w-figure', 'num', "Jobs that were put back because their worker didn't get them"],
   ['Waiting workers', 'w-workers', 'num'],
 ] as const;
 
@@ -42,7 +44,7 @@ function QueueLine({ queue }: { queue: QueueRow }) {
       <NumberCell label="oldest entry" isQuiet={oldestMs === null}>
         {oldestMs === null ? '–' : about(oldestMs)}
       </NumberCell>
-      <NumberCell label="returned" isQuiet={returned === 0}>
+      <NumberCell label="requeued" isQuiet={returned === 0}>
         {count(returned)}
       </NumberCell>
       <NumberCell label="waiting workers">{count(waiting)}</NumberCell>
@@ -52,18 +54,18 @@ function QueueLine({ queue }: { queue: QueueRow }) {
 
 function QueueTable({ page: { queues, total, hidden } }: { page: QueuePage }) {
   const { rows, holding } = useCalmRows(queues, idOf);
-  const order = total > queues.length ? `the first ${queues.length} of ${count(total)}, ` : '';
+  const order = total > queues.length ? `top ${queues.length} of ${count(total)}, ` : '';
   return (
     <section class="panel" aria-labelledby="queues">
       <header>
-        <h2 id="queues">Queues</h2>
-        <p>{order}those in trouble first, then the longest</p>
+        <h2 id="queues">All queues</h2>
+        <p>{order}sorted by state, then length</p>
       </header>
       {rows.length === 0 ? (
         <Empty
           icon="queue"
           title="No queues"
-          more="A key appears when a client waits for it, or when it has consumer groups."
+          more="A key appears here when a client blocks on it, or when it has consumer groups."
         />
       ) : (
         <FoldingTable
@@ -78,10 +80,7 @@ function QueueTable({ page: { queues, total, hidden } }: { page: QueuePage }) {
         </FoldingTable>
       )}
       {hidden > 0 && (
-        <p class="older quiet-text">
-          {plural(hidden, 'more queue is', 'more queues are')} not shown: you have no permission to
-          read {hidden === 1 ? 'it' : 'them'}.
-        </p>
+        <p class="older quiet-text">{plural(hidden, 'more queue')} hidden by your permissions.</p>
       )}
     </section>
   );
@@ -91,9 +90,9 @@ const groupColumns = [
   ['Stream'],
   ['Group'],
   ['State', 'w-state'],
-  ['Trend, last minute', 'w-trend'],
-  ['Lag', 'w-figure', 'num'],
-  ['Pending', 'w-figure', 'num'],
+  ['Trend (1 min)', 'w-trend'],
+  ['Lag', 'w-figure', 'num', "Entries that haven't been delivered yet"],
+  ['Pending', 'w-figure', 'num', 'Entries that were delivered but not acknowledged'],
   ['Last seen', 'w-seen', 'num'],
   ['Waiting workers', 'w-workers', 'num'],
 ] as const;
@@ -136,7 +135,6 @@ function GroupTable({ page: { queues } }: { page: QueuePage }) {
     <section class="panel" aria-labelledby="groups">
       <header>
         <h2 id="groups">Consumer groups</h2>
-        <p>lag is not delivered yet; pending is delivered and not acknowledged</p>
       </header>
       {rows.length > 0 && (
         <FoldingTable
@@ -150,32 +148,30 @@ function GroupTable({ page: { queues } }: { page: QueuePage }) {
           ))}
         </FoldingTable>
       )}
-      {more > 0 && (
-        <p class="older quiet-text">
-          {plural(more, 'more group is', 'more groups are')} not shown.
-        </p>
-      )}
+      {more > 0 && <p class="older quiet-text">{plural(more, 'more group')} not shown.</p>}
     </section>
   );
 }
 
 export function Queues() {
-  const { value: page, refusal } = usePolled<QueuePage>('v1/queues', everyMs);
-  if (page === null) {
-    return (
-      <div class="page">
-        <PageSummary title="Queues" isLoading={refusal === null} />
-        {refusal !== null && (
-          <Empty icon="warn" isBad title="Queues could not be loaded" more={refusal} />
-        )}
-      </div>
-    );
-  }
+  const polled = usePolled<QueuePage>('v1/queues', everyMs);
+  const page = polled.value;
   return (
     <div class="page">
-      <PageSummary {...summaryOf(page)} />
-      <QueueTable page={page} />
-      <GroupTable page={page} />
+      <PageHeader
+        title="Queues"
+        description="A queue is stuck when it has jobs but no worker is taking them."
+        source={polled}
+        silent={page?.silent}
+      />
+      {page !== null && (
+        <>
+          <Stats stats={queueStats(page)} />
+          <Findings rows={queueFindings(page)} />
+          <QueueTable page={page} />
+          <GroupTable page={page} />
+        </>
+      )}
     </div>
   );
 }

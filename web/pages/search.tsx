@@ -1,4 +1,4 @@
-/** The page Search: the indexes with their size and progress, and a query in one of them. */
+/** The Search page: the indexes with their size and progress, and a query in one of them. */
 import type { IndexList, IndexRow } from '../../src/features/search/shapes/indexes.js';
 import { keyText, keyTitle } from '../data/bytes.js';
 import { count, percent, plural, size } from '../data/format.js';
@@ -6,7 +6,8 @@ import { usePolled } from '../data/poll.js';
 import { useRights } from '../data/session.js';
 import { Empty } from '../parts/empty.js';
 import { FoldingTable } from '../parts/folding-table.js';
-import { PageSummary } from '../parts/page-summary.js';
+import { PageHeader } from '../parts/page-header.js';
+import { Stats } from '../parts/stats.js';
 import { NumberCell } from './queues/cells.js';
 import { QueryPanel } from './search/query-panel.js';
 
@@ -14,16 +15,21 @@ const everyMs = 2000;
 
 const columns = [
   ['Index'],
-  ['Covers'],
+  ['Prefixes'],
   ['State', 'w-trend'],
   ['Keys', 'w-figure', 'num'],
-  ['Left out', 'w-figure', 'num'],
+  [
+    'Failures',
+    'w-figure',
+    'num',
+    "Keys that weren't indexed because a value doesn't match its field type",
+  ],
   ['Size', 'w-figure', 'num'],
 ] as const;
 
 function stateOf({ progress, pending }: IndexRow): string {
-  if (progress < 1) return `building, ${percent(progress)}`;
-  return pending === 0 ? 'current' : `${plural(pending, 'key')} behind`;
+  if (progress < 1) return `indexing, ${percent(progress)}`;
+  return pending === 0 ? 'up to date' : `${plural(pending, 'key')} behind`;
 }
 
 function IndexLine({ index }: { index: IndexRow }) {
@@ -42,7 +48,7 @@ function IndexLine({ index }: { index: IndexRow }) {
         {stateOf(index)}
       </td>
       <NumberCell label="keys">{count(keys)}</NumberCell>
-      <NumberCell label="left out" isQuiet={failures === 0}>
+      <NumberCell label="failures" isQuiet={failures === 0}>
         {count(failures)}
       </NumberCell>
       <NumberCell label="size">{size(bytes)}</NumberCell>
@@ -52,44 +58,36 @@ function IndexLine({ index }: { index: IndexRow }) {
 
 export function Search() {
   const { may } = useRights();
-  const { value, refusal } = usePolled<IndexList>('v1/indexes', everyMs);
-  if (value === null || value.indexes.length === 0) {
-    return (
-      <div class="page">
-        <PageSummary title="Search" isLoading={value === null && refusal === null} />
-        {refusal !== null && (
-          <Empty icon="warn" isBad title="Indexes could not be loaded" more={refusal} />
-        )}
-        {value !== null && (
-          <section class="panel" aria-labelledby="indexes">
-            <header>
-              <h2 id="indexes">Indexes</h2>
-            </header>
-            <Empty icon="search" title="No indexes" more="The command FT.CREATE adds one." />
-          </section>
-        )}
-      </div>
-    );
-  }
-  const { indexes } = value;
+  const polled = usePolled<IndexList>('v1/indexes', everyMs);
+  const header = <PageHeader title="Search" source={polled} />;
+  if (polled.value === null) return <div class="page">{header}</div>;
+  const { indexes } = polled.value;
   const bytes = indexes.reduce((sum, index) => sum + index.bytes, 0);
   return (
     <div class="page">
-      <PageSummary
-        title={`${plural(indexes.length, 'index takes', 'indexes take')} ${size(bytes)}.`}
+      {header}
+      <Stats
+        stats={[
+          ['Indexes', count(indexes.length)],
+          ['Total size', size(bytes)],
+        ]}
       />
       <section class="panel" aria-labelledby="indexes">
         <header>
           <h2 id="indexes">Indexes</h2>
-          <p>at this node; a key is left out if a value does not suit its field</p>
+          <p>on this node</p>
         </header>
-        <FoldingTable look="queue-table" columns={columns}>
-          {indexes.map((index) => (
-            <IndexLine key={index.name} index={index} />
-          ))}
-        </FoldingTable>
+        {indexes.length === 0 ? (
+          <Empty icon="search" title="No indexes" more="Create one with FT.CREATE." />
+        ) : (
+          <FoldingTable look="queue-table" columns={columns}>
+            {indexes.map((index) => (
+              <IndexLine key={index.name} index={index} />
+            ))}
+          </FoldingTable>
+        )}
       </section>
-      {may('ft.search') && <QueryPanel indexes={indexes} />}
+      {indexes.length > 0 && may('ft.search') && <QueryPanel indexes={indexes} />}
     </div>
   );
 }

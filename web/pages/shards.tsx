@@ -1,4 +1,4 @@
-/** The page Shards: who has which slots, how full each shard is, and what is being moved. */
+/** The Shards page: who has which slots, how full each shard is, and what is being moved. */
 import type {
   MoveStatus,
   ShardStatus,
@@ -8,22 +8,24 @@ import { count, moment, size } from '../data/format.js';
 import { usePolled } from '../data/poll.js';
 import { Bar } from '../parts/bar.js';
 import { Empty } from '../parts/empty.js';
+import { Findings } from '../parts/findings.js';
 import { FoldingTable } from '../parts/folding-table.js';
 import { Icon } from '../parts/icon.js';
-import { PageSummary } from '../parts/page-summary.js';
+import { PageHeader } from '../parts/page-header.js';
+import { Stats } from '../parts/stats.js';
 import { NumberCell } from './queues/cells.js';
-import { movesOf, slotCount, slotsText, summaryOf } from './shards/texts.js';
+import { movesOf, shardFindings, shardStats, slotCount, slotsText } from './shards/texts.js';
 
 const everyMs = 2000;
 
 const pills = {
-  serves: ['ok', 'ok'],
+  serving: ['ok', 'ok'],
   success: ['ok', 'ok'],
   running: ['wait', 'up'],
   cancelled: ['wait', 'warn'],
   removed: ['wait', 'warn'],
   restored: ['bad', 'warn'],
-  silent: ['bad', 'warn'],
+  unreachable: ['unknown', 'not-known'],
   failed: ['bad', 'warn'],
 } as const;
 
@@ -63,16 +65,16 @@ function ShardLine({
   shard: ShardStatus;
 }) {
   const connected = nodes.filter((node) => node.connected).length;
-  const state = report?.isRestored ? 'restored' : isRemoved ? 'removed' : 'serves';
+  const state = report?.isRestored ? 'restored' : isRemoved ? 'removed' : 'serving';
   return (
     <tr role="row">
       <td role="cell" class="c-key whole">
         {name}
         <span class="two">
-          {error ?? `${nodes[0]!.address} leads, ${connected} of ${nodes.length} nodes connected`}
+          {error ?? `Leader: ${nodes[0]!.address}, ${connected} of ${nodes.length} nodes connected`}
         </span>
       </td>
-      <StateCell state={report === null ? 'silent' : state} />
+      <StateCell state={report === null ? 'unreachable' : state} />
       <td role="cell" class="c-group whole">
         {slotsText(slots)}
       </td>
@@ -92,11 +94,11 @@ function ShardLine({
 }
 
 const moveColumns = [
-  ['Move'],
+  ['Migration'],
   ['State', 'w-state'],
   ['Ranges'],
   ['Slots', 'w-figure', 'num'],
-  ['Not moved', 'w-seen', 'num'],
+  ['Remaining', 'w-seen', 'num'],
   ['Copied', 'w-trend', 'num'],
 ] as const;
 
@@ -112,7 +114,7 @@ function MoveLine({ move }: { move: MoveStatus }) {
         {slotsText(move.slots)}
       </td>
       <NumberCell label="slots">{count(slotCount(move.slots))}</NumberCell>
-      <NumberCell label="not moved" isQuiet={move.left.length === 0}>
+      <NumberCell label="remaining" isQuiet={move.left.length === 0}>
         {count(slotCount(move.left))}
       </NumberCell>
       <ShareCell label="copied" bytes={move.copiedBytes} of={move.bytes} />
@@ -121,38 +123,37 @@ function MoveLine({ move }: { move: MoveStatus }) {
 }
 
 export function Shards() {
-  const { value: status, refusal } = usePolled<ShardsStatus>('v1/shards', everyMs);
-  if (status === null) {
+  const polled = usePolled<ShardsStatus>('v1/shards', everyMs);
+  const status = polled.value;
+  const header = <PageHeader title="Shards" source={polled} />;
+  if (status === null) return <div class="page">{header}</div>;
+  if (status.shards.length === 0) {
+    const more = "Run 'tgcache-node shard enable' to make this cluster the first shard.";
     return (
       <div class="page">
-        <PageSummary title="Shards" isLoading={refusal === null} />
-        {refusal !== null && (
-          <Empty icon="warn" isBad title="Shards could not be loaded" more={refusal} />
-        )}
+        {header}
+        <Empty icon="shards" title="Sharding is not enabled" more={more} />
       </div>
     );
   }
   const moves = movesOf(status);
   return (
     <div class="page">
-      <PageSummary {...summaryOf(status)} />
-      {status.shards.length > 0 && (
-        <section class="panel" aria-labelledby="all-shards">
-          <header>
-            <h2 id="all-shards">Shards</h2>
-          </header>
-          <FoldingTable look="queue-table" columns={shardColumns}>
-            {status.shards.map((shard) => (
-              <ShardLine key={shard.id} shard={shard} />
-            ))}
-          </FoldingTable>
-        </section>
-      )}
+      {header}
+      <Stats stats={shardStats(status)} />
+      <Findings rows={shardFindings(status)} />
+      <section class="panel" aria-label="Shards">
+        <FoldingTable look="queue-table" columns={shardColumns}>
+          {status.shards.map((shard) => (
+            <ShardLine key={shard.id} shard={shard} />
+          ))}
+        </FoldingTable>
+      </section>
       {moves.length > 0 && (
         <section class="panel" aria-labelledby="moves">
           <header>
-            <h2 id="moves">Moves</h2>
-            <p>running ones first, then the newest</p>
+            <h2 id="moves">Slot migrations</h2>
+            <p>running first, then most recent</p>
           </header>
           <FoldingTable look="queue-table" columns={moveColumns}>
             {moves.map((move) => (

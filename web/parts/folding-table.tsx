@@ -7,8 +7,8 @@ import { useRef } from 'preact/hooks';
 import type { KeyId } from '../data/bytes.js';
 import { DistinctNames, useFittingChars } from './distinct-names.js';
 
-/** With `sr`, the title is for screen readers only. */
-export type Column = readonly [title: string, width?: string, look?: 'num' | 'sr'];
+/** With `sr`, the title is for screen readers only. `hint` is shown as a tooltip. */
+export type Column = readonly [title: string, width?: string, look?: 'num' | 'sr', hint?: string];
 
 export interface FoldingTableProps extends HTMLAttributes<HTMLTableSectionElement> {
   readonly look: string;
@@ -32,10 +32,11 @@ export function FoldingTable({ look, columns, sortedBy, keys = [], ...rest }: Fo
       </colgroup>
       <thead role="rowgroup">
         <tr role="row">
-          {columns.map(([title, , style]) => (
+          {columns.map(([title, , style, hint]) => (
             <th
               key={title}
               role="columnheader"
+              title={hint}
               class={style === 'num' ? style : undefined}
               aria-sort={title === sortedBy ? 'descending' : undefined}
             >

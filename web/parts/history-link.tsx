@@ -7,12 +7,12 @@ import { Icon } from './icon.js';
 /** With an empty `id`, the user enters the name there. */
 export function HistoryLink({ db, id }: { db: number; id: KeyId }) {
   const { may } = useRights();
-  // The page Changes is only offered to these users.
+  // The Changes page is only offered to these users.
   if (!may('scan')) return null;
   return (
     <a class="btn" href={linkTo('changes', { db: String(db), key: id })}>
       <Icon name="search" />
-      What happened to {id === '' ? 'a' : 'the'} key?
+      Key history
     </a>
   );
 }

@@ -7,6 +7,7 @@ import type { ComponentChildren } from 'preact';
 import { useContext, useState } from 'preact/hooks';
 import { cutAt, type KeyId, keyText, shortened } from '../data/bytes.js';
 import { count } from '../data/format.js';
+import { isInternalKey } from '../data/key-kinds.js';
 import { NameSpace } from './distinct-names.js';
 import { nameParts, tailChars } from './name-parts.js';
 
@@ -44,6 +45,16 @@ export function KeyName({ id }: { id: KeyId }) {
   );
 }
 
+/** Marks a key that the client library stores for its own use. */
+function InternalBadge({ id }: { id: KeyId }) {
+  if (!isInternalKey(id)) return null;
+  return (
+    <span class="type internal" title="The tgcache client library uses this key for bookkeeping.">
+      internal
+    </span>
+  );
+}
+
 /** Maximum length of a name that appears next to the pointer. */
 const titleMax = 1000;
 
@@ -62,6 +73,7 @@ export function KeyLink({ id, href, children }: KeyLinkProps) {
   return (
     <a class="row" href={href} title={isCut ? shortened(text, titleMax) : undefined}>
       <KeyName id={id} />
+      <InternalBadge id={id} />
       {children}
     </a>
   );
@@ -79,6 +91,7 @@ export function KeyHeading({ id }: { id: KeyId }) {
     return (
       <h2>
         <bdi>{text}</bdi>
+        <InternalBadge id={id} />
       </h2>
     );
   }

@@ -15,7 +15,7 @@ export function MissingShards({ what, missing }: Props) {
       <Icon name="warn" />
       <span>
         <b>
-          The {what} of {shardsText(missing.map(({ shard }) => shard))} are missing.
+          Couldn't load {what} from {shardsText(missing.map(({ shard }) => shard))}.
         </b>{' '}
         {missing[0]!.why}
       </span>

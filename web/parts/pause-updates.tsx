@@ -23,7 +23,7 @@ export interface HoldLineProps {
 
 function stateOf({ isLive, isStopped, isHeld }: HoldLineProps): readonly [string, string] {
   if (isLive === null) return ['again', 'Connecting…'];
-  if (!isLive) return ['again', 'Disconnected. Updates resume when a node responds.'];
+  if (!isLive) return ['again', 'Disconnected. Reconnecting…'];
   if (isStopped) return ['hold', 'Paused.'];
   return isHeld ? ['hold', 'Paused while you read.'] : ['go', 'Live updates.'];
 }

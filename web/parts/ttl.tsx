@@ -16,7 +16,7 @@ function ttlShare(ms: number): number {
  */
 export function Ttl({ until }: { until: number | null | undefined }) {
   useNow();
-  if (until === undefined) return <span class="ttl never">not visible</span>;
+  if (until === undefined) return <span class="ttl never">hidden</span>;
   if (until === null) return <span class="ttl never">no TTL</span>;
   const left = until - performance.now();
   if (left <= 0) return <span class="ttl gone">expired</span>;

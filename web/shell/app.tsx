@@ -21,12 +21,12 @@ const icon = link.href;
 /** The same icon in red. */
 const noLeaderIcon = icon.replaceAll('2391ab', 'e0483c');
 
-/** The browser tab also shows when there is no leader. */
+/** The browser tab also shows when no leader can be reached. */
 function useTab(title: string): void {
   const { leaderlessSince } = useStore(cluster);
   const isLost = leaderlessSince !== null;
   useEffect(() => {
-    document.title = `${isLost ? 'No leader · ' : ''}${title} · tgcache`;
+    document.title = `${isLost ? 'Leader unreachable · ' : ''}${title} · tgcache`;
     link.href = isLost ? noLeaderIcon : icon;
   }, [title, isLost]);
 }
@@ -49,7 +49,7 @@ function Frame() {
   useShortcuts(shortcuts);
   useTab(current?.title ?? 'No permission');
   if (current === undefined) {
-    return <Empty icon="lock" title="This user has no permission to view any page" />;
+    return <Empty icon="lock" title="You don't have permission to view any pages" />;
   }
   const { View } = current;
   return (
@@ -60,15 +60,15 @@ function Frame() {
       <TopLine />
       <SideNavigation current={current} />
       <main id="main" tabIndex={-1}>
-        <LeaderLost />
+        <LeaderLost page={current.name} />
         <ShardBar page={current.name} />
         {offered.includes(current) ? (
           <View key={`${current.name} ${showsOneShard(current.name) ? shard : shard !== null}`} />
         ) : (
           <Empty
             icon="lock"
-            title={`This user has no permission for the page ${current.title}`}
-            more={`It needs the command ${current.needs.replace('|', ' ').toUpperCase()}.`}
+            title={`You don't have permission to view the ${current.title} page`}
+            more={`It requires permission to run ${current.needs.replace('|', ' ').toUpperCase()}.`}
           />
         )}
       </main>
@@ -92,8 +92,8 @@ export function App() {
         <Empty
           icon="silent"
           isBad
-          title="The node does not respond"
-          more="Retrying every second."
+          title="Can't reach this node"
+          more="The cluster's state is unknown. Retrying every second, or you can open the console on another node."
         />
       </main>
     );

@@ -1,52 +1,67 @@
 /**
- * A banner above each page while there is no leader for longer than an election usually takes. It
- * says why, and what still works.
+ * A banner above each page while the console can't reach a node, or its node can't reach a leader.
+ * It reports an outage only if that is certain.
  */
+import { currentSite } from '../data/api.js';
+import { chosenShard } from '../data/chosen-shard.js';
 import { useNow } from '../data/clock.js';
 import { cluster } from '../data/cluster.js';
 import { about, clock, joined } from '../data/format.js';
 import { shardNames } from '../data/shards.js';
 import { useStore } from '../data/store.js';
-import { whyNoLeader } from '../pages/nodes/health.js';
+import { isLeaderless, noLeaderDetails } from '../pages/nodes/health.js';
 import { Icon } from '../parts/icon.js';
 
 /** Most elections end sooner. The top line is enough for them. */
 const shownAfterMs = 1000;
 
-export function LeaderLost() {
-  const state = useStore(cluster);
-  const now = useNow();
-  const { own } = useStore(shardNames);
-  const { view, leaderlessSince, silentSince, asOf, nodes } = state;
-  if (silentSince !== null && now - silentSince >= shownAfterMs) {
-    const ids = view?.members.map(({ id }) => id) ?? ['the nodes'];
-    return (
-      <div class="lost-bar" role="alert">
-        <Icon name="warn" />
-        <div>
-          <h2>No node responds.</h2>
-          <p>
-            Check {joined(ids)}, and the network from here. Nothing here is newer than {clock(asOf)}
-            . A node that was started again may respond only at its own address. Retrying…
-          </p>
-        </div>
-        <p class="clock">{about(now - silentSince)}</p>
-      </div>
-    );
-  }
-  if (leaderlessSince === null || now - leaderlessSince < shownAfterMs) return null;
+interface BannerProps {
+  readonly title: string;
+  readonly text: string;
+  readonly duration: string;
+  /** False if the console can't tell whether the cluster is working. */
+  readonly isOutage: boolean;
+}
+
+function Banner({ title, text, duration, isOutage }: BannerProps) {
   return (
-    <div class="lost-bar" role="alert">
-      <Icon name="warn" />
+    <div class={isOutage ? 'lost-bar' : 'lost-bar unknown'} role="alert">
+      <Icon name={isOutage ? 'warn' : 'not-known'} />
       <div>
-        <h2>
-          No leader{own !== null && ` in the shard ${own}`}. Commands wait briefly, then fail.
-        </h2>
-        <p>{nodes === null ? 'The nodes are electing a new one.' : whyNoLeader(nodes)}</p>
+        <h2>{title}</h2>
+        <p>{text}</p>
       </div>
       <p class="clock" aria-hidden="true">
-        ≥ {about(now - leaderlessSince)}
+        {duration}
       </p>
     </div>
+  );
+}
+
+export function LeaderLost({ page }: { page: string }) {
+  const { view, leaderlessSince, silentSince, asOf, nodes } = useStore(cluster);
+  const now = useNow();
+  const { own } = useStore(shardNames);
+  const chosen = useStore(chosenShard);
+  if (silentSince !== null && now - silentSince >= shownAfterMs) {
+    const ids = joined(view?.members.map(({ id }) => id) ?? [new URL(currentSite()).host]);
+    const text =
+      `The cluster's state is unknown, and this page was last updated at ${clock(asOf)}. Check ` +
+      `your network, and the nodes (${ids}). After a restart, a node may respond only at its own address.`;
+    const duration = about(now - silentSince);
+    return <Banner title="Can't reach any node" {...{ text, duration }} isOutage={false} />;
+  }
+  if (leaderlessSince === null || now - leaderlessSince < shownAfterMs) return null;
+  // The Nodes page shows the same information as a finding.
+  if (page === 'nodes' && (chosen ?? own) === own) return null;
+  const isOutage = nodes !== null && isLeaderless(nodes);
+  const title = isOutage ? 'No leader' : `${view?.node ?? 'This node'} can't reach a leader`;
+  return (
+    <Banner
+      title={own === null ? title : `${title} in shard ${own}`}
+      text={nodes === null ? 'Checking the other nodes…' : noLeaderDetails(nodes).join(' ')}
+      duration={`≥ ${about(now - leaderlessSince)}`}
+      isOutage={isOutage}
+    />
   );
 }

@@ -27,7 +27,7 @@ export function Login({ before, isOptional }: LoginProps) {
       // Only a reload allows the browser to connect to the other nodes.
       else location.reload();
     } else if (outcome.kind === 'not-done' && outcome.status === 401) {
-      setWrong('Wrong user name or password.');
+      setWrong('Incorrect username or password.');
     } else setWrong(outcome.why);
   };
   return (
@@ -46,7 +46,7 @@ export function Login({ before, isOptional }: LoginProps) {
         <h1 class="sr">Log in</h1>
         {before !== null && (
           <p role="status">
-            The login of {before} has expired. Your unsaved text is kept in this window.
+            The session for {before} has expired. Your unsaved edits are still in this window.
           </p>
         )}
         <Field label="User">
@@ -83,7 +83,7 @@ export function Login({ before, isOptional }: LoginProps) {
           <span>
             Read-only mode
             <br />
-            <small class="hint">Nothing can be changed until you turn it off.</small>
+            <small class="hint">Prevents changes until you turn it off.</small>
           </span>
         </label>
         <button class="btn first" type="submit">
@@ -91,13 +91,13 @@ export function Login({ before, isOptional }: LoginProps) {
         </button>
         {isOptional && (
           <button class="btn" type="button" onClick={() => void loadSession()}>
-            Continue without a login
+            Continue without logging in
           </button>
         )}
       </form>
       <p class="hint">
-        Users and permissions are those of <code>ACL</code>, as for Redis clients. You are logged
-        out after 12 hours.
+        Log in as an <code>ACL</code> user, as you would with a Redis client. Sessions expire after
+        12 hours.
       </p>
     </main>
   );

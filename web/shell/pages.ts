@@ -54,7 +54,7 @@ export const pages: readonly Page[] = [
   page('Data', 'near', 'Near caches', ['near', 'N', 'client|list'], NearCaches),
   page('Cluster', 'nodes', 'Nodes', ['cluster', 'C', 'cluster|nodes'], Nodes, true),
   page('Cluster', 'shards', 'Shards', ['shards', 'D', 'info'], Shards),
-  page('Cluster', 'log', 'Log', ['log', 'L', 'monitor'], Log),
+  page('Cluster', 'log', 'Raft log', ['log', 'L', 'monitor'], Log),
   page('Cluster', 'charts', 'Charts', ['charts', 'H', 'info'], Charts, true),
   page('Cluster', 'clients', 'Clients', ['clients', 'P', 'client|list'], Clients),
   page('Tools', 'commands', 'Commands', ['prompt', 'T', 'command'], Commands),

@@ -24,11 +24,7 @@ function Switch({ page, chosen }: { page: string; chosen: string }) {
     <>
       <div class="shard-bar">
         <Icon name="shards" />
-        <label for="shard">
-          {page === 'commands'
-            ? 'Commands without keys run in the shard'
-            : 'This page shows the shard'}
-        </label>
+        <label for="shard">{page === 'commands' ? 'Run keyless commands on shard' : 'Shard'}</label>
         <select
           class="input"
           id="shard"
@@ -67,8 +63,8 @@ export function ShardBar({ page }: { page: string }) {
     <p class="shard-bar">
       <Icon name="shards" />
       <span>
-        <b>This console covers only the shard {own}.</b> For {shardsText(others)}, open the console
-        of a node there. It covers all if they share their users.
+        <b>This console only covers shard {own}.</b> To see {shardsText(others)}, open the console
+        on a node there, or share users between the shards.
       </span>
     </p>
   );

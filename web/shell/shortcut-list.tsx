@@ -2,14 +2,14 @@
 import { Dialog } from '../parts/dialog.js';
 
 const shortcuts: readonly (readonly [keys: readonly string[], does: string])[] = [
-  [['/'], 'find keys'],
-  [['G', 'K'], 'go to Keys; each page has its letter'],
-  [['↑', '↓'], 'next or previous key'],
-  [['→', '←'], 'open and close a folder'],
-  [['E'], 'edit the open value'],
-  [['Ctrl', '↵'], 'save'],
-  [['Space'], 'pause and resume updates'],
-  [['Esc'], 'close, cancel, back'],
+  [['/'], 'Filter keys'],
+  [['G', 'K'], 'Go to Keys (each page has its own letter)'],
+  [['↑', '↓'], 'Select the previous or next key'],
+  [['→', '←'], 'Expand or collapse a folder'],
+  [['E'], 'Edit the value'],
+  [['Ctrl', '↵'], 'Save'],
+  [['Space'], 'Pause or resume updates'],
+  [['Esc'], 'Close, cancel or go back'],
 ];
 
 export function ShortcutList({ onClose }: { onClose: () => void }) {

@@ -9,7 +9,7 @@ import {
   shortNames,
   stateOf,
 } from '../data/cluster.js';
-import { about, joined } from '../data/format.js';
+import { about } from '../data/format.js';
 import { linkTo } from '../data/route.js';
 import { changeUser, logOut, readOnlyMode, session, setReadOnlyMode } from '../data/session.js';
 import { chooseShard, shardNames } from '../data/shards.js';
@@ -25,7 +25,8 @@ const nodeStates: Readonly<
   behind: ['behind', 'behind', 'is catching up'],
   silent: ['silent', 'silent', 'is unreachable'],
 };
-const asks = ['asks', 'vote', 'requests votes'] as const;
+const asks = ['asks', 'vote', 'is requesting votes'] as const;
+const unknown = ['unknown', 'not-known', 'is in an unknown state'] as const;
 
 interface PeersProps {
   readonly view: ClusterShape;
@@ -39,8 +40,8 @@ function Peers({ view, isSilent, candidate }: PeersProps) {
   return (
     <span class="peers">
       {view.members.map(({ id }) => {
-        const state = isSilent ? 'silent' : stateOf(view, id);
-        const [style, icon, text] = id === candidate && !isSilent ? asks : nodeStates[state];
+        const known = id === candidate ? asks : nodeStates[stateOf(view, id)];
+        const [style, icon, text] = isSilent ? unknown : known;
         return (
           <span class={`peer ${style}`} key={id} title={`${id} ${text}`}>
             <Icon name={icon} />
@@ -55,41 +56,40 @@ function Peers({ view, isSilent, candidate }: PeersProps) {
 /** Describes the nodes other than the leader. */
 function describeOthers(view: ClusterShape): string {
   const of = (state: NodeState) =>
-    view.members.filter(({ id }) => stateOf(view, id) === state).map(({ id }) => id);
-  const [silent, behind] = [of('silent'), of('behind')];
-  const verb = (ids: readonly string[]) => (ids.length === 1 ? 'is' : 'are');
-  if (silent.length > 0) return `${joined(silent)} ${verb(silent)} unreachable.`;
-  if (behind.length > 0) return `${joined(behind)} ${verb(behind)} catching up.`;
-  return view.members.length === 1 ? 'It is the only node.' : 'All nodes are up to date.';
+    view.members
+      .filter(({ id }) => stateOf(view, id) === state)
+      .map(({ id }) => id)
+      .join(', ');
+  if (of('silent') !== '') return `Unreachable: ${of('silent')}`;
+  if (of('behind') !== '') return `Catching up: ${of('behind')}`;
+  return view.members.length === 1 ? 'Single node' : 'All nodes up to date';
 }
 
-function Sentence({ view, leaderlessSince, silentSince, asOf, nodes }: ClusterNow) {
+function Status({ view, leaderlessSince, silentSince, asOf }: ClusterNow) {
   const now = useNow();
   if (silentSince !== null) {
     return (
       <span class="strip-text">
-        <b>No response</b> for {about(now - Math.max(asOf, silentSince))}.
+        <b>Disconnected</b> for {about(now - Math.max(asOf, silentSince))}
       </span>
     );
   }
   if (view === null) return null;
   if (leaderlessSince !== null) {
-    const candidate = candidateOf(nodes);
     return (
       <span class="strip-text">
-        <b>{view.leader === null ? 'No leader' : `${view.leader} unreachable`}</b>
+        <b>Leader unreachable</b>
         <span class="only-wide">
           {' '}
-          for at least {about(now - leaderlessSince)}.
-          {candidate !== null && ` ${candidate.node} requests votes.`}
+          from {view.node} for at least {about(now - leaderlessSince)}
         </span>
       </span>
     );
   }
   return (
     <span class="strip-text">
-      <b>{view.leader} leads</b>
-      <span class="only-wide">. {describeOthers(view)} </span>
+      <b>Leader: {view.leader}</b>
+      <span class="only-wide"> · {describeOthers(view)}</span>
     </span>
   );
 }
@@ -108,9 +108,7 @@ function UserMenu() {
       <div class="menu" id="me" popover="auto">
         <p>
           <b>{user}</b>{' '}
-          {hasPassword
-            ? 'has the permissions set with ACL.'
-            : 'needs no password from this machine.'}
+          {hasPassword ? 'is an ACL user.' : "doesn't need a password on this machine."}
         </p>
         <label class="check">
           <input
@@ -118,7 +116,7 @@ function UserMenu() {
             checked={isReadOnly}
             onChange={(event) => setReadOnlyMode(event.currentTarget.checked)}
           />
-          <span>Read-only mode: nothing can be changed</span>
+          <span>Read-only mode</span>
         </label>
         <button
           class="btn"
@@ -158,7 +156,7 @@ export function TopLine() {
             candidate={candidateOf(now.nodes)?.node ?? null}
           />
         )}
-        <Sentence {...now} />
+        <Status {...now} />
       </a>
       <div class="top-end">
         <button

@@ -47,11 +47,11 @@ it('a leadership transfer is not a warning, but a later loss of leadership is', 
 
 it('the startup line includes the version', async () => {
   const cluster = await startCluster({ nodes: 1 });
-const { leader } = cluster;
+  const { leader } = cluster;
   await leader.stop();
   await leader.start();
-await cluster.ready();
-expect(leader.log.filter(({ text }) => text.startsWith('started with'))).toMatchObject([
+  await cluster.ready();
+  expect(leader.log.filter(({ text }) => text.startsWith('started with'))).toMatchObject([
     { text: 'started with an empty data directory', fields: { version } },
     { text: 'started with existing data', fields: { version } },
   ]);

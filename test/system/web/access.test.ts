@@ -56,7 +56,7 @@ it('contains the licence notice of preact', () => {
 it('does not call a node silent while the page is busy', async () => {
   const [node, browser] = await Promise.all([startRealNode(), startBrowser()]);
   const { page, errors, close } = await openConsole(browser, `http://127.0.0.1:${node.httpPort}`);
-  await page.getByText('n1 leads').waitFor();
+  await page.getByText('Leader: n1').waitFor();
   // Keeps the page busy while a response arrives, for longer than a request may take.
   await page.evaluate(`new Promise((resolve) => {
     const { fetch } = window;
@@ -91,14 +91,14 @@ it('logs in another user while none is needed', async () => {
   const leader = page.locator('.peer', { hasText: 'n1' });
   expect(await leader.getAttribute('title')).toBe('n1 is the leader');
   await page.context().setOffline(true);
-  await page.getByText('Check n1, and the network from here.').waitFor();
-  expect(await leader.getAttribute('title')).toBe('n1 is unreachable');
+  await page.getByText('Check your network, and the nodes (n1).').waitFor();
+  expect(await leader.getAttribute('title')).toBe('n1 is in an unknown state');
   await page.getByText('Last connected to n1').waitFor();
   await page.context().setOffline(false);
-  await page.getByText('n1 leads').waitFor();
+  await page.getByText('Leader: n1').waitFor();
   await another();
   await expect.poll(() => page.locator(':focus').getAttribute('name')).toBe('user');
-  await page.getByRole('button', { name: 'Continue without a login' }).click();
+  await page.getByRole('button', { name: 'Continue without logging in' }).click();
   await another();
   await logIn(opened, 'pw');
   await page.getByRole('button', { name: 'ann' }).click();
@@ -128,11 +128,11 @@ it('shows a key truly to the user for on-call', async () => {
   const facts = () => page.locator('.fact-list').textContent();
   expect.soft(await facts()).toMatch(/Last changed .* ago, near entry/);
   // No client has read the key. It counts as used only because it is small.
-  expect.soft(await facts()).toMatch('Small or used recently');
+  expect.soft(await facts()).toMatch('small or recently used');
   expect(await page.getByRole('button', { name: /^(Edit|New key)/ }).count()).toBe(0);
   await run('ACL', 'SETUSER', 'ann', '-watch');
   await page.reload();
-  expect(await facts()).toMatch('The time of the last change is unknown');
+  expect(await facts()).toMatch('Last changed: unknown');
   expect(errors).toEqual([]);
   await close();
   await Promise.all([closePages(), node.stop()]);
@@ -163,15 +163,15 @@ describe('with a password', () => {
     const opened = await openConsole(browser, url);
     const { page, errors, close } = opened;
     await logIn(opened, 'wrong');
-    await page.getByText('Wrong user name or password.').waitFor();
+    await page.getByText('Incorrect username or password.').waitFor();
     await pictures(page, 'login');
     await logIn(opened, 'of her own');
     await page.getByRole('link', { name: 'Keys G K' }).waitFor();
     // This user has no permission to list clients.
     expect(await page.getByRole('link', { name: 'Clients' }).count()).toBe(0);
     await page.evaluate("location.hash = 'clients'");
-    await page.getByText('This user has no permission for the page Clients').waitFor();
-    await page.getByText('It needs the command CLIENT LIST.').waitFor();
+    await page.getByText("You don't have permission to view the Clients page").waitFor();
+    await page.getByText('It requires permission to run CLIENT LIST.').waitFor();
     await page.getByRole('button', { name: 'ann' }).click();
     await page.getByRole('button', { name: 'Log out' }).click();
     await page.getByLabel('Password').waitFor();
@@ -183,12 +183,12 @@ describe('with a password', () => {
     const opened = await openConsole(browser, url, 'changes');
     const { page, errors, close } = opened;
     await logIn(opened, 'of her own');
-    await page.getByText('n1 leads').waitFor();
+    await page.getByText('Leader: n1').waitFor();
     await page.evaluate('window.isSamePage = true');
     await page.context().clearCookies();
-    await page.getByText('The login of ann has expired.').waitFor();
+    await page.getByText('The session for ann has expired.').waitFor();
     await logIn(opened, 'of her own');
-    await page.getByText('n1 leads').waitFor();
+    await page.getByText('Leader: n1').waitFor();
     expect(await page.evaluate('window.isSamePage')).toBe(true);
     expect(errors).toEqual([]);
     await close();
@@ -198,7 +198,7 @@ describe('with a password', () => {
     const { port } = proxy.address() as AddressInfo;
     const opened = await openConsole(browser, `http://127.0.0.1:${port}${prefix.slice(0, -1)}`);
     await logIn(opened, 'of her own');
-    await opened.page.getByText('n1 leads').waitFor();
+    await opened.page.getByText('Leader: n1').waitFor();
     expect(opened.errors).toEqual([]);
     await opened.close();
   });
@@ -212,7 +212,7 @@ describe('with a password', () => {
     const { page, errors, close } = opened;
     await logIn(opened, 'of her own');
     await page.getByRole('link', { name: 'Keys G K' }).waitFor();
-    const banner = page.getByRole('heading', { name: 'No node responds.' });
+    const banner = page.getByRole('heading', { name: "Can't reach any node" });
     await page.context().setOffline(true);
     await banner.waitFor();
     await page.context().setOffline(false);

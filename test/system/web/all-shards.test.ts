@@ -2,7 +2,7 @@
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { type RealShard, startRealShards } from '../../harness/scenario/real-shards.js';
-import { openConsole, picture, pictures } from './console.js';
+import { openConsole, picture, pictures, stat } from './console.js';
 
 afterAll(closePages);
 
@@ -35,7 +35,7 @@ it('with one login, finds and deletes keys of all shards, and shows one that is 
   expect(shown).toEqual(names.slice(0, shown.length));
   await list.getByRole('link', { name: 'a', exact: true }).click();
   await page.getByRole('region', { name: 'Value' }).getByText('value of a').waitFor();
-  await page.getByText('In the shard c', { exact: true }).waitFor();
+  await page.getByText('Shard: c', { exact: true }).waitFor();
   await picture(page, 'all-shards-keys');
   await page
     .getByRole('region', { name: 'Value' })
@@ -45,26 +45,26 @@ it('with one login, finds and deletes keys of all shards, and shows one that is 
 
   await page.goto(`${url}/#many?match=session:*`);
   await page.getByLabel('Action', { exact: true }).selectOption('delete');
-  await page.getByText('Delete 450 keys of database 0 in all 3 shards').waitFor();
+  await page.getByText('Delete 450 keys in database 0 in all 3 shards').waitFor();
   await page.getByLabel('Type the number of keys').fill('450');
   await pictures(page, 'all-shards-confirm');
   await page.getByRole('button', { name: 'Delete 450 keys' }).click();
-  await page.getByRole('heading', { name: '450 of 450 keys deleted.' }).waitFor();
-  await page.getByText('deleted in the shard c').waitFor();
+  await stat(page, 'Keys deleted', '450 of 450').waitFor();
+  await page.getByText('deleted in shard c').waitFor();
   await picture(page, 'all-shards-deleted');
   expect(sizes()).toEqual([1, 1, 0]);
 
   await page.goto(`${url}/#nodes`);
-  await page.getByLabel('This page shows the shard').selectOption('b');
+  await page.getByLabel('Shard', { exact: true }).selectOption('b');
   await page.locator('main').getByText(`127.0.0.1:${b.port}`).first().waitFor();
   await pictures(page, 'all-shards-nodes');
 
   running = [a, c];
   await b.stop();
-  await page.getByText('The data of the shard b are missing.').waitFor();
+  await page.getByText("Couldn't load data from shard b.").waitFor();
   await page.goto(`${url}/#keys?match=c`);
-  await page.getByText('The keys of the shard b are missing.').waitFor();
-  await page.getByText('No keys match c in the shards a and c').waitFor();
+  await page.getByText("Couldn't load keys from shard b.").waitFor();
+  await page.getByText('No keys match c in shards a and c').waitFor();
   await pictures(page, 'all-shards-down');
   expect(errors).toEqual([]);
 });
@@ -75,8 +75,8 @@ it('without shared users, says that it covers one shard', async () => {
   await shards[1]!.command('SET', 'a', 1);
   const url = `http://127.0.0.1:${shards[0]!.httpPort}`;
   const { page, errors } = await openConsole(await startBrowser(), url, 'keys');
-  await page.getByText('This console covers only the shard a.').waitFor();
-  await page.getByText('No keys in the shard a').waitFor();
+  await page.getByText('This console only covers shard a.').waitFor();
+  await page.getByText('No keys in shard a').waitFor();
   await picture(page, 'one-shard');
   expect(errors).toEqual([]);
 });

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
 import { Client, encode } from '../../harness/scenario/client.js';
-import { openConsole, pictures } from './console.js';
+import { openConsole, pictures, stat } from './console.js';
 
 const similar = (id: string) =>
   `shop:${'customer-data-'.repeat(9)}${id}${'-current-version'.repeat(8)}`;
@@ -98,7 +98,8 @@ describe('in the console', () => {
         return client;
       }),
     );
-    await page.getByText('2 applications hold 6 keys in near caches.').waitFor();
+    await stat(page, 'Applications', /^2$/).waitFor();
+    await stat(page, 'Cached keys', /^6$/).waitFor();
     await page.getByRole('link', { name: 'checkout' }).click();
     await run(['SET', 'price:1', 'x']);
     await page.locator('.fact-list').getByText('price:1').first().waitFor();
@@ -114,18 +115,17 @@ describe('in the console', () => {
     // The hit ratio of an application is calculated from two reports.
     const [reporter] = clients;
     let reads = 0;
-    const title = page.getByRole('heading', { level: 1 });
     await expect
       .poll(() => {
         reads += 100;
         const figures = ['READS', `${reads}`, 'HITS', `${reads * 0.9}`, 'LAG', '3'];
         reporter!.send(encode('TGCACHE', 'NEAR', ...figures));
-        return title.textContent();
+        return stat(page, 'Hit ratio').allTextContents();
       })
-      .toBe('Near caches answer 90% of all reads.');
-    await page.getByText('is notified within 3 ms').waitFor();
+      .toEqual(['90%']);
+    await stat(page, 'Max invalidation delay', /^3 ms$/).waitFor();
     await page.getByRole('link', { name: 'catalog' }).press('Enter');
-    await page.locator('.facts').getByText('in 3 ms').waitFor();
+    await page.locator('.facts').getByText('3 ms').waitFor();
     await pictures(page, 'near-caches');
     for (const client of clients) client.close();
     expect(errors).toEqual([]);
@@ -161,20 +161,17 @@ describe('in the console', () => {
     await worker.ask(encode('SET', 'cart:7', 'x'), 5);
     await worker.ask(encode('DEL', 'cart:7'), 4);
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n2'), 'changes');
-    await page.getByRole('link', { name: 'What happened to a key?' }).click();
-    await page
-      .getByRole('searchbox', { name: 'Name of the key' })
-      .and(page.locator(':focus'))
-      .waitFor();
+    await page.getByRole('link', { name: 'Key history' }).click();
+    await page.getByRole('searchbox', { name: 'Key name' }).and(page.locator(':focus')).waitFor();
     await page.keyboard.type('cart:7');
-    await page
-      .getByRole('heading', { name: /^cart:7 was deleted by shop-worker with DEL at/ })
-      .waitFor();
+    await stat(page, 'Last event', 'deleted').waitFor();
+    await stat(page, 'Client', 'shop-worker').waitFor();
+    await stat(page, 'Command', 'DEL').waitFor();
     const newest = page.getByRole('row').filter({ hasText: 'shop-worker' }).first();
     expect(await newest.textContent()).toContain('default');
     await pictures(page, 'key-history');
-    await page.getByLabel('Name of the key').fill('never:was');
-    await page.getByRole('heading', { name: /^No client has set never:was/ }).waitFor();
+    await page.getByLabel('Key name').fill('never:was');
+    await page.getByRole('heading', { name: 'This key has never been set' }).waitFor();
     worker.close();
     expect(errors).toEqual([]);
     await close();
@@ -186,9 +183,9 @@ describe('in the console', () => {
     await worker.ask(encode('SET', 'code:1', 'x', 'PX', '5'), 5);
     const place = 'keys?match=code:1';
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n2'), place);
-    await page.getByRole('link', { name: 'What happened to the key?' }).click();
-    await page.getByRole('heading', { name: /^code:1 expired at/ }).waitFor();
-    await page.getByText('It was created by shop-worker with SET').waitFor();
+    await page.getByRole('link', { name: 'Key history' }).click();
+    await stat(page, 'Last event', 'expired').waitFor();
+    await page.getByRole('row', { name: /created shop-worker SET/ }).waitFor();
     worker.close();
     expect(errors).toEqual([]);
     await close();
@@ -211,7 +208,11 @@ describe('in the console', () => {
     await run(...Array.from({ length: 300 }, () => ['GET', 'user:1']));
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'));
     await page.getByRole('link', { name: 'Busiest keys' }).click();
-    await page.getByRole('heading', { name: /^user:1 is used most: \d+(\.\d)?% of all/ }).waitFor();
+    await page
+      .locator('.busy-table tbody tr')
+      .first()
+      .filter({ hasText: /^user:1.*\d%$/ })
+      .waitFor();
     const cells = await page
       .locator('.busy-table tbody tr')
       .first()

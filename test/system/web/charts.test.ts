@@ -2,12 +2,6 @@
 import net from 'node:net';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { LeaderTerm } from '../../../src/features/inspection/shapes/leaders.js';
-import type {
-  FigureName,
-  MetricHistoryResponse,
-} from '../../../src/features/inspection/shapes/metric-history.js';
-import { summaryOf } from '../../../web/pages/charts/summary.js';
 import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
 import { Client, encode } from '../../harness/scenario/client.js';
@@ -123,12 +117,12 @@ describe('charts and clients', () => {
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), 'clients');
     await page.getByText(tagged, { exact: true }).waitFor();
     await page.getByText('ECHO <i>"x"\\u202e').first().waitFor();
-    const memory = page.getByRole('region', { name: 'Memory for commands and replies' });
+    const memory = page.getByRole('region', { name: 'Client memory' });
     await memory
       .getByText(/ of [\d.]+.[MG]i?B/)
       .nth(2)
       .waitFor();
-    await page.getByLabel('Find a client').fill('doom');
+    await page.getByLabel('Filter clients').fill('doom');
     await page.getByText(tagged, { exact: true }).waitFor({ state: 'detached' });
     const end = page.getByRole('button', { name: 'Disconnect doomed 127.0.0.1' });
     await end.click();
@@ -155,44 +149,4 @@ describe('charts and clients', () => {
     expect(errors).toEqual([]);
     await close();
   });
-});
-
-/** Sixty rows of five seconds. Values that are not given are 0. */
-function figuresWith(given: Partial<Record<FigureName, readonly (number | null)[]>>) {
-  const rows = 60;
-  const names: readonly FigureName[] = [
-    ...(['clients', 'hits', 'misses', 'evicted', 'loopLateMs', 'answerMostMs'] as const),
-    ...(['memoryBytes', 'memoryMaxBytes'] as const),
-  ];
-  const columns = Object.fromEntries(
-    names.map((name) => [name, given[name] ?? new Array(rows).fill(0)]),
-  ) as unknown as MetricHistoryResponse['columns'];
-  const times = Array.from({ length: rows }, (_, row) => 1e12 + row * 5000);
-  return { times, columns, nodes: ['n1'], silent: [] } satisfies MetricHistoryResponse;
-}
-
-it('calls a time good only if reads find their keys', () => {
-  const every = (value: number) => new Array(60).fill(value);
-  const says = (given: Parameters<typeof figuresWith>[0]) => summaryOf(figuresWith(given), [], 5);
-  expect(says({ hits: every(100) })).toBe('Last 5 minutes: no problems.');
-  expect(says({ hits: every(6), misses: every(994) })).toMatch(/only 0.6% of reads found a key/);
-  expect(says({ hits: every(6), misses: every(994), evicted: every(150), loopLateMs: every(300) }))
-    // Nothing hides behind another problem.
-    .toMatch(/45,000 keys evicted .*, and only 0.6% of reads .*; a node hung for 0.3 s/);
-  const full = { memoryBytes: every(100), memoryMaxBytes: every(100) };
-  expect(says(full)).toMatch(/^Last 5 minutes: memory was full from \d\d:\d\d\.$/);
-  expect(says({ ...full, evicted: every(1) })).toMatch(/minutes: 300 keys evicted/);
-  const clients = every(1).fill(null, 0, 50);
-  expect(says({ clients })).toMatch(/^Since \d\d:\d\d: no problems\.$/);
-  const figures = { ...figuresWith({}), silent: ['n2'] };
-  expect(summaryOf(figures, [], 5)).toMatch(/no problems at the nodes that respond/);
-});
-
-it('does not treat an unknown time without writes as zero', () => {
-  const term = (withoutWritesMs: number | null) => ({ withoutWritesMs }) as LeaderTerm;
-  const summary = (...ms: (number | null)[]) => {
-    return summaryOf(figuresWith({}), ms.map(term), 60);
-  };
-  expect(summary(1000, 200)).toContain('hour: 1.2 s without writes in 2 leader changes');
-  expect(summary(1200, null)).toContain('hour: at least 1.2 s without writes in 2 leader changes');
 });

@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Browser, Page } from 'playwright-core';
+import type { Browser, Locator, Page } from 'playwright-core';
 import { expect } from 'vitest';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -80,6 +80,17 @@ export async function intercept(page: Page, ...route: Parameters<Page['route']>)
   const status = () => page.evaluate("fetch('is-intercepted').then(({ status }) => status)");
   await expect.poll(status).toBe(204);
   await page.unroute(probe);
+}
+
+/** Finds the value with this label at the top of a page, optionally only while it matches `text`. */
+export function stat(page: Page, label: string, text: string | RegExp = ''): Locator {
+  const has = page.locator('dt').getByText(label, { exact: true });
+  return page.locator('.stats > div', { has }).locator('dd', { hasText: text });
+}
+
+/** Finds the rows of the findings that contain `text`. */
+export function findingRow(page: Page, text: string | RegExp): Locator {
+  return page.getByRole('region', { name: 'Findings' }).getByRole('row').filter({ hasText: text });
 }
 
 /** Saves a picture as dist/pictures/NAME.png, if PICTURES=1 is set. */

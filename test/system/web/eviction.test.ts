@@ -10,6 +10,7 @@ import {
   looks,
   openConsole,
   picture,
+  stat,
 } from './console.js';
 
 let nodes: HttpCluster;
@@ -63,15 +64,16 @@ describe('in the console', () => {
     it('says that nothing is evicted without a limit, and sets one for all nodes', async () => {
       const { page } = open;
       await page.getByText('No limit is set, so no keys are evicted.').waitFor();
-      await page.getByRole('button', { name: 'Set a limit' }).click();
-      const field = page.getByLabel('Maximum memory for keys and values');
+      await page.getByRole('button', { name: 'Set limit' }).click();
+      const field = page.getByLabel('Maximum memory per node');
       await field.fill('much');
-      await page.getByRole('button', { name: 'Set the limit' }).click();
+      await page.getByRole('button', { name: 'Save' }).click();
       await page.getByText('Enter a size').waitFor();
       await field.fill('1 MB');
-      await page.getByRole('button', { name: 'Set the limit' }).click();
-      await page.getByText('The limit is 1.0 MB on all nodes.').waitFor();
-      await page.getByText(/^No evictions: 1\d(\.\d)?% of 1\.0 MB is used/).waitFor();
+      await page.getByRole('button', { name: 'Save' }).click();
+      await page.getByText('The limit is 1.0 MiB on all nodes.').waitFor();
+      await stat(page, 'Memory used', 'of 1.0 MiB').waitFor();
+      await stat(page, 'Limit used', /^1\d(\.\d)?%$/).waitFor();
       expect(await command('CONFIG', 'GET', 'maxmemory')).toEqual(['maxmemory', '1048576']);
     });
 
@@ -79,7 +81,7 @@ describe('in the console', () => {
       const { page } = open;
       await command('GET', 'page:1');
       await command('CONFIG', 'SET', 'maxmemory', '120kb');
-      await page.getByText(/^Memory is full/).waitFor();
+      await stat(page, 'Limit used', /^(99|1\d\d)(\.\d)?%$/).waitFor();
       await page.getByRole('button', { name: 'Refresh' }).click();
       await page.locator('.why-table tbody tr').first().waitFor();
       await expect
@@ -87,7 +89,7 @@ describe('in the console', () => {
         .toContain('<img src=x onerror="document.title=1">\\n\\u202e');
       expect(await page.locator('main img').count()).toBe(0);
       const first = page.locator('.why-table tbody tr').first();
-      expect(await first.textContent()).toMatch(/^1page:.*Not used since it was written/);
+      expect(await first.textContent()).toMatch(/^1page:.*No use recorded since it was written/);
       await first.locator('a').click();
       await expect.poll(() => page.url()).toMatch(/#keys\?key=page/);
     });
@@ -136,10 +138,10 @@ describe('in the console', () => {
       expect(await answer('INCR raw')).toMatch(
         /ERR value is not an integer[\s\S]*The command failed\./,
       );
-      expect(await answer('SUBSCRIBE x')).toMatch(/connection[\s\S]*The page Changes shows/);
+      expect(await answer('SUBSCRIBE x')).toMatch(/connection[\s\S]*use the Changes page/);
       await input().fill('GET "a');
       await input().press('Enter');
-      await page.getByText('The quote " is not closed.').waitFor();
+      await page.getByText('Missing closing quote (").').waitFor();
     });
 
     it('completes names and keys, marks the argument, and recalls earlier lines', async () => {
@@ -168,7 +170,7 @@ describe('in the console', () => {
       await answer('SET only here');
       await input().fill('FLUSHDB');
       await input().press('Enter');
-      await page.getByText('This deletes the only key of database 2.').waitFor();
+      await page.getByText('This deletes the only key in database 2.').waitFor();
       await page.keyboard.press('Enter');
       await page.getByText('Cancelled.').waitFor();
       expect(await answer('DBSIZE')).toBe('(integer) 1');
@@ -184,7 +186,7 @@ describe('in the console', () => {
       await page.getByRole('button', { name: 'default' }).click();
       await page.getByLabel('Read-only mode').check();
       await page.keyboard.press('Escape');
-      expect(await answer('SET n 5')).toMatch(/SET may change something, and read-only mode is on/);
+      expect(await answer('SET n 5')).toMatch(/SET is blocked in read-only mode/);
       expect(await answer('GET n')).toBe('"1"');
     });
 
@@ -196,9 +198,9 @@ describe('in the console', () => {
       const lost = { status: 504, json: { error } };
       await intercept(page, '**/v1/command?*', (route) => route.fulfill(lost), { times: 1 });
       expect(await answer('SET n 7')).toMatch(
-        /UNCERTAIN[\s\S]*Result unknown: the command may still take effect/,
+        /UNCERTAIN[\s\S]*Result unknown: the command may or may not be applied/,
       );
-      await page.getByRole('button', { name: 'Check the key now' }).click();
+      await page.getByRole('button', { name: 'Check key' }).click();
       await expect.poll(() => last().locator('.got').textContent()).toBe('"1"');
     });
 

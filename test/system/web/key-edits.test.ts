@@ -76,7 +76,7 @@ describe('in the editor of keys', () => {
     ]);
     const typed = (await field(page).inputValue()).replace('"x",', '"x",\n    "new",');
     await field(page).fill(typed);
-    await page.getByText('not saved', { exact: true }).waitFor();
+    await page.getByText('unsaved', { exact: true }).waitFor();
     await pictures(page, 'keys-json');
     await save(page);
     await shown(page, '"new"').waitFor();
@@ -103,7 +103,7 @@ describe('in the editor of keys', () => {
     await field(page).fill('pears');
     await save(page);
     await note(page, 'Done: cart').waitFor();
-    await page.getByRole('button', { name: 'Delete this key' }).click();
+    await page.getByRole('button', { name: 'Delete key' }).click();
     await undo('Deleted: cart');
     await expect.poll(() => run('GET', 'cart')).toBe('pears');
     expect(Number(await run('TTL', 'cart'))).toBeGreaterThan(400);
@@ -113,7 +113,7 @@ describe('in the editor of keys', () => {
     // A restored key can be changed back, which is refused after a change of another client.
     await put('cart', 'plums');
     await undo('The key was restored.');
-    await note(page, 'The key has been changed again.').waitFor();
+    await note(page, 'The key has changed again').waitFor();
     expect(await run('GET', 'cart')).toBe('plums');
     expect(open.errors).toEqual([]);
   });
@@ -123,7 +123,7 @@ describe('in the editor of keys', () => {
     await show('some:1');
     await page.getByRole('button', { name: 'Set TTL' }).click();
     await page.getByRole('dialog').getByRole('button', { name: 'Set TTL' }).click();
-    await note(page, 'The TTL is').getByRole('button', { name: 'Undo' }).click();
+    await note(page, 'TTL set to').getByRole('button', { name: 'Undo' }).click();
     await expect.poll(() => run('TTL', 'some:1')).toBe(-1);
     for (const id of [2, 3]) await page.getByLabel(`Select some:${id}`).check();
     await page.getByRole('button', { name: 'Delete…' }).click();
@@ -137,9 +137,9 @@ describe('in the editor of keys', () => {
   it('asks before it deletes a value that is too long to be kept', async () => {
     await put('long', Buffer.alloc(1_200_000, 'x'));
     await show('long');
-    await page.getByRole('button', { name: 'Delete this key' }).click();
+    await page.getByRole('button', { name: 'Delete key' }).click();
     const dialog = page.getByRole('dialog', { name: 'Delete this key?' });
-    await dialog.getByText('This cannot be undone').waitFor();
+    await dialog.getByText("This can't be undone").waitFor();
     expect(await run('EXISTS', 'long')).toBe(1);
     expect(await dialog.getByRole('listitem').allInnerTexts()).toEqual(['long']);
     await dialog.getByRole('button', { name: 'Delete 1 key' }).click();
@@ -154,7 +154,7 @@ describe('in the editor of keys', () => {
     await field(page).fill('user=10');
     await run('DEL', 'session');
     await save(page);
-    await page.getByRole('heading', { name: 'The key no longer exists.' }).waitFor();
+    await page.getByRole('heading', { name: 'This key was deleted while' }).waitFor();
     await page.getByText(/It had a TTL of (10 m|9 m 5\d s)/).waitFor();
     await pictures(page, 'keys-expired');
     await page.getByRole('button', { name: 'Save mine' }).click();
@@ -202,14 +202,14 @@ describe('in the editor of keys', () => {
     await show('e-fixed');
     await page.getByRole('heading', { name: 'e-fixed' }).waitFor();
     await page.getByRole('button', { name: 'Edit' }).click();
-    await page.getByText('JSON cannot express all of this MessagePack').waitFor();
+    await page.getByText("can't be represented as JSON").waitFor();
     await page.keyboard.press('Escape');
     await put('e-json', Buffer.from(pack({ a: 1, b: '\xff' })));
     await page.goto(`${url}/#keys?key=e-json`);
     await page.getByRole('heading', { name: 'e-json' }).waitFor();
     await page.getByRole('button', { name: 'Edit' }).click();
     await field(page).fill('{"a": ');
-    await page.getByText('MessagePack needs valid JSON.').waitFor();
+    await page.getByText('MessagePack requires valid JSON.').waitFor();
     expect(await page.getByRole('button', { name: 'Save' }).isDisabled()).toBe(true);
     await page.keyboard.press('Escape');
   });
@@ -233,11 +233,11 @@ describe('in the editor of keys', () => {
     await shown(page, '"big": 1152921504606846976').waitFor();
     await shown(page, '"at": "time 1970-01-01T00:00:00.000Z"').waitFor();
     await go('png');
-    await page.getByRole('img', { name: 'The value' }).waitFor();
+    await page.getByRole('img', { name: 'Value content' }).waitFor();
     const width = () => page.evaluate(`document.querySelector('.picture img').naturalWidth`);
     await expect.poll(width).toBe(10);
     await pictures(page, 'keys-image');
-    const link = page.getByRole('link', { name: 'Download the value' });
+    const link = page.getByRole('link', { name: 'Download value' });
     const [download] = await Promise.all([page.waitForEvent('download'), link.click()]);
     expect(download.suggestedFilename()).toBe('png.png');
     expect(readFileSync(await download.path())).toEqual(png);

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { withoutLeader } from '../../harness/processes/no-leader.js';
 import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
-import { type ConsolePage, openConsole, pictures, widths } from './console.js';
+import { type ConsolePage, openConsole, pictures, stat, widths } from './console.js';
 
 const names = (page: Page) => page.locator('.keys-table .key');
 const row = (page: Page, name: string) =>
@@ -90,7 +90,7 @@ describe('the list of keys', () => {
     await expect.poll(selected).toBe(1);
     expect(await page.getByRole('button', { name: 'Delete…' }).isEnabled()).toBe(true);
     await page.getByRole('link', { name: 'All 1,200…' }).click();
-    await page.getByText('1,200 keys counted. Nothing is changed yet.').waitFor();
+    await stat(page, 'Matching keys', /^1,200$/).waitFor();
     await end(open);
   });
 
@@ -99,7 +99,7 @@ describe('the list of keys', () => {
     const open = await openConsole(browser, url, 'keys', { width: 'phone' });
     const { page } = open;
     await expect.poll(() => page.locator('.c-type').allInnerTexts()).toEqual(['string', 'string']);
-    await page.getByLabel('Order').selectOption('Largest first');
+    await page.getByLabel('Sort by').selectOption('Largest first');
     await expect.poll(() => names(page).allTextContents()).toEqual(['b', 'a']);
     await page.getByLabel('Type').selectOption('hash');
     await page.getByText('No keys of this type').waitFor();
@@ -112,19 +112,21 @@ describe('the list of keys', () => {
     const { page } = open;
     await page.getByText('2 found').waitFor();
     const elect = withoutLeader(node);
-    await page.locator('.old-note', { hasText: /^As of .*There is no leader\.$/ }).waitFor();
+    await page
+      .locator('.old-note', { hasText: /^Showing data from .*can't reach a leader\.$/ })
+      .waitFor();
     await page.getByRole('searchbox').fill('cart');
-    await page.getByText('The result is unknown.').waitFor();
-    await page.getByText('the earlier search for user:*').waitFor();
+    await page.getByText("Couldn't load keys.").waitFor();
+    await page.getByText('earlier results for user:*').waitFor();
     expect(await page.getByText(/\d found/).count()).toBe(0);
     await pictures(page, 'keys-unknown');
     await page.reload();
-    await page.getByRole('heading', { name: 'The result is unknown' }).waitFor();
+    await page.getByRole('heading', { name: "Couldn't load keys" }).waitFor();
     expect(await page.getByText(/No keys/).count()).toBe(0);
     elect();
     await page.getByText('1 found').waitFor();
     await row(page, 'cart:1').waitFor();
-    expect(await page.getByText('unknown').count()).toBe(0);
+    expect(await page.getByText(/Couldn't load|unavailable/).count()).toBe(0);
     await end(open);
   });
 
@@ -143,7 +145,7 @@ describe('the list of keys', () => {
     await page.getByLabel('User').fill('ann');
     await page.getByLabel('Password').fill('pw');
     await page.getByRole('button', { name: 'Log in' }).click();
-    await row(page, 'user:1').getByText('not visible').waitFor();
+    await row(page, 'user:1').getByText('hidden').waitFor();
     await page.locator('.value pre.code', { hasText: 'x' }).waitFor();
     // The open key is read every two seconds.
     for (let times = 0; times < 2; times++) await page.waitForResponse(/v1\/key-facts/);
@@ -201,9 +203,9 @@ describe('the list of keys', () => {
     await folders.first().waitFor();
     expect(await folders.allInnerTexts()).toEqual([
       expect.stringMatching(/^a:\s*2\s*\d+ B$/),
-      expect.stringMatching(/^b:\s*1\s*4\.\d KB$/),
+      expect.stringMatching(/^b:\s*1\s*4\.\d KiB$/),
     ]);
-    await page.locator('.folders .pane-foot', { hasText: /^4 keys, 8\.\d KB$/ }).waitFor();
+    await page.locator('.folders .pane-foot', { hasText: /^4 keys, 8\.\d KiB$/ }).waitFor();
     await page.getByRole('button', { name: 'Memory' }).click();
     await expect.poll(() => folders.first().textContent()).toMatch(/^b:/);
     await pictures(page, 'keys-folders');
@@ -229,7 +231,7 @@ describe('the list of keys', () => {
     await pictures(page, 'keys-long-name');
     await page.getByRole('button', { name: 'Show all 10,001 characters' }).click();
     expect(await page.locator('.value h2').textContent()).toBe(name);
-    await page.getByRole('button', { name: 'Delete this key' }).click();
+    await page.getByRole('button', { name: 'Delete key' }).click();
     const told = await page.locator('.toast', { hasText: 'Deleted: kkk' }).textContent();
     expect(told!.length).toBeLessThan(200);
     await end(open);

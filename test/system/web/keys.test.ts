@@ -60,7 +60,7 @@ describe('the page Keys', () => {
   });
 
   it('creates the first key', async () => {
-    await page.getByText('The cluster is running. It has no keys yet.').waitFor();
+    await page.getByText('No keys yet').waitFor();
     await expectAccessible(page);
     await picture(page, 'keys-none-wide-light');
     await page.getByRole('button', { name: 'New key' }).last().click();
@@ -80,7 +80,7 @@ describe('the page Keys', () => {
     await page.getByRole('button', { name: 'New key' }).click();
     await page.getByLabel('Key', { exact: true }).fill('user:1042:note');
     await page.getByRole('button', { name: 'Create' }).click();
-    await note(page, 'The key exists already').waitFor();
+    await note(page, 'The key already exists').waitFor();
     expect(await textOf('user:1042:note')).toBe('first\nsecond');
   });
 
@@ -108,7 +108,7 @@ describe('the page Keys', () => {
     await page.locator('.value pre.code', { hasText: 'ff 00 0d 0a 80' }).waitFor();
     await page.getByRole('button', { name: 'Edit' }).click();
     await field(page).fill('ff 00 0d 0a 81 0');
-    await page.getByText('Invalid bytes').waitFor();
+    await page.getByText('Invalid hex').waitFor();
     await field(page).fill('ff 00 0d 0a 81 00');
     await save(page);
     await page.locator('.value pre.code', { hasText: '81 00' }).waitFor();
@@ -128,8 +128,8 @@ describe('the page Keys', () => {
     for (const key of ['.', '..']) {
       await go({ key });
       await page.locator('.value h2').getByText(key, { exact: true }).waitFor();
-      await page.locator('.value').getByText('Browsers cannot request a key').waitFor();
-      await page.getByRole('button', { name: 'Delete this key' }).click();
+      await page.locator('.value').getByText("Browsers can't request a key").waitFor();
+      await page.getByRole('button', { name: 'Delete key' }).click();
       await note(page, `Failed: ${key}`).last().waitFor();
     }
     expect((await get('')).body.toString()).toBe('of ""');
@@ -152,14 +152,14 @@ describe('the page Keys', () => {
     // The value has not been loaded yet.
     await page.keyboard.press('e');
     letGo();
-    await note(page, 'Not opened: long').waitFor();
+    await note(page, "Couldn't edit long").waitFor();
     expect(await field(page).count()).toBe(0);
     await page.unroute('**/v1/keys/long');
     await go({ key: 'short' });
     await page.getByRole('button', { name: 'Edit' }).dblclick();
     await field(page).fill('y');
     await go({ key: 'long' });
-    await page.getByRole('link', { name: '1 not saved' }).click();
+    await page.getByRole('link', { name: '1 unsaved' }).click();
     // The notification is still open and must not cover the buttons.
     await page.getByRole('button', { name: 'Cancel' }).click();
     await closeNotes();
@@ -183,17 +183,17 @@ describe('the page Keys', () => {
     ]);
     await go({ key: 'events' });
     const rows = page.locator('.value .items-table tbody tr');
-    await page.getByText('150 entries, the first 100 are shown').waitFor();
+    await page.getByText('150 entries, showing the first 100').waitFor();
     expect(await rows.first().textContent()).toMatch(/^150-0step: number 150, state: open$/);
     // A notification of a new leader can cover the button.
     await page.getByRole('button', { name: 'Show more' }).press('Enter');
     await expect.poll(() => rows.count()).toBe(150);
-    await page.getByLabel('Find entries that contain a text').fill('number 77');
+    await page.getByLabel('Filter entries by ID or text').fill('number 77');
     await expect.poll(() => rows.count()).toBe(1);
     await rows.first().getByRole('button').click();
     await page.getByRole('dialog').getByText('number 77').waitFor();
     await page.keyboard.press('Escape');
-    await page.getByText('because the stream has consumer groups').waitFor();
+    await page.getByText('eviction: has consumer groups').waitFor();
     await page.getByRole('button', { name: 'Groups' }).click();
     await expect.poll(() => rows.first().textContent()).toBe('workers12148');
     await rows.first().getByRole('button').click();
@@ -203,18 +203,18 @@ describe('the page Keys', () => {
     const body = JSON.stringify(['BLPOP', 'jobs', '0']);
     const job = nodes.send(home, 'POST', '/', { body });
     await page.goto(`${nodes.urlOf(home)}/#clients`);
-    await page.getByText(/^has waited .+ for jobs \(BLPOP\)$/).waitFor();
+    await page.getByText(/^blocked for .+ on jobs \(BLPOP\)$/).waitFor();
     await nodes.run(home, ['RPUSH', 'jobs', 'a', 'b']);
     expect((await job).body.toString()).toBe('{"result":["jobs","a"]}');
     await go({ key: 'jobs' });
-    await page.getByText('because clients have waited for it').waitFor();
+    await page.getByText('eviction: clients have blocked on it').waitFor();
     await nodes.run(home, ['DEL', 'jobs', 'events']);
   });
 
   it('says that a key with NOEVICT is not evicted', async () => {
     await nodes.run(home, ['SET', 'lock', '1', 'EX', '1000', 'NOEVICT']);
     await go({ key: 'lock' });
-    await page.getByText('because it was set with NOEVICT').waitFor();
+    await page.getByText('eviction: set with NOEVICT').waitFor();
     await nodes.run(home, ['DEL', 'lock']);
   });
 
@@ -283,13 +283,13 @@ describe('the page Keys', () => {
     await page.locator('.value pre.code', { hasText: 'Sample User' }).waitFor();
     await page.keyboard.press('e');
     await field(page).fill((await field(page).inputValue()).replace('"en"', '"de"'));
-    await page.getByText('not saved', { exact: true }).waitFor();
+    await page.getByText('unsaved', { exact: true }).waitFor();
     await picture(page, 'keys-edit-wide-light');
     await expectAccessible(page);
     await page.getByRole('link', { name: 'Charts' }).first().click();
     await page.locator('.panes').waitFor({ state: 'detached' });
     await page.getByRole('link', { name: 'Keys' }).first().click();
-    await page.getByRole('link', { name: '1 not saved' }).click();
+    await page.getByRole('link', { name: '1 unsaved' }).click();
     expect(await field(page).inputValue()).toContain('"locale": "de"');
     await save(page);
     await page.locator('.value pre.code', { hasText: '"de"' }).waitFor();
@@ -306,12 +306,12 @@ describe('the page Keys', () => {
     await field(page).fill(profile('free', 12, 'de'));
     await put('user:1042:profile', profile('gold', 14, 'en'));
     await save(page);
-    await page.getByRole('heading', { name: 'The key was changed in the meantime' }).waitFor();
+    await page.getByRole('heading', { name: 'This key changed while' }).waitFor();
     await expectAccessible(page);
     await picture(page, 'keys-conflict-wide-light');
     const version = (name: string) => page.getByRole('region', { name });
-    await version('In the cluster now').getByText('"gold"').waitFor();
-    await version('Yours, not saved').getByText('"free"').waitFor();
+    await version('Current version').getByText('"gold"').waitFor();
+    await version('Your version').getByText('"free"').waitFor();
     await page.getByRole('button', { name: 'Save mine' }).click();
     await page.locator('.value pre.code', { hasText: '"free"' }).waitFor();
     expect(await textOf('user:1042:profile')).toBe(profile('free', 12, 'de'));
@@ -324,21 +324,21 @@ describe('the page Keys', () => {
   it('deletes a key, and restores it with its TTL unless it was set again', async () => {
     await put('cart', 'apples', '?ttl=500');
     await go({ match: 'cart', key: 'cart' });
-    await page.getByRole('button', { name: 'Delete this key' }).click();
+    await page.getByRole('button', { name: 'Delete key' }).click();
     await note(page, 'Deleted: cart').waitFor();
     expect((await get('cart')).status).toBe(404);
     // The key was deleted, so the page must not say that it has expired.
-    await page.getByText('The key does not exist').waitFor();
+    await page.getByText('Key not found').waitFor();
     expect(await page.locator('.value .ttl').count()).toBe(0);
     await row(page, 'cart').getByText('deleted').waitFor();
     await undo('Deleted: cart');
     await page.locator('.value pre.code', { hasText: 'apples' }).waitFor();
     expect(Number((await get('cart')).headers['ttl-ms'])).toBeGreaterThan(400_000);
-    await page.getByRole('button', { name: 'Delete this key' }).click();
+    await page.getByRole('button', { name: 'Delete key' }).click();
     await note(page, 'Deleted: cart').waitFor();
     await put('cart', 'pears');
     await undo('Deleted: cart');
-    await note(page, 'The key has been set again').waitFor();
+    await note(page, 'The key has been recreated').waitFor();
     expect(await textOf('cart')).toBe('pears');
   });
 
@@ -374,7 +374,7 @@ describe('the page Keys', () => {
     await picture(other.page, `keys-value-${width}-${theme}`);
     await expectAccessible(other.page);
     if (width === 'phone') {
-      await other.page.getByRole('link', { name: 'Back to the keys' }).click();
+      await other.page.getByRole('link', { name: 'Back to keys' }).click();
       await row(other.page, 'user:1042:profile').waitFor();
     }
     expect(other.errors).toEqual([]);
@@ -396,7 +396,7 @@ describe('the page Keys', () => {
         : route.fallback(),
     );
     await save(page);
-    await page.getByRole('heading', { name: 'unknown whether' }).waitFor();
+    await page.getByRole('heading', { name: 'may not have been saved' }).waitFor();
     await picture(page, 'keys-not-known-wide-light');
     await page.unroute(lost);
     await page.getByRole('button', { name: 'Save mine' }).click();
@@ -407,7 +407,7 @@ describe('the page Keys', () => {
   it('keeps the list while there is no leader', async () => {
     await go({ match: 'user:*', key: 'user%3A1042%3Anote' });
     await page.locator('.value pre.code', { hasText: 'second' }).waitFor();
-    const old = page.locator('.old-note', { hasText: 'There is no leader.' });
+    const old = page.locator('.old-note', { hasText: "can't reach a leader." });
     const others = nodes.cluster.ids.filter((id) => id !== home);
     for (const id of others) await nodes.cluster.kill(id);
     await old.waitFor();
@@ -458,7 +458,7 @@ describe('a user with narrow rights', () => {
     await field(page).fill('mine');
     await put('theirs');
     await save(page);
-    await page.getByRole('heading', { name: 'The key was changed in the meantime' }).waitFor();
+    await page.getByRole('heading', { name: 'This key changed while' }).waitFor();
     expect(await value()).toBe('theirs');
     await page.getByRole('button', { name: 'Save mine' }).click();
     await page.locator('.value pre.code', { hasText: 'mine' }).waitFor();
@@ -479,11 +479,11 @@ describe('a user with narrow rights', () => {
     await page.locator('.value pre.code', { hasText: 'of session:1' }).waitFor();
     expect(await page.locator('.keys-table .key').allTextContents()).toEqual(['session:1']);
     expect(await page.getByRole('treeitem').allInnerTexts()).toHaveLength(1);
-    for (const name of ['New key', 'Edit', 'Set TTL', 'Delete this key']) {
+    for (const name of ['New key', 'Edit', 'Set TTL', 'Delete key']) {
       expect(await page.getByRole('button', { name }).count()).toBe(0);
     }
     await page.goto(`http://127.0.0.1:${node.httpPort}/#keys?key=secret`);
-    await page.getByText('The value cannot be shown').waitFor();
+    await page.getByText("Can't show this value").waitFor();
     expect(errors).toEqual([]);
   });
 });

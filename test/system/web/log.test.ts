@@ -27,9 +27,9 @@ describe('the log in the console', () => {
   it('shows an entry, and the nodes that have it', async () => {
     await set('user:1');
     await row('SET user:1').waitFor();
-    const all = /On disk: n1 has, n2 has, n3 has/;
+    const all = /Replicas: n1 stored, n2 stored, n3 stored/;
     await row('SET user:1').getByRole('img', { name: all }).waitFor();
-    await opened.page.getByText('committed: clients have their reply').waitFor();
+    await opened.page.locator('.mark-line', { hasText: 'committed' }).waitFor();
   });
 
   it('pauses and resumes updates', async () => {
@@ -69,8 +69,8 @@ describe('the log in the console', () => {
     await wanted.filter({ hasText: 'The cluster was created with n1, n2 and n3' }).waitFor();
     await number.fill('999999');
     await number.press('Enter');
-    await page.getByText('Entry 999,999 does not exist yet').waitFor();
-    await page.getByRole('link', { name: 'Newest entries' }).click();
+    await page.getByText("Entry 999,999 doesn't exist yet").waitFor();
+    await page.getByRole('link', { name: 'Latest entries' }).click();
     await row('SET user:6').waitFor();
   });
 
@@ -83,7 +83,7 @@ describe('the log in the console', () => {
       .getByRole('link')
       .click();
     await row('SET many:19').waitFor();
-    await opened.page.getByRole('link', { name: 'Newest entries' }).click();
+    await opened.page.getByRole('link', { name: 'Latest entries' }).click();
   });
 
   it('shows what a paused node lacks', async () => {
@@ -93,12 +93,12 @@ describe('the log in the console', () => {
     const paused = cluster.ids.find((id) => id !== leader && id !== at)!;
     cluster.pause(paused);
     await set('lacks:1');
-    const lacks = new RegExp(`On disk: .*${paused} (does not respond|not yet)`);
+    const lacks = new RegExp(`Replicas: .*${paused} (no response|pending)`);
     await row('SET lacks:1').getByRole('img', { name: lacks }).waitFor();
     await picture(page, 'log-paused');
     cluster.resume(paused);
     await row('SET lacks:1')
-      .getByRole('img', { name: `${paused} has` })
+      .getByRole('img', { name: `${paused} stored` })
       .waitFor();
   });
 

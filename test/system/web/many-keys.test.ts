@@ -11,7 +11,7 @@ import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { withoutLeader } from '../../harness/processes/no-leader.js';
 import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { expiry, moduleValue, rdb, string } from '../../move/rdb/made-files.js';
-import { intercept, openConsole, pictures } from './console.js';
+import { intercept, openConsole, pictures, stat } from './console.js';
 
 describe('many keys', () => {
   let node: RealNode;
@@ -49,7 +49,7 @@ describe('many keys', () => {
   it('are deleted after their number was typed, except keys that were set later', async () => {
     const { page, errors, close } = await openConsole(browser, url, 'keys?match=session:*');
     await page.getByRole('link', { name: 'Actions…' }).click();
-    await page.getByText('1,201 keys counted. Nothing is changed yet.').waitFor();
+    await stat(page, 'Matching keys', /^1,201$/).waitFor();
     await page.getByText('1,200 expire within 30 minutes').waitFor();
     await page.getByText('Choose an action for these keys.').waitFor();
     const [position] = (await answer('TGCACHE', 'GET', 'session:loading')) as [string];
@@ -61,8 +61,8 @@ describe('many keys', () => {
     await confirm(page, '1,201');
     await button.click();
     const earlier = page.locator('.lines li').first();
-    await earlier.getByText('1 changed later and skipped').waitFor();
-    await page.getByRole('heading', { name: '1,200 of 1,200 keys deleted.' }).waitFor();
+    await earlier.getByText('1 skipped (changed after counting)').waitFor();
+    await stat(page, 'Keys deleted', '1,200 of 1,200').waitFor();
     expect(await earlier.textContent()).toMatch(/^donesession:\* deleted.*1,200$/);
     expect(await answer('GET', 'session:7')).toBe('new');
     expect(await answer('SET', 'session:loading', 'old', 'IFUNCHANGED', position)).toBeNull();
@@ -85,10 +85,10 @@ describe('many keys', () => {
     });
     await page.goto(`${url}/#many`);
     await page.getByRole('heading', { name: 'Select keys' }).waitFor();
-    expect(await page.getByText(/No job has/).count()).toBe(0);
+    expect(await page.getByText(/No finished jobs|Last job/).count()).toBe(0);
     letGo();
     await page
-      .getByRole('heading', { name: /keys (deleted|changed)\.|No job has/ })
+      .getByText(/No finished jobs|Last job/)
       .first()
       .waitFor();
     expect(errors).toEqual([]);
@@ -97,18 +97,18 @@ describe('many keys', () => {
 
   it('get a TTL, which can be removed', async () => {
     const { page, errors, close } = await openConsole(browser, url, 'many');
-    await page.getByLabel('Keys', { exact: true }).fill('session:1?');
+    await page.getByLabel('Pattern', { exact: true }).fill('session:1?');
     await page.getByLabel('Action').selectOption('Set TTL');
-    await page.getByLabel('Keys', { exact: true }).press('Enter');
+    await page.getByLabel('Pattern', { exact: true }).press('Enter');
     await page.getByLabel('TTL', { exact: true }).fill('2 h');
     await confirm(page, '10');
-    await begin(page, 'Set the TTL of 10 keys').click();
+    await begin(page, 'Set TTL on 10 keys').click();
     await page.getByText('session:1? TTL set to 2 hours').waitFor();
     expect(await answer('TTL', 'session:12')).toBeGreaterThan(7000);
     await page.getByLabel('Action').selectOption('Remove TTL');
     await page.getByRole('button', { name: 'Count' }).click();
     await confirm(page, '10');
-    await begin(page, 'Remove the TTL of 10 keys').click();
+    await begin(page, 'Remove TTL from 10 keys').click();
     await page.getByText('session:1? TTL removed').waitFor();
     expect(await answer('TTL', 'session:12')).toBe(-1);
     expect(errors).toEqual([]);
@@ -117,7 +117,7 @@ describe('many keys', () => {
 
   it('are exported as they are, and imported again', async () => {
     const { page, errors, close } = await openConsole(browser, url, 'many?match=*b*&action=delete');
-    await page.getByText('may still be stored: the pattern has no literal prefix').waitFor();
+    await page.getByText('may still store them: the pattern has no literal prefix').waitFor();
     const link = page.getByRole('link', { name: 'Export them first' });
     const [download] = await Promise.all([page.waitForEvent('download'), link.click()]);
     const [line] = readFileSync(await download.path(), 'utf8')
@@ -142,7 +142,7 @@ describe('many keys', () => {
       url,
       'many?match=*o*e*&action=export',
     );
-    await page.getByText('1 key cannot be exported').waitFor();
+    await page.getByText("1 key can't be exported").waitFor();
     const link = page.getByRole('link', { name: 'Export only the strings' });
     const [download] = await Promise.all([page.waitForEvent('download'), link.click()]);
     const lines = readFileSync(await download.path(), 'utf8')
@@ -180,7 +180,7 @@ describe('many keys', () => {
     const dump = rdb([...expiry(1), ...string('old', 'x')], moduleValue('doc'));
     const type = 'application/octet-stream';
     await file.setInputFiles({ name: 'dump.rdb', mimeType: type, buffer: dump });
-    await page.getByText('had expired before').waitFor();
+    await page.getByText('skipped (expired)').waitFor();
     await page.getByRole('row', { name: "2 'doc' is a value of the module" }).waitFor();
     expect(errors).toEqual([]);
     await close();
@@ -199,9 +199,9 @@ describe('many keys', () => {
     const buffer = Buffer.from(['key,value', ...rows].join('\n'));
     const file = { name: 'large.csv', mimeType: 'text/csv', buffer };
     await page.getByLabel('File to import').setInputFiles(file);
-    await page.getByText(/^large\.csv: .* of 987 KB sent, [1-9]\d?%/).waitFor();
+    await page.getByText(/^large\.csv: .* of 987 KiB sent, [1-9]\d?%/).waitFor();
     await page.getByRole('region', { name: 'large.csv' }).getByText('1,000').waitFor();
-    expect(await page.getByText(/of 987 KB sent/).count()).toBe(0);
+    expect(await page.getByText(/of 987 KiB sent/).count()).toBe(0);
     await session.detach();
     expect(errors).toEqual([]);
     await close();
@@ -210,7 +210,7 @@ describe('many keys', () => {
   it('are changed by a job that waits for a leader and can be stopped', async () => {
     const place = 'many?match=session:*&action=delete';
     const { page, errors, close } = await openConsole(browser, url, place);
-    await page.getByText('1,201 keys counted').waitFor();
+    await stat(page, 'Matching keys', /^1,201$/).waitFor();
     await pictures(page, 'many-counted');
     await confirm(page, '1201');
     const elect = loseLeaderOnceBegun();

@@ -65,11 +65,11 @@ describe('members of a key', () => {
     ]);
     await pictures(page, 'keys-document');
     await edit('a "b" "Zoë"', 'Al');
-    await page.getByText('Not valid JSON').waitFor();
+    await page.getByText('Invalid JSON').waitFor();
     await page.getByRole('dialog').locator('[data-focus]').fill('{ "n": 2.50 }');
     await run('JSON.STRAPPEND', 'cart', '$.who.*', '"!"');
     await button(page, 'Save').click();
-    await page.getByText('is now: "Zoë!"').waitFor();
+    await page.getByText('changed it to "Zoë!"').waitFor();
     await button(page, 'Save').click();
     await button(page, 'a "b" { 1 member }').waitFor();
     expect(await run('JSON.GET', 'cart')).toBe(text.replace('"Zoë"', '{"n":2.5}'));
@@ -82,7 +82,7 @@ describe('members of a key', () => {
     await run('JSON.SET', 'shop', '$', JSON.stringify({ items, logo: 'x'.repeat(70_000), n: 1 }));
     await show('shop');
     await page.getByRole('button', { name: 'logo string of' }).click();
-    await page.getByText('It is too long').waitFor();
+    await page.getByText('This value is too large').waitFor();
     await page.getByRole('button', { name: 'items array of' }).click();
     await button(page, 'Show more').click();
     await button(page, '150 { 2 members }').click();
@@ -97,10 +97,10 @@ describe('members of a key', () => {
     await show('seen');
     await page.locator('.figures div', { hasText: /^Items2$/ }).waitFor();
     await page.getByLabel('Test an item').fill('Zoë');
-    await page.getByText('Probably added').waitFor();
+    await page.getByText('Probably present').waitFor();
     await pictures(page, 'keys-bloom');
     await page.getByLabel('Test an item').fill('Bo');
-    await page.getByText('Never added').waitFor();
+    await page.getByText('Not present').waitFor();
   });
 
   it('edits, adds and deletes fields of a hash, and undoes it', async () => {
@@ -165,13 +165,13 @@ describe('members of a key', () => {
     await edit('f', 'mine');
     await run('HSET', 'h', 'f', 'theirs');
     await button(page, 'Save').click();
-    await page.getByText('It was changed in the meantime, and is now: theirs.').waitFor();
+    await page.getByText('Another client changed it to theirs.').waitFor();
     expect(await run('HGET', 'h', 'f')).toBe('theirs');
     await button(page, 'Save').click();
     await expect.poll(() => run('HGET', 'h', 'f')).toBe('mine');
     await run('HSET', 'h', 'f', 'later');
     await note(page, 'Saved: f in h').getByRole('button', { name: 'Undo' }).click();
-    await note(page, 'Not undone').getByText('It has been changed by another client.').waitFor();
+    await note(page, "Couldn't undo").getByText('Another client has changed it').waitFor();
     expect(await run('HGET', 'h', 'f')).toBe('later');
     expect(open.errors).toEqual([]);
   });
@@ -188,12 +188,12 @@ describe('members of a key', () => {
     await edit('b', 'B');
     await run('LPOP', 'queue');
     await button(page, 'Save').click();
-    await page.getByText('Another element is at this index now.').waitFor();
+    await page.getByText('The element at this index has changed').waitFor();
     expect(await elements()).toEqual(['b', 'a', 'c']);
     await button(page, 'Cancel').click();
     await button(page, 'Add element').click();
     await page.getByLabel('Element', { exact: true }).fill('first');
-    await page.getByLabel('Place').selectOption('first');
+    await page.getByLabel('Position').selectOption('first');
     await button(page, 'Add').click();
     await expect.poll(elements).toEqual(['first', 'b', 'a', 'c']);
     await note(page, 'Added: first').getByRole('button', { name: 'Undo' }).click();
@@ -231,7 +231,7 @@ describe('members of a key', () => {
     await dialog.waitFor();
     expect(await dialog.getByRole('listitem').allInnerTexts()).toEqual(['one']);
     await button(page, 'Delete').click();
-    await page.getByText('The key does not exist').waitFor();
+    await page.getByText('Key not found').waitFor();
     await note(page, 'Deleted: only in one').getByRole('button', { name: 'Undo' }).click();
     await row(page, 'only').waitFor();
     expect(Number(await run('TTL', 'one'))).toBeGreaterThan(400);
@@ -243,18 +243,18 @@ describe('members of a key', () => {
     await run('HSET', 'many', ...fields);
     await run('RPUSH', 'list', ...fields);
     await show('many');
-    await page.getByText(/^1,500 fields, the first 1\d\d are shown$/).waitFor();
+    await page.getByText(/^1,500 fields, showing the first 1\d\d$/).waitFor();
     await button(page, 'Show more').click();
     await expect.poll(() => rows(page).count()).toBeGreaterThan(1000);
-    await page.getByRole('searchbox', { name: 'Find fields' }).fill('field:149?');
+    await page.getByRole('searchbox', { name: 'Filter fields' }).fill('field:149?');
     await page.getByText('1,500 fields, 10 found').waitFor();
     // The field with exactly this name comes first, before those that contain it.
-    await page.getByRole('searchbox', { name: 'Find fields' }).fill('field:7');
+    await page.getByRole('searchbox', { name: 'Filter fields' }).fill('field:7');
     await page.getByText('1,500 fields, 111 found').waitFor();
     await rows(page).first().getByText('field:7', { exact: true }).waitFor();
     await page.goto(`${url}/#keys?key=list`);
     await page.getByText('3,000 elements').waitFor();
-    await page.getByRole('searchbox', { name: 'Find elements' }).fill('d:1499');
+    await page.getByRole('searchbox', { name: 'Filter elements' }).fill('d:1499');
     await page.getByText('1 found').waitFor();
     expect(await rows(page).allInnerTexts()).toEqual([expect.stringContaining('2998')]);
     expect(open.errors).toEqual([]);
@@ -265,7 +265,7 @@ describe('members of a key', () => {
     await run('HSET', 'h', 'long', 'x'.repeat(100_000));
     await show('h');
     await button(page, 'bytes').click();
-    const bytes = page.getByLabel('Value, as hexadecimal bytes');
+    const bytes = page.getByLabel('Value (hex)');
     expect(await bytes.inputValue()).toBe('ff 00');
     await bytes.fill('ff 01');
     await button(page, 'Save').click();
@@ -304,7 +304,7 @@ describe('members of a key', () => {
       expect(Number(await run('TTL', `new:${type}`))).toBeGreaterThan(7000);
     }
     await create('hash', { Field: 'f', Value: 'other' });
-    await note(page, 'The key exists already.').waitFor();
+    await note(page, 'The key already exists').waitFor();
     expect(await run('HGET', 'new:hash', 'f')).toBe('v');
     expect(open.errors).toEqual([]);
   });
@@ -338,7 +338,7 @@ describe('members of a key', () => {
     await page.evaluate("sessionStorage.removeItem('only-look')");
     await run('ACL', 'SETUSER', 'default', '-hset');
     await page.reload();
-    await page.getByText('Changes need permission to run HSET.').waitFor();
+    await page.getByText('Editing requires permission to run HSET.').waitFor();
     await run('ACL', 'SETUSER', 'default', '+hset');
     expect(open.errors).toEqual([]);
   });

@@ -10,10 +10,12 @@ import { type HttpCluster, startHttpCluster } from '../../harness/processes/http
 import {
   type ConsolePage,
   expectAccessible,
+  findingRow,
   intercept,
   looks,
   openConsole,
   picture,
+  stat,
 } from './console.js';
 
 describe('the page Nodes', () => {
@@ -32,7 +34,7 @@ describe('the page Nodes', () => {
     openConsole(browser, nodes.urlOf(id), 'nodes', options);
   const rowOf = (page: Page, id: string) =>
     page.getByRole('row').filter({ has: page.getByText(id, { exact: true }) });
-  const leads = (page: Page) => page.locator('.strip-text b').filter({ hasText: / leads/ });
+  const leads = (page: Page) => page.locator('.strip-text b').filter({ hasText: /^Leader: / });
 
   /** Opens the page of the leader or of another node, and waits until it shows that leader. */
   const openWithLeader = (at: 'leader' | 'follower') =>
@@ -41,7 +43,8 @@ describe('the page Nodes', () => {
       const follower = nodes.cluster.ids.find((id) => id !== leader)!;
       const opened = await open(at === 'leader' ? leader : follower);
       await leads(opened.page).waitFor();
-      if ((await leads(opened.page).textContent()) === `${leader} leads`) return { leader, opened };
+      if ((await leads(opened.page).textContent()) === `Leader: ${leader}`)
+        return { leader, opened };
       // An election came first.
       await opened.close();
       return null;
@@ -55,10 +58,10 @@ describe('the page Nodes', () => {
   it.each(looks)('shows the state of the nodes: $width, $theme', async ({ theme, width }) => {
     const opened = await open('n1', { theme, width });
     const { page } = opened;
-    await page.getByRole('heading', { name: 'any one node can fail' }).waitFor();
+    await stat(page, 'Failures tolerated', /^1$/).waitFor();
     await page.getByText('The cluster was created.').waitFor();
     await expect.poll(() => page.getByText(/^\d+% of a core/).count()).toBe(3);
-    const disks = page.getByText(/^[\d.]+ [KMGT]B of [\d.]+ [KMGT]B free$/);
+    const disks = page.getByText(/^[\d.]+ [KMGT]iB of [\d.]+ [KMGT]iB free$/);
     await expect.poll(() => disks.count()).toBe(3);
     await picture(page, `nodes-${width}-${theme}`);
     await expectAccessible(page);
@@ -70,10 +73,10 @@ describe('the page Nodes', () => {
     await end(opened);
   });
 
-  it('leaves space for the column Log in windows of each width', async () => {
+  it('leaves space for the Replication column in windows of each width', async () => {
     const opened = await open('n1');
     const { page } = opened;
-    const column = page.getByRole('columnheader', { name: 'Log' });
+    const column = page.getByRole('columnheader', { name: 'Replication' });
     for (const width of [768, 992, 1024, 1216, 1280, 1366]) {
       await page.setViewportSize({ width, height: 900 });
       expect((await column.boundingBox())?.width, `at ${width}`).toBeGreaterThan(100);
@@ -84,17 +87,18 @@ describe('the page Nodes', () => {
   it('calls nothing healthy or unchanged while no node responds', async () => {
     const opened = await open('n1');
     const { page } = opened;
-    const title = () => page.getByRole('heading', { level: 1 }).textContent();
-    await expect.poll(title).toMatch(/^Healthy/);
+    await stat(page, 'Status', 'Healthy').waitFor();
     await page.context().setOffline(true);
     try {
-      await page.getByRole('heading', { name: 'No node responds.' }).waitFor();
+      await page.getByRole('heading', { name: "Can't reach any node" }).waitFor();
       expect(await page.getByRole('alert').textContent()).toMatch('only at its own address');
-      expect(await title()).toBe('The state of the nodes is unknown.');
+      expect(await page.locator('.stats').textContent()).toBe('StatusUnknown');
       expect(await page.getByText('If a node fails now').count()).toBe(0);
       await page.getByRole('link', { name: 'Changes' }).click();
       await page.getByText('Disconnected.').waitFor();
-      expect(await title()).toBe('Changes');
+      expect(await stat(page, 'Changes/s').textContent()).toBe('–');
+      await page.getByRole('link', { name: 'Clients' }).click();
+      await page.getByText("Couldn't load data.").waitFor();
     } finally {
       await page.context().setOffline(false);
     }
@@ -104,7 +108,7 @@ describe('the page Nodes', () => {
   it('says when certificates expire', async () => {
     const opened = await open('n1');
     const { page } = opened;
-    const cause = 'A certificate of n2 expires in 5 days.';
+    const cause = "One of n2's certificates expires in 5 days.";
     const expiresAtMs = Date.now() + 5.5 * 86_400_000;
     const certificate = { use: 'server', name: 'node', serial: '1', expiresAtMs, isDue: true };
     await intercept(page, '**/v1/cluster/nodes', async (route) => {
@@ -119,12 +123,9 @@ describe('the page Nodes', () => {
       const notices = [{ check: 'any', nodes: ['n1', 'n3'], cause: 'A trap.', remedy: 'Fix it.' }];
       await route.fulfill({ response, json: { ...shape, nodes: rows, findings, notices } });
     });
-    await page
-      .getByRole('region', { name: 'Notices' })
-      .getByText('n1, n3: A trap. Fix it.')
-      .waitFor();
-    await page.getByRole('heading', { name: cause }).waitFor();
-    await page.getByText(/^valid until \d+ [A-Z][a-z]+ \d{4}, [\d:]+, at n2$/).waitFor();
+    await findingRow(page, 'n1, n3: A trap.').getByRole('cell', { name: 'Fix it.' }).waitFor();
+    await findingRow(page, cause).getByText('Replace the certificate files.').waitFor();
+    await page.getByText(/^valid until \d+ [A-Z][a-z]+ \d{4}, [\d:]+ \(n2\)$/).waitFor();
     await end(opened);
   });
 
@@ -134,15 +135,15 @@ describe('the page Nodes', () => {
     const opened = await open(follower!);
     const { page } = opened;
     const { peerAddress } = await cluster.place('n4', cluster.joining());
-    await page.getByRole('button', { name: 'Add a node' }).click();
-    expect(await page.getByLabel('Name, never used before').inputValue()).toBe('n4');
+    await page.getByRole('button', { name: 'Add node' }).click();
+    expect(await page.getByLabel('Node ID').inputValue()).toBe('n4');
     await page.getByLabel('Peer address').fill(peerAddress);
-    await page.getByLabel('Keep it as a learner').check();
+    await page.getByLabel('Keep as a learner').check();
     await page.getByText(`--peer-listen ${peerAddress}`).waitFor();
     await picture(page, 'nodes-add');
     await page.getByRole('button', { name: 'Add n4' }).click();
     await page.getByText('Done: add n4').waitFor();
-    await rowOf(page, 'n4').getByRole('button', { name: 'How to start it' }).click();
+    await rowOf(page, 'n4').getByRole('button', { name: 'Start command' }).click();
     await page.getByText('--id n4').waitFor();
     await page.getByRole('button', { name: 'Close' }).first().click();
     cluster.restart('n4');
@@ -160,7 +161,7 @@ describe('the page Nodes', () => {
     await leads(page).filter({ hasText: 'n4' }).waitFor();
     await page.getByRole('heading', { name: 'n4 has led since' }).waitFor();
     await page
-      .getByText(/No command failed|without writes/)
+      .getByText(/no commands failed|Writes unavailable/)
       .first()
       .waitFor();
     await picture(page, 'nodes-four');
@@ -185,11 +186,11 @@ describe('the page Nodes', () => {
       await page.locator(`.peer.silent, .strip.none`).first().waitFor();
       console.log(`seen at ${at} page after ${Math.round(performance.now() - since)} ms`);
       await page.getByText(`${leader} did not respond for`).first().waitFor();
-      await page.getByText('without writes').first().waitFor();
-      await page.getByRole('heading', { name: `${leader} has been unreachable for` }).waitFor();
+      await page.getByText('Writes unavailable').first().waitFor();
+      await findingRow(page, `${leader} has been unreachable for`).waitFor();
       await picture(page, `nodes-leader-killed-${at === 'its own' ? 'own' : 'other'}`);
       cluster.restart(leader);
-      await page.getByRole('heading', { name: 'any one node can fail' }).waitFor();
+      await stat(page, 'Failures tolerated', /^1$/).waitFor();
       await end(opened);
     },
   );
@@ -204,7 +205,7 @@ describe('the page Nodes', () => {
     console.log(`a pause is seen after ${Math.round(performance.now() - since)} ms`);
     await leads(page).filter({ hasNotText: leader }).waitFor();
     cluster.resume(leader);
-    await page.getByRole('heading', { name: 'any one node can fail' }).waitFor();
+    await stat(page, 'Failures tolerated', /^1$/).waitFor();
     await end(opened);
   });
 
@@ -217,9 +218,14 @@ describe('the page Nodes', () => {
     const { page } = opened;
     await leads(page).waitFor();
     await Promise.all(gone.map((id) => cluster.kill(id)));
-    await page.getByRole('heading', { name: 'No leader. Commands wait briefly' }).waitFor();
-    await page.getByText('2 of 3 voters are needed').waitFor();
-    await page.getByText(`can still read from ${kept}`).waitFor();
+    // This node can't tell dead nodes from a network partition.
+    await findingRow(page, `${kept} can't reach ${[...gone].sort().join(' and ')}`).waitFor();
+    await stat(page, 'Status', 'Unknown').waitFor();
+    await stat(page, 'Voters reachable', '1 of 3').waitFor();
+    await stat(page, 'Serving READONLY clients', kept).waitFor();
+    await page.getByRole('link', { name: 'Charts' }).click();
+    await page.getByRole('heading', { name: `${kept} can't reach a leader` }).waitFor();
+    await page.getByText('Partial data.').waitFor();
     await picture(page, 'leader-lost-wide');
     await expectAccessible(page);
     await page.setViewportSize({ width: 390, height: 844 });
@@ -233,13 +239,16 @@ describe('the page Nodes', () => {
     await waitFor('the restarted node', async () => (await fetch(nodes.urlOf(kept!))).text());
     const again = await open(kept!);
     const own = again.page;
-    await rowOf(own, leader).getByText('time of the last contact unknown').waitFor();
-    await own.locator('.strip-text').filter({ hasText: 'No leader for at least' }).waitFor();
+    await rowOf(own, leader).getByText('last contact unknown').waitFor();
+    await own
+      .locator('.strip-text')
+      .filter({ hasText: /Leader unreachable from .+ for at least/ })
+      .waitFor();
     // A restarted node may lack the newest term, and does not know when its last one ended.
     expect.soft(await own.locator('.history h3').first().textContent()).toMatch(/ led from /);
     for (const id of gone) cluster.restart(id);
     await leads(own).waitFor();
-    await own.getByRole('heading', { name: 'No leader' }).waitFor({ state: 'detached' });
+    await stat(own, 'Status', 'Unknown').waitFor({ state: 'detached' });
     await end(again);
   });
 });

@@ -11,7 +11,14 @@ import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { waitFor } from '../../harness/processes/clusters.js';
 import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
 import { needs } from '../../harness/processes/tools.js';
-import { type ConsolePage, expectAccessible, openConsole, pictures } from './console.js';
+import {
+  type ConsolePage,
+  expectAccessible,
+  findingRow,
+  openConsole,
+  pictures,
+  stat,
+} from './console.js';
 
 let nodes: HttpCluster;
 let browser: Browser;
@@ -50,7 +57,7 @@ const rowsOf = (name: string) =>
   open.page.getByRole('region', { name, exact: true }).locator('tbody tr');
 
 it('is not offered without queues', async () => {
-  await open.page.getByRole('heading', { name: /^Healthy/ }).waitFor();
+  await stat(open.page, 'Status', 'Healthy').waitFor();
   expect(await link().count()).toBe(0);
 });
 
@@ -70,19 +77,17 @@ it('names a queue that grows and a group without a living worker', async () => {
   await wait('n3', 'indexer', ...'XREADGROUP GROUP search ann BLOCK 0 STREAMS orders >'.split(' '));
   await wait('n1', 'painter', 'BLPOP', 'thumbnails', evil, '0');
   await wait('n3', 'painter', 'BLPOP', 'thumbnails', '0');
-  await page.getByRole('heading', { name: /^The (queue “mail”|group “billing”)/ }).waitFor();
+  await findingRow(page, /Queue “mail”|Group “billing”/)
+    .first()
+    .waitFor();
   await push(3999);
   await page.reload();
   await link().click();
 
-  await page
-    .getByRole('heading', { name: /^The queue “mail” (grows to|has) 4,000 jobs, and no/ })
-    .waitFor();
-  await page
-    .getByText('The group “billing” of “orders” has 3 jobs and no living worker.')
-    .waitFor();
+  await findingRow(page, /Queue “mail” has 4,000 jobs, and no.*Check that your workers/).waitFor();
+  await page.getByText('Group “billing” on “orders” has 3 jobs but no active workers.').waitFor();
   await expect
-    .poll(() => rowsOf('Queues').allInnerTexts())
+    .poll(() => rowsOf('All queues').allInnerTexts())
     .toEqual([
       expect.stringMatching(/^mail\s+stuck\s+\S+\s+4,000\s+–\s+0\s+0$/),
       expect.stringMatching(/^orders\s+group stuck\s+\S+\s+3\s+[\d.]+ \w+\s+0\s+1$/),
@@ -99,10 +104,10 @@ it('names a queue that grows and a group without a living worker', async () => {
 });
 
 it('shows that the queue still grows', async () => {
-  const title = open.page.getByRole('heading', { name: /^The queue “mail” grows to 4,/ });
-  await waitFor('the title', async () => {
+  const trend = rowsOf('All queues').filter({ hasText: /^mail.*\+[\d,]+/ });
+  await waitFor('the trend', async () => {
     await push(1);
-    return (await title.count()) > 0 || null;
+    return (await trend.count()) > 0 || null;
   });
 });
 
@@ -123,7 +128,7 @@ it('fires the alert for them, with the metrics of the leader', async () => {
   const alert = (who: string, labels: object) => ({
     exp_labels: { severity: 'warning', db: '0', ...labels },
     exp_annotations: {
-      summary: `${who} has no worker or keeps growing`,
+      summary: `${who} has no active workers or keeps growing`,
       action:
         "Check that your workers are running. The console's Queues page shows which queue is stuck.",
       manual: 'docs/reference/findings-and-alerts.md',
@@ -149,9 +154,9 @@ it('fires the alert for them, with the metrics of the leader', async () => {
 it('says who waits for what', async () => {
   const { page } = open;
   await page.getByRole('link', { name: /^Clients/ }).click();
-  const rows = rowsOf('Clients');
-  await rows.filter({ hasText: /^indexer.*waited .+ for orders in the group search/ }).waitFor();
-  await rows.filter({ hasText: /^painter.*waited .+ for thumbnails and <img src=x/ }).waitFor();
+  const rows = rowsOf('Connections');
+  await rows.filter({ hasText: /^indexer.*blocked for .+ on orders in group search/ }).waitFor();
+  await rows.filter({ hasText: /^painter.*blocked for .+ on thumbnails and <img src=x/ }).waitFor();
   await pictures(page, 'clients-waiting');
 });
 

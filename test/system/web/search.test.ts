@@ -27,17 +27,19 @@ it('lists the indexes, runs a query, and shows why one is wrong', async () => {
   const { page } = open;
   const cells = (name: string) =>
     page.getByRole('region', { name }).getByRole('cell').allInnerTexts();
-  await page.getByRole('cell', { name: 'current' }).waitFor();
-  expect((await cells('Indexes')).join()).toMatch(/^goods,hash item:\*,current,2,1,[\d.]+\sKB$/);
+  await page.getByRole('cell', { name: 'up to date' }).waitFor();
+  expect((await cells('Indexes')).join()).toMatch(
+    /^goods,hash item:\*,up to date,2,1,[\d.]+\sKiB$/,
+  );
 
-  const query = page.getByLabel('Query');
+  const query = page.getByLabel('Query', { exact: true });
   await query.fill('@colour:red');
   await query.press('Enter');
   await page.getByText(/Unknown field .* colour/).waitFor();
   await query.fill('shoe @price:[0 10]');
   await query.press('Enter');
-  await page.getByText('1 key matches').waitFor();
-  expect(await cells('Find keys')).toEqual([
+  await page.getByText('1 result').waitFor();
+  expect(await cells('Run a query')).toEqual([
     expect.stringContaining('item:1'),
     'title: red <b>shoes</b> · price: 8',
   ]);

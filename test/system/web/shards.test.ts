@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { waitFor } from '../../harness/processes/clusters.js';
 import { startRealNode } from '../../harness/scenario/real-node.js';
-import { expectAccessible, openConsole, pictures } from './console.js';
+import { expectAccessible, findingRow, openConsole, pictures, stat } from './console.js';
 
 it('shows the slots, sizes and moves, users that differ, and a shard that is down', async () => {
   const [a, b] = [await startRealNode({ maxmemory: '10mb' }), await startRealNode()];
@@ -40,13 +40,13 @@ it('shows the slots, sizes and moves, users that differ, and a shard that is dow
     .getByRole('navigation')
     .getByRole('link', { name: /^Shards/ })
     .click();
-  await page.getByRole('heading', { name: '2 shards serve all slots' }).waitFor();
+  await stat(page, 'Shards responding', '2 of 2').waitFor();
   await page.getByRole('row', { name: /^a to b .* success 8192–16383/ }).waitFor();
-  await page.getByRole('row', { name: /^a .* serves 0–8191 8,192 2 .* of 10/ }).waitFor();
+  await page.getByRole('row', { name: /^a .* serving 0–8191 8,192 2 .* of 10/ }).waitFor();
   await b.command('ACL', 'SETUSER', '<b>app');
-  await page.getByText('Set or delete <b>app in every shard.').waitFor();
+  await page.getByText('Set or delete <b>app on every shard.').waitFor();
   await b.stop();
-  await page.getByRole('heading', { name: '8,192 slots are not served' }).waitFor();
+  await findingRow(page, /^unknown.*8,192 slots may be unavailable/).waitFor();
   await expectAccessible(page);
   await pictures(page, 'shards');
   expect(errors).toEqual([]);

@@ -3,7 +3,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
-import { openConsole, pictures } from './console.js';
+import { openConsole, pictures, stat } from './console.js';
 
 describe('the console', () => {
   let nodes: HttpCluster;
@@ -18,7 +18,7 @@ describe('the console', () => {
 
   it('shows the leader on every page', async () => {
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'));
-    const isShown = async () => page.getByText(`${await nodes.cluster.leader()} leads`).count();
+    const isShown = async () => page.getByText(`Leader: ${await nodes.cluster.leader()}`).count();
     await expect.poll(isShown).toBe(1);
     expect(await page.locator('.peers .peer').allInnerTexts()).toEqual(['n1', 'n2', 'n3']);
     expect(await page.locator('.strip').textContent()).not.toMatch(/term/i);
@@ -27,12 +27,47 @@ describe('the console', () => {
     await close();
   });
 
+  it('uses the name of each page as its title', async () => {
+    const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'));
+    const titles = {
+      keys: 'Keys',
+      many: 'Bulk actions',
+      changes: 'Changes',
+      busiest: 'Busiest keys',
+      queues: 'Queues',
+      search: 'Search',
+      eviction: 'Eviction',
+      near: 'Near caches',
+      nodes: 'Nodes',
+      shards: 'Shards',
+      log: 'Raft log',
+      charts: 'Charts',
+      clients: 'Clients',
+      commands: 'Commands',
+    };
+    for (const [place, name] of Object.entries(titles)) {
+      await page.goto(`${nodes.urlOf('n1')}/#${place}`);
+      await page.getByRole('heading', { level: 1, name, exact: true }).waitFor();
+    }
+    expect(errors).toEqual([]);
+    await close();
+  });
+
+  it("labels JSON documents and the library's internal keys", async () => {
+    await nodes.run('n1', ['JSON.SET', 'app:doc', '$', '1'], ['SET', 'app:\0fills', 'x']);
+    const { page, close } = await openConsole(browser, nodes.urlOf('n1'), 'keys?match=app:*');
+    await expect
+      .poll(() => page.locator('.keys-table .type').allTextContents())
+      .toEqual(['internal', 'string', 'JSON']);
+    await close();
+  });
+
   it('opens a page with two keys, and on a phone with a menu', async () => {
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'));
     await page.getByRole('heading', { name: 'Keys', exact: true }).waitFor();
     await page.keyboard.press('g');
     await page.keyboard.press('c');
-    await page.getByRole('heading', { name: 'any one node can fail' }).waitFor();
+    await stat(page, 'Failures tolerated', /^1$/).waitFor();
     await page.setViewportSize({ width: 390, height: 844 });
     await page.getByRole('button', { name: 'More' }).click();
     await page.getByRole('link', { name: 'Bulk actions' }).click();

@@ -1,7 +1,5 @@
-/** Texts for the page Busiest keys. */
+/** Chooses what the Busiest keys page shows. */
 import type { BusiestKeyPage } from '../../../src/features/inspection/shapes/busiest-keys.js';
-import { keyTitle } from '../../data/bytes.js';
-import { joined, percent, rate } from '../../data/format.js';
 
 /** A key with fewer reads and writes per second is not busy. */
 const busyPerSecond = 0.1;
@@ -13,20 +11,8 @@ export function withoutIdle(page: BusiestKeyPage): BusiestKeyPage {
   return { ...page, keys };
 }
 
-export function titleOf({ keys, readsPerSecond, writesPerSecond }: BusiestKeyPage): string {
-  const [busiest] = keys;
-  if (busiest !== undefined) {
-    const { key, share } = busiest;
-    return `${keyTitle(key)} is used most: ${percent(share)} of all reads and writes`;
-  }
+/** Returns the message for an empty list. */
+export function emptyTitle({ readsPerSecond, writesPerSecond }: BusiestKeyPage): string {
   const isIdle = readsPerSecond + writesPerSecond < busyPerSecond;
-  return isIdle ? 'No key is busy' : 'No key is used much more than others';
-}
-
-export function meaningOf({ readsPerSecond, writesPerSecond, silent }: BusiestKeyPage): string {
-  const missing = silent.length === 0 ? '' : ` Uses at ${joined(silent)} are missing.`;
-  return (
-    `All keys: ${rate(readsPerSecond)} reads and ${rate(writesPerSecond)} writes per second, on ` +
-    `average over about a minute. Reads from near caches do not reach the nodes.${missing}`
-  );
+  return isIdle ? 'No recent traffic' : 'No hot keys';
 }

@@ -3,27 +3,22 @@ import type {
   KeyHistoryPage,
   PastKeyChange,
 } from '../../../src/features/inspection/shapes/key-history.js';
-import { about, moment } from '../../data/format.js';
+import { moment } from '../../data/format.js';
+import type { Stat } from '../../data/summary.js';
 
 const causes: Readonly<Record<PastKeyChange['cause'], readonly [icon: string, text: string]>> = {
   deleted: ['delete', 'deleted'],
-  flushed: ['delete', 'deleted with all other keys'],
+  flushed: ['delete', 'flushed'],
   expired: ['time', 'expired'],
-  evicted: ['leave', 'evicted to free memory'],
+  evicted: ['leave', 'evicted'],
   renamed: ['edit', 'renamed or moved'],
-  swapped: ['edit', 'moved with its whole database'],
+  swapped: ['edit', 'moved by SWAPDB'],
   created: ['add', 'created'],
   overwritten: ['edit', 'overwritten'],
   changed: ['edit', 'changed'],
 };
 
 export const causeOf = ({ cause }: PastKeyChange) => causes[cause];
-
-/** Follows the name of the key. */
-function verb(change: PastKeyChange): string {
-  const [, text] = causeOf(change);
-  return change.cause === 'expired' ? text : `was ${text}`;
-}
 
 export const isStillThere = ({ cause }: PastKeyChange) =>
   /^(created|overwritten|changed)$/.test(cause);
@@ -34,50 +29,29 @@ export function clientText({ client }: PastKeyChange): string {
   return client === null ? '' : client.name || client.address;
 }
 
-/** Describes who made the change and how, as far as it is known, with a space before. */
-function byText(change: PastKeyChange): string {
-  const { client, command } = change;
-  const how = command === null ? '' : ` with ${command.toUpperCase().replace('|', ' ')}`;
-  if (client === null) return how;
-  // Most clients share the default user, whose name would tell nothing.
-  const isNamed = client.user !== '' && client.user !== 'default';
-  const who = isNamed ? `${client.user} (${clientText(change)})` : clientText(change);
-  return ` by ${who}${how}`;
+export const commandText = ({ command }: PastKeyChange) =>
+  command?.toUpperCase().replace('|', ' ') ?? null;
+
+export function historyStats({ changes: [newest], since }: KeyHistoryPage): readonly Stat[] {
+  // 0 means that all removals are known.
+  const from = Math.max(since.deleted, since.expired);
+  const hasGap = newest === undefined ? from > 0 : isStillThere(newest) && from > newest.timeMs;
+  const known: Stat = ['Removals known since', hasGap ? moment(from) : null];
+  if (newest === undefined) return [known];
+  return [
+    ['Last event', causeOf(newest)[1]],
+    ['Time', moment(newest.timeMs)],
+    ['Command', commandText(newest)],
+    newest.client !== null || needsNoClient(newest)
+      ? ['Client', clientText(newest) || null]
+      : ['Client', 'unknown', "a node restarted, or you can't list clients"],
+    ['User', newest.client?.user || null],
+    known,
+  ];
 }
 
-/** Answers why the key is gone, or says what happened to it last. */
-export function title(name: string, { changes, since }: KeyHistoryPage): string {
-  const [newest] = changes;
-  if (newest === undefined) {
-    const from = Math.max(since.deleted, since.expired);
-    // 0 means that all changes are known.
-    if (from === 0 && since.changed === 0) return `No client has set ${name}.`;
-    if (from === 0) return `Nothing has removed ${name}.`;
-    return `Nothing has removed ${name} since ${moment(from)}.`;
-  }
-  return `${name} ${verb(newest)}${byText(newest)} at ${moment(newest.timeMs)}.`;
-}
-
-export function meaning({ changes, since, silent }: KeyHistoryPage): string {
-  const [newest, before] = changes;
-  const parts: string[] = [];
-  if (newest === undefined) {
-    if (Math.max(since.deleted, since.expired) > 0) parts.push('Earlier changes are not known.');
-    parts.push('Check the name and the database.');
-  } else if (needsNoClient(newest) && before !== undefined) {
-    const ago = about(newest.timeMs - before.timeMs);
-    parts.push(`It ${verb(before)}${byText(before)} ${ago} earlier.`);
-  } else if (isStillThere(newest)) {
-    const from = Math.max(since.deleted, since.expired);
-    if (from > newest.timeMs) {
-      parts.push(`Whether it was removed before ${moment(from)} is not known.`);
-    }
-  }
-  if (newest !== undefined && newest.client === null && !needsNoClient(newest)) {
-    parts.push('The client is not known: a node has restarted since, or you may not list clients.');
-  }
-  if (silent.length > 0) {
-    parts.push(`${silent.join(', ')} did not respond, so some clients may be missing.`);
-  }
-  return parts.join(' ');
+/** Returns the message for an empty history. */
+export function emptyTitle({ since }: KeyHistoryPage): string {
+  if (Math.max(since.deleted, since.expired) > 0) return 'No recent changes recorded';
+  return since.changed === 0 ? 'This key has never been set' : 'This key has never been removed';
 }

@@ -13,10 +13,18 @@ import { goTo, linkTo } from '../../data/route.js';
 import { Empty } from '../../parts/empty.js';
 import { FoldingTable } from '../../parts/folding-table.js';
 import { Icon } from '../../parts/icon.js';
-import { PageSummary } from '../../parts/page-summary.js';
+import { PageHeader } from '../../parts/page-header.js';
 import { PatternField } from '../../parts/pattern-field.js';
+import { Stats } from '../../parts/stats.js';
 import { Databases } from '../keys/databases.js';
-import { causeOf, clientText, isStillThere, meaning, title } from './history-texts.js';
+import {
+  causeOf,
+  clientText,
+  commandText,
+  emptyTitle,
+  historyStats,
+  isStillThere,
+} from './history-texts.js';
 
 const everyMs = 3000;
 const changesMax = 100;
@@ -29,7 +37,7 @@ const columns = [
 ] as const;
 
 function Row({ change }: { change: PastKeyChange }) {
-  const { client, command, position, timeMs } = change;
+  const { client, position, timeMs } = change;
   const [icon, text] = causeOf(change);
   return (
     <tr role="row">
@@ -46,7 +54,7 @@ function Row({ change }: { change: PastKeyChange }) {
         {client === null ? '–' : clientText(change)}
         {client !== null && (
           <span class="two">
-            {command !== null && `${command.toUpperCase().replace('|', ' ')} `}at {client.node}
+            {commandText(change)} on {client.node}
           </span>
         )}
       </td>
@@ -60,31 +68,13 @@ function Row({ change }: { change: PastKeyChange }) {
   );
 }
 
-function Summary({ db, id, value }: { db: number; id: KeyId; value: KeyHistoryPage | null }) {
-  if (id === '') {
-    const more = 'Enter its name, also if it no longer exists.';
-    return <PageSummary title="What happened to a key?" more={more} />;
+function Changes(page: KeyHistoryPage) {
+  if (page.changes.length === 0) {
+    return <Empty icon="search" title={emptyTitle(page)} more="Check the name and the database." />;
   }
-  const name = keyTitle(id);
-  if (value === null) return <PageSummary title={name} />;
-  return (
-    <PageSummary title={title(name, value)} more={meaning(value)}>
-      {value.changes.slice(0, 1).every(isStillThere) && (
-        <div class="acts">
-          <a class="btn" href={linkTo('keys', { db: String(db), key: id })}>
-            Open the key
-          </a>
-        </div>
-      )}
-    </PageSummary>
-  );
-}
-
-function Changes({ changes }: KeyHistoryPage) {
-  if (changes.length === 0) return <Empty icon="search" title="No changes are known" />;
   return (
     <FoldingTable look="roomy changes-table" columns={columns}>
-      {changes.map((change) => (
+      {page.changes.map((change) => (
         <Row key={change.position} change={change} />
       ))}
     </FoldingTable>
@@ -96,20 +86,35 @@ export function KeyHistory({ db, id }: { db: number; id: KeyId }) {
   const path = id === '' ? null : `v1/key-history/${id}?db=${db}&count=${changesMax}`;
   const polled = usePolled<KeyHistoryPage>(path, everyMs);
   // The last response may be about another key.
-  const { value, refusal } = polled.path === path ? polled : { value: null, refusal: null };
+  const source = polled.path === path ? polled : { ...polled, value: null, refusal: null };
+  const { value } = source;
   const open = (key: KeyId, database = db) =>
     goTo(linkTo('changes', { db: String(database), key }), { replace: true });
   return (
     <div class="page">
-      <Summary db={db} id={id} value={value} />
-      <section class="panel" aria-label="Changes of one key, newest first">
+      <PageHeader
+        title="Key history"
+        description="Find out what happened to a key, even if it no longer exists."
+        {...(id === '' ? {} : { source })}
+        silent={value?.silent}
+      >
+        {value?.changes.slice(0, 1).every(isStillThere) && (
+          <div class="acts">
+            <a class="btn" href={linkTo('keys', { db: String(db), key: id })}>
+              Open key
+            </a>
+          </div>
+        )}
+      </PageHeader>
+      {value !== null && <Stats stats={[['Key', keyTitle(id)], ...historyStats(value)]} />}
+      <section class="panel" aria-label="Key history, newest first">
         <header class="stream-tools">
           <a class="btn" href={linkTo('changes')}>
-            All keys
+            All changes
           </a>
           <PatternField
-            label="Name of the key"
-            placeholder="Whole name, such as user:1"
+            label="Key name"
+            placeholder="Exact key name, such as user:1"
             value={id === '' ? '' : keyText(id)}
             onChange={(typed) => open(keyOfText(typed))}
             isFirst={id === ''}
@@ -118,7 +123,7 @@ export function KeyHistory({ db, id }: { db: number; id: KeyId }) {
             <Databases value={db} round={1} onChoose={(database) => open(id, database)} />
           </div>
         </header>
-        {refusal !== null && <Empty icon="lock" title="No history" more={refusal} />}
+
         {value !== null && <Changes {...value} />}
       </section>
     </div>

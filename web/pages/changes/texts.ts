@@ -20,8 +20,8 @@ const words: Readonly<Record<string, readonly [icon: string, word: string]>> = {
   expired: ['time', 'expired'],
   del: ['delete', 'deleted'],
   evicted: ['leave', 'evicted'],
-  flushall: ['delete', 'all deleted'],
-  flushdb: ['delete', 'all deleted'],
+  flushall: ['delete', 'flushed'],
+  flushdb: ['delete', 'flushed'],
   swapdb: ['edit', 'swapped'],
 };
 

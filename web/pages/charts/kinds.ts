@@ -37,7 +37,7 @@ export function topFor(most: number, least: number, step = 10): number {
   return (neatTops.find((top) => top * unit >= above) ?? 10) * unit;
 }
 
-/** Returns 1, 10 or 100 of the largest unit that fits: 30 MB are 3 times 10 MB. */
+/** Returns 1, 10 or 100 of the largest unit that fits: 30 MiB are 3 times 10 MiB. */
 function unitOfBytes(bytes: number): number {
   const whole = 1024 ** Math.floor(Math.log(bytes) / Math.log(1024));
   return whole * 10 ** Math.floor(Math.log10(bytes / whole));
@@ -60,7 +60,7 @@ function ms(value: number): string {
   return `${Number(figure.toPrecision(3))} ${unit}`;
 }
 
-/** Writes 60 MB instead of 60.0 MB, because there is little space. */
+/** Writes 60 MiB instead of 60.0 MiB, because there is little space. */
 const bytes = (value: number) => (value === 0 ? '0' : size(value).replace('.0 ', ' '));
 const percent = (value: number) => `${Math.round(value * 1000) / 10}%`;
 
@@ -92,7 +92,7 @@ function operations({ reads, writes }: MetricHistoryResponse['columns']): ChartK
 
 function responseTime({ answerHalfMs, answerMostMs }: MetricHistoryResponse['columns']): ChartKind {
   return {
-    title: 'Response time',
+    title: 'Latency',
     lines: [
       { name: 'p50', look: 'a', values: answerHalfMs },
       { name: 'p99', look: 'b', values: answerMostMs },

@@ -32,12 +32,12 @@ function Waits({ wait, titleOf }: { wait: NonNullable<ClientRow['waits']>; title
   const others = moreKeys === 0 ? [] : [plural(moreKeys, keys.length === 0 ? 'key' : 'more key')];
   return (
     <span class="two whole">
-      has waited {about(now - since)} for{' '}
+      blocked for {about(now - since)} on{' '}
       <bdi>{joined([...keys.map(keyText).map(titleOf), ...others])}</bdi>
       {group !== null && (
         <>
           {' '}
-          in the group <bdi>{titleOf(keyText(group))}</bdi>
+          in group <bdi>{titleOf(keyText(group))}</bdi>
         </>
       )}{' '}
       ({command.toUpperCase()})
@@ -129,8 +129,8 @@ function DisconnectDialog({ client, onClose, onChange }: DisconnectProps) {
   return (
     <Dialog title={`Disconnect ${nameOf(client)}?`} onClose={onClose} onDo={() => void end()}>
       <p>
-        This closes its connection to {client.node}. Commands in progress get no reply. Most clients
-        reconnect automatically.
+        This closes its connection to {client.node}. Pending commands won't get a reply. Most
+        clients reconnect automatically.
       </p>
       <footer>
         <button class="btn" type="button" data-focus onClick={onClose}>
@@ -173,19 +173,19 @@ export function ClientList({ page, match, onMatch, onChange }: ClientListProps) 
   const titleOf = distinctTitles(waited.map(keyText));
   const isCut = found > clients.length;
   const none =
-    page.silent.length === 0 ? 'No clients are connected' : 'No clients at the nodes that respond';
+    page.silent.length === 0 ? 'No clients connected' : 'No clients on the reachable nodes';
   return (
     <section class="panel" aria-labelledby="who">
       <header>
-        <h2 id="who">Clients</h2>
-        <p>{isCut ? `the busiest ${clients.length} of ${count(found)}` : 'busiest first'}</p>
+        <h2 id="who">Connections</h2>
+        <p>{isCut ? `top ${clients.length} of ${count(found)}` : 'busiest first'}</p>
         <div class="search end">
           <Icon name="search" />
           <input
             class="input"
             type="search"
-            placeholder="Name or address"
-            aria-label="Find a client"
+            placeholder="Filter by name or address"
+            aria-label="Filter clients"
             value={match}
             onInput={({ currentTarget }) => onMatch(currentTarget.value)}
           />

@@ -1,24 +1,24 @@
 /** The memory that the clients of each node may use, and the clients that hold most of it. */
 import type { ClientsMemoryRow } from '../../../src/features/inspection/shapes/clients.js';
-import { count, plural, size } from '../../data/format.js';
+import { count, size } from '../../data/format.js';
 import { linkTo } from '../../data/route.js';
 
 const setting = 'maxmemory-clients';
 
 function NodeMemory({ node, bytesMax, usedBytes, waiting, evicted, largest }: ClientsMemoryRow) {
   const notes = [
-    ...(waiting === 0 ? [] : [`${plural(waiting, 'client waits', 'clients wait')} for memory`]),
-    ...(evicted === 0 ? [] : [`${count(evicted)} closed for reading or sending too slowly`]),
+    ...(waiting === 0 ? [] : [`${count(waiting)} waiting for memory`]),
+    ...(evicted === 0 ? [] : [`${count(evicted)} disconnected for being too slow`]),
   ];
   return (
     <li>
       <b>{node}</b>
       <div>
         {size(usedBytes)}
-        {bytesMax === 0 ? ', without a limit' : ` of ${size(bytesMax)}`}
+        {bytesMax === 0 ? ' (no limit)' : ` of ${size(bytesMax)}`}
         {largest.map(({ id, name, address, bytes }) => (
           <p key={id}>
-            <bdi>{name || 'unnamed'}</bdi> at {address} holds {size(bytes)}.
+            <bdi>{name || 'unnamed'}</bdi> ({address}): {size(bytes)}
           </p>
         ))}
       </div>
@@ -32,7 +32,7 @@ export function ClientsMemory({ nodes }: { readonly nodes: readonly ClientsMemor
   return (
     <section class="panel" aria-labelledby="memory">
       <header>
-        <h2 id="memory">Memory for commands and replies</h2>
+        <h2 id="memory">Client memory</h2>
         <a class="end" href={linkTo('commands', { line: `CONFIG GET ${setting}` })}>
           {setting}
         </a>

@@ -23,14 +23,14 @@ function reasonOf({ why, command }: SlowCommandRow): string | null {
     case undefined:
       return null;
     case 'every-key':
-      return 'Reads every key. SCAN does the same in small steps.';
+      return 'Scans every key. Use SCAN to iterate in small steps.';
     case 'many-arguments':
-      return `${count(why.count)} arguments at once. Smaller commands block other clients less.`;
+      return `Has ${count(why.count)} arguments. Split it up to avoid blocking other clients.`;
     case 'long-argument':
-      return `One argument has ${size(why.bytes)}.`;
+      return `One argument is ${size(why.bytes)}.`;
     case 'long-value': {
-      const advice = command === 'get' ? ' GETRANGE reads it in parts.' : '';
-      return `The value has ${size(why.bytes)}.${advice}`;
+      const advice = command === 'get' ? ' Use GETRANGE to read it in parts.' : '';
+      return `The value is ${size(why.bytes)}.${advice}`;
     }
   }
 }
@@ -57,7 +57,7 @@ function whoSent({ client, address, node }: SlowCommandRow): string {
 }
 
 function SlowCommand(row: SlowCommandRow) {
-  const reason = row.words === null ? 'You have no permission to read its keys.' : reasonOf(row);
+  const reason = row.words === null ? "You don't have permission to read its keys." : reasonOf(row);
   return (
     <li>
       <b class="took">{row.ms < 0.1 ? `${count(row.ms * 1000)} µs` : took(row.ms)}</b>
@@ -89,8 +89,9 @@ export function SlowCommands({ page, order, onOrder }: SlowCommandsProps) {
     <section class="panel" aria-labelledby="slow">
       <header>
         <h2 id="slow">Slow commands</h2>
+        <p>excluding network time</p>
         <div class="end">
-          <Segments label="Order" options={orders} value={order} onChoose={onOrder} />
+          <Segments label="Sort by" options={orders} value={order} onChoose={onOrder} />
         </div>
       </header>
       <ul class="slow">

@@ -88,9 +88,9 @@ function deletion(keys: number | null, where: string): Question {
     keys === null ? 'all keys' : keys === 1 ? 'the only key' : `all ${count(keys)} keys`;
   const action = keys === null ? 'Delete all keys' : `Delete ${plural(keys, 'key')}`;
   const { own } = shardNames.value;
-  const scope = own === null ? '' : ` in the shard ${chosenShard.value ?? own}`;
+  const scope = own === null ? '' : ` in shard ${chosenShard.value ?? own}`;
   return {
-    text: `This deletes ${figure} of ${where}${scope}.`,
+    text: `This deletes ${figure} in ${where}${scope}.`,
     more: 'This cannot be undone.',
     action,
   };
@@ -109,7 +109,7 @@ function deletedKeys(names: readonly string[], words: readonly Uint8Array[]): re
 function deletionOf(keys: readonly KeyId[]): Question | null {
   if (keys.length === 0) return null;
   const which = keys.length === 1 ? 'this key' : `these ${plural(keys.length, 'key')}`;
-  const more = 'This cannot be undone. Keys that you delete on the page Keys can be restored.';
+  const more = 'This cannot be undone. To delete keys with undo, use the Keys page.';
   return { text: `Delete ${which}?`, more, keys, action: `Delete ${plural(keys.length, 'key')}` };
 }
 
@@ -130,32 +130,35 @@ export async function questionOf(
   if (first === 'FLUSHDB') return deletion(await keysIn(db), `database ${db}`);
   if (first === 'FLUSHALL') return deletion(await keysInAll(), 'all databases');
   if (first === 'SHUTDOWN') {
-    return { text: 'This stops the node that you are connected to.', action: 'Stop the node' };
+    return { text: "This shuts down the node you're connected to.", action: 'Shut down' };
   }
   if (first === 'DEBUG' && second !== 'HELP') {
-    return { text: 'DEBUG is for tests. It may block the node for a while.', action: 'Run it' };
+    return {
+      text: 'DEBUG is meant for testing, and may block the node for a while.',
+      action: 'Run',
+    };
   }
   if (first === 'CLIENT' && second === 'PAUSE') {
-    return { text: 'This suspends all clients of this node.', action: 'Suspend clients' };
+    return { text: 'This pauses all clients on this node.', action: 'Pause clients' };
   }
   if (first === 'TGCACHE' && second === 'MEMBER' && third === 'REMOVE') {
     return {
-      text: 'This removes the node from the cluster. Its copy of the data is lost.',
-      action: 'Remove the node',
+      text: 'This removes the node from the cluster and discards its copy of the data.',
+      action: 'Remove node',
     };
   }
   if (first === 'FUNCTION' && /^(FLUSH|DELETE)$/.test(second)) {
-    const which = second === 'FLUSH' ? 'all functions' : 'all functions of this library';
-    return { text: `This deletes ${which}.`, action: 'Delete the functions' };
+    const which = second === 'FLUSH' ? 'all functions' : 'all functions in this library';
+    return { text: `This deletes ${which}.`, action: 'Delete functions' };
   }
   if (first === 'ACL' && second === 'DELUSER') {
     const text = 'This deletes users and closes their connections.';
-    return { text, action: 'Delete the users' };
+    return { text, action: 'Delete users' };
   }
   if (first !== 'KEYS') return null;
   const keys = await keysIn(db);
   if (keys !== null && keys < manyKeys) return null;
   const figure = keys === null ? 'all keys' : `all ${count(keys)} keys`;
-  const text = `This reads ${figure} in one step. SCAN does the same in small steps.`;
+  const text = `This reads ${figure} at once, which blocks other clients. Use SCAN to iterate in small steps.`;
   return { text, action: 'Read all keys' };
 }

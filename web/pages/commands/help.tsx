@@ -63,7 +63,9 @@ export function Help({ doc }: { doc: Doc | null }) {
     return (
       <aside aria-label="Help">
         <h2>Type a command</h2>
-        <p>The syntax is that of redis-cli. Commands that delete keys ask for a confirmation.</p>
+        <p>
+          Use the same syntax as in redis-cli. You're asked to confirm commands that delete keys.
+        </p>
         <Commands title="Common commands" list={list} />
       </aside>
     );

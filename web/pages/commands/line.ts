@@ -48,10 +48,10 @@ class Reader {
         continue;
       }
       this.at++;
-      if (!this.quoted(char)) return `The quote ${char} is not closed.`;
+      if (!this.quoted(char)) return `Missing closing quote (${char}).`;
       const next = this.text[this.at];
       if (next !== undefined && !isSpace(next))
-        return `A space is missing after the closing ${char}.`;
+        return `Expected a space after the closing ${char}.`;
     }
   }
 

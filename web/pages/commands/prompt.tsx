@@ -147,8 +147,7 @@ export function Prompt({ line, db, doc, input, onChange, onSend }: PromptProps) 
         />
       </label>
       <p class="hint only-wide">
-        <kbd>↑</kbd> earlier commands &ensp; <kbd>Tab</kbd> completes names and keys &ensp;{' '}
-        <kbd>Esc</kbd> clears the line
+        <kbd>↑</kbd> history &ensp; <kbd>Tab</kbd> autocomplete &ensp; <kbd>Esc</kbd> clear
       </p>
     </form>
   );

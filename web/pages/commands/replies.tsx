@@ -73,8 +73,8 @@ function Answered({ answer: { reply, bytes }, isLines }: Extract<Result, { kind:
     return (
       <p class="got">
         <span class="say">
-          Done. The reply of {size(bytes)} is too long to show here. Use SCAN or GETRANGE to read it
-          in parts.
+          Done. The reply ({size(bytes)}) is too large to show. Use SCAN or GETRANGE to read it in
+          parts.
         </span>
       </p>
     );
@@ -106,7 +106,7 @@ function Outcome({ result, onCheck }: { result: Result; onCheck: (line: string) 
             The command failed.{' '}
             {subscribes.test(result.name) && (
               <>
-                The page <a href={linkTo('changes')}>Changes</a> shows changes of keys.
+                To watch keys change, use the <a href={linkTo('changes')}>Changes</a> page.
               </>
             )}
           </span>
@@ -118,10 +118,10 @@ function Outcome({ result, onCheck }: { result: Result; onCheck: (line: string) 
         <p class="got unknown">
           <Icon name="not-known" /> {shown(result.why)}
           <span class="say">
-            Result unknown: the command may still take effect, at most once.{' '}
+            Result unknown: the command may or may not be applied.{' '}
             {checkLine !== null && (
               <button class="link" type="button" onClick={() => onCheck(checkLine)}>
-                Check the key now
+                Check key
               </button>
             )}
           </span>

@@ -79,7 +79,7 @@ async function refusal(
   { db, onQuestion }: Sending,
 ): Promise<Result | null> {
   if (readOnlyMode.value && !isReadOnlyCommand(names, docs.value)) {
-    const why = `${names[0]} may change something, and read-only mode is on.`;
+    const why = `${names[0]} is blocked in read-only mode.`;
     return { kind: 'not-sent', why, more: 'Turn it off in the user menu.' };
   }
   const question = await questionOf(names, words, db);

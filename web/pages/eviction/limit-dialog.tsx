@@ -10,13 +10,14 @@ import { Field } from '../../parts/field.js';
 /** Describes what this limit means for the keys. */
 function effect({ usedBytes, keys, policy }: Eviction, bytes: number | null): string {
   if (bytes === null)
-    return 'For example 512 MB or 4 GB. auto takes what fits, and 0 means no limit.';
+    return 'For example, 512 MiB or 4 GiB. Enter auto to use the available memory, or 0 for no limit.';
   if (bytes === 0)
-    return 'No limit: no key is evicted, and writes are rejected when the memory is full.';
-  if (bytes >= usedBytes) return `Keys and values take ${size(usedBytes)} now.`;
+    return 'Without a limit, no keys are evicted, and writes are rejected when memory runs out.';
+  if (bytes >= usedBytes) return `Current usage is ${size(usedBytes)}.`;
   const evicted = plural(Math.ceil(((usedBytes - bytes) / usedBytes) * keys), 'key');
-  if (policy === 'noeviction') return `They take ${size(usedBytes)} now: writes will be rejected.`;
-  return `They take ${size(usedBytes)} now: about ${evicted} will be evicted at once.`;
+  if (policy === 'noeviction')
+    return `Current usage is ${size(usedBytes)}, so writes will be rejected.`;
+  return `Current usage is ${size(usedBytes)}, so about ${evicted} will be evicted immediately.`;
 }
 
 export interface LimitDialogProps {
@@ -46,7 +47,7 @@ export function LimitDialog({ view, onClose, onDone }: LimitDialogProps) {
       ...(bytes === maxmemory ? [] : ['maxmemory', String(bytes ?? 'auto')]),
       ...(prefixes === kept.prefixes && bytes !== maxmemory ? [] : ['keep-prefixes', prefixes]),
     ]);
-    const limit = bytes === null ? 'the most that fits' : size(bytes);
+    const limit = bytes === null ? 'auto' : size(bytes);
     const done = bytes === 0 ? 'No limit is set.' : `The limit is ${limit} on all nodes.`;
     reportOutcome(outcome, {
       about: 'memory limit',
@@ -57,11 +58,11 @@ export function LimitDialog({ view, onClose, onDone }: LimitDialogProps) {
     onDone();
   };
   return (
-    <Dialog title="Change the limit" onClose={onClose} onDo={() => void save()}>
+    <Dialog title="Memory limit" onClose={onClose} onDo={() => void save()}>
       <Field
-        label="Maximum memory for keys and values on each node"
+        label="Maximum memory per node"
         hint={effect(view, bytes)}
-        wrong={isTried && !isValid ? 'Enter a size, such as 512 MB or 4 GB.' : null}
+        wrong={isTried && !isValid ? 'Enter a size, such as 512 MiB or 4 GiB.' : null}
       >
         {(tied) => (
           <input
@@ -74,8 +75,8 @@ export function LimitDialog({ view, onClose, onDone }: LimitDialogProps) {
         )}
       </Field>
       <Field
-        label="Never evict keys that begin with"
-        hint="Prefixes, separated by spaces. Queues are never evicted in any case."
+        label="Protected prefixes"
+        hint="Keys with these prefixes are never evicted. Separate them with spaces. Queues are always protected."
       >
         {(tied) => (
           <input
@@ -92,7 +93,7 @@ export function LimitDialog({ view, onClose, onDone }: LimitDialogProps) {
           Cancel
         </button>
         <button class="btn first" type="submit">
-          Set the limit
+          Save
         </button>
       </footer>
     </Dialog>

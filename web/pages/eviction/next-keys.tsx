@@ -3,7 +3,7 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import type { Eviction, EvictionRow } from '../../../src/features/inspection/shapes/eviction.js';
-import { ResponseError, readJson } from '../../data/api.js';
+import { noResponse, ResponseError, readJson } from '../../data/api.js';
 import { clock, plural, size } from '../../data/format.js';
 import { linkTo } from '../../data/route.js';
 import { Empty } from '../../parts/empty.js';
@@ -70,7 +70,7 @@ function Others({ count }: { count: number }) {
     <tr role="row" class="stays">
       <td role="cell" class="c-n" />
       <td role="cell" class="c-why" colSpan={5}>
-        {plural(count, 'more key')} {count === 1 ? 'is' : 'are'} kept before the next eviction
+        {plural(count, 'more key')} skipped before the next eviction
       </td>
     </tr>
   );
@@ -105,7 +105,7 @@ export function NextKeys({ isFull }: { isFull: boolean }) {
       setSeen({ view, asOf: Date.now(), at: performance.now() });
       setErrorText(null);
     } catch (error) {
-      setErrorText(error instanceof ResponseError ? error.message : 'No node responds.');
+      setErrorText(error instanceof ResponseError ? error.message : noResponse);
     }
   };
   useEffect(() => void refresh(), []);
@@ -115,7 +115,7 @@ export function NextKeys({ isFull }: { isFull: boolean }) {
       <header>
         <h2 id="next">Next evictions</h2>
         <p>
-          {isFull ? 'unless they are used before' : 'if the limit were reached now'}
+          {isFull ? "unless they're used first" : 'if the limit were reached now'}
           {seen !== null && `, as of ${clock(seen.asOf)}`}
         </p>
         <button class="btn end" type="button" onClick={() => void refresh()}>
@@ -125,17 +125,14 @@ export function NextKeys({ isFull }: { isFull: boolean }) {
       </header>
       {seen === null && errorText === null && <Empty icon="again" title="Loading…" />}
       {errorText !== null && (
-        <Empty icon="silent" isBad title="Keys could not be loaded" more={errorText} />
+        <Empty icon="silent" isBad title="Couldn't load keys" more={errorText} />
       )}
       {seen !== null && seen.view.next.length > 0 && <Table {...seen} />}
       {seen !== null && seen.view.next.length === 0 && hidden === 0 && (
-        <Empty icon="leave" title="No key can be evicted" />
+        <Empty icon="leave" title="No keys can be evicted" />
       )}
       {hidden > 0 && (
-        <p class="older quiet-text">
-          {plural(hidden, 'more key')} {hidden === 1 ? 'is' : 'are'} not shown: you have no
-          permission to read {hidden === 1 ? 'it' : 'them'}.
-        </p>
+        <p class="older quiet-text">{plural(hidden, 'more key')} hidden by your permissions.</p>
       )}
     </section>
   );

@@ -9,8 +9,8 @@ import { Icon } from '../../parts/icon.js';
 import type { Limit } from './texts.js';
 
 const mainQueueText =
-  'Each use keeps a key for one more round. Others are evicted if probation is within its share.';
-const probationText = 'New keys start here. The share grows if they are evicted before their use.';
+  'Frequently used keys. They are evicted only after probation has shrunk to its target size.';
+const probationText = 'New keys start here. The target size grows if they are evicted too early.';
 /** The share of probation at nodes that do not report it. */
 const fixedShare = 0.1;
 
@@ -52,9 +52,9 @@ function usesParts({ uses }: EvictionQueue): readonly Part[] {
     return { share, dot, tone, text: `${text}, ${Math.round(share * 100)}%` };
   };
   return [
-    part(thrice, 'a', 'accent', 'used 3 times'),
-    part(once + twice, 's', 'soft', 'once or twice'),
-    part(none, '', '', 'not recently'),
+    part(thrice, 'a', 'accent', 'used 3+ times'),
+    part(once + twice, 's', 'soft', 'used once or twice'),
+    part(none, '', '', 'not used recently'),
   ];
 }
 
@@ -62,17 +62,17 @@ function Out({ perMinute }: { perMinute: number }) {
   return (
     <p class="queue-arrow out">
       <Icon name="right" />
-      <b>{count(perMinute)}</b>last minute
+      <b>{count(perMinute)}</b>evicted/min
     </p>
   );
 }
 
 const figureOf = ({ keys, bytes }: EvictionQueue, { usedBytes }: Eviction) =>
-  `${plural(keys, 'key')}, ${percent(usedBytes === 0 ? 0 : bytes / usedBytes)} of the memory`;
+  `${plural(keys, 'key')}, ${percent(usedBytes === 0 ? 0 : bytes / usedBytes)} of memory`;
 
 function memoryPart({ bytes }: EvictionQueue, { usedBytes }: Eviction): readonly Part[] {
   const share = usedBytes === 0 ? 0 : bytes / usedBytes;
-  return [{ share, tone: 'soft', dot: 's', text: `${percent(share)} of the memory` }];
+  return [{ share, tone: 'soft', dot: 's', text: `${percent(share)} of memory` }];
 }
 
 /** With `tlru-due` and `volatile-ttl`, the key that expires first is evicted first. */
@@ -87,7 +87,7 @@ function DueQueues({ view }: { view: Eviction }) {
             figure={plural(main.keys, 'key')}
             parts={memoryPart(main, view)}
           >
-            They are evicted when no other keys are left, the least recently used ones first.
+            Evicted only when no other keys are left, least recently used first.
           </Queue>
           <p class="queue-arrow">then</p>
         </>
@@ -97,7 +97,7 @@ function DueQueues({ view }: { view: Eviction }) {
         figure={plural(heap.keys, 'key')}
         parts={memoryPart(heap, view)}
       >
-        {`The key that expires first is evicted first.${withoutTtlText(view)}`}
+        {`Keys that expire soonest are evicted first.${withoutTtlText(view)}`}
       </Queue>
       <Out perMinute={view.lately.evictedPerMinute} />
     </div>
@@ -114,11 +114,11 @@ function LruQueues({ view }: { view: Eviction }) {
         figure={plural(probation.keys, 'key')}
         parts={memoryPart(probation, view)}
       >
-        They stay until 1% of the capacity has been written after them.
+        Safe from eviction until another 1% of the capacity has been written.
       </Queue>
       <p class="queue-arrow">then</p>
-      <Queue title="Main area" figure={plural(main.keys, 'key')} parts={memoryPart(main, view)}>
-        {`The least recently used key is evicted first.${withoutTtlText(view)}`}
+      <Queue title="Main queue" figure={plural(main.keys, 'key')} parts={memoryPart(main, view)}>
+        {`Least recently used keys are evicted first.${withoutTtlText(view)}`}
       </Queue>
       <Out perMinute={view.lately.evictedPerMinute} />
     </div>
@@ -134,7 +134,7 @@ function withoutTtlText({ queues, kept }: Eviction): string {
 function newParts(share: number, newShare: number): readonly Part[] {
   const over = Math.max(0, share - newShare);
   if (over === 0) {
-    const text = `within the share of ${percent(newShare)}`;
+    const text = `within the ${percent(newShare)} target`;
     return [{ share: share / newShare, tone: 'soft', dot: 's', text }];
   }
   return [
@@ -142,9 +142,9 @@ function newParts(share: number, newShare: number): readonly Part[] {
       share: newShare / share,
       tone: 'soft',
       dot: 's',
-      text: `share of ${percent(newShare)}`,
+      text: `${percent(newShare)} target`,
     },
-    { share: over / share, tone: 'wait', dot: 'w', text: 'above it' },
+    { share: over / share, tone: 'wait', dot: 'w', text: 'over target' },
   ];
 }
 
@@ -157,7 +157,7 @@ export function Queues({ view, limit }: { view: Eviction; limit: Limit }) {
   const isNext = view.nextFrom === 'probation';
   return (
     <div class="queues">
-      <Queue title="Main area" figure={figureOf(main, view)} parts={usesParts(main)}>
+      <Queue title="Main queue" figure={figureOf(main, view)} parts={usesParts(main)}>
         {`${mainQueueText}${withoutTtlText(view)}`}
       </Queue>
       <p class="queue-arrow">
@@ -170,7 +170,7 @@ export function Queues({ view, limit }: { view: Eviction; limit: Limit }) {
         figure={percent(share)}
         parts={newParts(share, view.probationShare ?? fixedShare)}
       >
-        {`${probationText} Next eviction: ${isNext ? 'from here' : 'from the main area'}.`}
+        {`${probationText} The next eviction comes from ${isNext ? 'here' : 'the main queue'}.`}
       </Queue>
       <Out perMinute={view.lately.evictedPerMinute} />
     </div>

@@ -85,8 +85,8 @@ export async function deleteKey(at: KeyAt): Promise<void> {
   if (now === null) return reportDeleted(at, value);
   const text =
     value !== null && isSameVersion(now, value)
-      ? 'The key still exists and is unchanged. It is safe to delete it again.'
-      : 'The key exists, but it may have been set again. Check it first.';
+      ? 'The key still exists and is unchanged. You can safely retry.'
+      : 'The key exists, but may have been recreated. Check it before you retry.';
   const deleteAgain = { text: 'Delete again', run: () => void deleteKey(at) };
   showNote('not-known', `Result unknown: ${about}`, text, [deleteAgain]);
 }
@@ -119,7 +119,7 @@ export function deleteKeys(keys: readonly KeyAt[]): Promise<void> {
 export function expireKeys(keys: readonly KeyAt[], ms: number | null): Promise<void> {
   const changed: KeyChange[] = [];
   const texts = {
-    did: ms === null ? 'The TTL was removed.' : `The TTL is ${span(ms)}.`,
+    did: ms === null ? 'The TTL was removed.' : `TTL set to ${span(ms)}.`,
     what: { until: ms === null ? null : performance.now() + ms },
     actions: () => undoOf(changed),
   };

@@ -15,7 +15,7 @@ interface FilterProps {
 function Answer({ at, item, isHeld }: FilterProps & { readonly item: string }) {
   const reply = useReply(at.db, ['BF.MEXISTS', wordOf(bytesOfKey(at.key)), item], isHeld);
   if (reply === null || typeof reply === 'string') return <>{reply}</>;
-  return <>{numberIn(reply[0]) === 1 ? 'Probably added' : 'Never added'}</>;
+  return <>{numberIn(reply[0]) === 1 ? 'Probably present' : 'Not present'}</>;
 }
 
 export function BloomFilter({ at, isHeld }: FilterProps) {
@@ -23,7 +23,7 @@ export function BloomFilter({ at, isHeld }: FilterProps) {
   const reply = useReply(at.db, ['BF.INFO', wordOf(bytesOfKey(at.key))], isHeld);
   if (reply === null) return null;
   if (typeof reply === 'string') {
-    return <Empty icon="info" title="The filter cannot be shown" more={reply} />;
+    return <Empty icon="info" title="Couldn't load the filter" more={reply} />;
   }
   const facts = factsIn(reply);
   const number = (name: string) => count(numberIn(facts.get(name)));
@@ -32,7 +32,10 @@ export function BloomFilter({ at, isHeld }: FilterProps) {
     ['Items', number('Number of items inserted')],
     ['Capacity', number('Capacity')],
     ['Layers', number('Number of filters')],
-    ['When full', expansion === null ? 'Refuses items' : `Adds a layer, ${expansion} × the last`],
+    [
+      'When full',
+      expansion === null ? 'Rejects new items' : `Adds a layer ${expansion}× the size of the last`,
+    ],
   ];
   return (
     <div class="value-tools">

@@ -6,7 +6,7 @@ import { keyTitle } from '../../data/bytes.js';
 import { cluster } from '../../data/cluster.js';
 import { size, span } from '../../data/format.js';
 import { useStore } from '../../data/store.js';
-import { PageSummary } from '../../parts/page-summary.js';
+import { PageHeader } from '../../parts/page-header.js';
 import { Content, waysToShow } from './content.js';
 import { changeDraft, type Draft, discard, type FoundValue, save } from './drafts.js';
 import { TtlField } from './ttl-field.js';
@@ -28,21 +28,22 @@ function textsOf(props: ConflictProps): readonly [title: string, more: string] {
   const key = keyTitle(draft.key);
   if (conflict.isUnknown && isUnchanged(props)) {
     return [
-      'It is unknown whether your text was saved.',
-      `The connection to the leader was lost. So far ${key} is unchanged. Save your text again: ` +
-        'it is written at most once.',
+      'Your edit may not have been saved',
+      `The connection to the leader was lost, and ${key} is unchanged so far. You can ` +
+        'safely save again, because your edit is applied at most once.',
     ];
   }
   if (conflict.value === null) {
     const ttl = leftMs === null ? 'had no TTL' : `had a TTL of ${span(leftMs)}`;
     return [
-      'The key no longer exists. Your text is not lost.',
-      `${key} was deleted or expired while you edited it. It ${ttl} when you opened it.`,
+      'This key was deleted while you were editing',
+      `${key} was deleted or has expired, but your edit is kept below. It ${ttl} when you ` +
+        'opened it.',
     ];
   }
   return [
-    'The key was changed in the meantime. Your text is not lost.',
-    `Another client changed ${key} while you edited it. Choose one of the versions.`,
+    'This key changed while you were editing',
+    `Another client changed ${key}. Choose which version to keep.`,
   ];
 }
 
@@ -71,10 +72,10 @@ export function Conflict(props: ConflictProps) {
   const onTop = { ...draft, base: value, conflict: null };
   return (
     <div class="page">
-      <PageSummary title={title} more={more} />
+      <PageHeader title={title} description={more} />
       <div class="versions">
-        <Version title="In the cluster now" bytes={value?.bytes ?? null} />
-        <Version title="Yours, not saved" bytes={bytesOf(draft)} />
+        <Version title="Current version" bytes={value?.bytes ?? null} />
+        <Version title="Your version (unsaved)" bytes={bytesOf(draft)} />
       </div>
       {value === null && (
         <div class="form-row">
@@ -93,10 +94,10 @@ export function Conflict(props: ConflictProps) {
         </button>
         <p class="hint">
           {isLost
-            ? 'There is no leader. You can save as soon as there is one. Your text is kept here.'
-            : 'Saved only if the key does not change in the meantime.'}
+            ? "This node can't reach a leader. Your edit is kept here until you can save it."
+            : 'Saves only if nobody else has changed the key.'}
           {value !== null && value.length > value.bytes.length && (
-            <> The value in the cluster has {size(value.length)}. Only its beginning is shown.</>
+            <> The current value is {size(value.length)}. Only the beginning is shown.</>
           )}
         </p>
       </div>

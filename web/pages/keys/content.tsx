@@ -61,7 +61,7 @@ function Picture({ bytes }: { bytes: Uint8Array }) {
   const address = useMemo(() => addressOf(bytes), [bytes]);
   return (
     <div class="code picture">
-      <img src={address} alt="The value" />
+      <img src={address} alt="Value content" />
     </div>
   );
 }

@@ -50,7 +50,7 @@ export function SetTtl({ keys, until = null, onClose }: SetTtlProps) {
   const left = until === null ? '' : ` The current TTL is ${span(until - performance.now())}.`;
   return (
     <Dialog
-      title={`Set the TTL of ${subjectOf(keys)}`}
+      title={`Set TTL for ${subjectOf(keys)}`}
       onClose={() => onClose(false)}
       onDo={() => {
         if (isWrong) return;
@@ -107,7 +107,8 @@ export function DeleteKeys({ keys, canUndo = true, onClose }: DeleteKeysProps) {
       <p>
         {canUndo
           ? `You can undo this for 30 seconds. ${exception}`
-          : 'This cannot be undone, because the value is no string, too long, or cannot be read.'}
+          : "This can't be undone, because the value isn't a string, is too large or can't be " +
+            'read.'}
       </p>
       <footer>
         <Cancel onClose={() => onClose(false)} hasFocus />

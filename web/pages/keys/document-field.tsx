@@ -1,7 +1,7 @@
 /** The dialog that changes one value of a JSON document. */
 import { useState } from 'preact/hooks';
 import { keyTitle } from '../../data/bytes.js';
-import { cluster } from '../../data/cluster.js';
+import { cluster, noLeaderHint } from '../../data/cluster.js';
 import { wordTitle } from '../../data/command.js';
 import { reportOutcome, showNote } from '../../data/notes.js';
 import { useRights } from '../../data/session.js';
@@ -19,9 +19,9 @@ function useObstacle(): string | null {
   const { may, mayChange } = useRights();
   const { leaderlessSince } = useStore(cluster);
   const missing = ['eval', 'json.set'].find((command) => !may(command));
-  if (missing !== undefined) return `Changes need permission to run ${missing.toUpperCase()}.`;
+  if (missing !== undefined) return `Editing requires permission to run ${missing.toUpperCase()}.`;
   if (!mayChange('eval')) return 'Read-only mode is on. Turn it off in the user menu.';
-  return leaderlessSince === null ? null : 'No leader: writes fail.';
+  return leaderlessSince === null ? null : noLeaderHint;
 }
 
 /** Sends a change and shows that it was done. The user can undo it. */
@@ -32,7 +32,7 @@ async function save(change: FieldChange, title: string): Promise<FieldOutcome> {
   const undo = async () => {
     const undone = await save(outcome.opposite, `Undone: ${title}`);
     if (undone.kind === 'changed')
-      showNote('not-done', `Not undone: ${title}`, refusalText(undone));
+      showNote('not-done', `Couldn't undo: ${title}`, refusalText(undone));
     else if (undone.kind !== 'done') reportOutcome(undone, { about: title });
   };
   showNote('done', title, '', [{ text: 'Undo', run: () => void undo() }]);
@@ -42,9 +42,9 @@ async function save(change: FieldChange, title: string): Promise<FieldOutcome> {
 function whyNotSaved(outcome: Exclude<FieldOutcome, { kind: 'done' }>): string {
   if (outcome.kind === 'not-done') return outcome.why;
   if (outcome.kind === 'not-known') return unknownSave;
-  if (outcome.found === null) return 'It was deleted in the meantime.';
+  if (outcome.found === null) return 'Another client deleted it.';
   const now = wordTitle(outcome.found, 200);
-  return `It was changed in the meantime, and is now: ${now}. Save again to replace that.`;
+  return `Another client changed it to ${now}. Save again to overwrite it.`;
 }
 
 function errorIn(text: string): string | null {
@@ -52,7 +52,7 @@ function errorIn(text: string): string | null {
     JSON.parse(text);
     return null;
   } catch {
-    return 'Not valid JSON. A string needs quotes: "text"';
+    return 'Invalid JSON. Strings need quotes, as in "text".';
   }
 }
 
@@ -87,7 +87,7 @@ export function EditField({ at, field: { path, text: seen }, onClose }: EditFiel
   };
   return (
     <Dialog title={<bdi>{wordTitle(path)}</bdi>} onClose={onClose} onDo={() => void onDo()}>
-      <Field label="Value, as JSON" wrong={textError}>
+      <Field label="Value (JSON)" wrong={textError}>
         {(tied) => (
           <textarea
             class="input"

@@ -82,7 +82,7 @@ function Branch({ tree, path, step, value: given, depth }: BranchProps) {
   }
   const isTooLong = read === value && value.is === 'unread';
   const trouble = isTooLong
-    ? 'It is too long. Read it with JSON.GET.'
+    ? 'This value is too large to show. Read it with JSON.GET.'
     : typeof read === 'string' && read;
   return (
     <li>
@@ -106,7 +106,7 @@ function Branch({ tree, path, step, value: given, depth }: BranchProps) {
           {value.count > most && (
             <li>
               {most >= entriesMax ? (
-                <p class="hint">Read the others with JSON.GET.</p>
+                <p class="hint">Use JSON.GET to read the rest.</p>
               ) : (
                 <button class="btn" type="button" onClick={() => setMost(most + moreEntries)}>
                   Show more
@@ -127,7 +127,7 @@ export function DocumentTree({ at, isHeld }: { at: KeyAt; isHeld: boolean }) {
   const tree = { at, isHeld, onOpen: setField };
   return (
     <div class="pane-body">
-      <ul class="code document" aria-label="The document">
+      <ul class="code document" aria-label="Document">
         <Branch tree={tree} path="$" step={null} value={unreadRoot} depth={0} />
       </ul>
       {field !== null && <EditField at={at} field={field} onClose={() => setField(null)} />}

@@ -74,7 +74,7 @@ export async function readValue(
 ): Promise<Value | null> {
   const ask: Ask = async (command, at) => {
     const reply = await readReply(db, [...command.split(' '), wordOf(bytesOfKey(key)), at], signal);
-    if (reply === undefined) throw new TooLong('It has too many entries to be shown.');
+    if (reply === undefined) throw new TooLong('Too many entries to show.');
     return Array.isArray(reply) ? reply : [reply];
   };
   const [size] = await ask('JSON.DEBUG MEMORY', path);

@@ -118,14 +118,13 @@ async function findConflict(draft: Draft, bytes: Uint8Array, isUnknown: boolean)
   if (found === undefined) {
     changeDraft(draft, { state: 'open' });
     const about = `Result unknown: ${keyTitle(draft.key)}`;
-    return showNote('not-known', about, 'The key can no longer be read. Your text is still here.');
+    return showNote('not-known', about, "Couldn't read the key. Your edit is still here.");
   }
   reportOwnChange([draft], found === null ? 'gone' : 'value');
   const value = found && (await openValue(found));
   const isThere = found !== null && isSame(found.bytes, bytes);
   if (isThere && (draft.base === null || !isSameVersion(found, draft.base))) {
-    if (isUnknown || draft.ttl === 'keep')
-      return wasSaved(draft, bytes, 'The key contains your text.');
+    if (isUnknown || draft.ttl === 'keep') return wasSaved(draft, bytes, 'Your edit was saved.');
     // Only the TTL has to be set.
     return save({ ...draft, base: value });
   }
@@ -139,8 +138,8 @@ export async function save(draft: Draft): Promise<void> {
   const bytes = await storedOf(draft);
   if (bytes === null) {
     changeDraft(draft, { state: 'open' });
-    const why = 'MessagePack needs valid JSON, with whole numbers of at most 64 bits.';
-    return showNote('not-done', `Not saved: ${keyTitle(draft.key)}`, why);
+    const why = 'MessagePack requires valid JSON, with integers of at most 64 bits.';
+    return showNote('not-done', `Couldn't save: ${keyTitle(draft.key)}`, why);
   }
   const outcome = await replaceValue(draft, draft.base, bytes, ttlParameter(draft));
   if (outcome.kind === 'done') return wasSaved(draft, bytes, 'Saved on a majority of the nodes.');

@@ -25,12 +25,11 @@ interface Typed {
 function useObstacle(draft: Draft, { bytes, isJson: isValid }: Typed): string | null {
   const { leaderlessSince } = useStore(cluster);
   if (draft.state === 'saving') return 'Saving…';
-  if (draft.state === 'checking')
-    return 'It is unknown whether the text was saved. Checking the key…';
+  if (draft.state === 'checking') return 'Checking whether your edit was saved…';
   if (leaderlessSince !== null)
-    return 'There is no leader. Your text is kept here until there is one.';
-  if (bytes === null) return 'Invalid bytes: enter two hexadecimal digits for each.';
-  if (draft.form.isMsgpack && !isValid) return 'MessagePack needs valid JSON.';
+    return "This node can't reach a leader. Your edit is kept here until you can save it.";
+  if (bytes === null) return 'Invalid hex. Enter two digits per byte.';
+  if (draft.form.isMsgpack && !isValid) return 'MessagePack requires valid JSON.';
   if (draft.ttl === 'new' && msOfText(draft.ttlText) === null) {
     return 'Enter a TTL, such as 30 m.';
   }
@@ -58,7 +57,7 @@ function Status({ draft, typed, obstacle }: StatusProps) {
     <p class="hint">
       {breaksJson(draft) ? (
         <span class="text-wait">
-          <Icon name="warn" /> No longer valid JSON, {length}. Programs that read it may fail.
+          <Icon name="warn" /> No longer valid JSON, {length}. Applications may fail to read it.
         </span>
       ) : (
         <>
@@ -69,8 +68,8 @@ function Status({ draft, typed, obstacle }: StatusProps) {
       {formText(draft.form)}{' '}
       {base !== null && editedAs(base.bytes) === 'hex' && whyBytes(base.bytes)}{' '}
       {base === null
-        ? 'The key no longer exists. Saving creates it again.'
-        : 'Saved only if the key does not change in the meantime.'}
+        ? 'The key no longer exists. Saving will recreate it.'
+        : 'Saves only if nobody else has changed the key.'}
     </p>
   );
 }
@@ -122,7 +121,7 @@ export function Editor({ draft }: { draft: Draft }) {
             {isChanged(draft) && (
               <span class="pill">
                 <Icon name="edit" />
-                not saved
+                unsaved
               </span>
             )}
           </div>

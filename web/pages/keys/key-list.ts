@@ -2,7 +2,7 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { KeyRow } from '../../../src/features/http/shapes/keys.js';
 import type { KeyFacts } from '../../../src/features/inspection/shapes/key-facts.js';
-import { ResponseError, readJson } from '../../data/api.js';
+import { noResponse, ResponseError, readJson } from '../../data/api.js';
 import { cluster } from '../../data/cluster.js';
 import type { MissingShard } from '../../data/shards.js';
 import { Store, useStore } from '../../data/store.js';
@@ -199,7 +199,7 @@ export class KeyList extends Store<Found> {
       if (signal.aborted) return;
       this.asksMore = false;
       const isResponse = error instanceof ResponseError;
-      const trouble = isResponse ? error.message : 'No node responds.';
+      const trouble = isResponse ? error.message : noResponse;
       const isRefused = isResponse && error.status < 500;
       const failures = this.value.failures + 1;
       this.set({ ...this.value, isBusy: false, trouble, failures, isRefused });

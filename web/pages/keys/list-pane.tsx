@@ -1,8 +1,9 @@
 /** The search, the list of keys, and the actions for selected keys. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { KeyId } from '../../data/bytes.js';
-import { cluster } from '../../data/cluster.js';
+import { cluster, noLeaderHint } from '../../data/cluster.js';
 import { count, plural } from '../../data/format.js';
+import { typeName } from '../../data/key-kinds.js';
 import { goTo, linkTo } from '../../data/route.js';
 import { useRights, useValueTypes } from '../../data/session.js';
 import { scopeText, shardNames } from '../../data/shards.js';
@@ -60,8 +61,8 @@ function Search({ place, onAsk }: { place: KeysPlace; onAsk: () => void }) {
         spellcheck={false}
         autocapitalize="none"
         autocomplete="off"
-        aria-label="Find keys: a part of the name, or a pattern where * stands for anything"
-        placeholder="Name or user:*"
+        aria-label="Filter keys by name or pattern"
+        placeholder="Filter by name or pattern"
         onInput={({ currentTarget }) => {
           const { value } = currentTarget;
           setTyped(value);
@@ -87,7 +88,7 @@ interface HeadProps {
 const orders = [
   ['key', 'By name'],
   ['-bytes', 'Largest first'],
-  ['ttl', 'Next to expire'],
+  ['ttl', 'Expiring soonest'],
 ] as const;
 
 interface ChoiceProps {
@@ -119,7 +120,7 @@ function Head({ place, list, onNew, onShowTree }: HeadProps) {
   const { mayChange } = useRights();
   const { leaderlessSince } = useStore(cluster);
   const isLost = leaderlessSince !== null;
-  const types = useValueTypes().map((type) => [type, type] as const);
+  const types = useValueTypes().map((type) => [type, typeName(type)] as const);
   return (
     <div class="pane-head">
       <div class="line">
@@ -139,7 +140,7 @@ function Head({ place, list, onNew, onShowTree }: HeadProps) {
           onChoose={(type) => goTo(linkToKeys({ ...place, type }), { replace: true })}
         />
         <Choice
-          label="Order"
+          label="Sort by"
           style="only-phone"
           value={place.order}
           options={orders}
@@ -153,7 +154,7 @@ function Head({ place, list, onNew, onShowTree }: HeadProps) {
             type="button"
             aria-label="New key"
             disabled={isLost}
-            title={isLost ? 'No leader: writes fail.' : undefined}
+            title={isLost ? noLeaderHint : undefined}
             onClick={onNew}
           >
             <Icon name="add" />
@@ -166,7 +167,7 @@ function Head({ place, list, onNew, onShowTree }: HeadProps) {
 }
 
 /**
- * Opens the page Bulk actions for all keys that match, also for those that are not loaded. Without
+ * Opens the Bulk actions page for all keys that match, also for those that are not loaded. Without
  * a search, the user has to enter the keys there.
  */
 function linkToAll({ db, match, type }: KeysPlace): string {
@@ -180,8 +181,8 @@ function Foot({ place, list, old }: { place: KeysPlace; list: KeyList; old: OldR
   return (
     <div class="pane-foot stays">
       <span>
-        {old?.isUnknown ? 'Result unknown' : `${count(found)} found`}
-        {rows.length >= rowsMax && `, the first ${count(rowsMax)} are listed`}
+        {old?.isUnknown ? 'Results unavailable' : `${count(found)} found`}
+        {rows.length >= rowsMax && `, showing the first ${count(rowsMax)}`}
         {old === null && (
           <span class="only-wide">
             . Searched {plural(looked, 'key')}
@@ -190,12 +191,10 @@ function Foot({ place, list, old }: { place: KeysPlace; list: KeyList; old: OldR
         )}
       </span>
       {draft !== undefined && (
-        <a href={linkToKeys({ ...place, db: draft.db, key: draft.key })}>
-          {others.length} not saved
-        </a>
+        <a href={linkToKeys({ ...place, db: draft.db, key: draft.key })}>{others.length} unsaved</a>
       )}
       <span class="end" />
-      <a href={linkToAll(place)}>Actions…</a>
+      <a href={linkToAll(place)}>Bulk actions…</a>
     </div>
   );
 }
@@ -221,7 +220,7 @@ function Chosen({ place, found, chosen, onClear }: ChosenProps) {
   return (
     <div class="pane-foot chosen stays">
       <b>{count(chosen.size)} selected</b>
-      {isLost && <span class="hint">Writes need a leader.</span>}
+      {isLost && <span class="hint">Leader unreachable</span>}
       {chosen.size >= chosenMax && found > chosenMax && (
         <a href={linkToAll(place)}>All {count(found)}…</a>
       )}
@@ -261,10 +260,10 @@ function Nothing({ place, list, old, onNew }: NothingProps) {
   const { mayChange } = useRights();
   const { rows, answers, looked, isRefused, missing } = useStore(list);
   if (rows.length > 0) return null;
-  if (isRefused) return <Empty icon="lock" title="Keys cannot be listed" more={old?.why} />;
+  if (isRefused) return <Empty icon="lock" title="Can't list keys" more={old?.why} />;
   if (old !== null) {
-    const more = `${old.why} The search is repeated until there is a result.`;
-    return <Empty icon="clock" title="The result is unknown" more={more} />;
+    const more = `${old.why} Retrying…`;
+    return <Empty icon="clock" title="Couldn't load keys" more={more} />;
   }
   if (answers === null || !isSameQuestion(answers, place)) return <Placeholder />;
   const history = place.match !== '' && <HistoryLink db={place.db} id={keyOfSearch(place.match)} />;
@@ -283,7 +282,7 @@ function Nothing({ place, list, old, onNew }: NothingProps) {
         more={
           looked === 0
             ? `Database ${place.db} is empty there.`
-            : `All ${plural(looked, 'key')} of ${where} were searched.`
+            : `Searched ${plural(looked, 'key')} in ${where}.`
         }
       >
         {history}
@@ -293,10 +292,8 @@ function Nothing({ place, list, old, onNew }: NothingProps) {
   return (
     <Empty
       icon="mark"
-      title={
-        place.db === 0 ? 'The cluster is running. It has no keys yet.' : 'This database is empty.'
-      }
-      more="Create the first key here or with any client. It appears automatically."
+      title={place.db === 0 ? 'No keys yet' : 'This database is empty'}
+      more="Add a key here or from any client, and it will appear in this list."
     >
       {mayChange('set') && (
         <button class="btn first" type="button" onClick={onNew}>

@@ -127,9 +127,9 @@ export async function sendMemberChange(change: MemberChange): Promise<MemberOutc
 
 /** Says why nothing was changed. */
 export function refusalText({ kind }: Pick<MemberOutcome, 'kind'>): string {
-  if (kind === 'present') return 'The key exists already. It was not changed.';
-  if (kind === 'absent') return 'The key does not exist any more.';
-  return 'It has been changed by another client. It was left as it is.';
+  if (kind === 'present') return "The key already exists, so it wasn't changed.";
+  if (kind === 'absent') return 'The key no longer exists.';
+  return 'Another client has changed it, so it was left as it is.';
 }
 
 const hasEnded = ({ steps }: MemberChange) =>
@@ -142,7 +142,7 @@ const undoOf = (title: string, opposite: MemberChange): readonly NoteAction[] =>
 
 async function undo(title: string, change: MemberChange): Promise<void> {
   if (hasEnded(change)) {
-    return showNote('not-done', `Not undone: ${title}`, 'Its TTL has ended in the meantime.');
+    return showNote('not-done', `Couldn't undo: ${title}`, 'It has since expired.');
   }
   const outcome = await sendMemberChange(change);
   reportOwnChange([change]);
@@ -153,7 +153,7 @@ async function undo(title: string, change: MemberChange): Promise<void> {
   if (outcome.kind === 'not-done' || outcome.kind === 'not-known') {
     return reportOutcome(outcome, { about: title, check: () => reportOwnChange([change]) });
   }
-  showNote('not-done', `Not undone: ${title}`, refusalText(outcome));
+  showNote('not-done', `Couldn't undo: ${title}`, refusalText(outcome));
 }
 
 /** Sends a change and shows that it was done. The user can undo it. */

@@ -27,8 +27,8 @@ interface MembersDialogProps {
   readonly onClose: () => void;
 }
 
-const unknownAdd = 'It is unknown whether it was added. Look for it before you add it again.';
-export const unknownSave = 'It is unknown whether it was saved. It is safe to save it again.';
+const unknownAdd = 'It may or may not have been added. Check before you add it again.';
+export const unknownSave = 'It may or may not have been saved. You can safely save again.';
 
 export function Wrong({ text }: { text: string | null }) {
   if (text === null) return null;
@@ -70,7 +70,7 @@ export function AddMember({ at, type, onClose }: MembersDialogProps) {
     const outcome = await changeMember({ ...at, type, steps }, 'Added', name);
     setBusy(false);
     if (outcome.kind === 'done') return onClose();
-    if (outcome.kind === 'changed') setWrong(`The ${one} exists already. It was not changed.`);
+    if (outcome.kind === 'changed') setWrong(`The ${one} already exists, so it wasn't changed.`);
     else if (outcome.kind === 'not-known') setWrong(unknownAdd);
     else setWrong(outcome.kind === 'not-done' ? outcome.why : refusalText(outcome));
   };
@@ -78,7 +78,7 @@ export function AddMember({ at, type, onClose }: MembersDialogProps) {
     <Dialog title={`New ${one}`} onClose={onClose} onDo={() => void add()}>
       <MemberFields type={type} member={member} onChange={setMember} />
       {type === 'list' && (
-        <Field label="Place">
+        <Field label="Position">
           {(tied) => (
             <select
               class="input"
@@ -88,8 +88,8 @@ export function AddMember({ at, type, onClose }: MembersDialogProps) {
               }
               {...tied}
             >
-              <option value="last">At the end</option>
-              <option value="first">At the beginning</option>
+              <option value="last">Tail</option>
+              <option value="first">Head</option>
             </select>
           )}
         </Field>
@@ -136,14 +136,14 @@ function whyNotSaved(type: CollectionType, outcome: Exclude<MemberOutcome, { kin
   if (outcome.kind === 'not-known') return unknownSave;
   if (outcome.kind === 'not-done') return outcome.why;
   if (outcome.kind !== 'changed') return refusalText(outcome);
-  if (type === 'list') return 'Another element is at this index now. It was not changed.';
+  if (type === 'list') return 'The element at this index has changed, so nothing was saved.';
   if (type === 'set') {
-    return 'The member was deleted in the meantime, or the new one exists already.';
+    return 'Another client deleted this member, or the new name already exists.';
   }
   const { found } = outcome;
-  if (found === null) return 'It was deleted in the meantime. Save again to create it.';
+  if (found === null) return 'Another client deleted it. Save again to recreate it.';
   const now = wordTitle(found, 200);
-  return `It was changed in the meantime, and is now: ${now}. Save again to replace that.`;
+  return `Another client changed it to ${now}. Save again to overwrite it.`;
 }
 
 /** The whole name of a member, if the title of the dialog cannot show it. */
@@ -190,7 +190,7 @@ export function EditMember({ at, type, member, obstacle, onClose }: EditMemberPr
   const bytes = bytesOf(typed);
   const textError =
     bytes === null
-      ? 'Invalid bytes: enter two hexadecimal digits for each.'
+      ? 'Invalid hex. Enter two digits per byte.'
       : type === 'zset'
         ? scoreError(typed.text)
         : null;
@@ -230,8 +230,8 @@ export function EditMember({ at, type, member, obstacle, onClose }: EditMemberPr
     <Dialog title={titleOf(type, name)} onClose={onClose} onDo={() => void save()}>
       <WholeName type={type} name={name} />
       <Field
-        label={typed.as === 'hex' ? `${label}, as hexadecimal bytes` : label}
-        hint={isBroken && 'No longer valid JSON. Programs that read it may fail.'}
+        label={typed.as === 'hex' ? `${label} (hex)` : label}
+        hint={isBroken && 'No longer valid JSON. Applications may fail to read it.'}
         wrong={textError}
       >
         {(tied) =>
@@ -282,7 +282,8 @@ export function DeleteLast({ at, type, onClose, onDelete }: DeleteLastProps) {
     >
       <KeyNames keys={[at.key]} />
       <p>
-        A key without {memberKinds[type].one}s does not exist. You can undo this for 30 seconds.
+        Deleting the last {memberKinds[type].one} also deletes the key. You can undo this for 30
+        seconds.
       </p>
       <footer>
         <button class="btn" type="button" data-focus onClick={onClose}>

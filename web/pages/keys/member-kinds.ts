@@ -2,7 +2,7 @@
  * The types for which the console has a table of members: what they are called, and which commands
  * read and change them. Values of any other type are shown by other-value.tsx.
  */
-import { cluster } from '../../data/cluster.js';
+import { cluster, noLeaderHint } from '../../data/cluster.js';
 import { type Rights, useRights } from '../../data/session.js';
 import { useStore } from '../../data/store.js';
 
@@ -101,7 +101,7 @@ export function useMemberObstacle(type: CollectionType): string | null {
   const rights = useRights();
   const { leaderlessSince } = useStore(cluster);
   const missing = missingRight(type, rights);
-  if (missing !== null) return `Changes need permission to run ${missing}.`;
+  if (missing !== null) return `Editing requires permission to run ${missing}.`;
   if (!rights.mayChange('eval')) return 'Read-only mode is on. Turn it off in the user menu.';
-  return leaderlessSince === null ? null : 'No leader: writes fail.';
+  return leaderlessSince === null ? null : noLeaderHint;
 }

@@ -1,6 +1,6 @@
 /** The members of the open key that are shown. A short list is read again every two seconds. */
 import { useEffect, useMemo } from 'preact/hooks';
-import { ResponseError } from '../../data/api.js';
+import { noResponse, ResponseError } from '../../data/api.js';
 import { Store, useStore } from '../../data/store.js';
 import { ownChange } from './key-changes.js';
 import {
@@ -126,7 +126,7 @@ export class MemberList extends Store<FoundMembers> {
       if (signal.aborted) return;
       const isResponse = error instanceof ResponseError;
       this.isRefused = isResponse && error.status === 403;
-      const trouble = isResponse ? error.message : 'No node responds.';
+      const trouble = isResponse ? error.message : noResponse;
       this.set({ ...this.value, isBusy: false, trouble });
     }
   }

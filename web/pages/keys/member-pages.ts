@@ -37,7 +37,8 @@ export interface MemberPage {
 /** If the reply is too long, fewer members are read with one command. */
 const lowerCounts = [100, 10, 1];
 
-const tooLong = 'The next member is too long to be shown. Search for others, or use a client.';
+const tooLong =
+  'The next member is too large to show. Use the filter to find others, or use a client.';
 
 async function readSome(
   { db }: KeyAt,

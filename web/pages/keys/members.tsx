@@ -107,7 +107,7 @@ async function deleteMember(at: KeyAt, type: CollectionType, member: Member): Pr
   if (outcome.kind === 'not-done' || outcome.kind === 'not-known') {
     return reportOutcome(outcome, { about: title, check: () => reportOwnChange([at]) });
   }
-  showNote('not-done', `Not deleted: ${title}`, refusalText(outcome));
+  showNote('not-done', `Couldn't delete: ${title}`, refusalText(outcome));
 }
 
 export function Summary({ type, found }: { type: ListedType; found: FoundMembers }) {
@@ -116,12 +116,12 @@ export function Summary({ type, found }: { type: ListedType; found: FoundMembers
   if (match === null) return null;
   const total = all === null ? '' : plural(all, one, many);
   const some = count(members.length);
-  const shown = match === '' ? `the first ${some} are shown` : `${some} found`;
+  const shown = match === '' ? `showing the first ${some}` : `${some} found`;
   const isPart = match !== '' || hasMore;
   return (
     <p class="hint" role="status">
       {[total, isPart ? shown : ''].filter(Boolean).join(', ')}
-      {trouble !== null && <span class="text-wait"> Not updated: {trouble}</span>}
+      {trouble !== null && <span class="text-wait"> Couldn't refresh: {trouble}</span>}
     </p>
   );
 }
@@ -130,12 +130,12 @@ export function More({ list, found }: { list: MemberList; found: FoundMembers })
   const { members, hasMore, isBusy, match } = found;
   if (!hasMore) return null;
   if (members.length >= shownMembersMax) {
-    return <p class="hint older">The table is full. Search for other members.</p>;
+    return <p class="hint older">Row limit reached. Use the filter to find other members.</p>;
   }
   return (
     <p class="older">
       <button class="btn" type="button" disabled={isBusy} onClick={() => list.more()}>
-        {match === '' ? 'Show more' : 'Search further'}
+        {match === '' ? 'Show more' : 'Scan more'}
       </button>
     </p>
   );
@@ -172,8 +172,8 @@ export function Members({ at, type, isHeld }: MembersProps) {
       <div class="value-tools">
         {may(search) && (
           <PatternField
-            label={type === 'list' ? 'Find elements that contain a text' : `Find ${one}s`}
-            placeholder={type === 'list' ? 'Text' : 'Name or user:*'}
+            label={type === 'list' ? 'Filter elements by text' : `Filter ${one}s`}
+            placeholder={type === 'list' ? 'Filter by text' : 'Filter by name or pattern'}
             value={typed}
             onChange={(text) => {
               setTyped(text);
@@ -206,7 +206,7 @@ export function Members({ at, type, isHeld }: MembersProps) {
           </FoldingTable>
         )}
         {members.length === 0 && match === null && trouble !== null && (
-          <Empty icon="info" title={`The ${one}s cannot be shown`} more={trouble} />
+          <Empty icon="info" title={`Couldn't load the ${one}s`} more={trouble} />
         )}
         {members.length === 0 && match !== null && (
           <Empty

@@ -14,8 +14,8 @@ import { MemberFields, type NewMember, noMember, scoreError, stepsOfNew } from '
 import { type CollectionType, isEditable, memberKinds, missingRight } from './member-kinds.js';
 import type { KeyAt } from './value.js';
 
-const ttlHint = 'In seconds, or for example 10 m, 2 h or 7 d. Leave it empty for no TTL.';
-const unknownNew = 'It is unknown whether the key was created. It is safe to create it again.';
+const ttlHint = 'Enter seconds, or a duration such as 10 m, 2 h or 7 d. Leave empty for no TTL.';
+const unknownNew = 'The key may or may not have been created. You can safely retry.';
 
 const typeNames: readonly (readonly [type: 'string' | CollectionType, text: string])[] = [
   ['string', 'String'],
@@ -78,7 +78,7 @@ export function NewKey({ db, folder, onClose, onOpen }: NewKeyProps) {
       showNote(
         'not-done',
         `Failed: ${keyTitle(at.key)}`,
-        'The key exists already. It was not changed.',
+        "The key already exists, so it wasn't changed.",
       );
     reportOwnChange([at]);
     onOpen(at.key);
@@ -100,7 +100,7 @@ export function NewKey({ db, folder, onClose, onOpen }: NewKeyProps) {
         )}
       </Field>
       {types.length > 1 && (
-        <Field label="Type" hint={type !== 'string' && 'You can add more after it is created.'}>
+        <Field label="Type" hint={type !== 'string' && 'You can add more after creating the key.'}>
           {(tied) => (
             <select
               class="input"
@@ -144,7 +144,7 @@ export function NewKey({ db, folder, onClose, onOpen }: NewKeyProps) {
         )}
       </Field>
       <footer>
-        <p class="hint">If the key exists already, it is opened and not changed.</p>
+        <p class="hint">An existing key is opened instead of being overwritten.</p>
         <Cancel onClose={onClose} />
         <button class="btn first" type="submit" disabled={isBusy || isInvalid}>
           Create

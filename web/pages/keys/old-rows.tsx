@@ -1,5 +1,7 @@
 /** Says that the result of a search is unknown, and that the rows in the list are old. */
+
 import { useEffect, useState } from 'preact/hooks';
+import { noResponse } from '../../data/api.js';
 import { useNow } from '../../data/clock.js';
 import { cluster } from '../../data/cluster.js';
 import { clock } from '../../data/format.js';
@@ -35,9 +37,9 @@ export function useOldRows(place: KeysPlace, list: KeyList): OldRows | null {
   const lostSince = silentSince ?? leaderlessSince;
   const isShort = lostSince !== null && now - lostSince < shownAfterMs;
   if (isUnknown ? !isLate : isShort || (lostSince ?? trouble) === null) return null;
-  if (silentSince !== null) return { why: 'No node responds.', isUnknown };
-  if (leaderlessSince !== null) return { why: 'There is no leader.', isUnknown };
-  return { why: trouble ?? 'There is no response yet.', isUnknown };
+  if (silentSince !== null) return { why: noResponse, isUnknown };
+  if (leaderlessSince !== null) return { why: "This node can't reach a leader.", isUnknown };
+  return { why: trouble ?? 'Waiting for a response.', isUnknown };
 }
 
 export function OldRowsNote({ list, old }: { list: KeyList; old: OldRows }) {
@@ -49,12 +51,12 @@ export function OldRowsNote({ list, old }: { list: KeyList; old: OldRows }) {
       <span>
         {old.isUnknown ? (
           <>
-            <b>The result is unknown.</b> {old.why} This is the earlier search for{' '}
-            <code>{earlier}</code>, as of {clock(asOf)}.
+            <b>Couldn't load keys.</b> {old.why} Showing earlier results for <code>{earlier}</code>,
+            as of {clock(asOf)}.
           </>
         ) : (
           <>
-            <b>As of {clock(asOf)}.</b> {old.why}
+            <b>Showing data from {clock(asOf)}.</b> {old.why}
           </>
         )}
       </span>

@@ -1,7 +1,7 @@
 /** The value of the open key. It is read again every two seconds. */
 import { useEffect, useMemo } from 'preact/hooks';
 import type { KeyFacts } from '../../../src/features/inspection/shapes/key-facts.js';
-import { ResponseError, readJson } from '../../data/api.js';
+import { noResponse, ResponseError, readJson } from '../../data/api.js';
 import { textOf } from '../../data/bytes.js';
 import { Store, useStore } from '../../data/store.js';
 import { ownChange } from './key-changes.js';
@@ -92,7 +92,7 @@ export class OpenValue extends Store<ValueState> {
       this.take(answer);
       if (answer.kind === 'value' || answer.kind === 'same') await this.askFacts(signal);
     } catch {
-      if (!signal.aborted) this.set({ ...this.value, trouble: 'No node responds.', isLate: true });
+      if (!signal.aborted) this.set({ ...this.value, trouble: noResponse, isLate: true });
     }
   }
 

@@ -22,8 +22,8 @@ export function OtherValue({ at, facts, isHeld }: OtherValueProps) {
   const json = answer?.value ?? answer?.members;
   const bytes = useMemo(() => new TextEncoder().encode(JSON.stringify(json)), [json]);
   if (isLong || refusal !== null || (answer !== null && json === undefined)) {
-    const more = refusal ?? `It is too long. Read it with the commands for ${facts.type}.`;
-    return <Empty icon="info" title="The value cannot be shown" more={more} />;
+    const more = refusal ?? `This value is too large to show. Read it with ${facts.type} commands.`;
+    return <Empty icon="info" title="Can't show this value" more={more} />;
   }
   return <div class="pane-body">{answer !== null && <Content bytes={bytes} as="json" />}</div>;
 }

@@ -1,5 +1,5 @@
 /**
- * What the page Keys shows. It is part of the address, so that other pages can link to it and the
+ * What the Keys page shows. It is part of the address, so that other pages can link to it and the
  * Back button works.
  */
 import { type KeyId, keyOfBytes } from '../../data/bytes.js';

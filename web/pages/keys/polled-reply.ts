@@ -34,9 +34,7 @@ export function useReply(
       if (document.hidden) return;
       try {
         const found = await readReply(db, words, signal);
-        setReply(
-          (found as readonly CommandReply[] | undefined) ?? 'There are too many to be shown.',
-        );
+        setReply((found as readonly CommandReply[] | undefined) ?? 'Too many to show.');
       } catch (error) {
         if (!signal.aborted && error instanceof ResponseError) setReply(error.message);
       }

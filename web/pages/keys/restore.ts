@@ -21,16 +21,16 @@ async function restoreOne(
   restored: KeyChange[],
 ): Promise<Outcome> {
   const now = await readForSure(at);
-  if (now === undefined) return refuse('The key can no longer be read. It was not changed.');
+  if (now === undefined) return refuse("Couldn't read the key, so it wasn't changed.");
   if (now !== null && after === null) {
-    return refuse('The key has been set again. It was not changed.');
+    return refuse("The key has been recreated, so it wasn't changed.");
   }
   if (now !== null && !isSame(now.bytes, after!)) {
-    return refuse('The key has been changed again. It was left as it is.');
+    return refuse('The key has changed again, so it was left as it is.');
   }
   let outcome: Outcome;
   if (before === null) {
-    if (now === null) return refuse('The key does not exist any more.');
+    if (now === null) return refuse('The key no longer exists.');
     outcome = await deleteValue(at, now);
   } else {
     const leftMs = before.until === null ? null : before.until - performance.now();
@@ -39,7 +39,7 @@ async function restoreOne(
   }
   if (outcome.kind === 'done') restored.push({ ...at, before: now, after: before?.bytes ?? null });
   if (outcome.kind !== 'not-done' || outcome.status !== 412) return outcome;
-  return refuse('The key has been set again. It was not changed.');
+  return refuse("The key has been recreated, so it wasn't changed.");
 }
 
 const nameOf = (keys: readonly KeyAt[]) =>
@@ -56,9 +56,9 @@ async function restore(changes: readonly KeyChange[]): Promise<void> {
       const until = performance.now() + laterMs;
       void restore(ended.map((each) => ({ ...each, before: { ...each.before!, until } })));
     };
-    const text = 'The TTL would have ended in the meantime.';
+    const text = 'The key would have expired by now.';
     const actions = [{ text: 'Restore for 1 hour', run: longer }];
-    showNote('not-done', `Not restored: ${nameOf(ended)}`, text, actions);
+    showNote('not-done', `Couldn't restore: ${nameOf(ended)}`, text, actions);
   }
   if (others.length === 0) return;
   const restored: KeyChange[] = [];

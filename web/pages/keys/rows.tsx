@@ -3,6 +3,7 @@ import { Component } from 'preact';
 import { useCallback, useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { type KeyId, keyText } from '../../data/bytes.js';
 import { size } from '../../data/format.js';
+import { typeName } from '../../data/key-kinds.js';
 import { goTo } from '../../data/route.js';
 import { useStore } from '../../data/store.js';
 import { DistinctNames, useFittingChars } from '../../parts/distinct-names.js';
@@ -123,13 +124,13 @@ function RowCells(props: OneRowProps) {
           {isEdited && (
             <>
               <Icon name="edit" />
-              <span class="sr">, not saved yet</span>
+              <span class="sr">, unsaved</span>
             </>
           )}
         </KeyLink>
       </td>
       <td class="c-type" role="cell">
-        <span class="type">{type}</span>
+        <span class="type">{typeName(type)}</span>
       </td>
       <td class="c-size num" role="cell">
         {taken}

@@ -64,7 +64,7 @@ export function formText({ packing, isMsgpack }: Form): string {
 
 /** Says why a value that looks like text or JSON is edited as bytes. Empty for other values. */
 export function whyBytes(bytes: Uint8Array): string {
-  if (textOf(bytes) !== null) return 'It has several kinds of line ends, so it is edited as bytes.';
+  if (textOf(bytes) !== null) return 'This value has mixed line endings, so it is edited as hex.';
   if (textOfMsgpack(bytes) === null) return '';
-  return 'JSON cannot express all of this MessagePack, so it is edited as bytes.';
+  return "This MessagePack value can't be represented as JSON, so it is edited as hex.";
 }

@@ -31,7 +31,7 @@ function Consumers({ at, group, isHeld }: GroupProps) {
   const reply = useReply(at.db, words, isHeld);
   if (typeof reply === 'string') return <p class="hint in">{reply}</p>;
   if (reply === null) return null;
-  if (reply.length === 0) return <p class="hint in">The group has no consumers.</p>;
+  if (reply.length === 0) return <p class="hint in">No consumers.</p>;
   const columns = [
     ['Consumer'],
     ['Pending', 'col-size', 'num'],
@@ -64,12 +64,12 @@ function PendingEntries({ at, group, isHeld }: GroupProps) {
   const reply = useReply(at.db, ['XPENDING', key, group, '-', '+', String(most)], isHeld);
   if (typeof reply === 'string') return <p class="hint in">{reply}</p>;
   if (reply === null) return null;
-  if (reply.length === 0) return <p class="hint in">No entries are pending.</p>;
+  if (reply.length === 0) return <p class="hint in">No pending entries.</p>;
   const columns = [
     ['Pending entry', 'col-id'],
     ['Consumer'],
     ['Delivered', 'col-ttl', 'num'],
-    ['Times', 'col-size', 'num'],
+    ['Deliveries', 'col-size', 'num'],
   ] as const;
   const rows = reply as readonly (readonly [string, CommandWord, CommandReply, CommandReply])[];
   const titleOf = titlesOf(rows.map(([, consumer]) => consumer));
@@ -109,9 +109,9 @@ export function StreamGroups({ at, isHeld }: Omit<GroupProps, 'group'>) {
   const [opened, open] = useState<CommandWord | null>(null);
   if (reply === null) return null;
   if (typeof reply === 'string') {
-    return <Empty icon="info" title="The groups cannot be shown" more={reply} />;
+    return <Empty icon="info" title="Couldn't load the groups" more={reply} />;
   }
-  if (reply.length === 0) return <Empty icon="search" title="The stream has no consumer groups" />;
+  if (reply.length === 0) return <Empty icon="search" title="No consumer groups" />;
   const groups = reply.map(factsIn);
   const names = groups.map((facts) => facts.get('name') as CommandWord);
   const titleOf = titlesOf(names);
@@ -120,7 +120,7 @@ export function StreamGroups({ at, isHeld }: Omit<GroupProps, 'group'>) {
     ['Group'],
     ['Consumers', 'col-ttl', 'num'],
     ['Pending', 'col-ttl', 'num'],
-    ['Not delivered', 'col-ttl', 'num'],
+    ['Lag', 'col-ttl', 'num'],
   ] as const;
   return (
     <div class="pane-body">

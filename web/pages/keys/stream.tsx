@@ -86,8 +86,8 @@ export function Stream({ at, isHeld }: StreamProps) {
         )}
         {shown === 'entries' && (
           <PatternField
-            label="Find entries that contain a text"
-            placeholder="ID or text"
+            label="Filter entries by ID or text"
+            placeholder="Filter by ID or text"
             value={typed}
             onChange={(text) => {
               setTyped(text);
@@ -121,7 +121,7 @@ export function Stream({ at, isHeld }: StreamProps) {
             </FoldingTable>
           )}
           {members.length === 0 && match === null && trouble !== null && (
-            <Empty icon="info" title="The entries cannot be shown" more={trouble} />
+            <Empty icon="info" title="Couldn't load the entries" more={trouble} />
           )}
           {members.length === 0 && match !== null && (
             <Empty icon="search" title={hasMore ? 'No entries found so far' : 'No entries found'} />

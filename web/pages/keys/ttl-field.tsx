@@ -5,7 +5,7 @@ import { changeDraft, type Draft } from './drafts.js';
 
 /** Returns the text for the choice that changes nothing. */
 function keptText({ base, leftMs }: Draft): string {
-  if (base === null) return leftMs === null ? 'None' : `As before: ${span(leftMs)}`;
+  if (base === null) return leftMs === null ? 'None' : `Previous TTL: ${span(leftMs)}`;
   return base.until === null ? 'None' : `Keep: ${span(base.until - performance.now())} left`;
 }
 

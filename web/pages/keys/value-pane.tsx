@@ -1,11 +1,12 @@
 /** The open key: its value, its TTL, and other facts. */
 import { useMemo, useState } from 'preact/hooks';
 import type { KeyFacts } from '../../../src/features/inspection/shapes/key-facts.js';
-import { currentSite } from '../../data/api.js';
+import { currentSite, noResponse } from '../../data/api.js';
 import { keyText, keyTitle } from '../../data/bytes.js';
 import { useNow } from '../../data/clock.js';
-import { cluster } from '../../data/cluster.js';
+import { cluster, noLeaderHint } from '../../data/cluster.js';
 import { about, clock, count, plural, size } from '../../data/format.js';
+import { typeName } from '../../data/key-kinds.js';
 import { showNote } from '../../data/notes.js';
 import { linkTo } from '../../data/route.js';
 import { useRights } from '../../data/session.js';
@@ -44,14 +45,18 @@ const names: Readonly<Record<ShownAs, string>> = {
 async function copy(text: string, what: string): Promise<void> {
   try {
     await navigator.clipboard.writeText(text);
-    showNote('done', `Copied: ${what}`, '');
+    showNote('done', `Copied ${what}`, '');
   } catch {
     // Browsers allow it only on localhost and over HTTPS.
-    showNote('not-done', `Not copied: ${what}`, 'The browser does not allow it at this address.');
+    showNote(
+      'not-done',
+      `Couldn't copy ${what}`,
+      'Browsers only allow clipboard access on localhost or over HTTPS.',
+    );
   }
 }
 
-const tooLong = 'Values longer than 1 MB can only be changed with a client.';
+const tooLong = "Values larger than 1 MiB can't be edited in the console.";
 
 /** Reads the whole value again and opens the editor. */
 async function edit(at: KeyAt): Promise<void> {
@@ -61,18 +66,19 @@ async function edit(at: KeyAt): Promise<void> {
   if (value !== null && value.length === value.bytes.length) {
     const opened = await openValue(value);
     if (!opened.isTooLong) return beginDraft(at, opened);
-    const why = 'It has more than 1 MB when it is unpacked. Change it with a client.';
-    return showNote('not-done', `Not opened: ${keyTitle(at.key)}`, why);
+    const why =
+      "The decompressed value is larger than 1 MiB, so it can't be edited in the console.";
+    return showNote('not-done', `Couldn't edit ${keyTitle(at.key)}`, why);
   }
-  const missing = answer?.kind === 'none' ? 'The key does not exist.' : 'No node responds.';
+  const missing = answer?.kind === 'none' ? 'The key does not exist.' : noResponse;
   const why = value !== null ? tooLong : answer?.kind === 'refused' ? answer.why : missing;
-  showNote('not-done', `Not opened: ${keyTitle(at.key)}`, why);
+  showNote('not-done', `Couldn't edit ${keyTitle(at.key)}`, why);
 }
 
 /** Returns why nothing can be changed now. Null if it can. */
 function useObstacle(value: Value | null): string | null {
   const { leaderlessSince } = useStore(cluster);
-  if (leaderlessSince !== null) return 'No leader: writes fail.';
+  if (leaderlessSince !== null) return noLeaderHint;
   return value !== null && value.length > keptBytesMax ? tooLong : null;
 }
 
@@ -89,8 +95,8 @@ function DeleteButton({ at }: { at: KeyAt }) {
       <button
         class="icon-btn"
         type="button"
-        aria-label="Delete this key"
-        title={leaderlessSince === null ? 'Delete this key' : 'No leader: writes fail.'}
+        aria-label="Delete key"
+        title={leaderlessSince === null ? 'Delete key' : noLeaderHint}
         disabled={leaderlessSince !== null}
         onClick={() => void tryDelete()}
       >
@@ -132,7 +138,7 @@ function untilOf({ value, facts, factsAsOf }: ValueState): number | null | undef
 
 function Size({ value, facts }: ValueState) {
   const used = facts?.bytes == null ? null : `${size(facts.bytes)} in memory`;
-  if (value === null) return <>{used ?? 'not visible'}</>;
+  if (value === null) return <>{used ?? 'hidden'}</>;
   return (
     <>
       {size(value.length)}
@@ -152,9 +158,9 @@ function Head({ at, state, isHeld }: { at: KeyAt; state: ValueState; isHeld: boo
         <button
           class="icon-btn"
           type="button"
-          aria-label="Copy the name"
-          title="Copy the name"
-          onClick={() => void copy(keyText(at.key), 'the name')}
+          aria-label="Copy key name"
+          title="Copy key name"
+          onClick={() => void copy(keyText(at.key), 'the key name')}
         >
           <Icon name="copy" />
         </button>
@@ -163,8 +169,8 @@ function Head({ at, state, isHeld }: { at: KeyAt; state: ValueState; isHeld: boo
             class="icon-btn"
             href={currentSite() + pathOf(at)}
             download={fileNameOf(at, value)}
-            aria-label="Download the value"
-            title="Download the value"
+            aria-label="Download value"
+            title="Download value"
           >
             <Icon name="down" />
           </a>
@@ -183,7 +189,7 @@ function Head({ at, state, isHeld }: { at: KeyAt; state: ValueState; isHeld: boo
           {facts !== null && facts.type !== 'string' && (
             <div>
               <dt>Type</dt>
-              <dd>{facts.type}</dd>
+              <dd>{typeName(facts.type)}</dd>
             </div>
           )}
           <div>
@@ -215,15 +221,15 @@ function ShownPart({ value, shown }: { value: Value; shown: Shown }) {
       <p class="hint">
         Compressed with {packingNames[unpacked.from]}.{' '}
         {unpacked.isPart || seen < bytes.length
-          ? `These are the first ${size(seen)}.`
-          : `It has ${size(bytes.length)} when it is unpacked.`}
+          ? `Showing the first ${size(seen)}.`
+          : `Decompressed size: ${size(bytes.length)}.`}
       </p>
     );
   }
   if (seen === value.length) return null;
   return (
     <p class="hint">
-      The first {size(seen)} of {size(value.length)}. Download it to see all.
+      Showing the first {size(seen)} of {size(value.length)}. Download the value to see the rest.
     </p>
   );
 }
@@ -251,8 +257,8 @@ function Tools({ at, value, shown, onShowAs }: ToolsProps) {
         <button
           class="icon-btn only-wide"
           type="button"
-          aria-label="Copy the value"
-          title="Copy the value"
+          aria-label="Copy value"
+          title="Copy value"
           onClick={() => void copy(copiedText(bytes, as), 'the value')}
         >
           <Icon name="copy" />
@@ -280,17 +286,17 @@ function Tools({ at, value, shown, onShowAs }: ToolsProps) {
 
 /** A small key begins with up to two uses, so their number does not say how often it was read. */
 const usageTexts = [
-  ['Not used recently, so it ', 'is evicted early'],
-  ['Small or used recently, so it ', 'is kept for a while'],
-  ['Small or used recently, so it ', 'is evicted late'],
-  ['Used recently, so it ', 'is evicted late'],
+  ['high', 'no recent use recorded'],
+  ['medium', 'small or recently used'],
+  ['low', 'small or recently used'],
+  ['low', 'recently used'],
 ] as const;
 
 const keptTexts = {
-  noevict: 'Not evicted before it expires, because it was set with NOEVICT',
-  'waited-for': 'Never evicted, because clients have waited for it',
-  prefix: 'Never evicted, because its name begins with one of keep-prefixes',
-  groups: 'Never evicted, because the stream has consumer groups',
+  noevict: 'Protected from eviction: set with NOEVICT',
+  'waited-for': 'Protected from eviction: clients have blocked on it',
+  prefix: 'Protected from eviction: matches keep-prefixes',
+  groups: 'Protected from eviction: has consumer groups',
 } as const;
 
 function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
@@ -304,13 +310,13 @@ function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
       {facts.shard !== undefined && (
         <li>
           <Icon name="shards" />
-          <span>In the shard {facts.shard}</span>
+          <span>Shard: {facts.shard}</span>
         </li>
       )}
       <li>
         <Icon name="log" />
         {changed === null ? (
-          <span>The time of the last change is unknown</span>
+          <span>Last changed: unknown</span>
         ) : (
           <span>
             Last changed {about(Math.max(0, changed.agoMs + now - factsAsOf))} ago, near{' '}
@@ -332,7 +338,6 @@ function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
                 <a {...toShard} href="#near">
                   {plural(holders, 'near cache')}
                 </a>
-                , notified of changes
               </>
             )}
           </span>
@@ -342,7 +347,7 @@ function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
         <li>
           <Icon name="clock" />
           <span>
-            Clients that wait for it:{' '}
+            Blocked clients:{' '}
             <a {...toShard} href="#clients">
               {count(waiting)}
             </a>
@@ -361,11 +366,10 @@ function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
         <li>
           <Icon name="leave" />
           <span>
-            {told[0]}
             <a {...toShard} href="#eviction">
-              {told[1]}
-            </a>{' '}
-            when memory is short
+              Eviction risk
+            </a>
+            : {told[0]} ({told[1]})
           </span>
         </li>
       )}
@@ -379,8 +383,8 @@ function Waiting({ at, state }: { at: KeyAt; state: ValueState }) {
     return (
       <Empty
         icon="keys"
-        title="The key does not exist"
-        more="It was deleted, has expired, or is an empty list."
+        title="Key not found"
+        more="It may have been deleted or expired. Lists are also removed when they become empty."
       >
         <HistoryLink db={at.db} id={at.key} />
       </Empty>
@@ -391,12 +395,12 @@ function Waiting({ at, state }: { at: KeyAt; state: ValueState }) {
     return (
       <Empty
         icon="clock"
-        title="The value cannot be read now"
-        more="There is no leader, or no node responds. Retrying…"
+        title="Couldn't load the value"
+        more="The node or its leader can't be reached. Retrying…"
       />
     );
   }
-  return <Empty icon="info" title="The value cannot be shown" more={trouble} />;
+  return <Empty icon="info" title="Can't show this value" more={trouble} />;
 }
 
 /** Space pauses and resumes the updates of the value. */
@@ -463,7 +467,7 @@ export function ValuePane({ at, back }: { at: KeyAt; back: string }) {
       <div class="value-head">
         <a class="btn only-phone" href={back}>
           <Icon name="left" />
-          Back to the keys
+          Back to keys
         </a>
         <Head at={at} state={state} isHeld={isHeld} />
       </div>

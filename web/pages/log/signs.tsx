@@ -1,8 +1,8 @@
 /** The legend for squares and circles. */
 const signs = [
-  ['has leader', "on the leader's disk"],
-  ['has', "on a follower's disk"],
-  ['', 'not yet'],
+  ['has leader', 'stored on the leader'],
+  ['has', 'stored on a follower'],
+  ['', 'not stored yet'],
   ['silent', 'no response'],
 ] as const;
 

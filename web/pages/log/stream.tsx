@@ -32,6 +32,8 @@ function hasIt({ through, answers }: LogDisk, index: number): 'has' | 'silent' |
   return answers ? 'not yet' : 'silent';
 }
 
+const stateNames = { has: 'stored', silent: 'no response', 'not yet': 'pending' } as const;
+
 interface AcksProps {
   readonly index: number;
   readonly disks: readonly LogDisk[];
@@ -42,11 +44,11 @@ interface AcksProps {
 
 function Acks({ index, disks, names, leader }: AcksProps) {
   const states = disks.map((disk) => {
-    const state = hasIt(disk, index).replace('silent', 'does not respond');
+    const state = stateNames[hasIt(disk, index)];
     return `${names.get(disk.node)} ${state}`;
   });
   return (
-    <span class="acks" role="img" aria-label={`On disk: ${states.join(', ')}`}>
+    <span class="acks" role="img" aria-label={`Replicas: ${states.join(', ')}`}>
       {disks.map((disk) => {
         const state = hasIt(disk, index).replace('not yet', '');
         return <i key={disk.node} class={`ack ${state}${disk.node === leader ? ' leader' : ''}`} />;
@@ -119,10 +121,10 @@ function Line({ isOpenAbove }: { isOpenAbove: boolean }) {
       <span>
         {isOpenAbove && (
           <span class="only-wide">
-            <Icon name="up" /> not committed &ensp;·&ensp;{' '}
+            <Icon name="up" /> uncommitted &ensp;·&ensp;{' '}
           </span>
         )}
-        committed: clients have their reply <Icon name="down" />
+        committed <Icon name="down" />
       </span>
     </li>
   );
@@ -131,7 +133,7 @@ function Line({ isOpenAbove }: { isOpenAbove: boolean }) {
 /** Leads to the entries that are not shown, if the node still has them. */
 function GapRow({ after, before, ms, canOpen }: Gap) {
   const entries = plural(before - after - 1, 'entry', 'entries');
-  const text = ms === null ? `${entries} before that` : `${entries} in ${about(ms)}`;
+  const text = ms === null ? `${entries} before this` : `${entries} in ${about(ms)}`;
   return (
     <li class="fold">
       {canOpen ? (

@@ -1,18 +1,12 @@
-/** Texts for the page Log: what entries did, and the state of the log. */
+/** Descriptions of log entries, and the figures on the Raft log page. */
 import type {
   LogEntry,
   LogPage,
   MemberChange,
 } from '../../../src/features/inspection/shapes/log.js';
-import { about, count, plural, size, took } from '../../data/format.js';
+import { count, joined, plural, rate, size, took } from '../../data/format.js';
+import type { Stat } from '../../data/summary.js';
 import { perSecond } from './rows.js';
-
-const figures = ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven'];
-export const inWords = (value: number) => figures[value] ?? String(value);
-
-export function listed(names: readonly string[]): string {
-  return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
-}
 
 type Names = ReadonlyMap<string, string>;
 
@@ -52,7 +46,7 @@ const changeTexts: Readonly<Record<MemberChange['now'], string>> = {
 function changed(changes: readonly MemberChange[], names: Names): EntryText {
   const nameOf = ({ node }: MemberChange) => names.get(node) ?? node;
   if (changes.length > 1 && changes.every(({ isKnown }) => !isKnown)) {
-    return { text: `The cluster was created with ${listed(changes.map(nameOf))}`, more: '' };
+    return { text: `The cluster was created with ${joined(changes.map(nameOf))}`, more: '' };
   }
   const texts = changes.map((change) => {
     const joins = change.isKnown || change.now === 'left' ? '' : 'joined and ';
@@ -60,8 +54,8 @@ function changed(changes: readonly MemberChange[], names: Names): EntryText {
   });
   const hasLearnt = changes.some(({ now, isKnown }) => now === 'votes' && isKnown);
   return {
-    text: listed(texts) || 'The members were recorded again',
-    more: hasLearnt ? 'it has caught up' : '',
+    text: joined(texts) || 'Membership rewritten',
+    more: hasLearnt ? 'after catching up' : '',
   };
 }
 
@@ -77,10 +71,11 @@ export function whatItDid(entry: LogEntry, names: Names): EntryText {
   switch (did.kind) {
     case 'commands':
       if (did.first?.name === 'LINK-APPLY') return { text: 'Keys copied by a link', more };
+      if (did.first?.name === 'SETTLE') return { text: 'Job delivery update', more };
       if (did.first !== null) return { text: null, more };
       return {
         text: plural(did.commands, 'command'),
-        more: 'on keys that you have no permission to read',
+        more: 'hidden by your permissions',
       };
     case 'time':
       return { text: 'Clock update', more };
@@ -89,56 +84,36 @@ export function whatItDid(entry: LogEntry, names: Names): EntryText {
     case 'settings':
       return { text: settings[did.about], more: did.names.join(', ') };
     case 'level':
-      return { text: 'Features of the new version enabled', more };
+      return { text: 'Cluster level raised', more };
     case 'term': {
       const leader = did.leader === null ? null : (names.get(did.leader) ?? did.leader);
       return {
-        text: leader === null ? `Term ${term} begins` : `${leader} begins term ${term}`,
+        text: leader === null ? `Term ${term} started` : `${leader} started term ${term}`,
         more,
       };
     }
     case 'members':
       return changed(did.changes, names);
     default:
-      return { text: 'Unknown entry of a newer version', more };
+      return { text: 'Unknown entry type from a newer version', more };
   }
 }
 
-/** An entry that is uncommitted for longer than this waits for a node. */
-const waitsMs = 1000;
-
-function within(ms: number | null): string {
-  return ms === null ? '' : ` within ${took(ms < 1 ? 1 : Math.ceil(ms)).replace('.0', '')}`;
-}
-
-function waiting(page: LogPage, nowMs: number): string | null {
-  const { entries, commitIndex, lastIndex, majority, disks } = page;
-  const open = entries.filter(({ index }) => index > commitIndex);
-  const oldest = open.at(-1);
-  if (oldest === undefined || nowMs - (oldest.at ?? nowMs) < waitsMs) return null;
-  const having = disks.filter(({ through }) => (through ?? 0) >= oldest.index).length;
-  const waits = `${plural(lastIndex - commitIndex, 'entry waits', 'entries wait')}`;
-  return `${waits}: on ${inWords(having)} of ${inWords(majority)} required disks.`;
-}
-
-/** Returns the sentence at the top of the page. */
-export function sentence(page: LogPage, nowMs: number): string {
-  const { lately, majority, disks, lastIndex, commitIndex, leader } = page;
-  if (leader === null) {
-    const open = lastIndex - commitIndex;
-    if (open <= 0) return 'No leader: writes fail.';
-    return `No leader: ${plural(open, 'entry waits', 'entries wait')} for a majority.`;
-  }
-  const stuck = waiting(page, nowMs);
-  if (stuck !== null) return stuck;
-  const where = majority === 1 ? 'on disk' : `on ${inWords(majority)} disks`;
-  const each = `each ${where}${within(lately.slowestMs)}`;
-  const rate = perSecond(page);
-  if (rate >= 1) return `${plural(Math.round(rate), 'entry', 'entries')} per second, ${each}.`;
-  if (lately.entries > 1) {
-    return `${count(lately.entries)} entries in ${about(lately.ms)}, ${each}.`;
-  }
-  const all = disks.filter(({ through }) => (through ?? 0) >= lastIndex).length;
-  const which = all === disks.length ? `all ${inWords(all)}` : inWords(all);
-  return `No new entries. The newest one is on ${all === 1 ? 'one disk' : `${which} disks`}.`;
+export function logStats(page: LogPage): readonly Stat[] {
+  const { lately, majority, disks, lastIndex, commitIndex } = page;
+  const seen = disks.filter(({ through }) => (through ?? 0) >= lastIndex).length;
+  // A majority has stored each committed entry, even if those nodes don't respond now.
+  const having = Math.max(seen, commitIndex >= lastIndex ? majority : 0);
+  const isExact = seen === disks.length || disks.every(({ answers }) => answers);
+  return [
+    ['Entries/s', rate(perSecond(page))],
+    ['Slowest commit', lately.slowestMs === null ? '–' : took(lately.slowestMs)],
+    ['Commit index', count(commitIndex)],
+    ['Uncommitted', count(Math.max(0, lastIndex - commitIndex))],
+    [
+      'Latest entry stored on',
+      `${isExact ? '' : '≥ '}${having} of ${disks.length}`,
+      `(quorum: ${majority})`,
+    ],
+  ];
 }

@@ -31,17 +31,17 @@ export const actions: Readonly<Record<Action, Words>> = {
   },
   expire: {
     offer: 'Set TTL',
-    title: 'Set a TTL',
+    title: 'Set TTL',
     icon: 'time',
-    verb: 'Set the TTL of',
+    verb: 'Set TTL on',
     done: 'changed',
     needs: [...transaction, 'pexpire'],
   },
   persist: {
     offer: 'Remove TTL',
-    title: 'Remove the TTL',
+    title: 'Remove TTL',
     icon: 'clock',
-    verb: 'Remove the TTL of',
+    verb: 'Remove TTL from',
     done: 'changed',
     needs: [...transaction, 'persist'],
   },
@@ -72,7 +72,7 @@ export function offeredActions({ may, mayChange }: Rights): readonly Action[] {
 /** Describes a running job. The pattern follows this text. */
 export function doingText({ action, ttlMs }: Job): string {
   if (action === 'delete') return 'Deleting';
-  return action === 'persist' ? 'Removing the TTL of' : `Setting a TTL of ${about(ttlMs ?? 0)} for`;
+  return action === 'persist' ? 'Removing TTL from' : `Setting a TTL of ${about(ttlMs ?? 0)} on`;
 }
 
 /** Describes a job that has ended. This text follows the pattern. */

@@ -20,7 +20,7 @@ export async function readJobs(path: string, options: { signal: AbortSignal }): 
   const { answers, missing } = await readAll<Jobs>(path, options);
   const jobs = answers.flatMap(({ shard, value }) => value.jobs.map((job) => ({ ...job, shard })));
   const silent = answers.flatMap(({ shard, value }) =>
-    value.silent.map((node) => (shard === null ? node : `${node} in the shard ${shard}`)),
+    value.silent.map((node) => (shard === null ? node : `${node} in shard ${shard}`)),
   );
   return { jobs: jobs.sort((one, other) => other.startedAt - one.startedAt), silent, missing };
 }

@@ -46,7 +46,7 @@ export async function countKeys(
     return { ...fenced, whyNotFenced };
   }
   // Nodes before 0.10.0 refuse the parameter.
-  const whyNotFenced = 'a node has an older release or does not respond';
+  const whyNotFenced = "a node is running an older release or isn't responding";
   return { ...(await countAll(chosen, '', signal)), whyNotFenced };
 }
 

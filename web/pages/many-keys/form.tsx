@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { JobAction } from '../../../src/features/inspection/shapes/jobs.js';
 import { keyOfText } from '../../data/bytes.js';
 import { pathAt } from '../../data/chosen-shard.js';
-import { cluster } from '../../data/cluster.js';
+import { cluster, noLeaderHint } from '../../data/cluster.js';
 import { count, msOfText, plural, size } from '../../data/format.js';
 import { reportOutcome } from '../../data/notes.js';
 import { useRights } from '../../data/session.js';
@@ -80,7 +80,7 @@ function Figures({ counted }: { counted: Counted }) {
       )}
       {samples.length > 0 && (
         <div>
-          <p class="label">Some of them</p>
+          <p class="label">Sample keys</p>
           <DistinctNames keys={samples} fits={sampleChars}>
             <ul class="sample flow">
               {samples.map((key) => (
@@ -113,7 +113,7 @@ function Confirm({ counted, action, onBegun }: ConfirmProps) {
   const ttlMs = action === 'expire' ? msOfText(ttlText) : null;
   const isSure = typed.replace(/[\s,.]/g, '') === String(keys);
   const missing = [
-    ...(leaderlessSince === null ? [] : ['No leader: writes fail.']),
+    ...(leaderlessSince === null ? [] : [noLeaderHint]),
     ...(action === 'expire' && ttlMs === null ? ['Enter a TTL, such as 30 m.'] : []),
     ...(isSure ? [] : [`Type ${keys} to confirm.`]),
   ];
@@ -130,7 +130,7 @@ function Confirm({ counted, action, onBegun }: ConfirmProps) {
     });
     setBusy(false);
     for (const { shard, keys, outcome } of begun) {
-      const where = shard === null ? '' : ` in the shard ${shard}`;
+      const where = shard === null ? '' : ` in shard ${shard}`;
       const about = `${verb.toLowerCase()} ${plural(keys, 'key')}${where}`;
       if (outcome.kind !== 'done') reportOutcome(outcome, { about, check: onBegun });
     }
@@ -146,8 +146,8 @@ function Confirm({ counted, action, onBegun }: ConfirmProps) {
       }}
     >
       <p>
-        {verb} {plural(keys, 'key')} of database {chosen.db}
-        {scopeText(counted.missing)} that match <code class="name">{chosen.match}</code>:
+        {verb} {plural(keys, 'key')} in database {chosen.db}
+        {scopeText(counted.missing)} matching <code class="name">{chosen.match}</code>:
       </p>
       {action === 'expire' && (
         <div class="field">
@@ -215,7 +215,7 @@ function Offer({ action, counted, onBegun }: FormProps & { readonly counted: Cou
         href: pathAt(path, shard),
         download: `keys${shard === null ? '' : `-${shard}`}.ndjson`,
       },
-      where: shard === null ? '' : ` of the shard ${shard}`,
+      where: shard === null ? '' : ` from shard ${shard}`,
       shard,
       keys,
     }));
@@ -225,13 +225,13 @@ function Offer({ action, counted, onBegun }: FormProps & { readonly counted: Cou
       {notExportable > 0 && ['export', 'delete'].includes(action) && (
         <p class="hint wrong">
           <Icon name="not-done" />
-          {plural(notExportable, 'key')} cannot be exported: they are no strings, and you have no
-          permission for DUMP.
+          {plural(notExportable, 'key')} can't be exported, because exporting types other than
+          strings requires permission to run DUMP.
         </p>
       )}
       {action === 'delete' && counted.whyNotFenced !== null && (
         <p class="hint">
-          Keys that applications are loading now may still be stored:{' '}
+          Applications that are loading these keys right now may still store them:{' '}
           {counted.whyNotFenced ?? 'count again to stop those loads'}.
         </p>
       )}
@@ -251,7 +251,7 @@ function Offer({ action, counted, onBegun }: FormProps & { readonly counted: Cou
         ))}
       {action === 'delete' && canExport && (
         <p class="hint">
-          Deleted keys cannot be restored.{' '}
+          This can't be undone.{' '}
           {files[0]?.shard === null ? (
             <a {...files[0].link}>{advice}</a>
           ) : (
@@ -295,7 +295,7 @@ export function Form(props: FormProps) {
         >
           {!isImport && (
             <div class="field">
-              <label for="what">Keys</label>
+              <label for="what">Pattern</label>
               <input
                 class="input mono"
                 id="what"

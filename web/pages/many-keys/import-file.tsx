@@ -11,8 +11,8 @@ import { ImportResult, type Result } from './import-result.js';
 const importMsMax = 24 * 3_600_000;
 
 const examples = [
-  ['CSV, as spreadsheets save it', 'key,value,ttl\nuser:1,Ann,\nuser:2,Bob,600'],
-  ['JSON, as the export writes it', '{"key": "user:1", "value": "Ann", "ttlMs": null}'],
+  ['CSV (from a spreadsheet)', 'key,value,ttl\nuser:1,Ann,\nuser:2,Bob,600'],
+  ['JSON (from an export)', '{"key": "user:1", "value": "Ann", "ttlMs": null}'],
 ] as const;
 
 /** The last file. The result is null while the file is imported. */
@@ -30,7 +30,7 @@ function Progress({ file, sentBytes }: Sent) {
       <Bar parts={[{ share, tone: 'accent' }]} />
       <p class="hint">
         {file.name}: {size(Math.min(sentBytes, file.size))} of {size(file.size)} sent,{' '}
-        {Math.floor(share * 100)}%{share === 1 && '. The last keys are being set.'}
+        {Math.floor(share * 100)}%{share === 1 && '. Writing the remaining keys…'}
       </p>
     </div>
   );
@@ -39,7 +39,7 @@ function Progress({ file, sentBytes }: Sent) {
 async function resultOf(outcome: Outcome): Promise<Result> {
   if (outcome.kind === 'done') return outcome.response.json();
   if (outcome.kind === 'not-done') return outcome.why;
-  return `${outcome.why} Some keys may be set already. Import the file again to set the others.`;
+  return `${outcome.why} Some keys may have been imported. Import the file again to add the rest.`;
 }
 
 export function ImportFile({ db }: { db: string }) {
@@ -63,7 +63,7 @@ export function ImportFile({ db }: { db: string }) {
             checked={isReplacing}
             onChange={({ currentTarget }) => setReplacing(currentTarget.checked)}
           />
-          <span>Replace keys that exist already. Otherwise they are kept.</span>
+          <span>Overwrite existing keys</span>
         </label>
         <div class="acts-line">
           <button

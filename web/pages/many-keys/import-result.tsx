@@ -9,10 +9,10 @@ export type Result = Imported | string;
 function Counts({ result }: { result: Imported }) {
   const rows = [
     ['text-ok', 'done', 'imported', result.set],
-    ['quiet-text', 'info', 'existed already and kept', result.kept],
-    ['quiet-text', 'info', 'had expired before', result.expired],
-    ['text-bad', 'not-done', 'refused, as listed below', result.refused],
-    ['text-unknown', 'not-known', 'unknown because the leader changed', result.notKnown],
+    ['quiet-text', 'info', 'skipped (already existed)', result.kept],
+    ['quiet-text', 'info', 'skipped (expired)', result.expired],
+    ['text-bad', 'not-done', 'rejected (see below)', result.refused],
+    ['text-unknown', 'not-known', 'unknown (leader changed)', result.notKnown],
   ] as const;
   return (
     <div class="ends">
@@ -47,7 +47,7 @@ function rowsOf(
 function Refusals({ refusals, refused }: { refusals: readonly Refusal[]; refused: number }) {
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must reach what scrolls.
-    <section class="refusals" aria-label="Refused lines" tabIndex={0}>
+    <section class="refusals" aria-label="Rejected lines" tabIndex={0}>
       <table class="table">
         <thead>
           <tr>
@@ -68,7 +68,7 @@ function Refusals({ refusals, refused }: { refusals: readonly Refusal[]; refused
         </tbody>
       </table>
       {refused > refusals.length && (
-        <p class="hint">{plural(refused - refusals.length, 'more line')} refused.</p>
+        <p class="hint">{plural(refused - refusals.length, 'more line')} rejected.</p>
       )}
     </section>
   );

@@ -12,22 +12,17 @@ import { didText, doingText, donePart, hasEnded, leftOf, patternText } from './a
 import type { AllJobs, ShardJob } from './all-jobs.js';
 
 const idOf = ({ shard, id }: ShardJob) => (shard === null ? id : `${shard}-${id}`);
-const whereOf = ({ shard }: ShardJob) => (shard === null ? '' : ` in the shard ${shard}`);
+const whereOf = ({ shard }: ShardJob) => (shard === null ? '' : ` in shard ${shard}`);
 
 function Results({ job }: { job: Job }) {
   const { already, done, notKnown, refused, spared } = job;
-  const gone = job.action === 'persist' ? 'deleted, or without a TTL already' : 'deleted already';
+  const gone = job.action === 'persist' ? 'already deleted or without a TTL' : 'already deleted';
   const rows = [
     ['text-ok', 'done', donePart(job), done],
     ['quiet-text', 'info', gone, already],
-    ['quiet-text', 'edit', 'changed after the count and skipped', spared],
-    ['quiet-text', 'lock', 'skipped because the user has no permission', refused],
-    [
-      'text-unknown',
-      'not-known',
-      'unknown because the leader changed, checked again at the end',
-      notKnown,
-    ],
+    ['quiet-text', 'edit', 'skipped (changed after counting)', spared],
+    ['quiet-text', 'lock', 'skipped (no permission)', refused],
+    ['text-unknown', 'not-known', 'unknown (leader changed, will be rechecked)', notKnown],
   ] as const;
   return (
     <div class="ends">
@@ -49,7 +44,7 @@ function Results({ job }: { job: Job }) {
 function paceOf(job: Job): string {
   if (job.state === 'waits') return 'Waiting for a leader.';
   const perSecond = (job.done / Math.max(1, job.tookMs)) * 1000;
-  if (job.state === 'counts' || perSecond < 1) return 'Searching for the keys.';
+  if (job.state === 'counts' || perSecond < 1) return 'Scanning keys…';
   return `${count(perSecond)} per second, ${span((leftOf(job) / perSecond) * 1000)} left`;
 }
 
@@ -63,7 +58,7 @@ function RunningJob({ job, onChange }: { job: ShardJob; onChange: () => void }) 
     const outcome = await change('POST', `v1/jobs/${encodeURIComponent(job.id)}/stop`, {
       shard: job.shard,
     });
-    reportOutcome(outcome, { about: 'stop the job', done: 'Its changes so far are kept.' });
+    reportOutcome(outcome, { about: 'stop job', done: 'Changes that were already made are kept.' });
     onChange();
   };
   return (
@@ -71,7 +66,7 @@ function RunningJob({ job, onChange }: { job: ShardJob; onChange: () => void }) 
       <header>
         <h2 id={idOf(job)}>Running{whereOf(job)}</h2>
         <p>
-          started by {job.user} at {clock(job.startedAt).slice(0, 5)}, runs at {job.node}
+          started by {job.user} at {clock(job.startedAt).slice(0, 5)} on {job.node}
         </p>
         {mayChange(isOwn ? 'scan' : 'client|kill') && (
           <button class="btn end" type="button" onClick={() => void stop()}>
@@ -99,7 +94,7 @@ function RunningJob({ job, onChange }: { job: ShardJob; onChange: () => void }) 
           <span class="quiet-text">{paceOf(job)}</span>
         </div>
         <Results job={job} />
-        <p class="hint">The job continues when you close this page.</p>
+        <p class="hint">The job keeps running if you close this page.</p>
       </div>
     </section>
   );
@@ -121,11 +116,11 @@ function EndedJob({ job }: { job: ShardJob }) {
         {text}
       </span>
       <span>
-        <code>{patternText(job)}</code> {job.done === 0 ? 'nothing done' : didText(job)}
+        <code>{patternText(job)}</code> {job.done === 0 ? 'no keys changed' : didText(job)}
         {whereOf(job)}
         {job.state !== 'done' && left > 0 && `, ${count(left)} left`}
-        {job.spared > 0 && `, ${count(job.spared)} changed later and skipped`}
-        {job.notKnown > 0 && `, ${count(job.notKnown)} with unknown result`}
+        {job.spared > 0 && `, ${count(job.spared)} skipped (changed after counting)`}
+        {job.notKnown > 0 && `, ${count(job.notKnown)} with an unknown outcome`}
         {job.why !== null && `: ${job.why}`}
       </span>
       <b>{count(job.done)}</b>
@@ -145,12 +140,12 @@ export function JobList({ jobs, silent, missing, onChange }: AllJobs & { onChang
         ))}
       <section class="panel" aria-labelledby="before">
         <header>
-          <h2 id="before">Earlier jobs</h2>
-          {silent.length > 0 && <p>Jobs of {silent.join(', ')} are missing.</p>}
+          <h2 id="before">Job history</h2>
+          {silent.length > 0 && <p>No response from {silent.join(', ')}</p>}
         </header>
         {ended.length === 0 ? (
           <div class="in">
-            <p class="hint">No job has ended since the nodes started.</p>
+            <p class="hint">No finished jobs.</p>
           </div>
         ) : (
           <ul class="lines">

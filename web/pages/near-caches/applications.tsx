@@ -4,7 +4,7 @@ import type {
   NearCaches,
 } from '../../../src/features/inspection/shapes/near-caches.js';
 import { shortNames } from '../../data/cluster.js';
-import { about, plural } from '../../data/format.js';
+import { about, count, plural } from '../../data/format.js';
 import { linkTo, usePlace } from '../../data/route.js';
 import { Bar } from '../../parts/bar.js';
 import { FoldingTable } from '../../parts/folding-table.js';
@@ -38,8 +38,8 @@ function Delay({ app: { fills, reads, behindMs, told } }: { app: NearApplication
       </span>
     );
   }
-  if (reads?.lagMs != null) return <>in {within(reads.lagMs)}</>;
-  return <>{behindMs === null ? plural(told, 'time') : 'immediately'}</>;
+  if (reads?.lagMs != null) return <>{within(reads.lagMs)}</>;
+  return <>{behindMs === null ? `${count(told)} sent` : 'immediate'}</>;
 }
 
 function Share({ app: { reads, folders, prefixes } }: { app: NearApplication }) {
@@ -99,7 +99,7 @@ const columns = [
   ['Application', 'w-app'],
   ['Hit ratio'],
   ['Keys', 'w-keys', 'num'],
-  ['Notified', 'w-lag', 'num'],
+  ['Invalidation', 'w-lag', 'num', 'How quickly the application learns of changes'],
   ['Node', 'w-node'],
 ] as const;
 

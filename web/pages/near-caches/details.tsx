@@ -20,10 +20,11 @@ const reasons: Readonly<Record<NonNullable<ToldKey['why']>, string>> = {
 
 /** What the application reports about its near cache. */
 function Report({ app: { reads, bytes, versions } }: { app: NearApplication }) {
-  if (reads === null) return <p class="quiet-text">It does not report its hit ratio.</p>;
+  if (reads === null)
+    return <p class="quiet-text">This application doesn't report its hit ratio.</p>;
   const facts = [
     ['Hit ratio', `${percent(reads.nearShare)} ${readsOf(reads)}`],
-    ['Notified', reads.lagMs === null ? null : `in ${within(reads.lagMs)}`],
+    ['Invalidation delay', reads.lagMs === null ? null : within(reads.lagMs)],
     ['Memory', bytes === null ? null : size(bytes)],
     ['Version', versions.join(', ') || null],
   ] as const;
@@ -63,7 +64,7 @@ function CachedKeys({ app }: { app: NearApplication }) {
       )}
       {others.length > 0 && (
         <>
-          <p class="label">Receives all changes under</p>
+          <p class="label">Subscribed prefixes</p>
           <ul class="holds">
             {others.map((prefix) => (
               <li key={prefix}>
@@ -81,10 +82,10 @@ function CachedKeys({ app }: { app: NearApplication }) {
 const nameChars = 24;
 
 function LastNotifications({ told }: { told: readonly ToldKey[] }) {
-  if (told.length === 0) return <p class="quiet-text">No notifications yet.</p>;
+  if (told.length === 0) return <p class="quiet-text">No invalidations yet.</p>;
   return (
     <>
-      <p class="label">Last notifications</p>
+      <p class="label">Recent invalidations</p>
       <DistinctNames keys={told.flatMap(({ key }) => key ?? [])} fits={nameChars}>
         <ul class="fact-list plain">
           {told.map(({ key, why, timeMs }, at) => (

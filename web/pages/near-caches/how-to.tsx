@@ -5,7 +5,7 @@ import { Empty } from '../../parts/empty.js';
 
 const examples = [
   [
-    'With tgcache, on a client of node-redis or ioredis',
+    'With tgcache and a node-redis or ioredis client',
     `import { nearCache } from 'tgcache';
 const products = nearCache(client, { prefix: 'product:' });
 await products.get('42');`,
@@ -22,8 +22,8 @@ export function HowTo({ isSure }: { isSure: boolean }) {
     <section class="panel">
       <Empty
         icon="near"
-        title={`No application ${isSure ? 'has' : 'is known to have'} a near cache`}
-        more="A near cache answers reads in the application, and is notified when a key changes."
+        title={isSure ? 'No near caches' : 'No near caches on the reachable nodes'}
+        more="A near cache serves reads from your application's memory. Add one like this."
       />
       <CodeExamples all={examples} />
     </section>

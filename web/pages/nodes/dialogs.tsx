@@ -48,14 +48,20 @@ export function AddNode({ cluster, onClose }: DialogProps) {
     onClose();
     void runChange({
       about: `add ${id}`,
-      done: learner ? 'It is a learner.' : 'It becomes a voter when it runs and has caught up.',
+      done: learner
+        ? 'It was added as a learner.'
+        : 'It will become a voter once it is running and has caught up.',
       send: () => changeJson('POST', 'v1/cluster/members', { id, address, learner }),
       holds: ({ nodes }) => nodes.some((node) => node.id === id),
     });
   };
   return (
-    <Dialog title="Add a node" onClose={onClose} onDo={add}>
-      <Field label="Name, never used before" wrong={isTaken ? `${id} exists already` : null}>
+    <Dialog title="Add node" onClose={onClose} onDo={add}>
+      <Field
+        label="Node ID"
+        hint="Choose an ID that this cluster has never used."
+        wrong={isTaken ? `${id} already exists` : null}
+      >
         {(tied) => (
           <input
             class="input mono"
@@ -65,7 +71,10 @@ export function AddNode({ cluster, onClose }: DialogProps) {
           />
         )}
       </Field>
-      <Field label="Peer address" hint="Host and port for the other nodes, such as 10.0.0.4:17001">
+      <Field
+        label="Peer address"
+        hint="The address that other nodes connect to, such as 10.0.0.4:17001"
+      >
         {(tied) => (
           <input
             class="input mono"
@@ -82,14 +91,14 @@ export function AddNode({ cluster, onClose }: DialogProps) {
           onChange={({ currentTarget }) => setLearner(currentTarget.checked)}
         />
         <span>
-          Keep it as a learner
+          Keep as a learner
           <br />
-          <small class="hint">Otherwise it becomes a voter when it has caught up.</small>
+          <small class="hint">Otherwise, it becomes a voter once it has caught up.</small>
         </span>
       </label>
       {isWhole && (
         <div>
-          <p class="hint">Start the node with this command, now or later:</p>
+          <p class="hint">Start the node with this command:</p>
           <StartCommand id={id} address={address} cluster={cluster} />
         </div>
       )}
@@ -109,7 +118,7 @@ export function AddNode({ cluster, onClose }: DialogProps) {
 export function HowToStart({ cluster, node, onClose }: NodeDialogProps) {
   return (
     <Dialog title={`Start ${node.id}`} onClose={onClose} onDo={onClose}>
-      <p>The other nodes expect it at {node.peerAddress}. Run there:</p>
+      <p>The other nodes expect it at {node.peerAddress}. Run this on that machine:</p>
       <StartCommand id={node.id} address={node.peerAddress} cluster={cluster} />
       <footer>
         <button class="btn first" type="submit" data-focus>
@@ -129,7 +138,7 @@ export function RemoveNode({ cluster, node, onClose }: NodeDialogProps) {
     onClose();
     void runChange({
       about: `remove ${id}`,
-      done: 'Its process stops automatically.',
+      done: 'Its process will exit automatically.',
       send: () => change('DELETE', member(id)),
       holds: ({ nodes }) => !nodes.some((each) => each.id === id),
     });
@@ -137,15 +146,16 @@ export function RemoveNode({ cluster, node, onClose }: NodeDialogProps) {
   return (
     <Dialog title={`Remove ${id} from the cluster?`} onClose={onClose} onDo={remove}>
       <p>
-        {id === cluster.leader && 'Another node becomes the leader first. '}
+        {id === cluster.leader && 'Leadership will be transferred first. '}
         {isVoter
-          ? `After that, writes need ${needed} of ${left.length} votes: ${joined(left)}.`
-          : 'It has no vote, so nothing changes for clients.'}{' '}
-        To join again, {id} has to start with an empty data directory.
+          ? `Writes will then need ${needed} of the ${left.length} remaining voters ` +
+            `(${joined(left)}).`
+          : "It isn't a voter, so clients won't be affected."}{' '}
+        To rejoin, {id} must start with an empty data directory.
       </p>
       <footer>
         <button class="btn" type="button" data-focus onClick={onClose}>
-          Keep {id}
+          Cancel
         </button>
         <button class="btn removes first" type="submit">
           Remove {id}
@@ -174,7 +184,7 @@ export function TransferLeadership({ cluster, node, onClose }: NodeDialogProps) 
     });
   };
   return (
-    <Dialog title={`Transfer the leadership of ${node.id}`} onClose={onClose} onDo={transfer}>
+    <Dialog title={`Transfer leadership from ${node.id}`} onClose={onClose} onDo={transfer}>
       <div class="choices">
         {others.map((each) => {
           const why = whyNotLead(each, voters);
@@ -196,7 +206,7 @@ export function TransferLeadership({ cluster, node, onClose }: NodeDialogProps) 
           );
         })}
       </div>
-      <p>Writes pause for a moment. None of them fails.</p>
+      <p>Writes pause briefly, but none of them fail.</p>
       <footer>
         <button class="btn" type="button" data-focus onClick={onClose}>
           Cancel

@@ -55,8 +55,8 @@ export function votesOf({ voters, nodes }: ClusterNodes): Votes {
 export function whyNotLead(node: NodeRow, voters: readonly string[]): string | null {
   const health = healthOf(node);
   if (health === 'silent' || health === 'new') return 'unreachable';
-  if (!voters.includes(node.id)) return 'cannot lead: no vote';
-  return health === 'behind' ? 'cannot lead: catching up' : null;
+  if (!voters.includes(node.id)) return 'not a voter';
+  return health === 'behind' ? 'catching up' : null;
 }
 
 /** Returns whether the node still answers reads of clients that sent READONLY. */
@@ -65,22 +65,36 @@ function readsOld({ says }: NodeRow): boolean {
   return behindMs !== null && behindMs <= (says?.oldReadsMsMax ?? -1);
 }
 
-/** Returns why there is no leader, and what still works. */
-export function whyNoLeader({ nodes, voters, findings }: ClusterNodes): string {
+export const readersOf = ({ nodes }: ClusterNodes) => nodes.filter(readsOld).map(({ id }) => id);
+
+/**
+ * Returns true only if it is certain that the cluster has no leader: a majority of the voters
+ * responds, and none of them follows one. Nodes that don't respond may just be cut off.
+ */
+export function isLeaderless({ nodes, voters }: ClusterNodes): boolean {
+  if (nodes.some(({ says }) => says?.standing?.leader)) return false;
+  const answering = nodes.filter(({ id, says }) => says?.standing && voters.includes(id));
+  return answering.length > voters.length / 2;
+}
+
+/** Returns what is known about a missing leader, and what to do. */
+export function noLeaderDetails(cluster: ClusterNodes): readonly [cause: string, remedy: string] {
+  const { node, nodes, voters, findings } = cluster;
   const lost = findings?.find(({ check }) => check === 'lost-majority');
-  if (lost !== undefined) return `${lost.cause} ${lost.remedy}`;
-  if (voters.length === 0) return 'This node is in no cluster yet. Its log says how to add it.';
-  const answering = nodes.filter(({ says }) => says !== null).map(({ id }) => id);
-  const silent = voters.filter((id) => !answering.includes(id));
-  const needed = Math.floor(voters.length / 2) + 1;
-  const who = `${joined(silent)} ${silent.length === 1 ? 'is' : 'are'} unreachable`;
-  if (voters.length - silent.length >= needed) {
-    return `${silent.length === 0 ? '' : `${who}. `}The other nodes are electing a new leader.`;
+  if (lost !== undefined) return [lost.cause, lost.remedy];
+  if (voters.length === 0) {
+    return [`${node} hasn't joined a cluster yet.`, 'Its log explains how to add it.'];
   }
-  const readers = nodes.filter(readsOld).map(({ id }) => id);
-  const reads =
-    readers.length === 0
-      ? 'Reads fail too.'
-      : `Clients that sent READONLY can still read from ${joined(readers)}.`;
-  return `${who}: ${needed} of ${voters.length} voters are needed. ${reads}`;
+  if (isLeaderless(cluster)) {
+    return ['The voters are holding an election.', 'Commands wait briefly, then fail.'];
+  }
+  const silent = voters.filter((id) => !nodes.find((each) => each.id === id)?.says);
+  if (voters.length - silent.length > voters.length / 2) {
+    return ['Other nodes may still be in contact with the leader.', `Check ${node}'s network.`];
+  }
+  return [
+    `${node} can't reach ${joined(silent)}, so it can't tell whether the cluster has a leader.`,
+    'If those nodes are down, writes fail until you start them. If they are running, check the ' +
+      'network and open the console on one of them.',
+  ];
 }

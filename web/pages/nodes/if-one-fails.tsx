@@ -7,11 +7,11 @@ type Impact = readonly [tone: string, icon: string, text: string];
 
 function impactOf({ leader, ...cluster }: ClusterNodes, node: NodeRow): Impact {
   const health = healthOf(node);
-  if (health === 'silent' || health === 'new') return ['bad', 'silent', 'unreachable now'];
+  if (health === 'silent' || health === 'new') return ['bad', 'silent', 'already unreachable'];
   const { ready, spare } = votesOf({ leader, ...cluster });
-  if (spare < 0) return ['bad', 'not-done', 'writes already fail'];
+  if (spare < 0) return ['bad', 'not-done', 'writes may already be delayed'];
   if (ready.includes(node.id) && spare === 0) {
-    return ['bad', 'not-done', 'writes stop until it is back'];
+    return ['bad', 'not-done', 'writes stop until a majority is back'];
   }
   if (node.id === leader) return ['wait', 'clock', 'writes pause for an election'];
   return ['ok', 'done', 'no impact'];

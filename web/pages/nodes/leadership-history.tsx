@@ -11,12 +11,12 @@ function Term({ row, next }: { row: LeaderTerm; next: LeaderTerm | null }) {
   const isLost = view !== null && (view.leader !== row.leader || view.term > row.term);
   // Only the next leader records when this term ended. The time in between belongs to neither.
   const until = next === null ? null : next.since - (next.withoutWritesMs ?? 0);
-  const led = until === null ? 'led' : `led for ${about(Math.max(0, until - row.since))}`;
+  const length = until === null ? '' : ` for ${about(Math.max(0, until - row.since))}`;
   const leadsNow = next === null && !isLost;
   const voters = row.votes.filter(({ answer }) => answer === 'for').map(({ node }) => node);
   const facts = [
     leaderChangeImpact(row),
-    voters.length === 0 ? '' : `votes of ${joined(voters)}`,
+    voters.length === 0 ? '' : `Votes: ${joined(voters)}`,
   ].filter((fact) => fact !== '');
   return (
     <li>
@@ -27,10 +27,12 @@ function Term({ row, next }: { row: LeaderTerm; next: LeaderTerm | null }) {
       <div>
         <h3>
           {row.leader}{' '}
-          {leadsNow ? `has led since ${moment(row.since)}` : `${led} from ${moment(row.since)}`}
+          {leadsNow
+            ? `has led since ${moment(row.since)}`
+            : `led${length} from ${moment(row.since)}`}
         </h3>
         <p>{leaderChangeReason(row.why)}</p>
-        <small>{facts.join('; ')}</small>
+        <small>{facts.join(' · ')}</small>
       </div>
     </li>
   );

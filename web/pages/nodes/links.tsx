@@ -6,7 +6,7 @@ import { about } from '../../data/format.js';
 const freshMs = 3000;
 
 const states: Readonly<Record<LinkStatus['state'], string>> = {
-  copies: 'copies all keys',
+  copies: 'copying all keys',
   follows: 'connected',
   waits: 'interrupted',
   paused: 'paused',
@@ -15,7 +15,7 @@ const states: Readonly<Record<LinkStatus['state'], string>> = {
 
 /** A link that waits although it is connected has a prefix that its source refuses. */
 const stateOf = ({ state, server }: LinkStatus) =>
-  state === 'waits' && server !== null ? 'refused' : states[state];
+  state === 'waits' && server !== null ? 'rejected' : states[state];
 
 function behindOf({ state, behindMs }: LinkStatus): string {
   if (state === 'idle' || state === 'paused' || behindMs === null) return '–';
@@ -32,9 +32,9 @@ export function Links({ links }: Pick<LinksReport, 'links'>) {
       <table class="table roomy">
         <thead>
           <tr>
-            <th>From</th>
+            <th>Source</th>
             <th>State</th>
-            <th>Delay</th>
+            <th>Lag</th>
             <th>Prefixes</th>
           </tr>
         </thead>

@@ -57,17 +57,16 @@ export function useTimeLeft(cluster: ClusterNodes | null): ReadonlyMap<string, n
 function text(node: NodeRow, leader: NodeRow | undefined): string {
   const { says, follows, silentSince } = node;
   const lastIndex = says?.standing?.lastIndex ?? 0;
-  if (silentSince === 0) return 'has not been started yet';
+  if (silentSince === 0) return 'never connected';
   const lastContact = lastContactOf(node);
-  if (lastContact !== null) return `unreachable since ${clock(lastContact)}`;
-  if (silentSince !== null) return 'time of the last contact unknown';
-  if (says === null) return 'unknown, as the node runs an older version';
-  if (leader === undefined) return `up to entry ${lastIndex}, no leader`;
-  if (follows === null) return `all, up to entry ${lastIndex}`;
+  if (lastContact !== null) return `last seen at ${clock(lastContact)}`;
+  if (silentSince !== null) return 'last contact unknown';
+  if (says === null) return 'unknown (older version)';
+  if (leader === undefined) return `last entry ${lastIndex}`;
+  if (follows === null) return `last entry ${lastIndex}`;
   const { lacksEntries } = follows;
-  if (lacksEntries === 0) return 'all';
-  const behindMs = says.standing?.behindMs ?? 0;
-  return `all but ${plural(lacksEntries, 'entry', 'entries')}, about ${about(behindMs)} behind`;
+  if (lacksEntries === 0) return 'up to date';
+  return `${plural(lacksEntries, 'entry', 'entries')} behind`;
 }
 
 export interface LogShareProps {
@@ -79,7 +78,7 @@ export interface LogShareProps {
 export function LogShare({ node, leader, leftMs }: LogShareProps) {
   const health = healthOf(node);
   if (health !== 'behind') {
-    const isThere = health === 'ok';
+    const isThere = health === 'ok' && leader !== undefined;
     return (
       <div class="member-log">
         <Bar parts={isThere ? [{ share: 1, tone: 'accent' }] : []} />
@@ -94,7 +93,7 @@ export function LogShare({ node, leader, leftMs }: LogShareProps) {
       <Bar parts={[{ share, tone: 'wait' }]} />
       <span>
         <b class="text-wait">{percent}%</b>
-        {node.says?.loaded != null && ' of its own data loaded'}
+        {node.says?.loaded != null && ' loaded from disk'}
         {leftBytes > 0 && `, ${size(leftBytes)} left`}
         {leftMs !== undefined && `, about ${about(leftMs)}`}
       </span>

@@ -11,7 +11,7 @@ function NodePlan({ id, says }: NodeRow) {
       <b>{id}</b>
       <div>
         {size(says.residentBytes)} of {size(limitBytes)}
-        <p>Planned: {parts.map(([name, bytes]) => `${name} ${size(bytes)}`).join(', ')}.</p>
+        <p>Budget: {parts.map(([name, bytes]) => `${name} ${size(bytes)}`).join(' · ')}</p>
         {warning !== null && (
           <p>
             <b>Warning:</b> {warning}.
@@ -27,7 +27,7 @@ export function MemoryPlan({ nodes }: { readonly nodes: readonly NodeRow[] }) {
   return (
     <section class="panel" aria-labelledby="memory-plan">
       <header>
-        <h2 id="memory-plan">Memory</h2>
+        <h2 id="memory-plan">Memory budget</h2>
       </header>
       <ul class="budgets">
         {nodes.map((node) => (

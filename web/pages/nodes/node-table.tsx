@@ -17,7 +17,7 @@ function Role({ node }: { node: NodeRow }) {
   const asks = says?.standing?.candidacy != null;
   const [style, icon, text] =
     health === 'silent' || health === 'new'
-      ? ['bad', 'silent', health === 'new' ? 'not started' : 'unreachable']
+      ? ['bad', 'silent', health === 'new' ? 'not connected' : 'unreachable']
       : asks
         ? ['wait', 'vote', 'candidate']
         : role === 'leader'
@@ -54,7 +54,7 @@ function Where({ node }: { node: NodeRow }) {
         {zone !== null && <Address text={clientAddress ?? peerAddress} />}
         {says !== null && (
           <span class="only-wide">
-            {zone !== null && ', '}up {about(says.upMs)}, {size(says.residentBytes)}
+            {zone !== null && ', '}up {about(says.upMs)}
           </span>
         )}
       </span>
@@ -87,7 +87,7 @@ interface RowProps {
 function promote({ id }: NodeRow): void {
   void runChange({
     about: `promote ${id}`,
-    done: 'It is a voter now.',
+    done: 'It is now a voter.',
     send: () => change('POST', `v1/cluster/members/${encodeURIComponent(id)}/promote`),
     holds: ({ voters }) => voters.includes(id),
   });
@@ -104,8 +104,8 @@ function Actions({ cluster, node, onAsk }: RowProps) {
   );
   const isAlone = voters.length === 1 && voters[0] === id;
   const whyWait = staysLearner
-    ? 'Possible when it has caught up.'
-    : 'Automatic when it has caught up.';
+    ? 'Available once the node has caught up.'
+    : 'The node is promoted automatically once it has caught up.';
   return (
     <div class="acts">
       {role === 'leader' && mayChange('tgcache|transfer-leader') && (
@@ -113,7 +113,7 @@ function Actions({ cluster, node, onAsk }: RowProps) {
           class="btn"
           type="button"
           disabled={!canTransfer}
-          title={canTransfer ? 'Transfer the leadership' : 'No other node can lead now.'}
+          title={canTransfer ? 'Transfer leadership' : 'No other node can take over right now.'}
           onClick={() => onAsk('transfer', id)}
         >
           Transfer…
@@ -123,7 +123,7 @@ function Actions({ cluster, node, onAsk }: RowProps) {
         <>
           {health === 'new' && (
             <button class="btn" type="button" onClick={() => onAsk('start', id)}>
-              How to start it
+              Start command
             </button>
           )}
           {role === 'learner' && health !== 'new' && (
@@ -142,7 +142,7 @@ function Actions({ cluster, node, onAsk }: RowProps) {
             type="button"
             aria-label={`Remove ${id}`}
             disabled={isAlone}
-            title={isAlone ? 'The only voter cannot be removed.' : undefined}
+            title={isAlone ? "The only voter can't be removed." : undefined}
             onClick={() => onAsk('remove', id)}
           >
             Remove…
@@ -174,6 +174,9 @@ function Row(props: RowProps) {
       <td role="cell" class="c-load">
         <Load node={node} />
       </td>
+      <td role="cell" class="c-memory num">
+        {node.says === null ? '–' : size(node.says.residentBytes)}
+      </td>
       <td role="cell" class="c-facts">
         <Where node={node} />
       </td>
@@ -187,9 +190,10 @@ function Row(props: RowProps) {
 const columns = [
   ['Node', 'w-who'],
   ['Role', 'w-role'],
-  ['Log'],
-  ['Latency', 'w-latency', 'num'],
+  ['Replication'],
+  ['Latency', 'w-latency', 'num', 'Round-trip time from the leader'],
   ['CPU and disk', 'w-load'],
+  ['Memory', 'w-memory', 'num', 'Resident memory of the process'],
   ['Address', 'w-facts'],
   ['Actions', 'w-acts', 'sr'],
 ] as const;

@@ -3,7 +3,6 @@ import type { LeaderTerm } from '../../../src/features/inspection/shapes/leaders
 import type { ClusterNodes, NodeFacts } from '../../../src/features/inspection/shapes/nodes.js';
 import { useNow } from '../../data/clock.js';
 import { about, count, joined, moment, size } from '../../data/format.js';
-import { votesOf } from './health.js';
 
 /** Returns which nodes have which value, such as "0.4.0 on n1 and n2, 0.3.0 on n3". */
 function byNode({ nodes }: ClusterNodes, valueIn: (says: NodeFacts) => string): string {
@@ -20,19 +19,19 @@ function firstExpiry({ nodes }: ClusterNodes): string | null {
     (says?.certificates ?? []).map(({ expiresAtMs }) => ({ id, expiresAtMs })),
   );
   const [first] = all.sort((one, other) => one.expiresAtMs - other.expiresAtMs);
-  return first === undefined ? null : `${moment(first.expiresAtMs)}, at ${first.id}`;
+  return first === undefined ? null : `${moment(first.expiresAtMs)} (${first.id})`;
 }
 
 /** Says which nodes read under leases, and for whom writes have waited. Null if none ever did. */
 function leaseTexts({ nodes, leader }: ClusterNodes): readonly [string, string] | null {
   const readers = nodes.flatMap(({ id, says }) => {
     if (says?.lease === undefined || (says.lease.reads === 0 && !says.lease.isHeld)) return [];
-    return [`${id} ${says.lease.isHeld ? 'has' : 'had'} one (${count(says.lease.reads)} reads)`];
+    return [`${id} ${says.lease.isHeld ? 'active' : 'expired'} (${count(says.lease.reads)} reads)`];
   });
   if (readers.length === 0) return null;
   const waits = Object.entries(nodes.find(({ id }) => id === leader)?.says?.lease?.waitedMs ?? {});
   const waited = waits.map(([id, ms]) => `${count(ms)} ms for ${id}`);
-  return [readers.join(', '), waited.join(', ') || 'for no lease'];
+  return [readers.join(', '), waited.join(', ') || 'none'];
 }
 
 export interface ThisClusterProps {
@@ -42,7 +41,7 @@ export interface ThisClusterProps {
 
 export function ThisCluster({ cluster, newest }: ThisClusterProps) {
   const now = useNow();
-  const { voters, needed } = votesOf(cluster);
+
   const source = cluster.nodes.find(({ id }) => id === (cluster.leader ?? cluster.node))?.says;
   const standing = source?.standing;
   const checked = source?.verification;
@@ -52,35 +51,36 @@ export function ThisCluster({ cluster, newest }: ThisClusterProps) {
   return (
     <section class="panel" aria-labelledby="facts">
       <header>
-        <h2 id="facts">This cluster</h2>
+        <h2 id="facts">Cluster details</h2>
       </header>
       <div class="in">
         <dl class="facts">
           <dt>Term</dt>
           <dd>
             {cluster.term}
-            {isOfNow && `, began ${about(now - newest.since)} ago`}
+            {isOfNow && ` (started ${about(now - newest.since)} ago)`}
           </dd>
-          <dt>Writes need</dt>
-          <dd>
-            {needed} of {voters.length} votes
-          </dd>
+
           {leases !== null && (
             <>
               <dt>Read leases</dt>
               <dd>{leases[0]}</dd>
-              <dt>Writes waited</dt>
+              <dt>Lease wait time</dt>
               <dd>{leases[1]}</dd>
             </>
           )}
-          <dt>Committed</dt>
+          <dt>Commit index</dt>
           <dd class="mono">{standing?.commitIndex ?? '–'}</dd>
-          <dt>Snapshot</dt>
+          <dt>Snapshot index</dt>
           <dd class="mono">{standing?.snapshotIndex || 'none yet'}</dd>
           <dt>Last backup</dt>
           <dd>{cluster.backupAt == null ? 'none' : `${about(now - cluster.backupAt)} ago`}</dd>
-          <dt>Data compared</dt>
-          <dd>{checked ? `${checked.result}, ${about(checked.ageMs)} ago` : 'not yet'}</dd>
+          <dt>Consistency check</dt>
+          <dd>
+            {checked
+              ? `${checked.result === 'not checked' ? 'incomplete' : checked.result} (${about(checked.ageMs)} ago)`
+              : 'none yet'}
+          </dd>
           {expiry !== null && (
             <>
               <dt>Certificates</dt>
@@ -89,7 +89,7 @@ export function ThisCluster({ cluster, newest }: ThisClusterProps) {
           )}
           <dt>Keys</dt>
           <dd>
-            {source == null ? '–' : `${count(source.keys)}, ${size(source.usedBytes)} on each node`}
+            {source == null ? '–' : `${count(source.keys)} (${size(source.usedBytes)} per node)`}
           </dd>
           <dt>Eviction</dt>
           <dd>

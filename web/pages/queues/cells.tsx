@@ -21,7 +21,7 @@ export function KeyCell({ queue: { key, db } }: { queue: Pick<QueueRow, 'key' | 
 
 const pills: Readonly<Record<QueueState, readonly [style: string, icon: string, text: string]>> = {
   stuck: ['bad', 'warn', 'stuck'],
-  grows: ['wait', 'up', 'grows'],
+  grows: ['wait', 'up', 'growing'],
   ok: ['ok', 'ok', 'ok'],
 };
 

@@ -1,4 +1,4 @@
-/** What the console says about queues, on their page and on the page Nodes. */
+/** The figures and findings about queues, for the Queues and Nodes pages. */
 import type {
   GroupRow,
   QueuePage,
@@ -6,65 +6,60 @@ import type {
   QueueState,
 } from '../../../src/features/inspection/shapes/queues.js';
 import { keyTitle } from '../../data/bytes.js';
-import { about, count, joined, plural } from '../../data/format.js';
+import { about, count, plural } from '../../data/format.js';
+import { type FindingRow, findingRow, type Stat } from '../../data/summary.js';
 
 const nameOf = ({ key, db }: QueueRow) =>
-  `“${keyTitle(key)}”${db === 0 ? '' : ` in database ${db}`}`;
+  `“${keyTitle(key)}”${db === 0 ? '' : ` (database ${db})`}`;
 
-function queueSentence(queue: QueueRow): string {
-  const { state, length, stuckMs, change } = queue;
-  const jobs = plural(length, 'job');
-  if (state === 'grows') return `The queue ${nameOf(queue)} grows: it has ${jobs}.`;
-  const has = change > 0 ? `grows to ${jobs}` : `has ${jobs}`;
-  return `The queue ${nameOf(queue)} ${has}, and no worker has taken one for ${about(stuckMs!)}.`;
-}
+const remedies = {
+  stuck: "Check that your workers are running and aren't all busy with long jobs.",
+  grows: 'Add workers, or enqueue jobs more slowly.',
+} as const;
 
-function groupSentence(queue: QueueRow, { name, state, lag, pending }: GroupRow): string {
-  const group = `The group “${keyTitle(name)}” of ${nameOf(queue)}`;
-  const jobs = lag === null ? 'jobs' : plural(lag + pending, 'job');
+function queueCause(queue: QueueRow): string {
+  const { state, length, stuckMs } = queue;
+  const has = `Queue ${nameOf(queue)} has ${plural(length, 'job')}`;
   return state === 'grows'
-    ? `${group} falls behind: it has ${jobs}.`
-    : `${group} has ${jobs} and no living worker.`;
+    ? `${has} and is growing.`
+    : `${has}, and no worker has taken one for ${about(stuckMs!)}.`;
 }
 
-/** Number of queues and groups in one state that are named. */
+function groupCause(queue: QueueRow, { name, state, lag, pending }: GroupRow): string {
+  const jobs = lag === null ? 'jobs' : plural(lag + pending, 'job');
+  const has = `Group “${keyTitle(name)}” on ${nameOf(queue)} has ${jobs}`;
+  return state === 'grows' ? `${has} and is falling behind.` : `${has} but no active workers.`;
+}
+
+/** Maximum number of queues and groups that get a row of their own, per state. */
 const namedMax = 3;
 
-/** Returns sentences about the first queues and groups in this state, and about the others. */
-export function sentencesOf(page: QueuePage, state: Exclude<QueueState, 'ok'>): readonly string[] {
-  const named = page.queues
+function findingsIn(page: QueuePage, state: Exclude<QueueState, 'ok'>): readonly FindingRow[] {
+  const causes = page.queues
     .flatMap((queue) => [
-      ...(queue.state === state ? [queueSentence(queue)] : []),
-      ...queue.groups.flatMap((group) =>
-        group.state === state ? [groupSentence(queue, group)] : [],
-      ),
+      ...(queue.state === state ? [queueCause(queue)] : []),
+      ...queue.groups.flatMap((group) => (group.state === state ? groupCause(queue, group) : [])),
     ])
     .slice(0, namedMax);
-  const others = (state === 'stuck' ? page.stuck : page.growing) - named.length;
-  if (others <= 0) return named;
-  const more = named.length === 0 ? '' : 'more ';
-  const which = plural(others, `${more}queue or group`, `${more}queues or groups`);
-  const [one, many] = state === 'stuck' ? ['is stuck', 'are stuck'] : ['grows', 'grow'];
-  return [...named, `${which} ${others === 1 ? one : many}.`];
+  const [total, label] = state === 'stuck' ? [page.stuck, 'stuck'] : [page.growing, 'growing'];
+  const others = total - causes.length;
+  if (others > 0) causes.push(`Other ${label} queues or groups: ${count(others)}.`);
+  // Workers may be connected to the nodes that didn't respond.
+  const stuckLevel = page.silent.length === 0 ? 'warning' : 'unknown';
+  const level = state === 'stuck' ? stuckLevel : 'info';
+  return causes.map((cause) => findingRow(level, cause, remedies[state]));
 }
 
-function calmTitle({ total }: QueuePage): string {
-  if (total === 0) return 'No queues.';
-  return total === 1 ? 'One queue. It is not stuck.' : `${count(total)} queues. None is stuck.`;
+export function queueFindings(page: QueuePage): readonly FindingRow[] {
+  return [...findingsIn(page, 'stuck'), ...findingsIn(page, 'grows')];
 }
 
-export function summaryOf(page: QueuePage): { title: string; more: string } {
-  const { silent, isPartial, stuck } = page;
-  const troubles = [...sentencesOf(page, 'stuck'), ...sentencesOf(page, 'grows')];
-  const [title = calmTitle(page), ...others] = troubles;
-  const facts = [
-    ...others,
-    stuck > 0 ? 'Check that the workers run, and that they are not all busy with long jobs.' : null,
-    troubles.length === 0 ? 'A queue is stuck when it has jobs and no worker takes them.' : null,
-    silent.length === 0 ? null : `Workers at ${joined(silent)} are not counted.`,
-    isPartial ? 'There are too many queues or groups to measure all of them.' : null,
+export function queueStats({ total, stuck, growing, isPartial }: QueuePage): readonly Stat[] {
+  return [
+    ['Queues', count(total), isPartial ? 'too many to measure all' : ''],
+    ['Stuck', count(stuck)],
+    ['Growing', count(growing)],
   ];
-  return { title, more: facts.filter((fact) => fact !== null).join(' ') };
 }
 
 /** +120, −3 or 0 */

@@ -23,7 +23,7 @@ async function find(index: IndexRow, query: string, signal: AbortSignal): Promis
   const options = ['RETURN', `${names.length}`, ...names, 'LIMIT', '0', `${shownMax}`];
   const command = ['FT.SEARCH', word(index.name), query.trim() || '*', ...options, 'DIALECT', '2'];
   const reply = await readReply(0, command, signal);
-  if (!Array.isArray(reply)) throw new Error('The result is too long for the console.');
+  if (!Array.isArray(reply)) throw new Error('The result is too large to show in the console.');
   const hits = [];
   for (let at = 1; at < reply.length; ) {
     const key = keyOfBytes(bytesOfWord(reply[at++]));
@@ -37,8 +37,8 @@ async function find(index: IndexRow, query: string, signal: AbortSignal): Promis
 }
 
 function summaryOf({ total, hits }: Found): string {
-  const more = total > hits.length ? `; these are the first ${hits.length}` : '';
-  return plural(total, 'key matches', 'keys match') + more;
+  const more = total > hits.length ? `, showing the first ${hits.length}` : '';
+  return plural(total, 'result') + more;
 }
 
 export function QueryPanel({ indexes }: { indexes: readonly IndexRow[] }) {
@@ -67,8 +67,8 @@ export function QueryPanel({ indexes }: { indexes: readonly IndexRow[] }) {
   return (
     <section class="panel" aria-labelledby="find">
       <header>
-        <h2 id="find">Find keys</h2>
-        <p role="status">{outcome === 'running' ? 'searching' : found && summaryOf(found)}</p>
+        <h2 id="find">Run a query</h2>
+        <p role="status">{outcome === 'running' ? 'Searching…' : found && summaryOf(found)}</p>
       </header>
       <form class="in" onSubmit={run}>
         <Field label="Index" hint={`Fields: ${fields.join(', ')}`}>
@@ -89,7 +89,7 @@ export function QueryPanel({ indexes }: { indexes: readonly IndexRow[] }) {
         </Field>
         <Field
           label="Query"
-          hint="Words, @tag:{a | b} or @number:[1 10]. Leave it empty for all keys."
+          hint="For example: shoes @tag:{a | b} @price:[1 10]. Leave empty to match all keys."
           wrong={outcome instanceof Error ? outcome.message : null}
         >
           {(attributes) => (

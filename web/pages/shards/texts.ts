@@ -1,10 +1,11 @@
-/** The sentences of the page Shards. */
+/** The figures and findings on the Shards page. */
 import type {
   MoveStatus,
   ShardsStatus,
   SlotList,
 } from '../../../src/features/shards/shapes/shards.js';
 import { count, joined, plural } from '../../data/format.js';
+import { type FindingRow, findingRow, type Stat } from '../../data/summary.js';
 
 /** Maximum number of ranges or names in a sentence. */
 const listedMax = 4;
@@ -30,47 +31,43 @@ export function movesOf({ shards }: ShardsStatus): readonly MoveStatus[] {
   return moves.sort((one, other) => runs(other) - runs(one) || other.createdMs - one.createdMs);
 }
 
-export function summaryOf(status: ShardsStatus): { title: string; more: string } {
-  const { shards, unservedSlots, contestedSlots, differentUsers, self } = status;
-  if (shards.length === 0) {
-    return {
-      title: 'This cluster has all keys',
-      more: "'tgcache-node shard enable' makes it the first of several shards.",
-    };
-  }
+export function shardFindings(status: ShardsStatus): readonly FindingRow[] {
+  const { shards, unservedSlots, contestedSlots, differentUsers } = status;
+  const differing = [...status.differentLibraries, ...status.differentSettings];
+  const rows: FindingRow[] = [];
   if (contestedSlots.length > 0) {
-    return {
-      title: `Two shards claim ${plural(slotCount(contestedSlots), 'slot', 'slots')}`,
-      more: "Run 'tgcache-node shard repair', which leaves them to the newer owner.",
-    };
+    const cause = `Two shards claim ${plural(slotCount(contestedSlots), 'slot')}.`;
+    const remedy = "Run 'tgcache-node shard repair' to assign them to the newer owner.";
+    rows.push(findingRow('critical', cause, remedy));
   }
   if (unservedSlots.length > 0) {
-    return {
-      title: `${plural(slotCount(unservedSlots), 'slot is', 'slots are')} not served`,
-      more: "Start the nodes of their shard. After a restore, run 'tgcache-node shard repair'.",
-    };
+    const slots = plural(slotCount(unservedSlots), 'slot');
+    const remedy =
+      "Check the shard's nodes and the network. After a restore, run 'tgcache-node shard repair'.";
+    rows.push(
+      shards.some(({ report, slots }) => report === null && slots.length > 0)
+        ? findingRow('unknown', `A shard isn't responding, so ${slots} may be unavailable.`, remedy)
+        : findingRow('critical', `No shard is serving ${slots}.`, remedy),
+    );
   }
   if (differentUsers.length > 0) {
-    return {
-      title: 'The shards have different users',
-      more: `Set or delete ${someOf(differentUsers)} in every shard.`,
-    };
+    const remedy = `Set or delete ${someOf(differentUsers)} on every shard.`;
+    rows.push(findingRow('critical', 'The shards have different users.', remedy));
   }
-  const differing = [...status.differentLibraries, ...status.differentSettings];
   if (differing.length > 0) {
-    return {
-      title: 'The shards have different functions or settings',
-      more: `'tgcache-node shard equalize' makes ${someOf(differing)} equal.`,
-    };
+    const cause = `The shards have different functions or settings: ${someOf(differing)}.`;
+    rows.push(findingRow('warning', cause, "Run 'tgcache-node shard equalize'."));
   }
-  const moving = slotCount(
-    movesOf(status).flatMap(({ state, left }) => (state === 'running' ? left : [])),
-  );
-  return {
-    title:
-      moving > 0
-        ? `${plural(moving, 'slot is', 'slots are')} being moved`
-        : `${plural(shards.length, 'shard serves', 'shards serve')} all slots`,
-    more: `The other pages show only the shard ${shards.find(({ id }) => id === self)!.name}.`,
-  };
+  return rows;
+}
+
+export function shardStats(status: ShardsStatus): readonly Stat[] {
+  const { shards, self } = status;
+  const moving = movesOf(status).flatMap(({ state, left }) => (state === 'running' ? left : []));
+  const responding = shards.filter(({ report }) => report !== null);
+  return [
+    ['Shards responding', `${responding.length} of ${shards.length}`],
+    ['Slots migrating', count(slotCount(moving))],
+    ['Connected to shard', shards.find(({ id }) => id === self)?.name ?? null],
+  ];
 }
