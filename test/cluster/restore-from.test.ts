@@ -302,7 +302,7 @@ describe('a setting that is left over', () => {
     await cluster.ready();
     for (const node of [n1, n2, n3]) node.wipe();
     await n1.start();
-    await until(() => logOf(n1).includes('as n4 belongs to a cluster'));
+    await until(() => logOf(n1).includes('because n4 already belongs to a cluster'));
     await startAll(cluster);
     await spare.stop();
     await expectNoService(n1);

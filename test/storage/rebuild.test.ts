@@ -41,7 +41,7 @@ it('refuses a new state for which the disk has no space, and changes nothing', a
   await (await filled()).close();
   const before = readdirSync(dir);
   const begun = beginRebuild(dir, { by: 'recover', members: [] }, 2 ** 52);
-  await expect(begun).rejects.toThrow(/^no space left: .* MB; nothing was changed$/);
+  await expect(begun).rejects.toThrow(/^no space left: .* MiB is free; nothing was changed$/);
   expect(readdirSync(dir)).toEqual(before);
 });
 

@@ -138,9 +138,7 @@ it('refuses a higher maxmemory that would evict keys, until the limit is higher'
   const node = await startNode({ ...small, maxmemory: '28mb' });
   await fill(node, 26);
   const raise = () => node.command('CONFIG', 'SET', 'maxmemory', '29mb');
-  await expect(raise()).rejects.toThrow(
-    /memory-limit of 256 MiB, so the cache would become smaller/,
-  );
+  await expect(raise()).rejects.toThrow(/memory-limit of 256 MiB, so the cache would shrink/);
   expect(await maxmemoryOf(node)).toBe(28 * MiB);
   await node.command('CONFIG', 'SET', 'memory-limit', '258mb');
   expect(await raise()).toBe('OK');
@@ -178,7 +176,7 @@ describe('maxmemory auto', () => {
     expect(await leader.command('DBSIZE')).toBe(23);
     expect(await maxmemoryOf(leader)).toBe(auto(1024));
     const warning = await info(joiner, 'memory_warning');
-    expect(warning).toMatch(/does not fit the memory-limit of n2 .*the cache stays smaller/);
+    expect(warning).toMatch(/does not fit in n2's memory-limit .*the cache stays smaller/);
     expect(JSON.stringify(joiner.log).split(warning)).toHaveLength(2);
     expect(String((await leader.http('GET', '/v1/cluster/nodes')).body)).toContain(warning);
     await joiner.command('CONFIG', 'SET', 'maxmemory', 'auto');

@@ -52,7 +52,7 @@ it('reports once that the clock of this node is wrong, and when it is right agai
   expect(logged).toEqual([]);
   pass(-72 * hourMs);
   expect(clocks.aheadMs).toBe(72 * hourMs - 100);
-  expect(logged).toEqual([expect.stringMatching(/ 259200 s ahead of those of the other nodes: /)]);
+  expect(logged).toEqual([expect.stringMatching(/ 259200 s ahead of the other nodes' clocks: /)]);
   pass(-72 * hourMs);
   expect(logged.splice(0)).toHaveLength(1);
   pass(0);

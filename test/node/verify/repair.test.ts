@@ -62,7 +62,7 @@ it.each([0, 1])('node %i is named and repaired, while the others take writes', a
   expect((await results).indexOf('different')).toBe(at);
   expect(await node.command('MGET', 'account', 'count')).toEqual(['1000', String(count)]);
   expect(await verify(node)).toEqual(['equal', 'equal', 'equal']);
-  expect(await node.command('INFO', 'findings')).toContain('was repaired');
+  expect(await node.command('INFO', 'findings')).toContain('has been repaired');
   expect(await node.disk.memory.undo.list()).toMatchObject([{ replaced: 'outvoted' }]);
 });
 
@@ -181,7 +181,9 @@ it('a disputed node without space for a copy says so, and catches up', async () 
   const { n1, n3 } = await startDispute();
   n3.disk.memory.undo.free = 0;
   await overwrite(n3, n1);
-  expect(JSON.stringify(n3.log)).toContain('disputed data of this node is replaced without a copy');
+  expect(JSON.stringify(n3.log)).toContain(
+    "replacing this node's disputed data without keeping a copy",
+  );
   expect(await read(n3)).toBe('9000');
   await verify(n1);
   expect(await findingsAt(n1)).toContain('the data on n3 was replaced');
@@ -195,7 +197,7 @@ it('a node whose disk fills says that its copy is deleted, and the dispute stays
   n3.disk.memory.undo.free = 0;
   await pass(1500);
   expect(await n3.disk.memory.undo.list()).toEqual([]);
-  expect(JSON.stringify(n3.log)).toContain('has deleted the copy of its disputed data');
+  expect(JSON.stringify(n3.log)).toContain("deleted the copy of this node's disputed data");
   expect(JSON.stringify(n3.log)).not.toContain('undone');
   expect(await findingsAt(n3)).not.toContain('has kept a copy');
   expect(await verify(n1)).toEqual(['disputed', 'disputed', 'disputed']);

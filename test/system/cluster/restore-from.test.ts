@@ -112,13 +112,13 @@ it('reads a backup in gzip, and in the folder that rclone downloads', async () =
 it('a backup that cannot be used is refused with the cause', async () => {
   const refusal = (from: string, shard = '') =>
     expect(loadBackup({ get: (name) => (name === 'shard-name' ? shard : from) })).rejects;
-  await refusal('s3://bucket/monday').toThrow('no URL');
+  await refusal('s3://bucket/monday').toThrow('not a URL');
   await refusal(fileOf('none')).toThrow('none does not exist');
   await refusal(program).toThrow('is not a tgcache backup');
   await refusal(dir).toThrow('manifest.json is missing');
   await refusal(fileOf('shards')).toThrow('choose one of a, b with shard-name');
   await refusal(fileOf('shards'), 'c').toThrow('no shard called c');
-  await refusal(fileOf('shards/a.backup'), 'b').toThrow('of the shard a, but shard-name is b');
+  await refusal(fileOf('shards/a.backup'), 'b').toThrow('backup of shard a, but shard-name is b');
   cpSync(fileOf('whole'), fileOf('shards/a.backup'));
   await refusal(fileOf('shards'), 'a').toThrow('is not the backup that manifest.json lists');
 });
