@@ -44,7 +44,7 @@ it.each<[string, Partial<KeyHistoryPage>, object]>([
     {
       ...deleted,
       'Last event': 'flushed',
-      Client: expect.stringMatching(/^unknown a node restarted/),
+      Client: expect.stringMatching(/^unknown .*restarted/),
     },
   ],
   [

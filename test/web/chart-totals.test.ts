@@ -51,7 +51,7 @@ it('shows the hit ratio, evictions, peaks and when the data begins', () => {
 it('does not treat an unknown write downtime as zero', () => {
   const downtime = (...all: (number | null)[]) => {
     const terms = all.map((withoutWritesMs) => ({ withoutWritesMs }) as LeaderTerm);
-    return valuesOf(totalsOf(figuresWith({}), terms))['Write downtime'];
+    return valuesOf(totalsOf(figuresWith({}), terms))['Failover downtime'];
   };
   expect([downtime(1000, 200), downtime(1200, null), downtime(null)]).toEqual([
     '1.2 s',

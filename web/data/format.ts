@@ -79,7 +79,7 @@ export function clock(unixMs: number, withMs = false): string {
 export function moment(unixMs: number): string {
   const at = new Date(unixMs);
   if (at.toDateString() === new Date().toDateString()) return clock(unixMs);
-  const day = at.toLocaleDateString('en-GiB', { day: 'numeric', month: 'short', year: 'numeric' });
+  const day = at.toLocaleDateString('en-GB', { day: 'numeric', month: 'short', year: 'numeric' });
   return `${day}, ${clock(unixMs)}`;
 }
 

@@ -85,7 +85,7 @@ describe('in the console', () => {
 
   it('shows applications with near caches, and the keys in them', async () => {
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), 'near');
-    await page.getByText("import { nearCache } from 'tgcache'").waitFor();
+    await page.getByText("import { nearCache } from 'tgcache-client'").waitFor();
     const names = ['catalog', 'checkout', 'checkout'];
     const clients = await Promise.all(
       names.map(async (name, at) => {

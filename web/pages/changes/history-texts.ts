@@ -44,7 +44,7 @@ export function historyStats({ changes: [newest], since }: KeyHistoryPage): read
     ['Command', commandText(newest)],
     newest.client !== null || needsNoClient(newest)
       ? ['Client', clientText(newest) || null]
-      : ['Client', 'unknown', "a node restarted, or you can't list clients"],
+      : ['Client', 'unknown', "(its node is down or restarted, or you can't list clients)"],
     ['User', newest.client?.user || null],
     known,
   ];

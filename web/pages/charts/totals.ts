@@ -51,6 +51,6 @@ export function totalsOf(
     peak('Peak p99 latency', columns.answerMostMs, times),
     peak('Peak event loop delay', columns.loopLateMs, times),
     ['Leader changes', count(terms.length)],
-    ['Write downtime', writeDowntime(terms)],
+    ['Failover downtime', writeDowntime(terms)],
   ];
 }

@@ -6,7 +6,7 @@ import { Empty } from '../../parts/empty.js';
 const examples = [
   [
     'With tgcache and a node-redis or ioredis client',
-    `import { nearCache } from 'tgcache';
+    `import { nearCache } from 'tgcache-client';
 const products = nearCache(client, { prefix: 'product:' });
 await products.get('42');`,
   ],

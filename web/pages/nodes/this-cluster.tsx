@@ -72,7 +72,7 @@ export function ThisCluster({ cluster, newest }: ThisClusterProps) {
           <dt>Commit index</dt>
           <dd class="mono">{standing?.commitIndex ?? '–'}</dd>
           <dt>Snapshot index</dt>
-          <dd class="mono">{standing?.snapshotIndex || 'none yet'}</dd>
+          <dd class="mono">{standing?.snapshotIndex || '–'}</dd>
           <dt>Last backup</dt>
           <dd>{cluster.backupAt == null ? 'none' : `${about(now - cluster.backupAt)} ago`}</dd>
           <dt>Consistency check</dt>
