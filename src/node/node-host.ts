@@ -492,7 +492,9 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
    */
   private refuseNewerCluster({ nodeId, clusterLevel }: PeerHello): string | null {
     if (clusterLevel <= this.level.own) return null;
-    const what = `is at level ${clusterLevel}, but this version only supports levels up to ${this.level.own}`;
+    const what =
+      `is at level ${clusterLevel}, but this version only supports ` +
+      `levels up to ${this.level.own}`;
     this.fail(new TgError('UNKNOWN_FORMAT', `${nodeId}'s cluster ${what}`));
     return `${this.config.id} does not support levels above ${this.level.own}`;
   }

@@ -39,7 +39,9 @@ export async function withShadow(
 ): Promise<void> {
   await refuseUnfinished(dir);
   const shadow = await mkdtemp(path.join(tmpdir(), 'tgcache-read-')).catch((cause: Error) => {
-    const text = `can't create a temporary directory (${cause.message}): set TMPDIR to a writable directory`;
+    const text =
+      `can't create a temporary directory (${cause.message}): ` +
+      'set TMPDIR to a writable directory';
     throw new TgError('STORAGE_FAILED', text, { cause });
   });
   const stopWatching = removeAtSignal(shadow);
@@ -124,7 +126,7 @@ async function testLock(file: string): Promise<boolean> {
       .load(null)
       .func('int lockf(int, int, long)');
   } catch (cause) {
-    const text = `without the koffi package, reading the node's data requires write access to ${file}`;
+    const text = `without the koffi package, reading the data requires write access to ${file}`;
     throw new TgError('STORAGE_FAILED', text, { cause });
   }
   const handle = await open(file, 'r').catch((error: unknown) => {

@@ -308,7 +308,7 @@ describe('TcpTransport', () => {
     expect(Math.min(...waits.slice(-2))).toBeGreaterThan(30);
   });
 
-  it('logs a peer once when it comes up, and warns once with the reason when it is lost', async () => {
+  it('logs a new peer once, and warns once with the reason when it is lost', async () => {
     const logger = { info: vi.fn(), warn: vi.fn() };
     const [a, b] = [await world.start('a', { logger }), await world.start('b')];
     a.transport.setPeers([{ id: 'b', peerAddress: b.address }]);

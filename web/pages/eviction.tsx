@@ -46,7 +46,7 @@ export function Eviction() {
     <div class="page">
       <PageHeader
         title="Eviction"
-        description="Every node evicts the same keys. Reads are only recorded once usage approaches the limit."
+        description="All nodes evict the same keys. Reads are recorded only near the limit."
         source={polled}
       >
         {mayChange('config|set') && (

@@ -1,4 +1,4 @@
-/** The Raft log page: the newest entries, or those around one entry, and the nodes that have them. */
+/** The Raft log page: the latest entries, or those around one, and the nodes that have them. */
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { LogPage } from '../../src/features/inspection/shapes/log.js';
 import { count, plural } from '../data/format.js';
@@ -77,7 +77,7 @@ export function Log() {
     <div class="page">
       <PageHeader
         title="Raft log"
-        description="Every change is a log entry. An entry is committed once a majority of the voters has stored it."
+        description="Each change is an entry, committed once a majority of the voters stores it."
       />
       {shown !== null && isLive && <Stats stats={logStats(shown)} />}
       <section class="panel" aria-label="Entries, newest first">

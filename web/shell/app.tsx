@@ -93,7 +93,7 @@ export function App() {
           icon="silent"
           isBad
           title="Can't reach this node"
-          more="The cluster's state is unknown. Retrying every second, or you can open the console on another node."
+          more="The cluster's state is unknown. Retrying… You can also try another node."
         />
       </main>
     );

@@ -47,7 +47,8 @@ export function LeaderLost({ page }: { page: string }) {
     const ids = joined(view?.members.map(({ id }) => id) ?? [new URL(currentSite()).host]);
     const text =
       `The cluster's state is unknown, and this page was last updated at ${clock(asOf)}. Check ` +
-      `your network, and the nodes (${ids}). After a restart, a node may respond only at its own address.`;
+      `your network, and the nodes (${ids}). ` +
+      'After a restart, a node may respond only at its own address.';
     const duration = about(now - silentSince);
     return <Banner title="Can't reach any node" {...{ text, duration }} isOutage={false} />;
   }

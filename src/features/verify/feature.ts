@@ -130,7 +130,9 @@ function findings(server: Server): Finding[] {
   return nodes.flatMap((node) => {
     const { id, isOut, differedAtMs } = node;
     const ageMs = Math.max(0, clock.wallMs() - differedAtMs);
-    const again = `${id}'s data has diverged again after ${repairsMax} repairs, so it stays out of service.`;
+    const again =
+      `${id}'s data has diverged again after ${repairsMax} repairs, ` +
+      'so it stays out of service.';
     if (staysOut(node)) return finding('unrepaired-data', id, again);
     if (!isOut && ageMs > reportedMs) return [];
     const cause = isOut

@@ -196,8 +196,8 @@ export class NodeMemory implements MemoryReport {
     }
     if (this.isDataTooLarge) {
       return (
-        `the data fills ${name}: ${this.effect('writes fail with OOM')}. Delete keys, give the node ` +
-        'more memory, or evict keys with maxmemory auto'
+        `the data fills ${name}: ${this.effect('writes fail with OOM')}. Delete keys, give ` +
+        'the node more memory, or evict keys with maxmemory auto'
       );
     }
     const { clients } = this.shares;

@@ -254,7 +254,9 @@ export class UndoKeeper {
         'keeping the data from before this entry for undo-window',
       );
     } else {
-      const text = `keeping this node's ${replaced} data for backup extract --before ${through.index + 1}`;
+      const text =
+        `keeping this node's ${replaced} data ` +
+        `for backup extract --before ${through.index + 1}`;
       logger.warn({ index: through.index }, text);
     }
   }

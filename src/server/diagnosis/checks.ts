@@ -76,7 +76,8 @@ function followers({ group, report, clock }: CheckedParts): Finding[] {
 function diskSpeed({ nodeId, group }: CheckedParts): Finding[] {
   const { ailment, diskMs, worstDiskMs } = group.health.own;
   if (ailment === 'hung-disk') {
-    const cause = `${nodeId}'s disk is hanging: a write has been pending for ${duration(worstDiskMs)}.`;
+    const cause =
+      `${nodeId}'s disk is hanging: ` + `a write has been pending for ${duration(worstDiskMs)}.`;
     return [finding(ailment, nodeId, cause)];
   }
   if (ailment !== 'slow-disk' && group.health.lastingDiskMs < slowDiskMs) return [];

@@ -82,7 +82,7 @@ export async function intercept(page: Page, ...route: Parameters<Page['route']>)
   await page.unroute(probe);
 }
 
-/** Finds the value with this label at the top of a page, optionally only while it matches `text`. */
+/** Finds the value with this label at the top of a page, if it contains `text`. */
 export function stat(page: Page, label: string, text: string | RegExp = ''): Locator {
   const has = page.locator('dt').getByText(label, { exact: true });
   return page.locator('.stats > div', { has }).locator('dd', { hasText: text });

@@ -130,7 +130,8 @@ it('fires the alert for them, with the metrics of the leader', async () => {
     exp_annotations: {
       summary: `${who} has no active workers or keeps growing`,
       action:
-        "Check that your workers are running. The console's Queues page shows which queue is stuck.",
+        'Check that your workers are running. ' +
+        "The console's Queues page shows which queue is stuck.",
       manual: 'docs/reference/findings-and-alerts.md',
     },
   });

@@ -159,6 +159,6 @@ export async function questionOf(
   const keys = await keysIn(db);
   if (keys !== null && keys < manyKeys) return null;
   const figure = keys === null ? 'all keys' : `all ${count(keys)} keys`;
-  const text = `This reads ${figure} at once, which blocks other clients. Use SCAN to iterate in small steps.`;
+  const text = `This reads ${figure} at once and blocks other clients. Use SCAN instead.`;
   return { text, action: 'Read all keys' };
 }

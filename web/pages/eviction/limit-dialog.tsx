@@ -10,7 +10,7 @@ import { Field } from '../../parts/field.js';
 /** Describes what this limit means for the keys. */
 function effect({ usedBytes, keys, policy }: Eviction, bytes: number | null): string {
   if (bytes === null)
-    return 'For example, 512 MiB or 4 GiB. Enter auto to use the available memory, or 0 for no limit.';
+    return 'For example, 512 MiB or 4 GiB. Enter auto to use what fits, or 0 for no limit.';
   if (bytes === 0)
     return 'Without a limit, no keys are evicted, and writes are rejected when memory runs out.';
   if (bytes >= usedBytes) return `Current usage is ${size(usedBytes)}.`;
@@ -76,7 +76,7 @@ export function LimitDialog({ view, onClose, onDone }: LimitDialogProps) {
       </Field>
       <Field
         label="Protected prefixes"
-        hint="Keys with these prefixes are never evicted. Separate them with spaces. Queues are always protected."
+        hint="Separate prefixes with spaces. Matching keys and queues are never evicted."
       >
         {(tied) => (
           <input

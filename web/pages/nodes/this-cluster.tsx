@@ -45,6 +45,7 @@ export function ThisCluster({ cluster, newest }: ThisClusterProps) {
   const source = cluster.nodes.find(({ id }) => id === (cluster.leader ?? cluster.node))?.says;
   const standing = source?.standing;
   const checked = source?.verification;
+  const result = checked?.result === 'not checked' ? 'incomplete' : checked?.result;
   const isOfNow = newest?.term === cluster.term;
   const expiry = firstExpiry(cluster);
   const leases = leaseTexts(cluster);
@@ -76,11 +77,7 @@ export function ThisCluster({ cluster, newest }: ThisClusterProps) {
           <dt>Last backup</dt>
           <dd>{cluster.backupAt == null ? 'none' : `${about(now - cluster.backupAt)} ago`}</dd>
           <dt>Consistency check</dt>
-          <dd>
-            {checked
-              ? `${checked.result === 'not checked' ? 'incomplete' : checked.result} (${about(checked.ageMs)} ago)`
-              : 'none yet'}
-          </dd>
+          <dd>{checked ? `${result} (${about(checked.ageMs)} ago)` : 'none yet'}</dd>
           {expiry !== null && (
             <>
               <dt>Certificates</dt>
