@@ -34,10 +34,17 @@ class Rise {
   }
 }
 
+interface OpenFinding {
+  readonly sinceMs: number;
+  /** True if this node found it as the leader, and it concerns the cluster or another node. */
+  readonly needsLeader: boolean;
+  logged: Finding | null;
+}
+
 export class Diagnosis {
   private readonly refusedWrites = new Rise();
   private readonly rejectedClients = new Rise();
-  private readonly open = new Map<string, { readonly sinceMs: number; logged: Finding | null }>();
+  private readonly open = new Map<string, OpenFinding>();
   private hasCheckedSettings = false;
   private dueMs = Number.NEGATIVE_INFINITY;
 
@@ -83,19 +90,22 @@ export class Diagnosis {
 
   /** Called periodically. */
   log(): void {
-    const { clock, onWarning, report } = this.parts;
+    const { clock, onWarning, report, group, nodeId } = this.parts;
     const nowMs = clock.monotonicMs();
     if (nowMs < this.dueMs || report.clusterId === null || report.loadingInfo() !== null) return;
     this.dueMs = nowMs + intervalMs;
     this.logIgnoredSettings();
     const present = new Map(this.findings().map((each) => [`${each.check} ${each.node}`, each]));
-    for (const [key, { logged }] of this.open) {
+    for (const [key, { logged, needsLeader }] of this.open) {
       if (present.has(key)) continue;
       this.open.delete(key);
-      if (logged !== null) onWarning(fieldsOf(logged), `resolved: ${logged.cause}`);
+      const outcome =
+        needsLeader && !group.isLeader ? 'no longer checked after stepping down' : 'resolved';
+      if (logged !== null) onWarning(fieldsOf(logged), `${outcome}: ${logged.cause}`);
     }
     for (const [key, each] of present) {
-      const state = this.open.get(key) ?? { sinceMs: nowMs, logged: null };
+      const needsLeader = group.isLeader && each.node !== nodeId;
+      const state = this.open.get(key) ?? { sinceMs: nowMs, needsLeader, logged: null };
       this.open.set(key, state);
       const isDue = nowMs - state.sinceMs >= lastingMs || loggedAtOnce.includes(each.check);
       if (state.logged !== null || !isDue) continue;

@@ -70,6 +70,19 @@ it('a node reports an outage only if a majority of the voters has no leader', as
   expect(causes).toContain('No leader: writes fail.');
 });
 
+it('a leader that steps down does not log an unreachable node as resolved', async () => {
+  const { leader, followers } = await startCluster();
+  followers[0]!.crash();
+  await pass(12_000);
+  followers[1]!.crash();
+  await pass(3000);
+  const lines = leader.log.filter(({ fields }) => fields.about === followers[0]!.id);
+  expect(lines.map(({ text }) => text)).toEqual([
+    expect.stringContaining(remedies.unreachable),
+    expect.stringMatching(/^no longer checked after stepping down: /),
+  ]);
+});
+
 it('names recover only if the voters with data can be no majority', async () => {
   const cluster = await startCluster();
   const [n1, n2, n3] = cluster.nodes as [ScenarioNode, ScenarioNode, ScenarioNode];

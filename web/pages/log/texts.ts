@@ -71,6 +71,7 @@ export function whatItDid(entry: LogEntry, names: Names): EntryText {
   switch (did.kind) {
     case 'commands':
       if (did.first?.name === 'LINK-APPLY') return { text: 'Keys copied by a link', more };
+      if (did.first?.name === 'HAND-OUT') return { text: 'Job delivery', more };
       if (did.first?.name === 'SETTLE') return { text: 'Job delivery update', more };
       if (did.first !== null) return { text: null, more };
       return {

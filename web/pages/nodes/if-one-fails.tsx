@@ -11,7 +11,7 @@ function impactOf({ leader, ...cluster }: ClusterNodes, node: NodeRow): Impact {
   const { ready, spare } = votesOf({ leader, ...cluster });
   if (spare < 0) return ['bad', 'not-done', 'writes may already be delayed'];
   if (ready.includes(node.id) && spare === 0) {
-    return ['bad', 'not-done', 'writes stop until a majority is back'];
+    return ['bad', 'not-done', 'writes stop (no quorum)'];
   }
   if (node.id === leader) return ['wait', 'clock', 'writes pause for an election'];
   return ['ok', 'done', 'no impact'];
