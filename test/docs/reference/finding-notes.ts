@@ -3,16 +3,16 @@ import type { Check } from '../../../src/group/findings.js';
 
 export const findingMeanings: Readonly<Record<Check, string>> = {
   'lost-majority': 'Too many voters have started with empty disks to elect a leader.',
-  'no-leader': 'No leader is known, so reads and writes fail.',
+  'no-leader': 'No leader can be reached. If most voters agree, reads and writes fail.',
   'hung-disk': 'A disk write is hanging.',
   'disputed-data': "The nodes' data has diverged, and they can't tell which copy is correct.",
   'unrepaired-data':
     "A node's data has diverged again after several repairs, so it stays out of service.",
   'wrong-data': "A node's data differed from the majority's.",
   'damaged-file': 'A node has found a damaged file.',
-  unreachable: "A node isn't responding.",
+  unreachable: "A node isn't responding. It may be down, or cut off by the network.",
   stalled: 'The leader cannot commit its writes.',
-  'unserved-slots': 'A shard is down, or needs a repair.',
+  'unserved-slots': "A shard can't be reached, has no leader or needs repair.",
   'memory-full': 'The cache is full, and no key may be evicted.',
   'refused-writes': 'A write was refused because its data does not fit.',
   'evicted-jobs': 'A key without a TTL was evicted while queues are in use, so jobs may be lost.',
