@@ -88,7 +88,8 @@ describe('a cluster', () => {
     storage = 'leveldb';
     await cluster.replace('n2', 'next');
     storage = undefined;
-    await nodes.command('n2', 'SAVE');
+    // SAVE is refused while the node is still rewriting its snapshot in the new layout.
+    await waitFor('a snapshot', () => nodes.command('n2', 'SAVE'));
     await cluster.lead('n3');
     await forwards(nodes, 'n2');
     await load();
