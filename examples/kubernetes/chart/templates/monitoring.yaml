@@ -58,8 +58,8 @@ spec:
           for: 5m
           labels: {{ merge (dict "severity" "critical") $labels | toJson }}
           annotations:
-            summary: A pod of {{ $job }} does not run
-            action: Run kubectl describe pod, which says what it waits for.
+            summary: A pod of {{ $job }} isn't running, or Prometheus can't discover it
+            action: Run kubectl describe pod to see what it is waiting for.
             manual: docs/reference/findings-and-alerts.md
         {{- if .Values.backup.remote }}
         {{- $of := printf "{namespace=%q, cronjob=\"%s-backup\"}" $namespace $name }}
@@ -73,7 +73,7 @@ spec:
           labels: {{ merge (dict "severity" "warning") $labels | toJson }}
           annotations:
             summary: The last backup of {{ $job }} has failed, or kube-state-metrics does not report it
-            action: Read the log of the newest job of {{ $name }}-backup.
+            action: Check the log of the latest {{ $name }}-backup job.
             manual: docs/reference/findings-and-alerts.md
         {{- end }}
 ---
