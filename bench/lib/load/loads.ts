@@ -1,5 +1,6 @@
 /** The commands that a load sends, one after the other, over a fixed number of keys. */
 import { longReplies } from './long-replies.js';
+import { slowCommands } from './slow-commands.js';
 
 export interface Load {
   readonly name: string;
@@ -51,6 +52,10 @@ export function makeLoad(name: string, shape: LoadShape): Load {
   if (long !== undefined) {
     const request = Buffer.concat(long.map(encodeWords));
     return { name, make: () => request, replies: long.length, shape };
+  }
+  const slow = slowCommands[name];
+  if (slow !== undefined) {
+    return { name, make: (random) => encodeWords(slow.make(random)), replies: 1, shape };
   }
   const value = 'x'.repeat(valueBytes);
   const set: Make = (random) => encodeCommand('SET', keyName(random(keys), shape.prefix), value);

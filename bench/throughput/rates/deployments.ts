@@ -86,6 +86,7 @@ export const deployments = {
   leased: { name: 'tgcache, lease at a follower', start: nodes([leaseAll]), view: atFollower },
   distant: { name: 'tgcache, lease 40 ms away', start: startDistant, view: atFollower },
   files: { name: 'tgcache, storage files', start: nodes(['storage=files']) },
+  single: { name: 'tgcache, one node', start: nodes([], { size: 1 }) },
   small: { name: 'tgcache, one of 512 MiB', start: nodes(['memory-limit=512mb'], { size: 1 }) },
   tls: { name: 'tgcache, TLS', start: startWithTls },
   redisSynced: { name: 'Redis, fsync', ...redis(...appendfsyncAlways) },

@@ -7,6 +7,7 @@ import { type LoadResult, medianResult } from '../../lib/load/load-result.js';
 import { encodeWords, keyName, makeLoad } from '../../lib/load/loads.js';
 import { longReplies } from '../../lib/load/long-replies.js';
 import { openLoop } from '../../lib/load/open-loop.js';
+import { slowCommands } from '../../lib/load/slow-commands.js';
 import { infoField } from '../../lib/peers/cluster.js';
 import { ask, type Peer } from '../../lib/peers/peer.js';
 import { isInstalled } from '../../lib/peers/redis.js';
@@ -111,6 +112,10 @@ function deploymentsOf({ at }: Row, baseline: string | undefined): readonly Depl
 async function fill(target: Target, row: Row): Promise<void> {
   const { deployment, writable } = target;
   if (deployment.protocol === 'bare') return;
+  const commands = slowCommands[row.load]?.prepare();
+  if (commands !== undefined) {
+    return inBatches(writable, commands.length, (at) => encodeWords(commands[at]!));
+  }
   await (deployment.protocol === 'etcd' ? fillEtcd : fillKeys)(writable, shapeOf(row));
   const write = longReplies[row.load]?.write;
   if (write !== undefined) {

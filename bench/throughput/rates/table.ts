@@ -1,5 +1,6 @@
 /** All measurements of rates. A row is a load, and the deployments that get it in turns. */
 import { longReplies } from '../../lib/load/long-replies.js';
+import { slowCommands } from '../../lib/load/slow-commands.js';
 import type { DeploymentId } from './deployments.js';
 
 export interface Row {
@@ -169,6 +170,14 @@ export const selections: Readonly<Record<string, Selection>> = {
     about: 'hashes, sets, sorted sets and lists',
     rows: ['SET', 'HSET', 'SADD+SREM', 'ZADD', 'LPUSH+RPOP', 'GET', 'HGET', 'ZRANGE'].map((load) =>
       row(load, 50, 16, writes, { valueBytes: 20 }),
+    ),
+  },
+  slow: {
+    about: 'commands that do much work of their own, on one node',
+    rows: Object.keys(slowCommands).map((load) =>
+      load.includes('million')
+        ? row(load, 2, 1, ['single', 'redisSynced'])
+        : row(load, 20, 10, ['single', 'redisSynced']),
     ),
   },
 };

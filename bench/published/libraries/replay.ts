@@ -1,0 +1,67 @@
+/**
+ * `npm run bench -- replay`: what the state machine alone spends on a workload. There is no network
+ * or disk, so this shows gains that a cluster's noise would hide.
+ */
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { deserialize, serialize } from 'node:v8';
+import { compiled } from '../../../test/harness/processes/shared/compiled.js';
+import { takeTurns } from '../../lib/results/turns.js';
+import { printComparison } from './comparison.js';
+import { type Recording, record } from './recording.js';
+import type { ReplayCost } from './replayer.js';
+import type { Workload } from './workloads.js';
+
+export interface ReplayOptions {
+  readonly rounds: number;
+  /** Multiplies the length of the recordings. */
+  readonly scale: number;
+  /** The directory in which recordings are kept for later runs. */
+  readonly recordings: string;
+  readonly baseline?: string;
+  /** A directory for the CPU profiles of this build. */
+  readonly profile?: string;
+}
+
+interface Build {
+  readonly name: string;
+  readonly dist: string;
+  readonly nodeFlags: readonly string[];
+}
+
+const replayer = fileURLToPath(new URL('./replayer.js', import.meta.url));
+
+export async function benchReplay(workload: Workload, options: ReplayOptions): Promise<void> {
+  const { name, unit } = workload;
+  const { baseline, profile } = options;
+  const units = Math.ceil(workload.recordedUnits * options.scale);
+  const file = path.join(options.recordings, `${name}-${units}`);
+  if (!existsSync(file)) {
+    mkdirSync(options.recordings, { recursive: true });
+    writeFileSync(file, serialize(await record(workload, units)));
+  }
+  const { entries, firstCalls }: Recording = deserialize(readFileSync(file));
+  const nodeFlags = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
+  const builds: Build[] = [{ name: 'tgcache', dist: compiled('.'), nodeFlags }];
+  if (baseline !== undefined) builds.push({ name: 'baseline', dist: baseline, nodeFlags: [] });
+  const turns = await takeTurns(builds, options.rounds, (build) => replay(build, file));
+  const figures: Record<string, (cost: ReplayCost) => number> = {
+    [`CPU time per ${unit} (µs)`]: (cost) => cost.cpuMicros / units,
+    [`CPU time per ${unit} in the second half (µs)`]: (cost) => (2 * cost.warmCpuMicros) / units,
+    [`Bytes allocated per ${unit} in the second half`]: (cost) => (2 * cost.warmBytes) / units,
+  };
+  for (const [at, { sourceBytes }] of firstCalls.entries()) {
+    const what = `First call of script ${at + 1}, which has ${sourceBytes} bytes (ms)`;
+    figures[what] = (cost) => cost.firstCallsMs[at]!;
+  }
+  printComparison(`${name}: ${units} ${unit}s in ${entries.length} entries`, turns, figures);
+}
+
+/** Each replay has a new process, so V8 hasn't compiled anything yet. */
+async function replay({ dist, nodeFlags }: Build, file: string): Promise<ReplayCost> {
+  const args = [...nodeFlags, replayer, dist, file];
+  return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout);
+}
