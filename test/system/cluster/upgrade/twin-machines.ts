@@ -1,0 +1,57 @@
+/** Applies the same entries to this build's state machine and to the last release's. */
+import { pathToFileURL } from 'node:url';
+import { expect } from 'vitest';
+import { compiled } from '../../../harness/processes/shared/compiled.js';
+import { digestOf, machineOf } from './released-machine.js';
+import { releaseFolder, releases } from './releases.js';
+
+/** Returns a function that applies an entry, and returns all that can be observed about it. */
+async function observe(directory: string) {
+  const machine = await machineOf(directory);
+  const file = pathToFileURL(`${directory}/dist/src/resp/reply-buffer.js`).href;
+  const replies = new (await import(file)).ReplyBuffer();
+  const { keyspace } = machine;
+  const { budget } = keyspace;
+  let counts: number[][] = [];
+  // Equal counts mean that a script would stop at the same point under any limit.
+  const endScript = budget.endScript.bind(budget);
+  budget.endScript = (luaSteps) => {
+    const { stepsLeft, bytesLeft, bytes, allocatedBytes } = budget;
+    counts.push([luaSteps, stepsLeft, bytesLeft, bytes, allocatedBytes]);
+    endScript(luaSteps);
+  };
+  const keepChanges = keyspace.keepChanges.bind(keyspace);
+  keyspace.keepChanges = () => {
+    counts.push([keyspace.undoBytes]);
+    keepChanges();
+  };
+  const apply = (entry: Uint8Array | null) => {
+    counts = [];
+    const index = machine.appliedIndex + 1;
+    if (entry === null) machine.skipEntry(index);
+    else {
+      for (let left = machine.beginEntry(index, entry); left > 0; left--)
+        machine.applyNext(replies);
+      machine.endEntry();
+    }
+    return { reply: (replies.take()?.toString('latin1') ?? '') as string, counts };
+  };
+  return { machine, apply };
+}
+
+export async function twinMachines() {
+  const ours = await observe(compiled('..'));
+  const released = await observe(releaseFolder(releases.at(-1)![0]));
+  return {
+    /** Fails unless both builds reply and count the same. Returns the replies in RESP2. */
+    apply(entry: Uint8Array | null, what: string): string {
+      const result = ours.apply(entry);
+      expect(result, what).toEqual(released.apply(entry));
+      return result.reply;
+    },
+    /** Fails unless every byte of the state is the same, including the nodes of trees. */
+    compareStates(what: string): void {
+      expect(digestOf(ours.machine), what).toBe(digestOf(released.machine));
+    },
+  };
+}
