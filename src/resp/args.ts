@@ -8,16 +8,41 @@ import { limits } from '../limits.js';
 import { widened } from './growing-arrays.js';
 
 const textPieceBytes = 4096;
-/** A text that is joined from short parts is made faster, but takes 14 times its length. */
-const chainedBytesMax = 24;
+/** Up to this length, copying bytes to a plain array is faster than creating a view of them. */
+const listedBytes = 256;
 /** Initial capacity of objects that are reused for many commands. */
 const usualCount = 16;
 
-/**
- * Converts some thousand bytes to a string. With spread syntax this would take ten times as long.
- */
-export function charsOf(bytes: Uint8Array): string {
-  return String.fromCharCode.apply(null, bytes as unknown as number[]);
+/** One reusable array for each length that has occurred. */
+const codesByLength: (number[] | null)[] = Array.from({ length: listedBytes + 1 }, () => null);
+
+/** Converts bytes to a string with one character per byte. */
+export function textOfBytes(bytes: Uint8Array, start: number, end: number): string {
+  const length = end - start;
+  if (length <= 0) return '';
+  if (length === 1) return String.fromCharCode(bytes[start]!);
+  if (length > listedBytes) return textOfManyBytes(bytes, start, end);
+  const codes = codesByLength[length] ?? addCodes(length);
+  for (let at = 0; at < length; at++) codes[at] = bytes[start + at]!;
+  return String.fromCharCode.apply(null, codes);
+}
+
+function addCodes(length: number): number[] {
+  const codes: number[] = [];
+  while (codes.length < length) codes.push(0);
+  codesByLength[length] = codes;
+  return codes;
+}
+
+/** Works in pieces, because a call can take only so many arguments. */
+function textOfManyBytes(bytes: Uint8Array, start: number, end: number): string {
+  let text = '';
+  for (let at = start; at < end; at += textPieceBytes) {
+    const piece = bytes.subarray(at, Math.min(end, at + textPieceBytes));
+    // With spread syntax, this would take ten times as long.
+    text += String.fromCharCode.apply(null, piece as unknown as number[]);
+  }
+  return text;
 }
 
 export class Args {
@@ -167,19 +192,9 @@ export class Args {
 
   /** Returns at most `bytesMax` bytes of the argument as latin1, with one character per byte. */
   text(index: number, bytesMax = Number.POSITIVE_INFINITY): string {
-    const { bytes } = this;
-    let text = '';
-    let at = this.start(index);
-    const end = Math.min(this.end(index), at + bytesMax);
-    // The steps are small, because converting a value of several MB at once would block the node.
-    for (; end - at > chainedBytesMax; at += textPieceBytes) {
-      text += charsOf(bytes.subarray(at, Math.min(end, at + textPieceBytes)));
-    }
-    for (; end - at >= 4; at += 4) {
-      text += String.fromCharCode(bytes[at]!, bytes[at + 1]!, bytes[at + 2]!, bytes[at + 3]!);
-    }
-    for (; at < end; at++) text += String.fromCharCode(bytes[at]!);
-    return text;
+    const start = this.start(index);
+    const end = this.end(index);
+    return textOfBytes(this.bytes, start, end - start > bytesMax ? start + bytesMax : end);
   }
 
   /** Returns all arguments from `first` on as latin1. */

@@ -1,9 +1,11 @@
 /**
  * Compares and copies byte ranges. Short ones are handled byte by byte, because creating a view of
- * an array costs more than a hundred iterations of a loop. Long ones, such as keys of a megabyte,
- * are read four bytes at a time.
+ * an array costs as much as fifty iterations of a loop. Long ones, such as keys of a megabyte, are
+ * read four bytes at a time.
  */
-const LOOP_BYTES_MAX = 128;
+const LOOP_BYTES_MAX = 48;
+/** A comparison needs two views, and they save only part of its loop. */
+const COMPARED_BYTES_MAX = 128;
 
 const noBytes = new Uint8Array(0);
 
@@ -14,6 +16,10 @@ export class ByteRange {
     public start = 0,
     public end = bytes.length,
   ) {}
+
+  get length(): number {
+    return this.end - this.start;
+  }
 
   set(bytes: Uint8Array, start: number, end: number): this {
     this.bytes = bytes;
@@ -36,7 +42,7 @@ export function equalBytes(
   rightStart: number,
   length: number,
 ): boolean {
-  const viewed = length > LOOP_BYTES_MAX ? length - (length % 4) : 0;
+  const viewed = length > COMPARED_BYTES_MAX ? length - (length % 4) : 0;
   if (viewed > 0 && !equalWords(left, leftStart, right, rightStart, viewed)) return false;
   for (let at = viewed; at < length; at++) {
     if (left[leftStart + at] !== right[rightStart + at]) return false;

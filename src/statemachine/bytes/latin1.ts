@@ -1,5 +1,7 @@
 /** Converts between bytes and texts that have one char per byte. */
-import { charsOf } from '../../resp/args.js';
+import { textOfBytes } from '../../resp/args.js';
+
+export { textOfBytes };
 
 export function latin1Bytes(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
@@ -12,20 +14,6 @@ export function latin1Text(bytes: Uint8Array): string {
 }
 
 const textPieceBytes = 4096;
-/** V8 keeps a longer concatenation as a chain of its parts, with 32 bytes for each link. */
-const flatTextBytes = 12;
-
-export function textOfBytes(bytes: Uint8Array, start: number, end: number): string {
-  let text = '';
-  if (end - start <= flatTextBytes) {
-    for (let at = start; at < end; at++) text += String.fromCharCode(bytes[at]!);
-    return text;
-  }
-  for (let at = start; at < end; at += textPieceBytes) {
-    text += charsOf(bytes.subarray(at, Math.min(end, at + textPieceBytes)));
-  }
-  return text;
-}
 
 /** Changes a text piece by piece, because a replacement holds all of its matches in memory. */
 export function mapPieces(text: string, change: (piece: string) => string): string {

@@ -2,6 +2,7 @@
  * 64-bit integers in the strict format of Redis (string2ll). They are numbers while these are
  * exact, otherwise BigInts.
  */
+import { textOfBytes } from './latin1.js';
 
 export type Int64 = number | bigint;
 
@@ -24,10 +25,13 @@ export function parseInt64(bytes: Uint8Array, start: number, end: number): Int64
     if (digit < 0 || digit > 9) return null;
     value = value * 10 + digit;
   }
-  if (digits <= 15) return negative ? -value : value;
-  let text = negative ? '-' : '';
-  for (let at = first; at < end; at++) text += String.fromCharCode(bytes[at]!);
-  const exact = BigInt(text);
+  // A sum that was rounded on the way is above the safe range too.
+  if (value <= Number.MAX_SAFE_INTEGER) return negative ? -value : value;
+  return parseLarge(bytes, start, end);
+}
+
+function parseLarge(bytes: Uint8Array, start: number, end: number): Int64 | null {
+  const exact = BigInt(textOfBytes(bytes, start, end));
   return exact > int64Max || exact < int64Min ? null : narrow(exact);
 }
 

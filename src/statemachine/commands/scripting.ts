@@ -32,7 +32,7 @@ import type {
   SpecBase,
   WriteSpec,
 } from '../specs/command-spec.js';
-import { noCheck, noKeys, notAnInteger } from '../specs/spec-helpers.js';
+import { noCheck, noKeys, notAnInteger, withFullShape } from '../specs/spec-helpers.js';
 
 /** Position of the argument with the number of keys. */
 const countAt = 2;
@@ -118,19 +118,19 @@ function writing(
   run: Run,
 ): WriteSpec {
   const { isQuick, ...shown } = described;
-  return {
+  return withFullShape({
     kind: 'write',
     opcode,
     ...base(shown),
     ...(isQuick && { isQuick }),
     check: (args) => keysError(args, run === call),
     apply: (context, args, reply) => run(context, context, args, reply),
-  };
+  });
 }
 
 function reading(opcode: number, described: Described, run: Run): ReadSpec {
   const spec = base(described);
-  return {
+  return withFullShape({
     kind: 'read',
     opcode,
     ...spec,
@@ -142,7 +142,7 @@ function reading(opcode: number, described: Described, run: Run): ReadSpec {
       if (error !== null) reply.error(error);
       else run(context, null, args, reply);
     },
-  };
+  });
 }
 
 const callSyntax = 'numkeys [key [key ...]] [arg [arg ...]]';

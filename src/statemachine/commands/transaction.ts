@@ -305,11 +305,10 @@ export class TransactionBuilder {
 
 export function watchesHold(context: ReadContext, args: Args): boolean {
   const { bytes } = args;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = args.start(1); at < args.end(1); ) {
-    const version = view.getUint32(at, true);
+    const version = wordAt(bytes, at) >>> 0;
     const keyStart = at + 8;
-    const word = view.getUint32(at + 4, true);
+    const word = wordAt(bytes, at + 4);
     const keyEnd = keyStart + keyLengthOf(word);
     const slot = context.keyspace.find(bytes, keyStart, keyEnd, databaseOfKey(word));
     if (versionAt(context, slot) !== version) return false;

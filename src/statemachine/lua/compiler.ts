@@ -10,19 +10,19 @@ import { stackUseOf } from './stack-use.js';
 
 /** Generated JavaScript for an expression, with what is known about its value. */
 interface Code {
-  readonly js: string;
+  js: string;
   /** The same without storing the value in the frame, for a use after which nothing else runs. */
   readonly bare: string;
   /** The name in error texts, such as "local 'x'". */
   readonly name: string;
   /** True for a call or `...`, which may have no value or several. */
-  readonly isMany: boolean;
+  isMany: boolean;
   /** A simpler form that can be used as a condition, or null if there is none. */
   readonly test: string | null;
   /** Depth of nesting in the generated code. */
   readonly depth: number;
   /** The target if the expression can be assigned to, otherwise null. */
-  readonly target: Target | null;
+  target: Target | null;
 }
 
 /** An element of a table constructor. */
@@ -113,8 +113,15 @@ const argumentBytes = 16;
 const leave = 'V.stackLeft+=R;V.frame=F[0];';
 const blockEnds: ReadonlySet<string> = new Set(['else', 'elseif', 'end', 'until']);
 
-function plain(js: string, more: Partial<Code> = {}): Code {
-  return { js, bare: js, name: '', isMany: false, test: null, depth: 0, target: null, ...more };
+function plain(js: string, test: string | null = null, depth = 0, name = ''): Code {
+  return { js, bare: js, name, isMany: false, test, depth, target: null };
+}
+
+/** Returns code for a call or `...`. */
+function many(js: string, depth: number): Code {
+  const code = plain(js, null, depth);
+  code.isMany = true;
+  return code;
 }
 
 export interface Compiled {
@@ -205,12 +212,11 @@ class Compiler {
   }
 
   private is(text: string): boolean {
-    const { kind } = this.token;
-    return (kind === 'symbol' || kind === 'keyword') && this.token.text === text;
+    return this.token.mark === text;
   }
 
   private take(text: string): boolean {
-    if (!this.is(text)) return false;
+    if (this.token.mark !== text) return false;
     this.advance();
     return true;
   }
@@ -239,14 +245,12 @@ class Compiler {
     return this.advance().text;
   }
 
-  private deeper<T>(make: () => T): T {
+  /** Call before a nested statement or expression, and decrement `level` after it. */
+  private descend(): void {
     this.level++;
     if (this.level > levelsMax) {
       throw new SyntaxFault('chunk has too many syntax levels', this.token.line, null);
     }
-    const made = make();
-    this.level--;
-    return made;
   }
 
   // Variables
@@ -259,9 +263,10 @@ class Compiler {
     return local;
   }
 
-  /** Returns code for a value that stays in the frame until the end of the statement. */
-  private held(js: string, more: Partial<Code> = {}): Code {
-    return plain(`${this.scope.takeSlot()}=${js}`, { bare: js, ...more });
+  /** Makes the value of new code stay in the frame until the end of the statement. */
+  private held(code: Code): Code {
+    code.js = `${this.scope.takeSlot()}=${code.bare}`;
+    return code;
   }
 
   /** Checks the stack space of a statement, and returns the number of its registers. */
@@ -295,7 +300,7 @@ class Compiler {
 
   private site(line: number, names: readonly string[] = []): number {
     // Most operations of a script have the same few operands.
-    const key = names.join('\0');
+    const key = names.length === 1 ? names[0]! : names.join('\0');
     const known = this.operands.get(key) ?? names;
     if (known === names) this.operands.set(key, names);
     this.sites.push({ line, names: known, isStatement: false });
@@ -366,7 +371,7 @@ class Compiler {
     const captured = this.scope.upvalues.map((each) => each.js).join();
     this.scope = outer;
     const list = captured === '' ? 'none' : `[${captured}]`;
-    return this.held(`closure(${maker},${list})`, { test: 'true' });
+    return this.held(plain(`closure(${maker},${list})`, 'true'));
   }
 
   /**
@@ -387,7 +392,9 @@ class Compiler {
       const { kind, text } = this.token;
       if (kind === 'end' || (kind === 'keyword' && blockEnds.has(text))) break;
       isLast = this.is('return') || this.is('break');
-      const statement = this.deeper(() => this.statement());
+      this.descend();
+      const statement = this.statement();
+      this.level--;
       js += this.charging(before, ';') + statement;
       this.take(';');
     }
@@ -414,6 +421,7 @@ class Compiler {
   private statement(): string {
     const { line } = this.token;
     const { top } = this.scope;
+    if (this.token.kind === 'name') return this.cleared(this.expressionStatement(), top);
     if (this.take('if')) return this.ifStatement(line);
     if (this.take('while')) {
       const test = this.condition();
@@ -505,7 +513,8 @@ class Compiler {
     while (this.take(',')) names.push(this.name());
     if (!this.is('in')) this.fail("'=' or 'in' expected");
     this.advance();
-    const [walk, values] = [this.scope.takeSlot(), this.scope.takeSlot()];
+    const walk = this.scope.takeSlot();
+    const values = this.scope.takeSlot();
     const { top } = this.scope;
     const given = this.listAsArray(this.expressions());
     this.need('do');
@@ -526,7 +535,9 @@ class Compiler {
     const to = single(this.expression());
     const step = this.take(',') ? single(this.expression()) : '1';
     this.need('do');
-    const [at, last, by] = [`I${loops}`, `J${loops}`, `S${loops}`];
+    const at = `I${loops}`;
+    const last = `J${loops}`;
+    const by = `S${loops}`;
     counters.add(at).add(last).add(by);
     const site = this.site(line);
     const head = this.cleared(
@@ -624,7 +635,8 @@ class Compiler {
     this.need('=');
     const values = this.expressions();
     if (targets.length === 1 && values.length === 1) {
-      const [target, value] = [targets[0]!, values[0]!];
+      const target = targets[0]!;
+      const value = values[0]!;
       return this.assign(target, target.kind === 'local' ? lastUse(value) : single(value), line);
     }
     return this.assignAll(targets, values, line);
@@ -641,7 +653,8 @@ class Compiler {
     let held = '';
     const places = targets.map((target): Target => {
       if (target.kind === 'local') return target;
-      const [table, key] = [this.scope.takeSlot(), this.scope.takeSlot()];
+      const table = this.scope.takeSlot();
+      const key = this.scope.takeSlot();
       held += `${table}=${target.table};${key}=${target.key};`;
       return { kind: 'field', table, key, name: target.name };
     });
@@ -686,20 +699,21 @@ class Compiler {
   }
 
   private expression(priority = 0): Code {
-    return this.deeper(() => {
-      let left = this.unary();
-      for (;;) {
-        const { kind, text, line } = this.token;
-        const operator = kind === 'symbol' || kind === 'keyword' ? operators.get(text) : undefined;
-        if (operator === undefined || operator.left <= priority) return left;
-        this.advance();
-        if (text === '..') left = this.concatenation(left, line);
-        else left = this.binary(text, operator, left, this.expression(operator.right), line);
-        if (left.depth > depthMax) {
-          throw new SyntaxFault('chunk has too many syntax levels', line, null);
-        }
+    this.descend();
+    let left = this.unary();
+    for (;;) {
+      const { mark, line } = this.token;
+      const operator = operators.get(mark);
+      if (operator === undefined || operator.left <= priority) break;
+      this.advance();
+      if (mark === '..') left = this.concatenation(left, line);
+      else left = this.binary(mark, operator, left, this.expression(operator.right), line);
+      if (left.depth > depthMax) {
+        throw new SyntaxFault('chunk has too many syntax levels', line, null);
       }
-    });
+    }
+    this.level--;
+    return left;
   }
 
   /** Concatenates a whole chain at once, as Lua does. */
@@ -712,7 +726,7 @@ class Compiler {
       parts.map(({ name }) => name),
     );
     const depth = deepest(parts) + 1;
-    return this.held(`concat([${parts.map(single).join()}],${site})`, { depth });
+    return this.held(plain(`concat([${parts.map(single).join()}],${site})`, null, depth));
   }
 
   private binary(text: string, { call }: Operator, left: Code, right: Code, line: number): Code {
@@ -722,59 +736,61 @@ class Compiler {
     const operands = `${single(left)},${single(right)}`;
     if (call === 'eq' || call === '!eq') {
       const js = `${call}(${operands})`;
-      return plain(js, { depth, test: js });
+      return plain(js, js, depth);
     }
     const js = `${call}(${operands},${site})`;
-    const isTest = ['lt', 'gt', 'le', 'ge'].includes(call);
-    return isTest ? plain(js, { depth, test: js }) : this.held(js, { depth });
+    const isTest = call === 'lt' || call === 'gt' || call === 'le' || call === 'ge';
+    return isTest ? plain(js, js, depth) : this.held(plain(js, null, depth));
   }
 
   private logical(text: 'and' | 'or', left: Code, right: Code, depth: number): Code {
     const held = this.scope.takeTemporary();
-    const [yes, no] = text === 'and' ? [single(right), held] : [held, single(right)];
-    const js = `(isTrue(${held}=${single(left)})?${yes}:${no})`;
+    const choice = text === 'and' ? `${single(right)}:${held}` : `${held}:${single(right)}`;
+    const js = `(isTrue(${held}=${single(left)})?${choice})`;
     const sign = text === 'and' ? '&&' : '||';
-    return plain(js, { depth, test: `(${testOf(left)}${sign}${testOf(right)})` });
+    return plain(js, `(${testOf(left)}${sign}${testOf(right)})`, depth);
   }
 
   private unary(): Code {
-    const { line } = this.token;
+    const { line, mark } = this.token;
+    if (mark === '') return this.simple();
     if (this.take('not')) {
       const test = `!${testOf(this.expression(unaryPriority))}`;
-      return plain(`(${test})`, { test });
+      return plain(`(${test})`, test);
     }
     const call = this.is('-') ? 'minus' : this.is('#') ? 'length' : null;
     if (call === null) return this.simple();
     this.advance();
     const operand = this.expression(unaryPriority);
     if (call === 'minus' && /^[\d.]/.test(operand.js)) {
-      return plain(`(-${operand.js})`, { test: 'true' });
+      return plain(`(-${operand.js})`, 'true');
     }
     const js = `${call}(${single(operand)},${this.site(line, [operand.name])})`;
-    const depth = operand.depth + 1;
-    return call === 'length' ? plain(js, { depth }) : this.held(js, { depth });
+    const code = plain(js, null, operand.depth + 1);
+    return call === 'length' ? code : this.held(code);
   }
 
   private simple(): Code {
     const { kind, value, text, line } = this.token;
+    if (kind === 'name') return this.suffixed();
     if (kind === 'number') {
       this.advance();
-      return plain(Number.isFinite(value) ? String(value) : '(1/0)', { test: 'true' });
+      return plain(Number.isFinite(value) ? String(value) : '(1/0)', 'true');
     }
     if (kind === 'string') {
       this.advance();
-      return plain(JSON.stringify(text), { test: 'true' });
+      return plain(JSON.stringify(text), 'true');
     }
-    if (this.take('nil')) return plain('undefined', { test: 'false' });
-    if (this.take('true')) return plain('true', { test: 'true' });
-    if (this.take('false')) return plain('false', { test: 'false' });
+    if (this.take('nil')) return plain('undefined', 'false');
+    if (this.take('true')) return plain('true', 'true');
+    if (this.take('false')) return plain('false', 'false');
     if (this.is('{')) return this.table();
     if (this.take('function')) return this.functionBody(false, line);
     if (this.is('...')) {
       if (!this.scope.hasVarargs) this.fail("cannot use '...' outside a vararg function");
       this.advance();
       this.scope.usesVarargs = true;
-      return plain('A', { isMany: true });
+      return many('A', 0);
     }
     return this.suffixed();
   }
@@ -786,21 +802,20 @@ class Compiler {
     }
     const { js, isUpvalue, local } = found;
     const called = `${isUpvalue ? 'upvalue' : 'local'} '${name}'`;
-    const more = { name: called, target: { kind: 'local', variable: found } } as const;
+    const code = plain(local.hasCell ? `${js}.value` : js, null, 0, called);
+    code.target = { kind: 'local', variable: found };
     // A call may assign to the variable while the statement still needs its old value.
-    return local.hasCell ? this.held(`${js}.value`, more) : plain(js, more);
+    return local.hasCell ? this.held(code) : code;
   }
 
   private field(table: Code, key: Code, name: string, line: number): Code {
-    const [tableJs, keyJs] = [single(table), single(key)];
+    const tableJs = single(table);
+    const keyJs = single(key);
     const site = this.site(line, [table.name]);
     const js = `index(${tableJs},${keyJs},${site})`;
-    const more: Partial<Code> = {
-      name,
-      depth: Math.max(table.depth, key.depth) + 1,
-      target: { kind: 'field', table: tableJs, key: keyJs, name: table.name },
-    };
-    return tableJs === 'E' || libraries.has(table.name) ? plain(js, more) : this.held(js, more);
+    const code = plain(js, null, Math.max(table.depth, key.depth) + 1, name);
+    code.target = { kind: 'field', table: tableJs, key: keyJs, name: table.name };
+    return tableJs === 'E' || libraries.has(table.name) ? code : this.held(code);
   }
 
   private suffixed(): Code {
@@ -811,7 +826,7 @@ class Compiler {
       this.needEnd(')', '(', line);
       // An expression in parentheses has exactly one value and cannot be assigned to.
       const { name, test, depth } = inner;
-      code = plain(single(inner), { name, test, depth });
+      code = plain(single(inner), test, depth, name);
     } else if (this.token.kind === 'name') code = this.variable(this.name(), line);
     else return this.fail('unexpected symbol');
     for (;;) {
@@ -826,7 +841,11 @@ class Compiler {
 
   /** Returns null if no suffix follows. */
   private suffix(code: Code): Code | null {
-    const { line, kind } = this.token;
+    const { line, kind, mark } = this.token;
+    if (mark === '(' || mark === '{' || kind === 'string') {
+      return this.called(code, this.callArguments(), line);
+    }
+    if (mark !== '.' && mark !== '[' && mark !== ':') return null;
     if (this.take('.')) {
       const field = this.name();
       return this.field(code, plain(JSON.stringify(field)), `field '${field}'`, line);
@@ -839,34 +858,35 @@ class Compiler {
         : "field '?'";
       return this.field(code, key, named, line);
     }
-    if (this.take(':')) {
-      const method = this.name();
-      const given = this.callArguments();
-      const held = this.scope.takeTemporary();
-      const object = `${held}=${single(code)}`;
-      // A call that can pause is a sequence. With the object as its first part, chains nest less.
-      const [before, table] = this.options.canPause ? [`${object},`, held] : ['', object];
-      const found = `index(${table},${JSON.stringify(method)},`;
-      const js = `${found}${this.site(line, [code.name])})`;
-      const self = plain(held, { depth: code.depth });
-      const callee = this.held(js, { name: `method '${method}'` });
-      return this.called(callee, [self, ...given], line, before);
-    }
-    if (!this.is('(') && !this.is('{') && kind !== 'string') return null;
+    this.advance();
+    return this.methodCall(code, line);
+  }
+
+  private methodCall(code: Code, line: number): Code {
+    const method = this.name();
     const given = this.callArguments();
-    return this.called(code, given, line);
+    const held = this.scope.takeTemporary();
+    const object = `${held}=${single(code)}`;
+    // A call that can pause is a sequence. With the object as its first part, chains nest less.
+    const [before, table] = this.options.canPause ? [`${object},`, held] : ['', object];
+    const found = `index(${table},${JSON.stringify(method)},`;
+    const js = `${found}${this.site(line, [code.name])})`;
+    const self = plain(held, null, code.depth);
+    const callee = this.held(plain(js, null, 0, `method '${method}'`));
+    return this.called(callee, [self, ...given], line, before);
   }
 
   private called(called: Code, given: readonly Code[], line: number, before = ''): Code {
     const depth = Math.max(called.depth, deepest(given)) + 1;
     const site = this.site(line, [called.name]);
-    const [callee, listed] = [single(called), this.listAsArguments(given, site)];
-    const more = { isMany: true, depth };
-    if (!this.options.canPause) return this.held(`callee(${callee},${site})(${listed})`, more);
+    const callee = single(called);
+    const listed = this.listAsArguments(given, site);
+    if (!this.options.canPause)
+      return this.held(many(`callee(${callee},${site})(${listed})`, depth));
     const slot = this.scope.takeSlot();
     const begun = `${slot}=pausing(${callee},${site})(${listed})`;
     this.scope.calls = true;
-    return plain(`(${before}${begun},isPaused(${slot})?${slot}=yield*${slot}:${slot})`, more);
+    return many(`(${before}${begun},isPaused(${slot})?${slot}=yield*${slot}:${slot})`, depth);
   }
 
   private listAsArguments(given: readonly Code[], site: number): string {
@@ -909,7 +929,9 @@ class Compiler {
     this.scope.constructors--;
     this.needEnd('}', '{', line);
     const bare = this.tableOf(items, held, this.site(line));
-    return plain(`${held}=${bare}`, { bare, test: 'true', depth: 1 + deepest(items) });
+    const code = plain(bare, 'true', 1 + deepest(items));
+    code.js = `${held}=${bare}`;
+    return code;
   }
 
   private item(): Item {
@@ -956,13 +978,16 @@ class Compiler {
 
 /** Returns code for exactly one value. */
 function single({ js, isMany }: Code): string {
-  if (!isMany) return js;
+  return isMany ? firstOf(js) : js;
+}
+
+function firstOf(js: string): string {
   return js === 'A' ? 'A[0]' : `first(${js})`;
 }
 
 /** Does the same for a value that is stored in a variable at once. */
-function lastUse(code: Code): string {
-  return single({ ...code, js: code.bare });
+function lastUse({ bare, isMany }: Code): string {
+  return isMany ? firstOf(bare) : bare;
 }
 
 /** Returns a call whose function and arguments overwrite this number of registers. */
@@ -979,7 +1004,9 @@ function declared(local: Local, value: string): string {
 }
 
 function deepest(parts: readonly { readonly depth: number }[]): number {
-  return parts.reduce((most, { depth }) => Math.max(most, depth), 0);
+  let most = 0;
+  for (let at = 0; at < parts.length; at++) most = Math.max(most, parts[at]!.depth);
+  return most;
 }
 
 function testOf(code: Code): string {

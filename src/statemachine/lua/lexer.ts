@@ -7,6 +7,8 @@ export interface Token {
   readonly kind: TokenKind;
   /** The name, keyword or symbol, or the content of a string. */
   readonly text: string;
+  /** The same for a keyword or a symbol, and otherwise empty. */
+  readonly mark: string;
   readonly value: number;
   readonly line: number;
   /** The text in the source, for error messages. */
@@ -26,15 +28,18 @@ export class SyntaxFault extends Error {
   }
 }
 
-const keywords: ReadonlySet<string> = new Set(
+/** Maps each text to its constant, which V8 can compare without looking at its characters. */
+const constantsOf = (texts: readonly string[]): ReadonlyMap<string, string> =>
+  new Map(texts.map((text) => [text, text]));
+
+const keywords = constantsOf(
   (
     'and break do else elseif end false for function if in local nil not or repeat return then ' +
     'true until while'
   ).split(' '),
 );
-const symbols = ['...', '..', '==', '~=', '<=', '>=', ...'+-*/%^#<>=(){}[];:,.'];
-const blank = /[ \t\v\f\r]/;
-const nameStart = /[A-Za-z_]/;
+const longSymbols = constantsOf(['...', '..', '==', '~=', '<=', '>=']);
+const blanks = /[ \t\v\f\r]+/y;
 const nameParts = /[A-Za-z0-9_]*/y;
 /** A zero byte counts as one of the chars that Lua searches, because it uses strchr() of C. */
 const numberParts = /(?:\d|\.(?=\d))[\d.]*(?:[eE\0][+\-\0]?)?\w*/y;
@@ -55,6 +60,22 @@ function shown(symbol: string): string {
   return symbol < ' ' || symbol === '\x7f' ? `char(${symbol.charCodeAt(0)})` : symbol;
 }
 
+/** All kinds of line ends become \n. A line end directly after the opening bracket is left out. */
+function withPlainLines(text: string): string {
+  return text.replace(/\r\n|\n\r|\r/g, '\n').replace(/^\n/, '');
+}
+
+const space = 0x20;
+
+function isNameStart(code: number): boolean {
+  const lower = code | 0x20;
+  return (lower >= 0x61 && lower <= 0x7a) || code === 0x5f;
+}
+
+function isDigit(code: number): boolean {
+  return code >= 0x30 && code <= 0x39;
+}
+
 /** The chars that stand for themselves in every quoted string. */
 const plainChars = /[^"'\\\n]*/y;
 
@@ -70,30 +91,47 @@ export class Lexer {
   next(): Token {
     this.skipBlanks();
     const { source, at } = this;
-    const char = source[at];
-    if (char === undefined) return this.token('end', '', '<eof>');
-    if (nameStart.test(char)) return this.word();
+    if (at >= source.length) return this.token('end', '', '<eof>');
+    const char = source[at]!;
+    if (isNameStart(source.charCodeAt(at))) return this.word();
     if (char === '"' || char === "'") return this.quoted(char);
-    const number = this.match(numberParts);
+    const mayBeNumber = char === '.' || isDigit(source.charCodeAt(at));
+    const number = mayBeNumber ? this.match(numberParts) : null;
     if (number !== null) return this.number(number);
-    const long = this.longString();
-    if (long !== null) return this.token('string', long, source.slice(at, this.at));
-    // An unknown char is returned as a symbol, so that the parser reports the error for its
-    // position.
-    const symbol = symbols.find((each) => source.startsWith(each, at)) ?? char;
+    const long = char === '[' ? this.longString() : null;
+    if (long !== null) return this.token('string', withPlainLines(long), source.slice(at, this.at));
+    return this.symbol(char);
+  }
+
+  /** An unknown char is returned as a symbol, so that the parser reports the error there. */
+  private symbol(char: string): Token {
+    const { source, at } = this;
+    const second = at + 1 < source.length ? source[at + 1] : '';
+    let symbol = char;
+    if (second === '=' || second === '.') {
+      const long = longSymbols.get(source.slice(at, at + 3)) ?? longSymbols.get(char + second);
+      symbol = long ?? char;
+    }
     this.at += symbol.length;
     return this.token('symbol', symbol, shown(symbol));
   }
 
   private token(kind: TokenKind, text: string, near: string, value = 0): Token {
-    return { kind, text, value, line: this.line, near };
+    const mark = kind === 'keyword' || kind === 'symbol' ? text : '';
+    return { kind, text, mark, value, line: this.line, near };
+  }
+
+  /** Moves past the pattern if it matches here. */
+  private skip(pattern: RegExp): boolean {
+    pattern.lastIndex = this.at;
+    if (!pattern.test(this.source)) return false;
+    this.at = pattern.lastIndex;
+    return true;
   }
 
   private match(pattern: RegExp): string | null {
-    pattern.lastIndex = this.at;
-    const found = pattern.exec(this.source)?.[0] ?? null;
-    if (found !== null) this.at += found.length;
-    return found;
+    const { at } = this;
+    return this.skip(pattern) ? this.source.slice(at, this.at) : null;
   }
 
   private endOfLine(): number {
@@ -103,28 +141,31 @@ export class Lexer {
 
   private skipBlanks(): void {
     const { source } = this;
-    for (; this.at < source.length; this.at++) {
+    while (this.at < source.length) {
       const char = source[this.at]!;
-      if (char === '\n') this.line++;
-      else if (source.startsWith('--', this.at)) this.comment();
-      else if (!blank.test(char)) return;
+      if (char === '\n') {
+        this.line++;
+        this.at++;
+      } else if (char === '-' && source.startsWith('--', this.at)) this.skipComment();
+      else if (source.charCodeAt(this.at) > space || !this.skip(blanks)) return;
     }
   }
 
-  /** Moves to the last char of the comment. */
-  private comment(): void {
+  private skipComment(): void {
     this.at += 2;
     if (this.longString() === null) this.at = this.endOfLine();
-    this.at--;
   }
 
   private word(): Token {
     const text = this.match(nameParts)!;
-    return this.token(keywords.has(text) ? 'keyword' : 'name', text, text);
+    const keyword = keywords.get(text);
+    return keyword === undefined
+      ? this.token('name', text, text)
+      : this.token('keyword', keyword, text);
   }
 
   private number(read: string): Token {
-    const text = read.split('\0', 1)[0]!;
+    const text = read.includes('\0') ? read.slice(0, read.indexOf('\0')) : read;
     const value = numberOfText(text);
     if (value === null) throw new SyntaxFault('malformed number', this.line, text);
     return this.token('number', text, text, value);
@@ -141,8 +182,7 @@ export class Lexer {
     const text = this.source.slice(from, end);
     this.at = end + level.length + 2;
     this.line += text.split('\n').length - 1;
-    // All kinds of line ends become \n. A line end directly after the opening bracket is left out.
-    return text.replace(/\r\n|\n\r|\r/g, '\n').replace(/^\n/, '');
+    return text;
   }
 
   private quoted(quote: string): Token {

@@ -226,7 +226,7 @@ export class Machine {
 
   /** Forgets the newest positions, whose scripts do not exist any more. */
   keepPlaces(count: number): void {
-    this.places.length = count;
+    if (this.places.length !== count) this.places.length = count;
   }
 
   /**
@@ -253,7 +253,8 @@ export class Machine {
       parserBytesLeft,
     };
     const { js, sites } = compileChunk(source, options);
-    for (const { line, names, isStatement } of sites) {
+    for (let at = 0; at < sites.length; at++) {
+      const { line, names, isStatement } = sites[at]!;
       this.places.push({ line, names, isStatement, chunk });
     }
     const names = Object.keys(this.operations).join();
@@ -492,7 +493,8 @@ export class Machine {
     site: number,
     compute: (a: number, b: number) => number,
   ): Value {
-    const [left, right] = [this.toNumber(a), this.toNumber(b)];
+    const left = this.toNumber(a);
+    const right = this.toNumber(b);
     if (left !== null && right !== null) return compute(left, right);
     const method = this.metamethod(a, event) ?? this.metamethod(b, event);
     if (method === undefined) {
@@ -527,7 +529,8 @@ export class Machine {
   }
 
   private incomparable(a: Value, b: Value, site: number): LuaError {
-    const [left, right] = [typeName(a), typeName(b)];
+    const left = typeName(a);
+    const right = typeName(b);
     const what = left === right ? `two ${left} values` : `${left} with ${right}`;
     return this.fault(`attempt to compare ${what}`, site);
   }
@@ -546,7 +549,8 @@ export class Machine {
     let counted = 0;
     for (let at = values.length - 2; at >= 0; at--) {
       const before = values[at];
-      const [left, right] = [textOf(before), textOf(text)];
+      const left = textOf(before);
+      const right = textOf(text);
       if (left !== null && right !== null) {
         this.took(concatenationSteps);
         const length = left.length + right.length;

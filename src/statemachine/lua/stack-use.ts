@@ -19,41 +19,68 @@ interface Bracket {
   readonly registers: number;
   readonly parserBytes: number;
   commas: number;
+  readonly outer: Bracket | null;
 }
 
 export function stackUseOf(js: string): StackUse {
-  const open: Bracket[] = [];
-  const most = { registers: 0, parserBytes: 0 };
+  let inner = null as Bracket | null;
   let registers = 0;
   let parserBytes = 0;
-  for (let at = 0; at < js.length; at++) {
-    const char = js[at];
-    if (char === '"') at = endOfString(js, at);
-    else if (char === '(' || char === '[') {
-      open.push({ isCall: char === '(', registers, parserBytes, commas: 0 });
-      registers += operandRegisters;
-      parserBytes += bracketBytes;
-    } else if (char === ')' || char === ']') ({ registers, parserBytes } = open.pop()!);
-    else if (char === ',') {
-      const inner = open.at(-1)!;
-      registers = inner.registers + operandRegisters + (inner.isCall ? ++inner.commas : 0);
-      parserBytes = inner.parserBytes + bracketBytes;
-    } else if (char === '=') {
-      registers += operandRegisters;
-      parserBytes += assignmentBytes;
-    } else if (char === '*') registers += yieldRegisters;
-    else if (char === ';') {
-      registers = 0;
-      parserBytes = 0;
+  let mostRegisters = 0;
+  let mostParserBytes = 0;
+  for (let at = 0, { length } = js; at < length; at++) {
+    const code = js.charCodeAt(at);
+    // Most chars are letters, which play no part.
+    if (code > 0x5d) continue;
+    switch (code) {
+      case 0x22: // "
+        at = endOfString(js, at);
+        continue;
+      case 0x28: // (
+      case 0x5b: // [
+        inner = { isCall: code === 0x28, registers, parserBytes, commas: 0, outer: inner };
+        registers += operandRegisters;
+        parserBytes += bracketBytes;
+        break;
+      case 0x29: // )
+      case 0x5d: // ]
+        registers = inner!.registers;
+        parserBytes = inner!.parserBytes;
+        inner = inner!.outer;
+        continue;
+      case 0x2c: // ,
+        registers = inner!.registers + operandRegisters + (inner!.isCall ? ++inner!.commas : 0);
+        parserBytes = inner!.parserBytes + bracketBytes;
+        break;
+      case 0x3d: // =
+        registers += operandRegisters;
+        parserBytes += assignmentBytes;
+        break;
+      case 0x2a: // *
+        registers += yieldRegisters;
+        break;
+      case 0x3b: // ;
+        registers = 0;
+        parserBytes = 0;
+        continue;
+      default:
+        continue;
     }
-    if (registers > most.registers) most.registers = registers;
-    if (parserBytes > most.parserBytes) most.parserBytes = parserBytes;
+    if (registers > mostRegisters) mostRegisters = registers;
+    if (parserBytes > mostParserBytes) mostParserBytes = parserBytes;
   }
-  return most;
+  return { registers: mostRegisters, parserBytes: mostParserBytes };
 }
 
+/** Returns the position of the closing quote. */
 function endOfString(js: string, start: number): number {
-  let at = start + 1;
-  while (js[at] !== '"') at += js[at] === '\\' ? 2 : 1;
-  return at;
+  let end = js.indexOf('"', start + 1);
+  while (isEscaped(js, end)) end = js.indexOf('"', end + 1);
+  return end;
+}
+
+function isEscaped(js: string, at: number): boolean {
+  let backslashes = 0;
+  while (js[at - backslashes - 1] === '\\') backslashes++;
+  return backslashes % 2 === 1;
 }

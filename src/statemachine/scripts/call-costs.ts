@@ -37,9 +37,11 @@ export class CallCosts {
     this.stepsLeft = agreedLimits.scriptCallStepsMax;
   }
 
-  /** Call before a command runs. `spec` is null for commands that do not need the keyspace. */
-  calling(spec: KeyspaceSpec | null, words: readonly string[], bytes: number): void {
-    this.took(stepsOf(spec, words, this.level) + Math.floor(bytes / givenBytesPerStep), 0);
+  /** Call before a command runs. `cost` is null for commands that do not need the keyspace. */
+  calling(cost: CommandCost | null, words: readonly string[], bytes: number): void {
+    let steps = cost === null ? readSteps : cost.steps;
+    if (cost?.isScan === true) steps += visitedBy(cost.spec.name, words, this.level);
+    this.took(steps + Math.floor(bytes / givenBytesPerStep), 0);
   }
 
   /** Call with the reply of the command. */
@@ -62,11 +64,18 @@ export function stepsOfChange({ group }: KeyspaceSpec, bytes: number): number {
   return Math.abs(bytes) / (isWhole ? copiedBytesPerStep : comparedBytesPerStep);
 }
 
-function stepsOf(spec: KeyspaceSpec | null, words: readonly string[], level: number): number {
-  if (spec === null) return readSteps;
-  if (scans.has(spec.name)) return readSteps + visitedBy(spec.name, words, level);
-  if (!isQuickCommand(spec)) return slowSteps;
-  return spec.kind === 'write' ? writeSteps : readSteps;
+/** The part of a command's cost that doesn't depend on its arguments. */
+export interface CommandCost {
+  readonly spec: KeyspaceSpec;
+  readonly steps: number;
+  readonly isScan: boolean;
+}
+
+export function costOf(spec: KeyspaceSpec): CommandCost {
+  const isScan = scans.has(spec.name);
+  if (isScan) return { spec, steps: readSteps, isScan };
+  const quickSteps = spec.kind === 'write' ? writeSteps : readSteps;
+  return { spec, steps: isQuickCommand(spec) ? quickSteps : slowSteps, isScan };
 }
 
 /** Returns how many keys or members a scan visits at most. */

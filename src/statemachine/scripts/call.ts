@@ -13,7 +13,7 @@ import {
 } from '../specs/command-spec.js';
 import { whyLacking } from '../specs/lacking-types.js';
 import { slotRefusalInScript } from '../specs/slot-guard.js';
-import { stepsOfChange } from './call-costs.js';
+import { type CommandCost, costOf, stepsOfChange } from './call-costs.js';
 import type { Rights, ScriptCall, ScriptHost, ScriptMessage } from './host.js';
 import { noPush, noSuchSample, replySamples } from './reply-samples.js';
 import type { ScriptArgs } from './script-args.js';
@@ -131,13 +131,26 @@ function show(run: ScriptRun, name: string, args: Args): void {
   run.host.called(name, args, run.context.database, run.context.isApplied, run);
 }
 
+/** A command of the keyspace, with what each call needs to know about it. */
+export interface ScriptCommand {
+  readonly spec: KeyspaceSpec;
+  readonly cost: CommandCost;
+  readonly isAllowed: boolean;
+  readonly needsMemory: boolean;
+}
+
+function describe(spec: KeyspaceSpec): ScriptCommand {
+  const isAllowed = !spec.flags.includes('noscript');
+  return { spec, cost: costOf(spec), isAllowed, needsMemory: spec.flags.includes('denyoom') };
+}
+
 /**
  * Finds the commands that scripts send, at one level of the cluster. It remembers those that one
  * word names by the text in the script, because finding them would take a third of the time of a
  * short command.
  */
 export class ScriptCommands {
-  private readonly known = new Map<string, KeyspaceSpec>();
+  private readonly known = new Map<string, ScriptCommand>();
 
   constructor(
     private readonly find: FindCommand,
@@ -148,39 +161,35 @@ export class ScriptCommands {
   nameOf(words: readonly string[]): string | null {
     const name = words[0]!.toLowerCase();
     if (isOutside(name, this.level)) return name;
-    const spec = this.specOf(words);
-    return spec === null ? null : fullName(spec);
+    const command = this.lookUp(words);
+    return command === null ? null : fullName(command.spec);
   }
 
   /** Returns the command of the keyspace that a script sends, or null if it is none. */
-  sent(words: readonly string[]): KeyspaceSpec | null {
+  sent(words: readonly string[]): ScriptCommand | null {
     const known = this.known.get(words[0]!);
     if (known !== undefined) return known;
-    return isOutside(words[0]!.toLowerCase(), this.level) ? null : this.specOf(words);
+    return isOutside(words[0]!.toLowerCase(), this.level) ? null : this.lookUp(words);
   }
 
   /** Returns true if scripts can send this command, but not with this number of arguments. */
   hasWrongCount(words: readonly string[]): boolean {
-    const arity = this.sent(words)?.arity ?? simpleArities.get(words[0]!.toLowerCase());
+    const arity = this.sent(words)?.spec.arity ?? simpleArities.get(words[0]!.toLowerCase());
     return arity !== undefined && !fitsArity(arity, words.length);
   }
 
-  /** Returns a command that was found by its first word alone. */
-  knownAs(word: string): KeyspaceSpec | undefined {
-    return this.known.get(word);
-  }
-
   /** Returns null if there is no such command, or not all members know it. */
-  specOf(words: readonly string[]): KeyspaceSpec | null {
+  lookUp(words: readonly string[]): ScriptCommand | null {
     const [word] = words as [string];
     const name = word.toLowerCase();
     const whole = this.find(name);
     const sub = () => (words.length > 1 ? this.find(`${name}|${words[1]!.toLowerCase()}`) : null);
     const spec = whole ?? sub();
     if (spec === null || (spec.level ?? firstLevel) > this.level) return null;
+    const command = describe(spec);
     // A script can write the same name in very many ways.
-    if (whole !== null && this.known.size < knownMax) this.known.set(intern(word), whole);
-    return spec;
+    if (whole !== null && this.known.size < knownMax) this.known.set(intern(word), command);
+    return command;
   }
 }
 
@@ -222,16 +231,15 @@ function fitsArity(arity: number, count: number): boolean {
 }
 
 /**
- * Executes a command and writes its reply. Returns an error text if the command was not executed.
+ * Executes a command for which sent() returned null, and writes its reply. Returns an error text if
+ * the command was not executed.
  */
-export function callCommand(
+export function callOther(
   run: ScriptRun,
   commands: ScriptCommands,
   words: readonly string[],
   reply: ReplySink,
 ): string | null {
-  const known = commands.knownAs(words[0]!);
-  if (known !== undefined) return execute(run, known, words, reply);
   const name = words[0]!.toLowerCase();
   const answer = simpleOf(name, words, commands.level);
   if (answer !== null) {
@@ -240,8 +248,8 @@ export function callCommand(
     if (run.host.isWatched) show(run, name, run.args.of(words));
     return answer(run, words, reply);
   }
-  const spec = commands.specOf(words);
-  if (spec !== null) return execute(run, spec, words, reply);
+  const command = commands.lookUp(words);
+  if (command !== null) return callCommand(run, command, words, reply);
   const why =
     commands.level >= Level.reasonsForMissingCommands ? whyLacking(name, commands.level) : null;
   // The server has commands of search, so they are not unknown.
@@ -252,14 +260,14 @@ export function callCommand(
 }
 
 /** Does the same for a command of the keyspace. */
-function execute(
+export function callCommand(
   run: ScriptRun,
-  spec: KeyspaceSpec,
+  { spec, isAllowed, needsMemory }: ScriptCommand,
   words: readonly string[],
   reply: ReplySink,
 ): string | null {
   if (!fitsArity(spec.arity, words.length)) return wrongCount;
-  if (spec.flags.includes('noscript')) return notAllowed;
+  if (!isAllowed) return notAllowed;
   const args = run.args.of(words);
   const denial = run.rights && refusalOf(run.rights, fullName(spec), args);
   const refusal = denial ?? slotRefusalInScript(run.context.keyspace, spec, args);
@@ -272,7 +280,7 @@ function execute(
   }
   const { writes, effects } = run;
   if (writes === null) return writesNothing;
-  const isRefused = !effects.hasWritten && !run.allowsFull && spec.flags.includes('denyoom');
+  const isRefused = !effects.hasWritten && !run.allowsFull && needsMemory;
   if (isRefused && !writes.hasRoomFor(args.byteLength)) {
     return fullText(writes.keyspace);
   }

@@ -17,17 +17,35 @@ export function tableWith(name: string, value: Value): Table {
   return table;
 }
 
+type AggregateKind = 'list' | 'map' | 'set';
+
 /** A list, map or set whose elements are still being added. */
-interface Open {
-  left: number;
-  readonly take: (value: Value) => void;
-  readonly whole: Value;
+class Open {
+  /** In a map, the key whose value comes next. */
+  private key: Value = undefined;
+
+  constructor(
+    private readonly kind: AggregateKind,
+    private readonly elements: Table,
+    /** The value that the script gets. A map or a set is wrapped in another table. */
+    readonly whole: Table,
+    public left: number,
+    readonly outer: Open | null,
+  ) {}
+
+  add(value: Value): void {
+    if (this.kind === 'list') this.elements.append(value);
+    else if (this.kind === 'set') this.elements.set(value, true);
+    else if (this.left % 2 === 0) this.key = value;
+    else this.elements.set(this.key, value);
+    this.left--;
+  }
 }
 
-/** Converts one reply to a Lua value. For protocol 3, some types become special tables. */
+/** Converts one reply at a time to a Lua value. For protocol 3, some types become special tables. */
 export class LuaSink implements ReplySink {
   /** The value of the whole reply. */
-  value: Value;
+  private value: Value = undefined;
   isError = false;
   /**
    * Total length of all strings. With the number of values, it counts towards the limits for
@@ -39,18 +57,37 @@ export class LuaSink implements ReplySink {
   memoryBytes = 0;
   /** The work that the command has counted by itself. */
   private workSteps = 0;
-  private readonly open: Open[] = [];
+  /** The innermost aggregate that is not complete yet. */
+  private open: Open | null = null;
   /** The encoded bytes that are not converted yet. */
   private encoded = '';
   /** Minimum length of `encoded` at which it contains another complete string. */
   private encodedNeeded = 0;
+  private protocol: 2 | 3 = 2;
+  private stepsMax = Number.POSITIVE_INFINITY;
+
+  constructor(private readonly budget: Pick<Budget, 'fits'>) {}
 
   /** The caller must end the script if the reply takes more than `stepsMax`, or does not fit. */
-  constructor(
-    private readonly protocol: 2 | 3,
-    private readonly stepsMax: number,
-    private readonly budget: Pick<Budget, 'fits'>,
-  ) {}
+  begin(protocol: 2 | 3, stepsMax: number): void {
+    this.protocol = protocol;
+    this.stepsMax = stepsMax;
+    this.isError = false;
+    this.bytes = 0;
+    this.values = 0;
+    this.memoryBytes = 0;
+    this.workSteps = 0;
+    this.encodedNeeded = 0;
+  }
+
+  /** Returns the value of the reply, and releases it along with any incomplete parts. */
+  take(): Value {
+    const { value } = this;
+    this.value = undefined;
+    this.open = null;
+    this.encoded = '';
+    return value;
+  }
 
   /** The steps for the work of the command and for its strings. */
   get steps(): number {
@@ -67,28 +104,26 @@ export class LuaSink implements ReplySink {
 
   private put(value: Value): void {
     this.values++;
-    if (this.open.length > 0) this.memoryBytes += sizes.place;
+    if (this.open !== null) this.memoryBytes += sizes.place;
     if (typeof value === 'object') this.memoryBytes += sizes.table + sizes.place;
     if (!this.budget.fits(this.memoryBytes)) return;
     let whole = value;
-    for (;;) {
-      const inner = this.open.at(-1);
-      if (inner === undefined) {
-        this.value = whole;
-        return;
-      }
-      inner.take(whole);
-      inner.left--;
+    for (let inner = this.open; inner !== null; inner = this.open) {
+      inner.add(whole);
       if (inner.left > 0) return;
-      this.open.pop();
+      this.open = inner.outer;
       whole = inner.whole;
     }
+    this.value = whole;
   }
 
-  private begin(left: number, whole: Value, take: Open['take']): void {
+  private beginAggregate(kind: AggregateKind, left: number): void {
+    const elements = new Table();
+    const whole = kind === 'list' ? elements : tableWith(kind, elements);
     if (left === 0) return this.put(whole);
     this.memoryBytes += sizes.table + sizes.shortList;
-    if (this.budget.fits(this.memoryBytes)) this.open.push({ left, take, whole });
+    if (!this.budget.fits(this.memoryBytes)) return;
+    this.open = new Open(kind, elements, whole, left, this.open);
   }
 
   defers(): boolean {
@@ -117,7 +152,7 @@ export class LuaSink implements ReplySink {
   }
 
   error(text: string): void {
-    if (this.open.length === 0) this.isError = true;
+    if (this.open === null) this.isError = true;
     this.put(tableWith('err', text));
   }
 
@@ -145,28 +180,19 @@ export class LuaSink implements ReplySink {
   }
 
   array(length: number): void {
-    const table = new Table();
-    this.begin(length, table, (value) => table.append(value));
+    this.beginAggregate('list', length);
   }
 
   map(length: number): void {
     if (this.protocol === 2) return this.array(length * 2);
     this.memoryBytes += length * sizes.place;
-    const map = new Table();
-    let key: Value;
-    let isKey = true;
-    this.begin(length * 2, tableWith('map', map), (value) => {
-      if (isKey) key = value;
-      else map.set(key, value);
-      isKey = !isKey;
-    });
+    this.beginAggregate('map', length * 2);
   }
 
   set(length: number): void {
     if (this.protocol === 2) return this.array(length);
     this.memoryBytes += length * 2 * sizes.place;
-    const set = new Table();
-    this.begin(length, tableWith('set', set), (value) => set.set(value, true));
+    this.beginAggregate('set', length);
   }
 
   pairs(length: number): void {
@@ -265,6 +291,7 @@ function wholeOf(value: number): number | bigint {
 }
 
 function replyTable(table: Table, protocol: 2 | 3, reply: ReplySink, depth: number): void {
+  if (!table.hasPairs) return replyList(table, protocol, reply, depth);
   const error = table.get('err');
   if (typeof error === 'string') return reply.error(oneLine(error));
   const ok = table.get('ok');
@@ -292,6 +319,10 @@ function replyTable(table: Table, protocol: 2 | 3, reply: ReplySink, depth: numb
     for (const [member] of members) replyValue(member, protocol, reply, depth);
     return;
   }
+  replyList(table, protocol, reply, depth);
+}
+
+function replyList(table: Table, protocol: 2 | 3, reply: ReplySink, depth: number): void {
   let length = 0;
   while (table.get(length + 1) !== undefined) length++;
   reply.array(length);

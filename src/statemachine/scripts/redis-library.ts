@@ -22,7 +22,13 @@ import {
   ScriptEnd,
   type Value,
 } from '../lua/value.js';
-import { callCommand, type ScriptCommands, type ScriptRun } from './call.js';
+import {
+  callCommand,
+  callOther,
+  type ScriptCommand,
+  type ScriptCommands,
+  type ScriptRun,
+} from './call.js';
 import { CallCosts } from './call-costs.js';
 import { LuaSink, tableWith } from './lua-reply.js';
 
@@ -64,12 +70,15 @@ export class RedisLibrary {
   protocol: 2 | 3 = 2;
   /** Null below `Level.scriptUndo`. */
   private readonly costs: CallCosts | null;
+  /** One sink is enough, because the commands of a script are not nested. */
+  private readonly sink: LuaSink;
   /** The newest error of a command, until it is known whether the script replies with it. */
   private lastError: { readonly table: Table; readonly text: string } | null = null;
 
   constructor(private readonly parts: RedisLibraryParts) {
     const { commands, machine } = parts;
     this.costs = commands.level >= Level.scriptUndo ? new CallCosts(machine, commands.level) : null;
+    this.sink = new LuaSink(machine.budget);
     define(machine, this.table, {
       call: (given) => this.call(given, true),
       pcall: (given) => this.call(given, false),
@@ -136,25 +145,35 @@ export class RedisLibrary {
     return new LuaError(tableWith('err', `ERR ${text}`));
   }
 
-  private words({ values, machine }: Arguments): string[] {
+  private words({ values }: Arguments): readonly string[] {
     if (values.length === 0) {
       throw this.failure('Please specify at least one argument for this redis lib call');
     }
-    return values.map((value) => {
-      if (typeof value === 'string') return value;
-      if (typeof value !== 'number') {
-        throw this.failure('Lua redis lib command arguments must be strings or integers');
-      }
-      machine.steps--;
-      // Redis 8 writes all digits of such integers, and -0 as 0.
-      const isWhole = Number.isInteger(value) && Math.abs(value) <= 2 ** 62;
-      if (isWhole && this.parts.commands.level >= Level.wholeNumbersFromScripts) {
-        return String(Number.isSafeInteger(value) ? value : BigInt(value));
-      }
-      const isFraction = Number.isFinite(value) && !Number.isInteger(value);
-      const isShort = isFraction && this.parts.commands.level >= Level.shortFractionsFromScripts;
-      return isShort ? textOfFraction(value) : textOfNumber(value, argumentDigits);
-    });
+    // Most calls pass only strings, and need no second array.
+    let words = values;
+    for (let at = 0; at < values.length; at++) {
+      const value = values[at];
+      if (typeof value === 'string') continue;
+      if (words === values) words = values.slice();
+      (words as Value[])[at] = this.wordOf(value);
+    }
+    return words as readonly string[];
+  }
+
+  private wordOf(value: Value): string {
+    if (typeof value !== 'number') {
+      throw this.failure('Lua redis lib command arguments must be strings or integers');
+    }
+    const { machine, commands } = this.parts;
+    machine.steps--;
+    // Redis 8 writes all digits of such integers, and -0 as 0.
+    const isWhole = Number.isInteger(value) && Math.abs(value) <= 2 ** 62;
+    if (isWhole && commands.level >= Level.wholeNumbersFromScripts) {
+      return String(Number.isSafeInteger(value) ? value : BigInt(value));
+    }
+    const isFraction = Number.isFinite(value) && !Number.isInteger(value);
+    const isShort = isFraction && commands.level >= Level.shortFractionsFromScripts;
+    return isShort ? textOfFraction(value) : textOfNumber(value, argumentDigits);
   }
 
   private call(given: Arguments, raises: boolean): Results {
@@ -163,34 +182,37 @@ export class RedisLibrary {
     if (running === null) {
       throw this.failure('redis.call/pcall can only be called inside a script invocation');
     }
+    const { costs, sink } = this;
     const { site, budget } = machine;
     let reply: Value;
     let isError = true;
     try {
       const words = this.words(given);
       const length = lengthOf(words);
-      if (this.costs !== null) this.costs.calling(commands.sent(words), words, length);
-      else {
+      if (costs === null) {
         machine.steps -= callSteps;
         if (commands.level >= Level.stepsForArguments) machine.worked(length);
       }
+      const command = commands.sent(words);
+      costs?.calling(command === null ? null : command.cost, words, length);
       // A command must not be interrupted by a stack overflow, so the space is checked before.
       if (machine.stackLeft < commandStackBytes) throw machine.overflow();
       budget.need(length);
-      const sink = new LuaSink(this.protocol, this.costs?.stepsLeft ?? Infinity, budget);
-      const refusal = carriedOut(() => callCommand(running, commands, words, sink));
+      sink.begin(this.protocol, costs === null ? Number.POSITIVE_INFINITY : costs.stepsLeft);
+      const refusal = this.execute(running, command, words);
+      const value = sink.take();
       budget.need(sink.memoryBytes);
       budget.noteGarbage(length + sink.memoryBytes);
       budget.called(undoMemoryOf(running));
-      if (this.costs !== null) {
+      if (costs !== null) {
         if (running.effects.hasWritten) checkChanges(running);
-        this.costs.called(sink, length);
+        costs.called(sink, length);
       }
       machine.making(sink.bytes, machine.discardsResults ? 0 : sink.memoryBytes);
-      if (this.costs === null) {
+      if (costs === null) {
         machine.took(valueSteps * sink.values + Math.floor(sink.bytes / replyBytesPerStep));
       }
-      reply = refusal === null ? sink.value : tableWith('err', refusal);
+      reply = refusal === null ? value : tableWith('err', refusal);
       isError = refusal !== null || sink.isError;
       if (isError) this.noteError(reply as Table);
     } catch (error) {
@@ -201,6 +223,23 @@ export class RedisLibrary {
     machine.site = site;
     if (isError && raises) throw new LuaError(reply);
     return reply;
+  }
+
+  /** An unexpected error in the keyspace ends the node, as it does without a script. */
+  private execute(
+    running: ScriptRun,
+    command: ScriptCommand | null,
+    words: readonly string[],
+  ): string | null {
+    const { sink } = this;
+    try {
+      if (command !== null) return callCommand(running, command, words, sink);
+      return callOther(running, this.parts.commands, words, sink);
+    } catch (error) {
+      sink.take();
+      if (error instanceof CapacityError) throw error;
+      throw new CommandFault('a command failed within a script', { cause: error });
+    }
   }
 
   private errorReply(given: Arguments): Results {
@@ -272,7 +311,7 @@ export class RedisLibrary {
 
 function lengthOf(words: readonly string[]): number {
   let length = 0;
-  for (const word of words) length += word.length;
+  for (let at = 0; at < words.length; at++) length += words[at]!.length;
   return length;
 }
 
@@ -285,18 +324,6 @@ function undoMemoryOf({ writes, effects }: ScriptRun): number {
 function checkChanges({ writes }: ScriptRun): void {
   if (writes!.keyspace.undoBytes <= agreedLimits.scriptUndoBytesMax) return;
   throw new ScriptEnd('the script changes too much data');
-}
-
-/**
- * Runs a command. An unexpected error in the keyspace ends the node, as it does without a script.
- */
-function carriedOut<T>(run: () => T): T {
-  try {
-    return run();
-  } catch (error) {
-    if (error instanceof CapacityError) throw error;
-    throw new CommandFault('a command failed within a script', { cause: error });
-  }
 }
 
 /**

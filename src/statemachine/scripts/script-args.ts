@@ -30,7 +30,7 @@ export class ScriptArgs {
   of(words: readonly string[]): Args {
     const { args } = this;
     let length = 0;
-    for (const word of words) length += word.length;
+    for (let nth = 0; nth < words.length; nth++) length += words[nth]!.length;
     const isShared = length <= sharedBytes / 4;
     if (isShared && this.used + length > this.shared.length) {
       this.shared = new Uint8Array(sharedBytes);
@@ -40,9 +40,11 @@ export class ScriptArgs {
     let at = isShared ? this.used : 0;
     if (isShared) this.used += length;
     args.reset(bytes);
-    for (const word of words) {
-      args.push(at, at + word.length);
-      for (let from = 0; from < word.length; from++) bytes[at++] = word.charCodeAt(from);
+    for (let nth = 0; nth < words.length; nth++) {
+      const word = words[nth]!;
+      const end = at + word.length;
+      args.push(at, end);
+      for (let from = 0; at < end; from++) bytes[at++] = word.charCodeAt(from);
     }
     return args;
   }

@@ -7,6 +7,7 @@ import type {
   CommandFlag,
   CommandGroup,
   KeySpec,
+  KeyspaceSpec,
   KeyUse,
   ReadSpec,
   ResultBytes,
@@ -84,6 +85,69 @@ function base(kind: 'read' | 'write', name: string, arity: number, described: De
   };
 }
 
+type Blank<Shape> = Record<keyof Shape, undefined>;
+
+const blankSpec: Blank<ReadSpec & Omit<WriteSpec, 'kind'>> = {
+  kind: undefined,
+  opcode: undefined,
+  name: undefined,
+  arity: undefined,
+  flags: undefined,
+  keys: undefined,
+  group: undefined,
+  check: undefined,
+  apply: undefined,
+  read: undefined,
+  resultBytes: undefined,
+  treeBytes: undefined,
+  unpackedGrowth: undefined,
+  movesValue: undefined,
+  commandAt: undefined,
+  isQuick: undefined,
+  needsMemory: undefined,
+  level: undefined,
+  levelOf: undefined,
+  readFor: undefined,
+  waiting: undefined,
+  container: undefined,
+  unnamed: undefined,
+  isSecret: undefined,
+  acl: undefined,
+  since: undefined,
+  summary: undefined,
+  complexity: undefined,
+  syntax: undefined,
+};
+
+const blankKeys: Blank<KeySpec> = {
+  first: undefined,
+  last: undefined,
+  step: undefined,
+  countAt: undefined,
+  storedAt: undefined,
+  behind: undefined,
+  storesFirst: undefined,
+  allOrNone: undefined,
+  patternAt: undefined,
+  guardsAt: undefined,
+  prefixAt: undefined,
+  isFree: undefined,
+  skipped: undefined,
+  storedAfter: undefined,
+  uses: undefined,
+  useOf: undefined,
+  shownUseOf: undefined,
+};
+
+/**
+ * Gives a spec all properties, in a fixed order. Every write reads dozens of them, and V8 does that
+ * several times as fast if all specs have the same shape.
+ */
+export function withFullShape<Spec extends KeyspaceSpec>(spec: Spec): Spec {
+  const keys = Object.assign({ ...blankKeys }, spec.keys);
+  return Object.assign({ ...blankSpec }, spec, { keys });
+}
+
 export function readSpec(
   opcode: number,
   name: string,
@@ -91,7 +155,7 @@ export function readSpec(
   described: Described,
   read: ReadSpec['read'],
 ): ReadSpec {
-  return { kind: 'read', opcode, ...base('read', name, arity, described), read };
+  return withFullShape({ kind: 'read', opcode, ...base('read', name, arity, described), read });
 }
 
 export function writeSpec(
@@ -111,7 +175,7 @@ export function writeSpec(
     ...(movesValue && { movesValue }),
     ...(isQuick && { isQuick }),
   };
-  return { ...spec, ...more } as WriteSpec;
+  return withFullShape({ ...spec, ...more } as WriteSpec);
 }
 
 export const noCheck = () => null;

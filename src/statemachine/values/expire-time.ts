@@ -32,13 +32,18 @@ export function checkExpire(
 ): string | null {
   const value = parseInt64(args.bytes, args.start(index), args.end(index));
   if (value === null) return notAnInteger;
-  const invalid = `ERR invalid expire time in '${command}' command`;
-  if (positive && value <= 0) return invalid;
-  const ms = BigInt(value) * (inSeconds(unit) ? 1000n : 1n);
+  const isValid =
+    !(positive && value <= 0) && (typeof value === 'number' || fitsInt64(value, unit));
+  return isValid ? null : `ERR invalid expire time in '${command}' command`;
+}
+
+/** Only a BigInt needs this check, because a safe integer is in range even when it is in seconds. */
+function fitsInt64(value: bigint, unit: ExpireUnit): boolean {
+  const ms = value * (inSeconds(unit) ? 1000n : 1n);
   // The current time will be added to a relative time, so this keeps a margin, whose exact size
   // does not matter.
   const margin = isAbsolute(unit) ? 0n : 2n ** 42n;
-  return ms > int64Max - margin || ms < int64Min ? invalid : null;
+  return ms <= int64Max - margin && ms >= int64Min;
 }
 
 /** Returns the deadline for arguments that passed checkExpire. At or before nowMs means expired. */

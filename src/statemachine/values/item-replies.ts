@@ -70,7 +70,9 @@ export function replyItems(
 ): void {
   if (count === 0) return;
   tree.seekAt(from);
-  const length = (tree.charge / tree.size) * count;
+  // Counting the items takes a pass over the root, which a small tree doesn't need.
+  const length =
+    tree.charge < agreedLimits.streamedPieceBytes ? 0 : (tree.charge / tree.size) * count;
   if (length > agreedLimits.streamedPieceBytes && reply.defers(length)) {
     return reply.late(new ItemsReply(keyspace.holdTree(tree, count, isReversed), strings, choose));
   }

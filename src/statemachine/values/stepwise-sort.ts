@@ -35,7 +35,8 @@ function* merge(
   compare: Compare,
 ): Generator<void, void> {
   const last = Math.min(end, source.length);
-  let [one, other] = [from, Math.min(middle, last)];
+  let one = from;
+  let other = Math.min(middle, last);
   const oneEnd = other;
   for (let at = from; at < last; at++) {
     const isOne = other === last || (one < oneEnd && compare(source[one]!, source[other]!) < 0);

@@ -21,12 +21,15 @@ import { readServed } from '../../specs/slot-guard.js';
 import { type CommandOf, giveLiteral, isLiteral, readQueued } from '../transaction.js';
 import { BoundedTail } from './bounded-tail.js';
 
+/** V8 keeps the positions of this many arguments on its heap, where they are cheap to allocate. */
+const queuedCount = 8;
+
 export function discardedText(cause: string): string {
   return `EXECABORT Transaction discarded because of: ${cause}`;
 }
 
 export class TransactionRun {
-  private readonly queued = new Args();
+  private readonly queued = new Args(queuedCount);
   /** The argument of EXEC with the next command. */
   private next = 2;
 

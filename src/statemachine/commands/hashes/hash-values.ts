@@ -93,7 +93,8 @@ export function setField(
   deadline = 0,
 ): boolean {
   const { bytes } = args;
-  const [from, to] = [args.start(field), args.end(field)];
+  const from = args.start(field);
+  const to = args.end(field);
   const isNew =
     deadline === 0
       ? hash.set(bytes, from, to, value, start, end)

@@ -143,7 +143,9 @@ function removeEqual(
   const { nodes } = tree;
   const step = wanted < 0 ? -1 : 1;
   const most = Math.abs(wanted) || list.count;
-  let [removed, equal, compared] = [0, 0, 0];
+  let removed = 0;
+  let equal = 0;
+  let compared = 0;
   let index = wanted < 0 ? list.count - 1 : 0;
   tree.seekAt(index);
   while (removed + equal < most && index >= 0 && index < list.count) {
@@ -187,9 +189,11 @@ export function move(
 ): void {
   const { keyspace } = context;
   const lists = keyspace.collection(ListItems);
-  const [source, target] = [context.peek(args, 1), context.peek(args, 2)];
+  const source = context.peek(args, 1);
+  const target = context.peek(args, 2);
   if (source === ABSENT) return reply.nil();
-  for (const slot of [source, target]) if (ofType(listCode, context, slot, reply) === null) return;
+  if (ofType(listCode, context, source, reply) === null) return;
+  if (ofType(listCode, context, target, reply) === null) return;
   keyspace.openTree(source, lists);
   lists.at(fromStart ? 0 : lists.count - 1);
   lists.tree.read();

@@ -28,7 +28,8 @@ export function parseLimits(
 ): FindRange | string {
   if (kind === 'score') return scoreLimits(args, min, max);
   if (kind === 'lex') return nameLimits(args, min, max);
-  const [first, last] = [integerAt(args, min), integerAt(args, max)];
+  const first = integerAt(args, min);
+  const last = integerAt(args, max);
   if (first === null || last === null) return notAnInteger;
   return ({ count }) => rangeOf(first, last, count);
 }
@@ -41,13 +42,10 @@ const firstByte = (args: Args, at: number) =>
   args.length(at) === 0 ? 0 : args.bytes[args.start(at)]!;
 
 function scoreLimits(args: Args, min: number, max: number): FindRange | string {
-  const [isAfter, isBefore] = [
-    firstByte(args, min) === roundBracket,
-    firstByte(args, max) === roundBracket,
-  ];
-  const limit = (at: number, isOpen: boolean) =>
-    parseScoreLimit(args.bytes, args.start(at) + Number(isOpen), args.end(at));
-  const [least, most] = [limit(min, isAfter), limit(max, isBefore)];
+  const isAfter = firstByte(args, min) === roundBracket;
+  const isBefore = firstByte(args, max) === roundBracket;
+  const least = parseScoreLimit(args.bytes, args.start(min) + (isAfter ? 1 : 0), args.end(min));
+  const most = parseScoreLimit(args.bytes, args.start(max) + (isBefore ? 1 : 0), args.end(max));
   if (Number.isNaN(least) || Number.isNaN(most)) return 'ERR min or max is not a float';
   return (set) => between(set.countBelow(least, isAfter), set.countBelow(most, !isBefore));
 }
@@ -114,8 +112,7 @@ export function wantedRange(
   }
   // The limits of reversed ranges are in the order of the reply, except for ranks.
   const isSwapped = isReversed && kind !== 'rank';
-  const [min, max] = isSwapped ? [key + 2, key + 1] : [key + 1, key + 2];
-  const limits = parseLimits(args, kind, min, max);
+  const limits = parseLimits(args, kind, key + (isSwapped ? 2 : 1), key + (isSwapped ? 1 : 2));
   if (typeof limits === 'string') return limits;
   const find = (set: SortedSetItems): ItemRange => {
     const { from, count } = limits(set);
@@ -144,7 +141,8 @@ function rangeOptions(
   for (let at = first; at < args.count; at++) {
     if (!isStored && args.is(at, 'WITHSCORES')) options.hasScores = true;
     else if (args.is(at, 'LIMIT') && at + 2 < args.count) {
-      const [offset, limit] = [integerAt(args, at + 1), integerAt(args, at + 2)];
+      const offset = integerAt(args, at + 1);
+      const limit = integerAt(args, at + 2);
       if (offset === null || limit === null) return notAnInteger;
       options.offset = offset;
       options.limit = limit;

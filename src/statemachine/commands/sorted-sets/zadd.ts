@@ -100,7 +100,8 @@ export function addMembers(
   score: (at: number) => number,
 ): void {
   changeSortedSet(context, args, reply, growing, (set) => {
-    let [added, changed] = [0, 0];
+    let added = 0;
+    let changed = 0;
     for (let at = options.first; at < args.count; at += step) {
       const member = at + step - 1;
       const before = set.score(args.bytes, args.start(member), args.end(member));

@@ -58,7 +58,8 @@ export class NumberWeights implements Weights {
   }
 
   compare(one: number, other: number): number {
-    const [a, b] = [this.numbers[one]!, this.numbers[other]!];
+    const a = this.numbers[one]!;
+    const b = this.numbers[other]!;
     return a < b ? -1 : a > b ? 1 : 0;
   }
 }

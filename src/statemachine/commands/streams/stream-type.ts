@@ -1,6 +1,7 @@
 /** The type of streams, with its form in DUMP, RESTORE and JSON, and what links send of it. */
 
 import { Level } from '../../../levels.js';
+import { ByteRange } from '../../bytes/byte-ranges.js';
 import { latin1Bytes, latin1Text } from '../../bytes/latin1.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import { StreamBlock } from '../../keyspace/trees/stream-block.js';
@@ -225,7 +226,12 @@ export const streamType: ValueType = {
   dumpKinds: Object.values(Kind),
   restore: (payload, keyspace) =>
     newTree(keyspace, keyspace.collection(StreamItems), (stream) => {
-      const isWhole = readEntries(payload, (id, fields) => stream.add(id, fields));
+      const isWhole = readEntries(payload, (id, fields) =>
+        stream.add(
+          id,
+          fields.map((bytes) => new ByteRange(bytes)),
+        ),
+      );
       const estimate = (id: StreamId) => addedUpTo(stream, stream.firstId, id);
       return isWhole && readFacts(payload, stream, estimate, keyspace.wallAheadMs);
     }),

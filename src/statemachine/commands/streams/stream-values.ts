@@ -1,6 +1,7 @@
 /** Helpers with which the commands for streams find, read and change them. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
+import { ByteRange } from '../../bytes/byte-ranges.js';
 import { StreamItems } from '../../keyspace/trees/stream-items.js';
 import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
 import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js';
@@ -45,8 +46,10 @@ export function wallMs({ nowMs, keyspace }: ReadContext): number {
 }
 
 /** Returns the names and values from argument `from` on. */
-export function fieldsFrom(args: Args, from: number): Uint8Array[] {
-  const fields: Uint8Array[] = [];
-  for (let index = from; index < args.count; index++) fields.push(args.view(index));
+export function fieldsFrom(args: Args, from: number): ByteRange[] {
+  const fields: ByteRange[] = [];
+  for (let index = from; index < args.count; index++) {
+    fields.push(new ByteRange(args.bytes, args.start(index), args.end(index)));
+  }
   return fields;
 }

@@ -47,7 +47,9 @@ function hasProducer(args: Args): boolean {
 function messageIn(args: Args, { producerAt, end }: TrimOptions) {
   if (producerAt === 0) return null;
   const isNamed = args.is(producerAt, 'IDMP');
-  const name = isNamed ? args.view(producerAt + 2) : nameOfFields(fieldsFrom(args, end + 1));
+  const views = () =>
+    fieldsFrom(args, end + 1).map((each) => args.bytes.subarray(each.start, each.end));
+  const name = isNamed ? args.view(producerAt + 2) : nameOfFields(views());
   return { producer: args.view(producerAt + 1), name };
 }
 
@@ -70,9 +72,10 @@ function xadd(context: ApplyContext, args: Args, reply: ReplySink): void {
       reply.text(textOfId(known));
       return [];
     }
-    const id = newIdFor(stream, newIdAt(args, options.end)!, BigInt(wallMs(context)));
-    if (id === null || id <= stream.lastId) {
-      reply.error(stream.lastId === ID_MAX ? exhausted : notNewer);
+    const { lastId } = stream;
+    const id = newIdFor(lastId, newIdAt(args, options.end)!, BigInt(wallMs(context)));
+    if (id === null || id <= lastId) {
+      reply.error(lastId === ID_MAX ? exhausted : notNewer);
       return null;
     }
     stream.add(id, fieldsFrom(args, options.end + 1));
@@ -83,11 +86,7 @@ function xadd(context: ApplyContext, args: Args, reply: ReplySink): void {
 }
 
 /** Returns null if there is no such ID left. */
-function newIdFor(
-  { lastId }: StreamItems,
-  { id, isPartial }: NewId,
-  nowMs: bigint,
-): StreamId | null {
+function newIdFor(lastId: StreamId, { id, isPartial }: NewId, nowMs: bigint): StreamId | null {
   if (id !== null && !isPartial) return id;
   const time = id === null ? nowMs : id >> HALF_BITS;
   const lastTime = lastId >> HALF_BITS;

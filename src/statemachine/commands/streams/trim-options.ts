@@ -26,24 +26,18 @@ export interface TrimOptions {
   readonly producerAt: number;
   readonly references: References;
   /** Entries before this ID are removed. */
-  readonly minId?: StreamId;
+  readonly minId: StreamId | undefined;
   /** The oldest entries above this number are removed. */
-  readonly maxLength?: number;
+  readonly maxLength: number | undefined;
   /** True with `~`: only whole blocks are removed. */
   readonly isCoarse: boolean;
   /** Maximum number of entries to remove. */
   readonly most: number;
 }
 
-interface Found {
-  producerAt: number;
-  noMakeStream: boolean;
-  references: References;
-  minId?: StreamId;
-  maxLength?: number;
-  isCoarse: boolean;
+type Found = { -readonly [Name in keyof TrimOptions]: TrimOptions[Name] } & {
   limit: number | null;
-}
+};
 
 /** Parses the options, or returns an error text. `isAdd` is true for XADD. */
 export function trimOptionsIn(
@@ -52,14 +46,19 @@ export function trimOptionsIn(
   level = newestLevel(),
 ): TrimOptions | string {
   const found: Found = {
+    end: 0,
     producerAt: 0,
     noMakeStream: false,
     references: 'keep',
+    minId: undefined,
+    maxLength: undefined,
     isCoarse: false,
+    most: 0,
     limit: null,
   };
   let at = 2;
   for (; at < args.count; at++) {
+    if (isAdd && args.is(at, '*')) break;
     const more = args.count - 1 - at;
     const references = referencesAt(args, at);
     const names = args.is(at, 'IDMP') ? 2 : args.is(at, 'IDMPAUTO') ? 1 : 0;
@@ -81,11 +80,13 @@ export function trimOptionsIn(
     else if (references !== null) found.references = references;
     else if (!isAdd) return syntaxError;
     else if (newIdAt(args, at) === null) return invalidId;
-    else if (found.producerAt > 0 && !args.is(at, '*')) {
+    else if (found.producerAt > 0) {
       return 'ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs';
     } else break;
   }
-  return faultOf(found, isAdd) ?? { ...found, end: at, most: mostOf(found) };
+  found.end = at;
+  found.most = mostOf(found);
+  return faultOf(found, isAdd) ?? found;
 }
 
 function producerFault(args: Args, at: number, { producerAt }: Found): string | null {
@@ -134,16 +135,16 @@ function mostOf({ limit, isCoarse }: Found): number {
 
 /** Removes the oldest entries of an open stream. Returns their number. */
 export function trim(context: ApplyContext, stream: StreamItems, options: TrimOptions): number {
-  const { minId, maxLength, references } = options;
+  const { minId, maxLength, references, most } = options;
   if (minId === undefined && maxLength === undefined) return 0;
-  const drop: DropNodes = (...part) => context.keyspace.dropNodes(...part);
+  const drop: DropNodes = (root, charge) => context.keyspace.dropNodes(root, charge);
   const { budget } = context.keyspace;
   if (references !== 'keep') budget.visited(groupSteps * stream.groups.count);
   if (references === 'acked') return trimAcknowledged(stream, options, drop, budget);
   const first = references === 'delete' ? stream.firstId : 0n;
   // As in Redis, only entries whose references are kept are removed in whole blocks.
   const isCoarse = options.isCoarse && references === 'keep';
-  const removed = stream.trim({ ...options, isCoarse }, drop);
+  const removed = stream.trim({ minId, maxLength, isCoarse, most }, drop);
   if (references === 'delete' && removed > 0) {
     const end = stream.count === 0 ? stream.lastId + 1n : stream.firstId;
     forgetBetween(stream, first, end, drop);

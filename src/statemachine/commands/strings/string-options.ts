@@ -22,30 +22,13 @@ export interface StringOptions {
   expireAt: number;
 }
 
-const flagsOf = {
-  set: [
-    ['NX', 'nx'],
-    ['XX', 'xx'],
-    ['GET', 'get'],
-    ['KEEPTTL', 'keepTtl'],
-  ],
-  msetex: [
-    ['NX', 'nx'],
-    ['XX', 'xx'],
-    ['KEEPTTL', 'keepTtl'],
-  ],
-  getex: [['PERSIST', 'persist']],
-} as const;
+type Command = 'set' | 'msetex' | 'getex';
 
 /**
  * Parses the options from argument `from` on. Returns null for a syntax error. A time may be
  * repeated in the same unit, and a condition with the same word; the last one counts.
  */
-export function stringOptions(
-  args: Args,
-  from: number,
-  command: keyof typeof flagsOf,
-): StringOptions | null {
+export function stringOptions(args: Args, from: number, command: Command): StringOptions | null {
   const found: StringOptions = {
     nx: false,
     xx: false,
@@ -61,33 +44,43 @@ export function stringOptions(
     expireAt: 0,
   };
   for (let at = from; at < args.count; at++) {
-    const flag = flagsOf[command].find(([word]) => args.is(at, word));
-    if (flag !== undefined) {
-      found[flag[1]] = true;
+    const unit = unitAt(args, at);
+    if (unit !== null) {
+      if ((found.unit ?? unit) !== unit || at + 1 >= args.count) return null;
+      found.unit = unit;
+      found.expireAt = ++at;
       continue;
     }
-    const word = command === 'set' ? conditionAt(args, at) : null;
+    if (takeFlag(args, at, command, found)) continue;
+    if (command !== 'set') return null;
+    const word = conditionAt(args, at);
     if (word !== null) {
       if ((found.condition?.word ?? word) !== word || at + 1 >= args.count) return null;
       found.condition = { word, value: ++at };
       continue;
     }
-    const unit = unitAt(args, at);
-    if (unit === null) {
-      const count = command === 'set' ? takeOwnOption(args, at, found) : 0;
-      if (count === 0 || at + count > args.count) return null;
-      at += count - 1;
-      continue;
-    }
-    if ((found.unit ?? unit) !== unit || at + 1 >= args.count) return null;
-    found.unit = unit;
-    found.expireAt = ++at;
+    const count = takeOwnOption(args, at, found);
+    if (count === 0 || at + count > args.count) return null;
+    at += count - 1;
   }
-  const conditions = [found.nx, found.xx, found.condition !== null].filter(Boolean).length;
+  const conditions = (found.nx ? 1 : 0) + (found.xx ? 1 : 0) + (found.condition === null ? 0 : 1);
   const clash = conditions > 1 || ((found.keepTtl || found.persist) && found.unit !== null);
   if (clash || (found.noEvict && found.unit === null)) return null;
   if (found.positionAt === 0) return found.guardsAt !== null || found.withPosition ? null : found;
   return conditions > 0 || found.get ? null : found;
+}
+
+/** Takes an option that is a single word. Returns false if the command has no such option. */
+function takeFlag(args: Args, at: number, command: Command, found: StringOptions): boolean {
+  if (command === 'getex') {
+    if (!args.is(at, 'PERSIST')) return false;
+    found.persist = true;
+  } else if (args.is(at, 'NX')) found.nx = true;
+  else if (args.is(at, 'XX')) found.xx = true;
+  else if (args.is(at, 'KEEPTTL')) found.keepTtl = true;
+  else if (command === 'set' && args.is(at, 'GET')) found.get = true;
+  else return false;
+  return true;
 }
 
 /** Takes an option of SET that Redis lacks. Returns the number of its words, or 0 if it is none. */

@@ -188,20 +188,23 @@ export interface Header {
    * do not contain it, so it is counted while they are loaded.
    */
   readonly timed: Int32Array;
+  /** The memory of all three arrays, so that a savepoint needs only one copy. */
+  readonly bytes: Uint8Array;
 }
 
 export function newHeader(): Header {
-  const ints = new Int32Array(INT_COUNT);
+  const numCount = Math.max(...Object.values(Num)) + 1;
+  const timedCount = DATABASE_TTLS - DATABASE_SIZES + 1;
+  const buffer = new ArrayBuffer(8 * numCount + 4 * (INT_COUNT + timedCount));
+  const nums = new Float64Array(buffer, 0, numCount);
+  const ints = new Int32Array(buffer, nums.byteLength, INT_COUNT);
+  const timed = new Int32Array(buffer, nums.byteLength + ints.byteLength, timedCount);
   for (const at of [Int.probationHead, Int.probationTail, Int.mainHead, Int.mainTail]) {
     ints[at] = -1;
   }
   ints[Int.sweepAt] = -1;
   ints[Int.cascading] = -1;
-  return {
-    nums: new Float64Array(Math.max(...Object.values(Num)) + 1),
-    ints,
-    timed: new Int32Array(DATABASE_TTLS - DATABASE_SIZES + 1),
-  };
+  return { nums, ints, timed, bytes: new Uint8Array(buffer) };
 }
 
 /** Returns the number of keys that count towards the limits, which flushed keys don't. */

@@ -16,6 +16,7 @@ import { type PageState, RegionUndo } from './undo-log.js';
 const NO_BYTES = new Uint8Array(0);
 const NO_WORDS = new Int32Array(0);
 const NO_SHORTS = new Uint16Array(0);
+const NO_VIEW = new DataView(NO_BYTES.buffer);
 
 /** What regions need from an open view. */
 export interface GranuleKeeper {
@@ -189,6 +190,8 @@ export class PagedRegion {
   readonly bytes: Uint8Array[] = [];
   readonly words: Int32Array[] = [];
   readonly shorts: Uint16Array[] = [];
+  /** For words at any offset. */
+  readonly unaligned: DataView[] = [];
   /** The epoch in which each granule of each page was last saved or created. */
   private readonly epochs: Int32Array[] = [];
   memory: PageMemory;
@@ -275,6 +278,7 @@ export class PagedRegion {
     this.bytes[page] = bytes;
     this.words[page] = new Int32Array(buffer, byteOffset, length >>> 2);
     this.shorts[page] = new Uint16Array(buffer, byteOffset, length >>> 1);
+    this.unaligned[page] = new DataView(buffer, byteOffset, length);
   }
 
   private memoryFor(length: number): Uint8Array {
@@ -290,6 +294,7 @@ export class PagedRegion {
     this.bytes[page] = NO_BYTES;
     this.words[page] = NO_WORDS;
     this.shorts[page] = NO_SHORTS;
+    this.unaligned[page] = NO_VIEW;
     this.epochs[page] = NO_WORDS;
   }
 
@@ -316,7 +321,7 @@ export class PagedRegion {
   /** Removes all pages from number `count` on, which no view needs. */
   cutTo(count: number): void {
     for (let page = count; page < this.pageCount; page++) this.forgetMemory(page);
-    for (const array of [this.bytes, this.words, this.shorts, this.epochs]) {
+    for (const array of [this.bytes, this.words, this.shorts, this.unaligned, this.epochs]) {
       array.length = Math.min(array.length, count);
     }
   }
@@ -366,8 +371,17 @@ export class PagedRegion {
   guard(page: number, start: number, end: number, writesAll = false): void {
     if (!this.views.active || end <= start) return;
     if (this.isMostOf(page, end - start)) return this.renew(page, writesAll ? start : end, end);
+    this.guardPart(page, start, end);
+  }
+
+  /** Does the same for a range that isn't empty and is only a small part of its page. */
+  guardPart(page: number, start: number, end: number): void {
+    if (!this.views.active) return;
     this.undo.saveRange(page, start, end);
-    if (this.views.count === 0) return;
+    if (this.views.count > 0) this.guardGranules(page, start, end);
+  }
+
+  private guardGranules(page: number, start: number, end: number): void {
     const last = Math.floor((end - 1) / this.granuleBytes);
     for (let granule = Math.floor(start / this.granuleBytes); granule <= last; granule++) {
       this.guardGranule(page, granule);

@@ -153,7 +153,7 @@ export class BlockStore {
       return;
     }
     const start = (address & OFFSET_MASK) << UNIT_SHIFT;
-    this.pages.guard(address >>> PAGE_SHIFT, start + from, start + to);
+    if (to > from) this.pages.guardPart(address >>> PAGE_SHIFT, start + from, start + to);
   }
 
   /** Returns true if copy() of a block of this page needs no further page. */
@@ -245,7 +245,7 @@ export class BlockStore {
     this.nums[Num.liveBytes]! -= size;
     this.freedBytes += size;
     const start = offset << UNIT_SHIFT;
-    this.pages.guard(page, start, start + 4);
+    this.pages.guardPart(page, start, start + 4);
     this.pages.words[page]![start >>> 2] = this.meta(page, PageMeta.freeBlock);
     this.setMeta(page, PageMeta.freeBlock, offset + 1);
     this.setMeta(page, PageMeta.used, used - 1);

@@ -85,9 +85,8 @@ class Savepoint {
   private full: { readonly words: Int32Array; readonly end: number }[] = [];
   private piece = this.first;
   private used = 0;
-  private readonly nums: Float64Array;
-  private readonly ints: Int32Array;
-  private readonly timed: Int32Array;
+  /** The header as it was at the savepoint. */
+  private readonly headerBefore: Uint8Array;
 
   constructor(
     regions: readonly UndoableRegion[],
@@ -97,15 +96,11 @@ class Savepoint {
     this.regions = regions.map(
       (region, at) => new SavedRegion(region, this, outer?.regions[at] ?? null),
     );
-    this.nums = new Float64Array(header.nums.length);
-    this.ints = new Int32Array(header.ints.length);
-    this.timed = new Int32Array(header.timed.length);
+    this.headerBefore = new Uint8Array(header.bytes.length);
   }
 
   begin(): void {
-    this.nums.set(this.header.nums);
-    this.ints.set(this.header.ints);
-    this.timed.set(this.header.timed);
+    this.headerBefore.set(this.header.bytes);
     for (const region of this.regions) region.begin();
   }
 
@@ -119,9 +114,7 @@ class Savepoint {
     for (const region of this.regions) region.restorePages();
     this.visit(true);
     for (const region of this.regions) region.end();
-    this.header.nums.set(this.nums);
-    this.header.ints.set(this.ints);
-    this.header.timed.set(this.timed);
+    this.header.bytes.set(this.headerBefore);
     this.clear();
   }
 
@@ -177,6 +170,8 @@ export class RegionUndo {
   readonly unitWords: number;
   /** What the innermost savepoint keeps of the region, or null. */
   saved: SavedRegion | null = null;
+  /** Total size, in bytes, of what all savepoints keep. */
+  keptBytes = 0;
 
   constructor(
     private readonly region: UndoableRegion,
@@ -189,23 +184,18 @@ export class RegionUndo {
     return this.saved !== null;
   }
 
-  /** Total size, in bytes, of what all savepoints keep. */
-  get keptBytes(): number {
-    let bytes = 0;
-    for (let each = this.saved; each !== null; each = each.outer) bytes += each.keptBytes;
-    return bytes;
-  }
-
   /** Call before a unit changes. */
   save(page: number, unit: number): void {
-    this.saved?.save(page, unit, 1, this.region.words[page]!, unit * this.unitWords);
+    const { saved } = this;
+    if (saved === null || saved.has(page, unit)) return;
+    saved.save(page, unit, 1, this.region.words[page]!, unit * this.unitWords);
   }
 
   /** Call before the bytes from `start` to `end` change. */
   saveRange(page: number, start: number, end: number): void {
     if (this.saved === null) return;
-    const first = Math.floor(start / this.unitBytes);
-    const count = Math.floor((end - 1) / this.unitBytes) - first + 1;
+    const first = (start / this.unitBytes) >>> 0;
+    const count = (((end - 1) / this.unitBytes) >>> 0) - first + 1;
     this.saved.save(page, first, count, this.region.words[page]!, first * this.unitWords);
   }
 
@@ -220,7 +210,7 @@ export class RegionUndo {
 
 /** What one savepoint keeps of one region. */
 class SavedRegion {
-  keptBytes = 0;
+  private keptBytes = 0;
   readonly unitWords: number;
   /** For each page that has changed, a bit for each unit that was copied. */
   private readonly marks: (Int32Array | undefined)[] = [];
@@ -240,7 +230,14 @@ class SavedRegion {
   begin(): void {
     this.region.undo.saved = this;
     this.pageCount = this.region.pageCount;
-    this.keptBytes = 0;
+  }
+
+  /** Returns true if the unit has been copied. */
+  has(page: number, unit: number): boolean {
+    if (page >= this.marks.length) return false;
+    const marks = this.marks[page];
+    const word = unit >>> 5;
+    return marks !== undefined && word < marks.length && (marks[word]! & (1 << (unit & 31))) !== 0;
   }
 
   /** Copies `count` units from `start` of the source, unless they are new or have been copied. */
@@ -251,16 +248,29 @@ class SavedRegion {
     const lastWord = (end - 1) >>> 5;
     if (marks === undefined || lastWord >= marks.length) marks = this.widen(page, lastWord);
     const { unitWords } = this;
-    for (let unit = first; unit < end; ) {
-      const run = markRun(marks, unit, end);
-      if (run > 0) {
+    for (let word = first >>> 5; word <= lastWord; word++) {
+      const base = word << 5;
+      let missing =
+        bitsBetween(Math.max(first - base, 0), Math.min(end - base, 32)) & ~marks[word]!;
+      marks[word]! |= missing;
+      while (missing !== 0) {
+        const skipped = lowestBit(missing);
+        // Adding the lowest bit of a run clears the run, and sets the bit after it.
+        const carried = (missing + (1 << skipped)) | 0;
+        const run = (carried === 0 ? 32 : lowestBit(carried)) - skipped;
+        const unit = base + skipped;
         const name = (unit << KIND_BITS) | this.region.kind;
         const from = start + (unit - first) * unitWords;
         this.savepoint.add(name, (page << COUNT_BITS) | run, source, from, run * unitWords);
-        this.keptBytes += 4 * run * unitWords;
+        this.count(4 * run * unitWords);
+        missing &= carried;
       }
-      unit += Math.max(run, 1);
     }
+  }
+
+  private count(bytes: number): void {
+    this.keptBytes += bytes;
+    this.region.undo.keptBytes += bytes;
   }
 
   /** Gives the marks of a page this word. They grow on demand, as pages change their lengths. */
@@ -277,7 +287,7 @@ class SavedRegion {
     this.kept ??= new Map();
     this.kept.set(page, state);
     this.marks[page] = NEW;
-    this.keptBytes += state.bytes.length;
+    this.count(state.bytes.length);
     return true;
   }
 
@@ -305,6 +315,7 @@ class SavedRegion {
   end(): void {
     const { region, outer, kept } = this;
     region.undo.saved = outer;
+    this.count(-this.keptBytes);
     if (kept !== null) {
       for (const [page, state] of kept)
         if (!outer?.keepPage(page, state)) region.release(state.bytes);
@@ -319,13 +330,11 @@ class SavedRegion {
   }
 }
 
-/** Marks the units from `first` on, up to `end`, a marked one or the next word. Counts them. */
-function markRun(marks: Int32Array, first: number, end: number): number {
-  const word = first >>> 5;
-  const limit = Math.min(end, (word + 1) << 5);
-  let bits = marks[word]!;
-  let unit = first;
-  for (; unit < limit && (bits & (1 << (unit & 31))) === 0; unit++) bits |= 1 << (unit & 31);
-  marks[word] = bits;
-  return unit - first;
+/** Returns a word with the bits from `from` to before `end`. There must be at least one. */
+function bitsBetween(from: number, end: number): number {
+  return (-1 >>> (32 - end + from)) << from;
+}
+
+function lowestBit(bits: number): number {
+  return 31 - Math.clz32(bits & -bits);
 }

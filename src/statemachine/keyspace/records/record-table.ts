@@ -225,7 +225,7 @@ export class RecordTable {
   release(slot: number): void {
     const words = this.forWrite(slot);
     const at = this.at(slot);
-    words.fill(0, at, at + RECORD_WORDS);
+    for (let word = 0; word < RECORD_WORDS; word++) words[at + word] = 0;
     if (words.length !== PAGE_WORDS || slot >>> PAGE_SHIFT >= this.listedPages) return;
     words[at + Field.next] = this.ints[Int.freeSlot]!;
     this.ints[Int.freeSlot] = slot + 1;

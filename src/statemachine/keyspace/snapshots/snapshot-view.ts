@@ -4,7 +4,7 @@
  * (paged-region.ts), and it releases them once they have been read.
  */
 
-import { type Header, INT_COUNT, Int } from '../memory/header.js';
+import { type Header, INT_COUNT, Int, newHeader } from '../memory/header.js';
 import type { GranuleKeeper, OpenViews, PagedRegion } from '../memory/paged-region.js';
 import { type KeyspaceState, Kind } from '../state/keyspace-state.js';
 import {
@@ -53,11 +53,8 @@ export class SnapshotView implements GranuleKeeper {
     this.packed = Int32Array.from(records.region.bytes, ({ length }, page) =>
       records.isPacked(page) ? length : 0,
     );
-    this.header = {
-      nums: state.header.nums.slice(),
-      ints: state.header.ints.slice(),
-      timed: state.header.timed.slice(),
-    };
+    this.header = newHeader();
+    this.header.bytes.set(state.header.bytes);
     this.kept = state.regions.map(() => new Map());
     this.parts = snapshotParts(this.header, this.packed, this.meta);
     this.views.open(this);

@@ -242,9 +242,11 @@ export class Entries {
   saveTree(slot: number, collection: Collection): boolean {
     const { records, blocks } = this.state;
     if (collection.changedDeadlines) this.setMemberDue(slot, collection.nextDueMs);
-    const address = records.get(slot, Field.address);
-    const large = records.isLarge(slot);
-    const keyLength = records.keyLength(slot);
+    const words = records.page(slot);
+    const at = records.at(slot);
+    const address = words[at + Field.address]!;
+    const large = isLargeIn(words[at + Field.flags]!);
+    const keyLength = keyLengthOf(words[at + Field.key]!);
     blocks.guard(address, large, keyLength, keyLength + HANDLE_BYTES);
     const bytes = blocks.buffer(address, large);
     const start = blocks.start(address, large) + keyLength;

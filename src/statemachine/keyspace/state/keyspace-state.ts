@@ -26,6 +26,7 @@ import { RECORD_BYTES } from '../records/record-pages.js';
 import {
   ABSENT,
   Field,
+  isLargeIn,
   Kept,
   keyLengthOf,
   Queue,
@@ -122,7 +123,7 @@ export class KeyspaceState {
   readonly graves: Graves;
   readonly capacity: Capacity;
   /** The results of collection(). */
-  private readonly collections = new Map<CollectionClass<Collection>, Collection>();
+  private readonly collections: { type: CollectionClass<Collection>; opened: Collection }[] = [];
   /** Opens trees whose members expire, while a command may use one of the others. */
   readonly expiring: HashItems;
   readonly timers = new MemberTimers(this);
@@ -193,12 +194,14 @@ export class KeyspaceState {
 
   /** Returns the object that opens values of this class, one at a time. */
   collection<Opened extends Collection>(type: CollectionClass<Opened>): Opened {
-    let found = this.collections.get(type);
-    if (found === undefined) {
-      found = new type(this.nodes, this.header);
-      this.collections.set(type, found);
+    const { collections } = this;
+    // There are only a few types, so this is faster than a Map.
+    for (let at = 0; at < collections.length; at++) {
+      if (collections[at]!.type === type) return collections[at]!.opened as Opened;
     }
-    return found as Opened;
+    const opened = new type(this.nodes, this.header);
+    collections.push({ type, opened });
+    return opened;
   }
 
   /** Keeps what may be undone. It is created at the first savepoint. */
@@ -248,9 +251,11 @@ export class KeyspaceState {
   /** Returns where the value of the slot begins. */
   valueAt(slot: number): { readonly bytes: Uint8Array; readonly start: number } {
     const { records, blocks } = this;
-    const address = records.get(slot, Field.address);
-    const large = records.isLarge(slot);
-    const start = blocks.start(address, large) + records.keyLength(slot);
+    const words = records.page(slot);
+    const at = records.at(slot);
+    const address = words[at + Field.address]!;
+    const large = isLargeIn(words[at + Field.flags]!);
+    const start = blocks.start(address, large) + keyLengthOf(words[at + Field.key]!);
     return { bytes: blocks.buffer(address, large), start };
   }
 

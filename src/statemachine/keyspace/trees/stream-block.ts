@@ -12,7 +12,7 @@
  * and whether it has the fields of the block; then only its values follow. Deleted entries leave
  * nothing in a block, and a block without entries is removed.
  */
-import { copyBytes, equalBytes } from '../../bytes/byte-ranges.js';
+import { type ByteRange, copyBytes, equalBytes } from '../../bytes/byte-ranges.js';
 import { lengthBytes, readLength, writeLength } from './lengths.js';
 import {
   HALF_BITS,
@@ -23,6 +23,7 @@ import {
   numberEnd,
   readId,
   readNumber,
+  readTime,
   type StreamId,
   writeId,
   writeNumber,
@@ -54,7 +55,7 @@ export interface StreamEntry {
 }
 
 /** Names and values in turn. */
-export type FieldStrings = readonly Uint8Array[];
+export type FieldStrings = readonly ByteRange[];
 
 /** Returns the number of entries in the block that begins at this position. */
 export function entriesIn(bytes: Uint8Array, start: number): number {
@@ -72,6 +73,7 @@ export class StreamBlock {
   constructor(bytes: Uint8Array, start: number) {
     const idAt = start + MARK_BYTES;
     this.firstId = readId(bytes, idAt);
+    const firstTime = this.firstId >> HALF_BITS;
     const countAt = idEnd(bytes, idAt);
     const namesAt = countAt + 1;
     const fields = readLength(bytes, namesAt);
@@ -101,7 +103,7 @@ export class StreamBlock {
       }
       for (; strings > 0; strings--) at += lengthBytes(bytes[at]!) + readLength(bytes, at);
       entries.push({
-        id: (((this.firstId >> HALF_BITS) + difference) << HALF_BITS) | sequence,
+        id: ((firstTime + difference) << HALF_BITS) | sequence,
         start: entryAt - start,
         stringsAt: stringsAt - start,
         end: at - start,
@@ -194,7 +196,7 @@ export class BlockWriter {
     if (count > 0 && this.length + most > BLOCK_BYTES_MAX) return false;
     this.reserve(most);
     const { bytes } = this;
-    const difference = (id >> HALF_BITS) - (readId(bytes, MARK_BYTES) >> HALF_BITS);
+    const difference = (id >> HALF_BITS) - readTime(bytes, MARK_BYTES);
     const sequence = id & HALF_MAX;
     const isLong = difference >= LONG_DIFFERENCE;
     const flags = (isSame ? SAME_FIELDS : 0) | (sequence === 0n ? NO_SEQUENCE : 0);
@@ -235,7 +237,8 @@ export class BlockWriter {
       const length = readLength(bytes, at);
       at += lengthBytes(bytes[at]!);
       const field = fields[name]!;
-      if (length !== field.length || !equalBytes(bytes, at, field, 0, length)) return false;
+      if (length !== field.length || !equalBytes(bytes, at, field.bytes, field.start, length))
+        return false;
       at += length;
     }
     return true;
@@ -250,8 +253,8 @@ export class BlockWriter {
   }
 }
 
-function putString(bytes: Uint8Array, at: number, string: Uint8Array): number {
+function putString(bytes: Uint8Array, at: number, string: ByteRange): number {
   const start = writeLength(bytes, at, string.length);
-  copyBytes(bytes, start, string, 0, string.length);
+  copyBytes(bytes, start, string.bytes, string.start, string.end);
   return start + string.length;
 }

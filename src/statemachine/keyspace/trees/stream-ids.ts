@@ -68,9 +68,12 @@ export function idEnd(bytes: Uint8Array, at: number): number {
 }
 
 export function readId(bytes: Uint8Array, at: number): StreamId {
-  const end = timeEnd(bytes, at);
-  const time = takeBytes(bytes, bytes[at]! < LONG_TIME ? at : at + 1, end);
-  return (time << HALF_BITS) | readNumber(bytes, end);
+  return (readTime(bytes, at) << HALF_BITS) | readNumber(bytes, timeEnd(bytes, at));
+}
+
+/** Returns the time of the ID at this position. */
+export function readTime(bytes: Uint8Array, at: number): bigint {
+  return takeBytes(bytes, bytes[at]! < LONG_TIME ? at : at + 1, timeEnd(bytes, at));
 }
 
 /** Returns the text of the ID at this position. Usual IDs need no BigInt, which is slow. */

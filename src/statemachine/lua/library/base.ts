@@ -56,7 +56,8 @@ const nameBytes = { running: 60, compiling: 80 } as const;
 
 export function unpack(given: Arguments): Results {
   const table = given.table(1);
-  const [from, to] = [given.int32(2, 1), given.int32(3, table.length)];
+  const from = given.int32(2, 1);
+  const to = given.int32(3, table.length);
   if (to - from >= unpackedMax) throw given.machine.fault('too many results to unpack');
   const values: Value[] = [];
   for (let at = from; at <= to; at++) values.push(table.get(at));

@@ -44,12 +44,32 @@ export function integerBytes(value: number, length: number, littleEndian = false
   return String.fromCharCode(...(littleEndian ? codes : codes.reverse()));
 }
 
+/** A double holds integers of this length exactly, so they need no BigInt. */
+const exactBytes = 6;
+
 export function integerAt(
   text: string,
   at: number,
   length: number,
   isSigned: boolean,
   littleEndian = false,
+): number {
+  if (length > exactBytes) return wideAt(text, at, length, isSigned, littleEndian);
+  let value = 0;
+  let range = 1;
+  for (let byte = 0; byte < length; byte++) {
+    value += range * text.charCodeAt(littleEndian ? at + byte : at + length - 1 - byte);
+    range *= 256;
+  }
+  return isSigned && 2 * value >= range ? value - range : value;
+}
+
+function wideAt(
+  text: string,
+  at: number,
+  length: number,
+  isSigned: boolean,
+  littleEndian: boolean,
 ): number {
   let bits = 0n;
   for (let byte = 0; byte < length; byte++) {

@@ -146,7 +146,8 @@ class Encoder {
 
   /** Returns 0 if the table must be encoded as an object. */
   private lengthOfList(table: Table): number {
-    let [most, count] = [0, 0];
+    let most = 0;
+    let count = 0;
     for (let place = table.nextPlace(0); place >= 0; place = table.nextPlace(place + 1)) {
       const key = table.keyAt(place);
       if (typeof key !== 'number' || key < 1 || !Number.isInteger(key)) return 0;

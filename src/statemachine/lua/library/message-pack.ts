@@ -118,7 +118,7 @@ class Unpacker {
     const { machine } = this;
     if (--machine.steps < 0) machine.end();
     if (depth > readDepthMax) throw machine.fault('Bad data format in input.');
-    const head = this.integer(1);
+    const head = this.text.charCodeAt(this.need(1));
     if (head <= 0x7f) return head;
     if (head >= 0xe0) return head - 0x100;
     if (head <= 0x8f) return this.map(head & 0x0f, depth);

@@ -17,7 +17,7 @@ export class HomeGuard implements WriteGuard {
   }
 
   refusal(spec: WriteSpec, args: Args, level: number): string | null {
-    return homeRefusal(this.homes, spec, args, level);
+    return this.mayRefuse ? homeRefusal(this.homes, spec, args, level) : null;
   }
 }
 

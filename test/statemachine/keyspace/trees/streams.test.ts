@@ -2,6 +2,7 @@
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { ByteRange } from '../../../../src/statemachine/bytes/byte-ranges.js';
 import { OpenViews } from '../../../../src/statemachine/keyspace/memory/paged-region.js';
 import { newKeyspaceState } from '../../../../src/statemachine/keyspace/state/keyspace-state.js';
 import { HANDLE_BYTES } from '../../../../src/statemachine/keyspace/trees/collection.js';
@@ -16,6 +17,7 @@ import {
 import { StreamItems } from '../../../../src/statemachine/keyspace/trees/stream-items.js';
 import { byTier } from '../../../harness/tiers/by-tier.js';
 
+const rangeOf = (text: string) => new ByteRange(bytesOf(text));
 const bytesOf = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
 const runs = byTier({ quick: 5, usual: 20, full: 300 });
@@ -126,7 +128,7 @@ test('entries are an ordered map', () => {
         if (kind === 'add') {
           for (let left = count; left > 0; left--) {
             last += pause;
-            stream.add(last, strings.map(bytesOf));
+            stream.add(last, strings.map(rangeOf));
             model.push([last, ...strings]);
           }
         } else if (kind === 'delete') {
@@ -171,7 +173,7 @@ test('groups have consumers with pending entries', () => {
     fc.property(fc.array(step, { maxLength: 150 }), fc.constantFrom(128, 2048), (steps, size) => {
       const world = new World(size);
       const { groups } = world.stream;
-      world.stream.add(1n, [bytesOf('f'), bytesOf('v')]);
+      world.stream.add(1n, [rangeOf('f'), rangeOf('v')]);
       const model: Model = new Map();
       for (const [kind, groupText, consumerText, id] of steps) {
         const [groupName, consumerName] = [bytesOf(groupText), bytesOf(consumerText)];
