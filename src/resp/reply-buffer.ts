@@ -224,7 +224,7 @@ export class ReplyBuffer implements ReplySink {
   }
 
   integer(value: number | bigint): void {
-    if (typeof value === 'number' && value >= 0 && value < 100) this.header(58, value);
+    if (typeof value === 'number' && value === (value | 0) && value >= 0) this.header(58, value);
     else this.latin1(`:${value}\r\n`);
   }
 
@@ -353,8 +353,9 @@ export class ReplyBuffer implements ReplySink {
     let at = this.used;
     buffer[at++] = type;
     if (length < 10) buffer[at++] = 48 + length;
-    else if (length < 10_000) {
-      const digits = length < 100 ? 2 : length < 1000 ? 3 : 4;
+    else if (length < 1e9) {
+      let digits = 2;
+      for (let limit = 100; length >= limit; limit *= 10) digits++;
       let rest = length;
       for (let digit = at + digits - 1; digit >= at; digit--) {
         const tens = (rest / 10) | 0;

@@ -239,6 +239,7 @@ export class StateMachine {
       this.keyspace.budget.noteGarbage(2 * data.length);
     reader.open(data);
     this.applyContext.entryIndex = index;
+    this.scripts.beginEntry();
     this.announced = 0;
     this.command = null;
     this.prng.seed(reader.seed ^ index);

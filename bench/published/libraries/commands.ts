@@ -40,7 +40,7 @@ export function addLibrariesCommands(program: Command): void {
     .addOption(only)
     .addOption(baseline)
     .option('--rounds <n>', 'rounds; results are medians', Number, 5)
-    .option('--scale <n>', 'multiplies the length of the recordings', Number, 1)
+    .option('--passes <n>', 'how often each process replays the recording', Number)
     .option('--recordings <dir>', 'where to keep them', path.join(tmpdir(), 'tgcache-recordings'))
     .option('--profile <dir>', "write this build's CPU profiles there")
     .action(async (options: ReplayOptions & Selection) => {

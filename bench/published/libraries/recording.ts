@@ -6,7 +6,7 @@ import { withHistory } from '../../../src/admin/restore/data-directories.js';
 import { Args } from '../../../src/resp/args.js';
 import { opcodeOf, PayloadKind, PayloadReader } from '../../../src/statemachine/api/entries.js';
 import { specByOpcode } from '../../../src/statemachine/machine/logged-commands.js';
-import { startCluster } from '../../lib/peers/cluster.js';
+import { infoField, startCluster } from '../../lib/peers/cluster.js';
 import { drive, type Workload } from './workloads.js';
 
 /** The command that runs a script for the first time. */
@@ -21,6 +21,8 @@ export interface Recording {
   readonly units: number;
   /** The whole log. Null stands for an entry without a payload. */
   readonly entries: readonly (Uint8Array | null)[];
+  /** How many of the entries precede the first unit of work. */
+  readonly setupEntries: number;
   readonly firstCalls: readonly FirstCall[];
 }
 
@@ -32,13 +34,14 @@ export async function record(workload: Workload, units: number): Promise<Recordi
   const cluster = await startCluster({ name: 'recorder', size: 1, set });
   try {
     const running = await workload.start(cluster.ports[0]!);
+    const setupEntries = await infoField(cluster.ports[0]!, 'raft', 'commit_index');
     let left = units;
     await drive(running, () => left-- > 0);
     await running.close();
     const node = cluster.nodes[0]!;
     await node.runner.terminate();
     const entries = await readLog(node);
-    return { units, entries, firstCalls: findFirstCalls(entries) };
+    return { units, entries, setupEntries, firstCalls: findFirstCalls(entries) };
   } finally {
     await cluster.stop();
   }

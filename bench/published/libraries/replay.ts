@@ -12,13 +12,13 @@ import { compiled } from '../../../test/harness/processes/shared/compiled.js';
 import { takeTurns } from '../../lib/results/turns.js';
 import { printComparison } from './comparison.js';
 import { type Recording, record } from './recording.js';
-import type { ReplayCost } from './replayer.js';
+import type { PassCost, ReplayCost } from './replayer.js';
 import type { Workload } from './workloads.js';
 
 export interface ReplayOptions {
   readonly rounds: number;
-  /** Multiplies the length of the recordings. */
-  readonly scale: number;
+  /** Replaces the workload's number of passes. */
+  readonly passes?: number;
   /** The directory in which recordings are kept for later runs. */
   readonly recordings: string;
   readonly baseline?: string;
@@ -35,9 +35,8 @@ interface Build {
 const replayer = fileURLToPath(new URL('./replayer.js', import.meta.url));
 
 export async function benchReplay(workload: Workload, options: ReplayOptions): Promise<void> {
-  const { name, unit } = workload;
-  const { baseline, profile } = options;
-  const units = Math.ceil(workload.recordedUnits * options.scale);
+  const { name, unit, recordedUnits: units } = workload;
+  const { baseline, profile, passes = workload.passes } = options;
   const file = path.join(options.recordings, `${name}-${units}`);
   if (!existsSync(file)) {
     mkdirSync(options.recordings, { recursive: true });
@@ -47,21 +46,33 @@ export async function benchReplay(workload: Workload, options: ReplayOptions): P
   const nodeFlags = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
   const builds: Build[] = [{ name: 'tgcache', dist: compiled('.'), nodeFlags }];
   if (baseline !== undefined) builds.push({ name: 'baseline', dist: baseline, nodeFlags: [] });
-  const turns = await takeTurns(builds, options.rounds, (build) => replay(build, file));
+  const turns = await takeTurns(builds, options.rounds, (build) => replay(build, file, passes));
+  const mean = (costs: readonly PassCost[], figure: keyof PassCost): number =>
+    costs.reduce((sum, cost) => sum + cost[figure], 0) / costs.length / units;
+  // V8 has compiled most of the code by the second half of the passes.
+  const warm = (cost: ReplayCost): readonly PassCost[] => cost.passes.slice(passes >> 1);
   const figures: Record<string, (cost: ReplayCost) => number> = {
-    [`CPU time per ${unit} (µs)`]: (cost) => cost.cpuMicros / units,
-    [`CPU time per ${unit} in the second half (µs)`]: (cost) => (2 * cost.warmCpuMicros) / units,
-    [`Bytes allocated per ${unit} in the second half`]: (cost) => (2 * cost.warmBytes) / units,
+    [`Warm CPU time per ${unit} (µs)`]: (cost) => mean(warm(cost), 'cpuMicros'),
+    [`CPU time per ${unit} over all passes (µs)`]: (cost) => mean(cost.passes, 'cpuMicros'),
+    [`Warm bytes allocated per ${unit}`]: (cost) => mean(warm(cost), 'allocatedBytes'),
   };
   for (const [at, { sourceBytes }] of firstCalls.entries()) {
     const what = `First call of script ${at + 1}, which has ${sourceBytes} bytes (ms)`;
     figures[what] = (cost) => cost.firstCallsMs[at]!;
   }
-  printComparison(`${name}: ${units} ${unit}s in ${entries.length} entries`, turns, figures);
+  printComparison(
+    `${name}: ${units} ${unit}s in ${entries.length} entries, ${passes} passes`,
+    turns,
+    figures,
+  );
 }
 
 /** Each replay has a new process, so V8 hasn't compiled anything yet. */
-async function replay({ dist, nodeFlags }: Build, file: string): Promise<ReplayCost> {
-  const args = [...nodeFlags, replayer, dist, file];
+async function replay(
+  { dist, nodeFlags }: Build,
+  file: string,
+  passes: number,
+): Promise<ReplayCost> {
+  const args = [...nodeFlags, replayer, dist, file, String(passes)];
   return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout);
 }

@@ -1,24 +1,31 @@
 /**
  * A process that replays a recording with the state machine of one build, and prints what that
- * cost as JSON. Its arguments are the build's `dist` directory and the recording's file.
+ * cost as JSON. Its arguments are the build's `dist` directory, the recording's file and the number
+ * of passes.
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { deserialize, GCProfiler, getHeapStatistics } from 'node:v8';
+import { stampPlace } from '../../../src/statemachine/entries/batch-format.js';
 import type { Recording } from './recording.js';
 
-export interface ReplayCost {
-  /** The process's CPU time for the whole recording, including V8's compiler and collector. */
+export interface PassCost {
+  /** The process's CPU time, including V8's compiler and garbage collector. */
   readonly cpuMicros: number;
-  /** The CPU time and the bytes allocated on the heap in the second half, after V8 has warmed up. */
-  readonly warmCpuMicros: number;
-  readonly warmBytes: number;
+  readonly allocatedBytes: number;
+}
+
+export interface ReplayCost {
+  readonly passes: readonly PassCost[];
   /** How long each of the recording's first calls took. */
   readonly firstCallsMs: readonly number[];
 }
 
-const [dist, file] = process.argv.slice(2) as [string, string];
+/** Each pass is this much later in the log's time than the one before it. */
+const passMs = 3_600_000;
+
+const [dist, file, passes] = process.argv.slice(2) as [string, string, string];
 const load = (name: string) => import(pathToFileURL(path.join(dist, 'src', name)).href);
 const flags: typeof import('../../../src/runtime/v8-flags.js') = await load('runtime/v8-flags.js');
 flags.tuneForLoading();
@@ -27,11 +34,13 @@ const { StateMachine }: typeof import('../../../src/statemachine/state-machine.j
 );
 const { ReplyBuffer }: typeof import('../../../src/resp/reply-buffer.js') =
   await load('resp/reply-buffer.js');
-const { entries, firstCalls }: Recording = deserialize(readFileSync(file));
+const { entries, setupEntries, firstCalls }: Recording = deserialize(readFileSync(file));
 flags.tuneForServing();
 
 const machine = new StateMachine();
-const replies = new ReplyBuffer();
+const replies = new ReplyBuffer((error) => {
+  throw new Error(`A replayed command failed: ${error}`);
+});
 const firstCallsMs: number[] = [];
 
 function applyCommands(entry: number, count: number): void {
@@ -44,43 +53,50 @@ function applyCommands(entry: number, count: number): void {
   }
 }
 
-/** Returns the CPU time in microseconds. */
-function replay(from: number, to: number): number {
-  const before = process.cpuUsage();
+function replay(from: number, to: number): void {
   for (let entry = from; entry < to; entry++) {
     const data = entries[entry]!;
+    const index = machine.appliedIndex + 1;
     if (data === null) {
-      machine.skipEntry(entry + 1);
+      machine.skipEntry(index);
       continue;
     }
     while (!machine.prepare(data));
-    applyCommands(entry, machine.beginEntry(entry + 1, data));
+    applyCommands(entry, machine.beginEntry(index, data));
     machine.endEntry();
     replies.take();
   }
+}
+
+function measurePass(): PassCost {
+  replay(0, setupEntries);
+  const collections = new GCProfiler();
+  collections.start();
+  let allocatedBytes = -getHeapStatistics().used_heap_size;
+  const before = process.cpuUsage();
+  replay(setupEntries, entries.length);
   const { user, system } = process.cpuUsage(before);
-  return user + system;
+  allocatedBytes += getHeapStatistics().used_heap_size;
+  for (const { beforeGC, afterGC } of collections.stop().statistics) {
+    allocatedBytes += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize;
+  }
+  return { cpuMicros: user + system, allocatedBytes };
 }
 
-/** Returns the first entry of the second half. Entries differ in size, so this goes by bytes. */
-function findMiddle(): number {
-  let left = entries.reduce((sum, data) => sum + (data?.length ?? 0), 0) / 2;
-  return entries.findIndex((data) => {
-    left -= data?.length ?? 0;
-    return left < 0;
-  });
+/** Deletes all keys but keeps the compiled scripts, and moves the entries forward in time. */
+function rewind(): void {
+  machine.keyspace.flush();
+  for (const data of entries) {
+    if (data === null) continue;
+    const view = new DataView(data.buffer, data.byteOffset);
+    view.setFloat64(stampPlace, view.getFloat64(stampPlace, true) + passMs, true);
+  }
 }
 
-const middle = findMiddle();
-const coldCpuMicros = replay(0, middle);
-const collections = new GCProfiler();
-collections.start();
-let warmBytes = -getHeapStatistics().used_heap_size;
-const warmCpuMicros = replay(middle, entries.length);
-warmBytes += getHeapStatistics().used_heap_size;
-for (const { beforeGC, afterGC } of collections.stop().statistics) {
-  warmBytes += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize;
+const costs: PassCost[] = [];
+while (costs.length < Number(passes)) {
+  costs.push(measurePass());
+  rewind();
 }
-const cpuMicros = coldCpuMicros + warmCpuMicros;
-const cost: ReplayCost = { cpuMicros, warmCpuMicros, warmBytes, firstCallsMs };
+const cost: ReplayCost = { passes: costs, firstCallsMs };
 console.log(JSON.stringify(cost));

@@ -18,8 +18,9 @@ export interface Workload {
   readonly name: string;
   /** What one unit of work is called. */
   readonly unit: string;
-  /** How many units a recording has by default. */
+  /** How many units a recording has, and how often a replay repeats it. */
   readonly recordedUnits: number;
+  readonly passes: number;
   start(port: number): Promise<Running>;
 }
 
@@ -118,10 +119,16 @@ const startSessions = withClient(async (client) => {
 });
 
 export const workloads: readonly Workload[] = [
-  { name: 'bullmq', unit: 'job', recordedUnits: 15_000, start: startBullMq },
-  { name: 'rate-limit', unit: 'call', recordedUnits: 150_000, start: startRateLimit },
-  { name: 'sliding-window', unit: 'call', recordedUnits: 100_000, start: startSlidingWindow },
-  { name: 'hash-session', unit: 'request', recordedUnits: 150_000, start: startSessions },
+  { name: 'bullmq', unit: 'job', recordedUnits: 7500, passes: 4, start: startBullMq },
+  { name: 'rate-limit', unit: 'call', recordedUnits: 75_000, passes: 6, start: startRateLimit },
+  {
+    name: 'sliding-window',
+    unit: 'call',
+    recordedUnits: 50_000,
+    passes: 8,
+    start: startSlidingWindow,
+  },
+  { name: 'hash-session', unit: 'request', recordedUnits: 75_000, passes: 8, start: startSessions },
 ];
 
 /** Keeps 50 units of work in flight while `hasMore` returns true. Returns how many it has done. */

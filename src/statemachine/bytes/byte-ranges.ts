@@ -84,3 +84,16 @@ export function copyBytes(
   const shift = targetStart - start;
   for (let at = start; at < end; at++) target[at + shift] = source[at]!;
 }
+
+/** Does the same as copyWithin(), which is slow for a few bytes. The ranges may overlap. */
+export function moveBytes(
+  bytes: Uint8Array,
+  targetStart: number,
+  start: number,
+  end: number,
+): void {
+  const shift = targetStart - start;
+  if (end - start > LOOP_BYTES_MAX / 2) bytes.copyWithin(targetStart, start, end);
+  else if (shift < 0) for (let at = start; at < end; at++) bytes[at + shift] = bytes[at]!;
+  else for (let at = end - 1; at >= start; at--) bytes[at + shift] = bytes[at]!;
+}

@@ -15,6 +15,10 @@ const inPlaceBytesMax = 32 * 1024 * 1024;
 /** Approximate length of what a reply adds to each string. */
 const headerBytes = 8;
 
+const endBytes = Float64Array.BYTES_PER_ELEMENT;
+
+const counted = (size: number): number => (size > inPlaceBytesMax ? 2 * size : size);
+
 export class PackedStrings {
   count = 0;
   bytes = new Uint8Array(firstBytes);
@@ -50,11 +54,9 @@ export class PackedStrings {
   }
 
   private charge(allowance: Allowance, start: number, end: number): void {
-    const { BYTES_PER_ELEMENT: endBytes } = this.ends;
     const bytes = end - start + endBytes;
     if (!allowance.budget.countsRealCost) return allowance.take(growthCopies * bytes);
     const before = start + this.count * endBytes;
-    const counted = (size: number) => (size > inPlaceBytesMax ? 2 * size : size);
     allowance.take(counted(before + bytes) - counted(before));
   }
 
@@ -82,8 +84,10 @@ export class PackedStrings {
   /** Compares two strings byte by byte. Returns a negative number if the first one is smaller. */
   compare(one: number, other: number): number {
     const { bytes } = this;
-    const [start, otherStart] = [this.start(one), this.start(other)];
-    const [length, otherLength] = [this.end(one) - start, this.end(other) - otherStart];
+    const start = this.start(one);
+    const otherStart = this.start(other);
+    const length = this.end(one) - start;
+    const otherLength = this.end(other) - otherStart;
     const shared = Math.min(length, otherLength);
     for (let at = 0; at < shared; at++) {
       const difference = bytes[start + at]! - bytes[otherStart + at]!;

@@ -74,12 +74,15 @@ function givenIn({ keyspace }: ReadContext, args: Args): Given {
   for (let at = countAt + 1; at < args.count; at++) bytes += sizes.field + args.length(at);
   if (bytes > keyspace.budget.bytesLeft) return { keys: [], values: [], bytes };
   const count = Number(parseInt64(args.bytes, args.start(countAt), args.end(countAt)));
-  const keys: string[] = [];
-  const values: string[] = [];
-  for (let at = countAt + 1; at < args.count; at++) {
-    (at <= countAt + count ? keys : values).push(args.text(at));
-  }
-  return { keys, values, bytes };
+  const valuesAt = countAt + 1 + count;
+  const keys = textsBetween(args, countAt + 1, valuesAt);
+  return { keys, values: textsBetween(args, valuesAt, args.count), bytes };
+}
+
+function textsBetween(args: Args, from: number, end: number): string[] {
+  const texts = new Array<string>(end - from);
+  for (let at = from; at < end; at++) texts[at - from] = args.text(at);
+  return texts;
 }
 
 type Run = (
@@ -104,9 +107,10 @@ const evaluate: Run = (context, writes, args, reply) => {
 };
 
 const evaluateKnown: Run = (context, writes, args, reply) => {
-  const script = scriptsOf(context).find(args.text(1).toLowerCase(), !isShared(context, writes));
+  const scripts = scriptsOf(context);
+  const script = scripts.find(scripts.shaAt(args, 1), !isShared(context, writes));
   if (typeof script === 'string') return reply.error(script);
-  scriptsOf(context).run(script, givenIn(context, args), context, writes, reply);
+  scripts.run(script, givenIn(context, args), context, writes, reply);
 };
 
 const call: Run = (context, writes, args, reply) =>
@@ -166,7 +170,7 @@ export const scriptCommands: readonly KeyspaceSpec[] = [
       arity: -3,
       summary: 'Executes a server-side Lua script by SHA1 digest.',
       syntax: `sha1 ${callSyntax}`,
-      isQuick: (args, scripts) => scripts.isQuickSha(args.text(1).toLowerCase()),
+      isQuick: (args, scripts) => scripts.isQuickSha(args, 1),
     },
     evaluateKnown,
   ),

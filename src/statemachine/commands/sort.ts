@@ -118,11 +118,10 @@ function sortAndStore(context: ApplyContext, args: Args, reply: ReplySink): void
     // The members have been read, so their object can be used for the result.
     result.create();
     for (let nth = 0; nth < sorting.length; nth++) {
-      sorting.visit(nth, (found) => {
-        // The bytes may belong to the memory to which the list is written.
-        const bytes = found?.bytes.slice(found.start, found.end) ?? noBytes;
-        result.insert(nth, bytes, 0, bytes.length);
-      });
+      const found = sorting.stringAt(nth);
+      // The bytes may belong to the memory to which the list is written.
+      const bytes = found?.bytes.slice(found.start, found.end) ?? noBytes;
+      result.insert(nth, bytes, 0, bytes.length);
       if (result.tree.charge <= agreedLimits.sortedBytesMax) continue;
       context.keyspace.dropTree(handleOf(result));
       return reply.error(context.keyspace.budget.noteLimit(tooLarge));

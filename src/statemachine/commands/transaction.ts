@@ -23,6 +23,8 @@ const kindReply = 2;
 const commandHeaderBytes = 7;
 
 export const execOpcode = 70;
+/** V8 keeps the positions of this many arguments on its heap, where they are cheap to allocate. */
+export const queuedCount = 8;
 
 interface Watch {
   readonly key: Uint8Array;
@@ -370,7 +372,7 @@ export function forEachQueued(
   args: Args,
   run: (opcode: number, queued: Args, database: number) => void,
 ): void {
-  const queued = new Args();
+  const queued = new Args(queuedCount);
   for (let index = 2; index < args.count; index++) {
     if (isLiteral(args, index)) continue;
     const code = readQueued(args, index, queued);

@@ -701,7 +701,10 @@ function deepMaker(V: Machine, make: Maker, parserBytes: number): Maker {
 /** The operations with which scripts call functions. */
 function callsOf(V: Machine): Operations {
   return {
-    callee: (value: Value, site: number) => V.callee(value, site),
+    callee: (value: Value, site: number) => {
+      V.site = site;
+      return typeof value === 'function' ? value : V.callee(value, site);
+    },
     isPaused,
     pausing: (value: Value, site: number) => V.pausing(value, site),
     closure: (make: Maker, captured: readonly Held[]) => {

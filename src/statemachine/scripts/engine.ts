@@ -52,6 +52,8 @@ const sourceCopies = 4;
 /** Approximate memory of the shortest compiled script. */
 const chunkBytes = 4000;
 
+const noBytes = (): number => 0;
+
 export class Engine {
   readonly machine: Machine;
   readonly globals: Table;
@@ -62,6 +64,7 @@ export class Engine {
   keptBytes = 0;
   /** The memory that the last run has counted. */
   private memoryBytes = 0;
+  private readonly borrowedBytes = () => borrowedBytes(this.running!.context.keyspace);
   private readonly countMemory = () =>
     this.machine.countMemory([this.globals.get('KEYS'), this.globals.get('ARGV')]);
 
@@ -147,7 +150,7 @@ export class Engine {
     const { frame } = machine;
     // A transaction borrows for all its replies together.
     const borrows = this.level >= Level.realCosts && budget.isCommandAlone;
-    const spareBytes = () => (borrows ? borrowedBytes(running!.context.keyspace) : 0);
+    const spareBytes = borrows ? this.borrowedBytes : noBytes;
     // While a library is loaded, LibraryMemory keeps all its tables.
     budget.beginScript(running !== null && this.level >= Level.realCosts ? this.countMemory : null);
     try {

@@ -208,7 +208,8 @@ export class RedisLibrary {
         if (running.effects.hasWritten) checkChanges(running);
         costs.called(sink, length);
       }
-      machine.making(sink.bytes, machine.discardsResults ? 0 : sink.memoryBytes);
+      const isKept = sink.memoryBytes > 0 && !machine.discardsResults;
+      machine.making(sink.bytes, isKept ? sink.memoryBytes : 0);
       if (costs === null) {
         machine.took(valueSteps * sink.values + Math.floor(sink.bytes / replyBytesPerStep));
       }

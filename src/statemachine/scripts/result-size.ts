@@ -15,25 +15,37 @@ const replyCopies = 2;
 /** The fields whose strings replyValue() may send. */
 const textFields = ['err', 'ok', 'big_number'];
 
-type ReplyBudget = Pick<Budget, 'allocate' | 'work'>;
+/** The budget of a script, and beyond it the memory that its reply may borrow. */
+class ReplyBudget {
+  private spare: number | null = null;
+
+  constructor(
+    private readonly budget: Budget,
+    private readonly spareBytes: () => number,
+  ) {}
+
+  allocate(bytes: number): void {
+    const { budget } = this;
+    if (bytes <= budget.bytesLeft) return budget.allocate(bytes);
+    this.spare ??= this.spareBytes();
+    const borrowed = Math.min(this.spare, bytes);
+    this.spare -= borrowed;
+    budget.allocate(bytes - borrowed);
+  }
+
+  work(steps: number): void {
+    this.budget.work(steps);
+  }
+}
 
 /**
  * Returns the memory of the reply beyond `spareBytes`, which do not count.
  * @throws CapacityError if it does not fit.
  */
 export function measureResult(value: Value, machine: Machine, spareBytes: () => number): number {
-  const { budget } = machine;
   machine.hold(value);
   const reply = machine.holdAllocations();
-  let spare: number | undefined;
-  const allocate = (bytes: number) => {
-    if (bytes <= budget.bytesLeft) return budget.allocate(bytes);
-    spare ??= spareBytes();
-    const borrowed = Math.min(spare, bytes);
-    spare -= borrowed;
-    budget.allocate(bytes - borrowed);
-  };
-  count(value, { allocate, work: (steps) => budget.work(steps) }, 0);
+  count(value, new ReplyBudget(machine.budget, spareBytes), 0);
   return reply.ownBytes;
 }
 
@@ -42,7 +54,9 @@ function count(value: Value, budget: ReplyBudget, depth: number): void {
   if (!(value instanceof Table) || depth >= depthMax) return;
   budget.work(1 + value.list.length);
   if (value.hasPairs) countFields(value, budget, depth + 1);
-  for (const element of value.list) {
+  const { list } = value;
+  for (let at = 0; at < list.length; at++) {
+    const element = list[at];
     if (element === undefined) return;
     count(element, budget, depth + 1);
   }

@@ -23,6 +23,11 @@ export class ScriptArgs {
    */
   private readonly args = new Args();
 
+  /** Lets the next arguments overwrite the earlier ones, whose memory is still in the CPU's cache. */
+  reuse(): void {
+    this.used = 0;
+  }
+
   /**
    * Returns arguments that are valid until the next call. Their bytes are not overwritten, because
    * notifications about keys may refer to them until the script ends.

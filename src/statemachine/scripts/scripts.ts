@@ -28,6 +28,7 @@ import { sourceRefusal } from './source-size.js';
 /** A compiled script. It belongs to one engine. */
 export interface Script {
   readonly sha: string;
+  readonly shaBytes: Uint8Array;
   readonly engine: Engine;
   readonly main: LuaFunction;
   readonly flags: readonly ScriptFlag[] | null;
@@ -36,6 +37,7 @@ export interface Script {
   readonly isQuick: boolean;
 }
 
+const shaLength = 40;
 const chunkName = 'user_script';
 /** Number of machines among which the memory of compiled scripts is divided. */
 const enginesMax = 10;
@@ -70,6 +72,8 @@ export class Scripts implements KnownScripts {
    * script.
    */
   private readonly byLength = new Map<number, Script>();
+  /** The scripts by the first digits of their SHA-1, which saves converting that to a string. */
+  private readonly byDigits = new Map<number, Script>();
   private readonly libraryLevels = new WeakMap<Library, number>();
   private clusterLevel = firstLevel;
   private plannedBytes = Number.POSITIVE_INFINITY;
@@ -119,7 +123,13 @@ export class Scripts implements KnownScripts {
     forget(oldest, this.compiled);
     forget(oldest, this.bySource);
     forget(oldest, this.byLength);
+    forget(oldest, this.byDigits);
     this.functions.forget(oldest);
+  }
+
+  /** Call before each entry. Nothing refers to the arguments of earlier entries' scripts. */
+  beginEntry(): void {
+    this.args.reuse();
   }
 
   /** A transaction begins that may be undone. It ends with one of the next two calls. */
@@ -177,9 +187,11 @@ export class Scripts implements KnownScripts {
       const main = engine.compile(line.body, chunkName, engine.globals);
       const bytes = latin1Bytes(source);
       const isQuick = isQuickScript(line.body, this.findCommand);
-      const known = { sha: sha1Hex(source), source, bytes, isQuick };
-      const script = { ...known, engine, main, flags: line.flags };
-      this.compiled.set(script.sha, script);
+      const sha = sha1Hex(source);
+      const shaBytes = latin1Bytes(sha);
+      const script = { sha, shaBytes, source, bytes, isQuick, engine, main, flags: line.flags };
+      this.compiled.set(sha, script);
+      this.byDigits.set(digitsAt(shaBytes, 0), script);
       this.bySource.set(source, script);
       return script;
     } catch (error) {
@@ -187,6 +199,16 @@ export class Scripts implements KnownScripts {
       const where = `${chunkName}:${error.line}: ${error.message}`;
       return `ERR Error compiling script (new function): ${where}`;
     }
+  }
+
+  /** Returns the SHA-1 in argument `at`, in lower case. */
+  shaAt(args: Args, at: number): string {
+    const start = args.start(at);
+    const script =
+      args.length(at) === shaLength ? this.byDigits.get(digitsAt(args.bytes, start)) : undefined;
+    const isSame =
+      script !== undefined && equalBytes(script.shaBytes, 0, args.bytes, start, shaLength);
+    return isSame ? script.sha : args.text(at).toLowerCase();
   }
 
   /**
@@ -233,8 +255,8 @@ export class Scripts implements KnownScripts {
   }
 
   /** Does the same for a script that is named by its SHA-1. */
-  isQuickSha(sha: string): boolean {
-    return this.compiled.get(sha)?.isQuick ?? false;
+  isQuickSha(args: Args, at: number): boolean {
+    return this.compiled.get(this.shaAt(args, at))?.isQuick ?? false;
   }
 
   /** Runs a script for EVAL. `writes` is null if the script may only read. */
@@ -314,6 +336,11 @@ export class Scripts implements KnownScripts {
 export function scriptsOf({ scripts }: ReadContext): Scripts {
   assert(scripts instanceof Scripts, 'the state runs scripts');
   return scripts;
+}
+
+/** Packs the first four digits of a SHA-1 into a small integer. */
+function digitsAt(bytes: Uint8Array, at: number): number {
+  return bytes[at]! | (bytes[at + 1]! << 7) | (bytes[at + 2]! << 14) | (bytes[at + 3]! << 21);
 }
 
 function saysNoWrites(flags: readonly ScriptFlag[] | null | undefined): boolean {

@@ -261,7 +261,7 @@ export interface KnownScripts {
   /** Returns true if the script in argument `at` cannot take long. */
   isQuick(args: Args, at: number): boolean;
   /** Does the same for a script that is named by its SHA-1. */
-  isQuickSha(sha: string): boolean;
+  isQuickSha(args: Args, at: number): boolean;
 }
 
 /** Refuses writes because of state beside the keys, before they change anything. */

@@ -16,6 +16,8 @@ export function keyPositions({ keys }: Pick<SpecBase, 'keys'>, args: Args): numb
     return Array.from({ length: found.length }, (_, nth) => found.first + nth);
   }
   const end = Math.min(last < 0 ? args.count + last : last, args.count - 1);
+  const isPlain = keys.countAt === undefined && keys.storedAt === undefined && !keys.storesFirst;
+  if (first === end && isPlain) return [first];
   const positions: number[] = keys.storesFirst ? [1] : [];
   const countMax = positions.length + countedKeys(keys.countAt, args);
   for (let index = first; index <= end && positions.length < countMax; index += step) {

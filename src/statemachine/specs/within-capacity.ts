@@ -22,7 +22,7 @@ import { chargeOf } from '../keyspace/trees/item-tree.js';
 import { type ApplyContext, mayTakeLong, type WriteSpec } from './command-spec.js';
 import { HeldReply } from './held-reply.js';
 import { heldBytes } from './key-access.js';
-import { keyPositions } from './key-arguments.js';
+import { hasOneKey, keyPositions } from './key-arguments.js';
 import { applyOnTrial } from './reply-limit.js';
 import { stringBytesMax } from './spec-helpers.js';
 
@@ -131,7 +131,8 @@ export function admitsTogether(
 function pagesInMemory(context: ApplyContext, spec: WriteSpec, args: Args): number | null {
   const { keyspace } = context;
   const { capacity } = keyspace;
-  const isBuilding = spec.unpackedGrowth !== undefined || building.has(spec.name);
+  const isBuilding =
+    spec.unpackedGrowth !== undefined || (!hasOneKey(spec) && building.has(spec.name));
   if (!isBuilding) return null;
   const free = capacity.freeMemoryBytes + capacity.overdraftBytes;
   return certainlyFits(context, spec, args, free) ? null : Math.floor(free / SLAB_PAGE_BYTES);
@@ -204,6 +205,8 @@ function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free:
   else if (group === 'cluster') return batchGrowthMax * ofArguments <= free;
   else if (spec.unpackedGrowth !== undefined) return left >= 0;
   const ofPatterns = spec.keys.patternAt === undefined ? 0 : 4 * agreedLimits.sortedBytesMax;
+  // No key counts more than all keys together, so there may be no need to look them up.
+  if (growthMax * args.count * keyspace.usedBytes + ofPatterns <= left) return true;
   const ofKeys = slotsOf(context, spec, args).reduce((sum, slot) => sum + keyspace.charge(slot), 0);
   return growthMax * ofKeys + ofPatterns <= left;
 }

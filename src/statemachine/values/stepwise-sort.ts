@@ -2,18 +2,21 @@
 
 /** Number of elements that are sorted, or merged, in one step. */
 const stepElements = 8192;
+/** Up to this many elements are sorted by insertion. */
+const insertedElements = 6;
 
 /** Returns a negative number if the first one comes first. It must never return 0. */
 export type Compare = (one: number, other: number) => number;
 
 /** Sorts the numbers below `count` and returns them. Each yield is the end of a step. */
 export function* sortInSteps(count: number, compare: Compare): Generator<void, Uint32Array> {
-  let sorted = Uint32Array.from({ length: count }, (_, index) => index);
+  let sorted = new Uint32Array(count);
+  let merged = new Uint32Array(count);
+  for (let index = 0; index < count; index++) sorted[index] = merged[index] = index;
   for (let from = 0; from < count; from += stepElements) {
-    sorted.subarray(from, from + stepElements).sort(compare);
+    sortRun(merged, from, Math.min(count, from + stepElements), sorted, compare);
     yield;
   }
-  let merged = new Uint32Array(count > stepElements ? count : 0);
   for (let run = stepElements; run < count; run *= 2) {
     for (let from = 0; from < count; from += 2 * run) {
       yield* merge(sorted, from, from + run, from + 2 * run, merged, compare);
@@ -21,6 +24,48 @@ export function* sortInSteps(count: number, compare: Compare): Generator<void, U
     [sorted, merged] = [merged, sorted];
   }
   return sorted;
+}
+
+/**
+ * Sorts a range into `target`. Both arrays must have the same elements there. This is a merge sort,
+ * like the one of typed arrays, but V8 can inline the comparison.
+ */
+function sortRun(
+  spare: Uint32Array,
+  from: number,
+  end: number,
+  target: Uint32Array,
+  compare: Compare,
+): void {
+  if (end - from <= insertedElements) return insertionSort(target, from, end, compare);
+  const middle = (from + end) >>> 1;
+  sortRun(target, from, middle, spare, compare);
+  sortRun(target, middle, end, spare, compare);
+  let one = from;
+  let other = middle;
+  let at = from;
+  if (compare(spare[middle - 1]!, spare[middle]!) > 0) {
+    while (one < middle && other < end) {
+      target[at++] = spare[compare(spare[one]!, spare[other]!) > 0 ? other++ : one++]!;
+    }
+  }
+  while (one < middle) target[at++] = spare[one++]!;
+  while (other < end) target[at++] = spare[other++]!;
+}
+
+export function insertionSort(
+  elements: Uint32Array,
+  from: number,
+  end: number,
+  compare: Compare,
+): void {
+  for (let next = from + 1; next < end; next++) {
+    const element = elements[next]!;
+    let at = next;
+    for (; at > from && compare(elements[at - 1]!, element) > 0; at--)
+      elements[at] = elements[at - 1]!;
+    elements[at] = element;
+  }
 }
 
 /**

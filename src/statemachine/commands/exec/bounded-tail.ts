@@ -8,7 +8,7 @@ import { databaseOf, opcodeOf } from '../../entries/batch-format.js';
 import { CHARGE_OVERHEAD_BYTES } from '../../keyspace/state/keyspace-state.js';
 
 import { fitsBesideKept } from '../../specs/apply-write.js';
-import { type ApplyContext, fullName } from '../../specs/command-spec.js';
+import { type ApplyContext, fullName, type KeyspaceSpec } from '../../specs/command-spec.js';
 import { admitsTogether, mayAdd, slotsOf } from '../../specs/within-capacity.js';
 import { nameNeedsSpace } from '../keys.js';
 import { type CommandOf, isLiteral, readQueued } from '../transaction.js';
@@ -66,6 +66,15 @@ export const boundedCommands: ReadonlyMap<string, Weigh> = new Map(
   lists.flatMap(([names, weigh]) => names.split(/\s+/).map((name) => [name, weigh] as const)),
 );
 
+/** The same by opcode, which is faster to look up. It is filled on demand. */
+const weighers: (Weigh | undefined)[] = [];
+const weighUnbounded: Weigh = () => unbounded;
+
+function weigherOf(spec: KeyspaceSpec): Weigh {
+  weighers[spec.opcode] ??= boundedCommands.get(fullName(spec)) ?? weighUnbounded;
+  return weighers[spec.opcode]!;
+}
+
 /** These bring a value or a member to another key. */
 const moving: ReadonlySet<string> = new Set(
   'rename renamenx move lmove rpoplpush smove'.split(' '),
@@ -90,7 +99,7 @@ export class BoundedTail {
     for (let weight = 0; index >= 2; index--) {
       if (isLiteral(args, index)) continue;
       const spec = commandOf(opcodeOf(readQueued(args, index, queued)));
-      weight += boundedCommands.get(fullName(spec))?.(queued) ?? unbounded;
+      weight += weigherOf(spec)(queued);
       if (weight > weightMax) break;
       if (spec.kind === 'read') continue;
       this.count += queued.count;

@@ -18,11 +18,8 @@ import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/comman
 import { HeldReply } from '../../specs/held-reply.js';
 import { borrowedBytes } from '../../specs/reply-limit.js';
 import { readServed } from '../../specs/slot-guard.js';
-import { type CommandOf, giveLiteral, isLiteral, readQueued } from '../transaction.js';
+import { type CommandOf, giveLiteral, isLiteral, queuedCount, readQueued } from '../transaction.js';
 import { BoundedTail } from './bounded-tail.js';
-
-/** V8 keeps the positions of this many arguments on its heap, where they are cheap to allocate. */
-const queuedCount = 8;
 
 export function discardedText(cause: string): string {
   return `EXECABORT Transaction discarded because of: ${cause}`;

@@ -133,13 +133,14 @@ export function expireField(
   deadline: number,
 ): 'updated' | 'deleted' {
   const hash = keyspace.collection(HashItems);
-  const range = [args.bytes, args.start(field), args.end(field)] as const;
+  const from = args.start(field);
+  const to = args.end(field);
   if (deadline <= nowMs) {
-    hash.delete(...range);
+    hash.delete(args.bytes, from, to);
     keyspace.countPast('expiredMembers');
     return 'deleted';
   }
-  hash.setDeadline(...range, deadline);
+  hash.setDeadline(args.bytes, from, to, deadline);
   if (hash.encoding === Encoding.listpack) hash.encoding = Encoding.listpackex;
   return 'updated';
 }

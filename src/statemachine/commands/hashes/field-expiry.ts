@@ -91,21 +91,21 @@ function hexpire(
   const condition = conditionOf(args);
   const first = fieldsAt(args, level) + 2;
   changeHash(context, args, reply, (hash, changed) => {
-    const outcomes = new Set<string>();
+    // All fields get the same deadline, so they all have the same outcome.
+    let outcome: ReturnType<typeof expireField> | null = null;
     reply.array(args.count - first);
     for (let at = first; at < args.count; at++) {
       if (!finds(hash, args, at)) reply.integer(Result.noField);
       else if (!allows(condition, Math.ceil(hash.deadline), Math.ceil(deadline))) {
         reply.integer(Result.unchanged);
       } else {
-        const outcome = expireField(context, args, at, deadline);
-        outcomes.add(outcome);
+        outcome = expireField(context, args, at, deadline);
         changed?.push(at);
         reply.integer(outcome === 'deleted' ? Result.deleted : Result.done);
       }
     }
-    if (outcomes.has('deleted')) return 'hdel';
-    return outcomes.has('updated') ? 'hexpire' : null;
+    if (outcome === 'deleted') return 'hdel';
+    return outcome === 'updated' ? 'hexpire' : null;
   });
 }
 

@@ -3,7 +3,7 @@
  * takes a fraction of the time of comparisons where there are many members. Only members with equal
  * scores are compared.
  */
-import { type Compare, sortInSteps } from '../../values/stepwise-sort.js';
+import { type Compare, insertionSort, sortInSteps } from '../../values/stepwise-sort.js';
 
 /** With fewer members, comparisons take less time. */
 const manyMembers = 10_000;
@@ -24,7 +24,8 @@ export function* sortByScore(
 ): Generator<void, Uint32Array> {
   if (count < manyMembers) {
     return yield* sortInSteps(count, (one, other) => {
-      const [first, second] = [scores[one]!, scores[other]!];
+      const first = scores[one]!;
+      const second = scores[other]!;
       return first < second ? -1 : first > second ? 1 : compare(one, other);
     });
   }
@@ -51,15 +52,6 @@ function* sortMany(order: Uint32Array, compare: Compare): Generator<void, void> 
     compare(numbers[one]!, numbers[other]!),
   );
   for (let at = 0; at < sorted.length; at++) order[at] = numbers[sorted[at]!]!;
-}
-
-function insertionSort(order: Uint32Array, from: number, end: number, compare: Compare): void {
-  for (let next = from + 1; next < end; next++) {
-    const number = order[next]!;
-    let at = next;
-    for (; at > from && compare(order[at - 1]!, number) > 0; at--) order[at] = order[at - 1]!;
-    order[at] = number;
-  }
 }
 
 /** Sorts by the bits of the scores, from the lowest ones to the highest. */

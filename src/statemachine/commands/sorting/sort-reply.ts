@@ -81,18 +81,16 @@ export class Sorting {
   }
 
   /**
-   * Visits string number `nth` of the result, which is null if GET found nothing. The bytes are
-   * valid until the next change of the keyspace.
+   * Returns string number `nth` of the result, or null if GET found nothing. The range is valid
+   * until the next call, and its bytes until the next change of the keyspace.
    */
-  visit(nth: number, use: (found: Readonly<ByteRange> | null) => void): void {
-    if (this.found !== null) return use(this.found[nth]!);
+  stringAt(nth: number): Readonly<ByteRange> | null {
+    if (this.found !== null) return this.found[nth]!;
     const { gets, sorted, first, element } = this;
     const { elements, order } = sorted;
-    const perElement = Math.max(1, gets.length);
-    const index = order[first + Math.floor(nth / perElement)]!;
+    const index = order[first + (gets.length === 0 ? nth : Math.floor(nth / gets.length))]!;
     element.set(elements.bytes, elements.start(index), elements.end(index));
-    if (gets.length === 0) use(element);
-    else use(gets[nth % perElement]!.lookUp(this.context, element));
+    return gets.length === 0 ? element : gets[nth % gets.length]!.lookUp(this.context, element);
   }
 
   /**
@@ -105,10 +103,9 @@ export class Sorting {
     const { budget } = this.context.keyspace;
     let bytes = 0;
     for (let nth = 0; nth < this.length; nth++) {
-      this.visit(nth, (found) => {
-        values.push(found && new ByteRange(found.bytes, found.start, found.end));
-        bytes += elementBytes + (found === null ? 0 : found.end - found.start);
-      });
+      const found = this.stringAt(nth);
+      values.push(found && new ByteRange(found.bytes, found.start, found.end));
+      bytes += elementBytes + (found === null ? 0 : found.length);
       if (bytes > agreedLimits.sortedBytesMax) return budget.noteLimit(tooLarge);
       if (!this.sorted.allowance.fits(2 * bytes + nth * foundBytes)) return budget.refuseMemory();
     }
@@ -157,17 +154,15 @@ export class SortReply implements StreamedReply {
       this.isSorted = true;
       reply.array(sorting.length);
     }
-    for (
-      let left: number = agreedLimits.streamedPieceBytes;
-      this.sent < sorting.length;
-      this.sent++
-    ) {
+    let left: number = agreedLimits.streamedPieceBytes;
+    for (const { length } = sorting; this.sent < length; this.sent++) {
       if (left <= 0) return false;
-      sorting.visit(this.sent, (found) => {
-        if (found === null) return reply.nil();
-        left -= found.end - found.start;
+      const found = sorting.stringAt(this.sent);
+      if (found === null) reply.nil();
+      else {
+        left -= found.length;
         reply.bulk(found.bytes, found.start, found.end);
-      });
+      }
     }
     return true;
   }

@@ -73,8 +73,21 @@ export class SortedElements {
 
   /** Returns an error text if an element cannot be weighed, or if the weights take too much. */
   private *read(): Generator<void, string | null> {
+    for (;;) {
+      const error = this.readPiece();
+      if (error !== null || !this.held.exists()) return error;
+      yield;
+    }
+  }
+
+  /** This is not a generator itself, because V8 optimizes loops in generators less well. */
+  private readPiece(): string | null {
     const { held, strings, elements } = this;
-    for (let left: number = agreedLimits.streamedPieceBytes; held.exists(); held.next()) {
+    for (
+      let left: number = agreedLimits.streamedPieceBytes;
+      left > 0 && held.exists();
+      held.next()
+    ) {
       held.read();
       strings.locate(0, held.bytes, held.start, held.end);
       elements.add(held.bytes, strings.start, strings.end);
@@ -82,9 +95,6 @@ export class SortedElements {
       if (this.byteLength > agreedLimits.sortedBytesMax)
         return this.allowance.budget.noteLimit(tooLarge);
       left -= stepBytes + strings.end - strings.start;
-      if (left > 0) continue;
-      left = agreedLimits.streamedPieceBytes;
-      yield;
     }
     return null;
   }

@@ -96,7 +96,7 @@ abstract class EntriesReply extends SteppedReply {
     const { held, reply } = this;
     const strings = block.stringsOf(entry, held.bytes, held.start);
     reply!.array(2 + more);
-    reply!.text(textOfId(entry.id));
+    reply!.text(entry.idText);
     reply!.array(strings.length / 2);
     const length = entry.end - entry.start;
     if (length > agreedLimits.streamedPieceBytes) return yield* this.writeLong(strings);
@@ -179,7 +179,10 @@ class RangeReply extends EntriesReply {
 
   private wanted({ entries }: StreamBlock): readonly StreamEntry[] {
     const { first, last, isReversed } = this.range;
-    const inside = entries.filter(({ id }) => id >= first && id <= last);
+    const isWhole = entries[0]!.id >= first && entries.at(-1)!.id <= last;
+    const inside = isWhole
+      ? entries.slice()
+      : entries.filter(({ id }) => id >= first && id <= last);
     return isReversed ? inside.reverse() : inside;
   }
 }

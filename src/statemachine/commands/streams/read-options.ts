@@ -12,8 +12,9 @@ const feeds = { 'tgcache:changes:': true, 'tgcache:changed-keys:': false } as co
 /** Number of characters that are sufficient to recognize the name of a feed. */
 const feedNameMax = 30;
 
-export const feedOf = (stream: string) =>
-  Object.entries(feeds).find(([begin]) => stream.startsWith(begin));
+const feedEntries = Object.entries(feeds);
+
+export const feedOf = (stream: string) => feedEntries.find(([begin]) => stream.startsWith(begin));
 
 export function isFeed(args: Args, index: number): boolean {
   return feedOf(args.text(index, feedNameMax)) !== undefined;

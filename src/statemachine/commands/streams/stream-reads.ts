@@ -135,10 +135,9 @@ export function replyNews(
     keyspace.openTree(slot, stream);
     return true;
   };
-  const served = ids.flatMap((id, nth) => {
-    const key = keysAt + nth;
-    return isOpen(key) && stream.lastId > id && stream.newestId > id ? [{ key, id }] : [];
-  });
+  const served = ids
+    .map((id, nth) => ({ key: keysAt + nth, id }))
+    .filter(({ key, id }) => isOpen(key) && stream.lastId > id && stream.newestId > id);
   if (served.length === 0) return false;
   replyLimited(keyspace, served.length * agreedLimits.streamedPieceBytes, reply, (sink) => {
     sink.nestedMap(served.length);
@@ -146,7 +145,8 @@ export function replyNews(
       isOpen(key);
       sink.nested();
       sink.bulk(args.bytes, args.start(key), args.end(key));
-      replyEntries(keyspace, stream, { ...after(id), most }, sink);
+      const { first, last } = after(id);
+      replyEntries(keyspace, stream, { first, last, most }, sink);
     }
   });
   return true;

@@ -1,6 +1,7 @@
 /** Bits of a value, counted from the highest bit of its first byte, and ranges of them. */
 import type { Args } from '../../../resp/args.js';
 import { type Int64, parseInt64 } from '../../bytes/numbers.js';
+import { countOnes, onesIn, skipBytes } from '../../bytes/word-scans.js';
 import { stringBytesMax } from '../../specs/spec-helpers.js';
 
 export const badBitOffset = 'ERR bit offset is not an integer or out of range';
@@ -48,40 +49,26 @@ export function bitsWithin(
   return inBits ? { first, last } : { first: first * 8, last: last * 8 + 7 };
 }
 
-const onesOf = Uint8Array.from({ length: 256 }, (_, byte) => {
-  let ones = 0;
-  for (let left = byte; left > 0; left >>= 1) ones += left & 1;
-  return ones;
-});
-
-/** Counts the set bits in first..last of the value that starts at `base`. */
-export function countBits(bytes: Uint8Array, base: number, first: number, last: number): number {
-  const from = base + (first >>> 3);
-  const to = base + (last >>> 3);
-  let count = 0;
-  for (let at = from; at <= to; at++) count += onesOf[bytes[at]!]!;
-  const before = bytes[from]! & ~(0xff >>> (first & 7)) & 0xff;
+/** Counts the set bits in first..last. */
+export function countBits(bytes: Uint8Array, first: number, last: number): number {
+  const from = first >>> 3;
+  const to = last >>> 3;
+  const before = bytes[from]! & ~(0xff >>> (first & 7));
   const behind = bytes[to]! & (0x7f >>> (last & 7));
-  return count - onesOf[before]! - onesOf[behind]!;
+  return countOnes(bytes, from, to + 1) - onesIn(before) - onesIn(behind);
 }
 
 /** Returns the position of the first bit in first..last that equals `bit`, or -1. */
-export function findBit(
-  bytes: Uint8Array,
-  base: number,
-  bit: number,
-  first: number,
-  last: number,
-): number {
+export function findBit(bytes: Uint8Array, bit: number, first: number, last: number): number {
   const without = bit === 1 ? 0 : 0xff;
-  for (let at = first >>> 3; at <= last >>> 3; at++) {
-    const byte = bytes[base + at]!;
-    if (byte === without) continue;
-    for (let place = 0; place < 8; place++) {
-      const position = at * 8 + place;
-      if (position < first || ((byte >>> (7 - place)) & 1) !== bit) continue;
-      return position <= last ? position : -1;
-    }
+  const end = (last >>> 3) + 1;
+  let at = first >>> 3;
+  let wanted = (bytes[at]! ^ without) & (0xff >>> (first & 7));
+  if (wanted === 0) {
+    at = skipBytes(bytes, at + 1, end, without);
+    if (at === end) return -1;
+    wanted = bytes[at]! ^ without;
   }
-  return -1;
+  const position = at * 8 + Math.clz32(wanted) - 24;
+  return position <= last ? position : -1;
 }

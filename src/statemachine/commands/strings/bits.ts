@@ -5,6 +5,7 @@ import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { comparedBytesPerStep } from '../../bytes/budget.js';
+import { viewOf } from '../../bytes/byte-ranges.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
@@ -31,6 +32,8 @@ import {
 import { extended, findString, peekString, stringBytes } from './string-values.js';
 
 const group = 'bitmap' as const;
+/** From this length on, reading whole words saves more time than creating views for it takes. */
+const viewedBytes = 256;
 
 function integerAt(args: Args, index: number) {
   return parseInt64(args.bytes, args.start(index), args.end(index));
@@ -112,7 +115,7 @@ function bitCount(context: ReadContext, args: Args, reply: ReplySink): void {
   if (bits === null) return reply.integer(0);
   let count = 0;
   const look: Look = (part, first, last) => {
-    count += countBits(part, 0, first, last);
+    count += countBits(part, first, last);
     return null;
   };
   replyLookedUp(context, slot, bits, look, () => count, reply);
@@ -178,7 +181,7 @@ function bitPos(context: ReadContext, args: Args, reply: ReplySink): void {
   if (bits === null) return reply.integer(-1);
   const behind = bit === 0 && args.count < 5 ? length * 8 : -1;
   const look: Look = (part, first, last, before) => {
-    const found = findBit(part, 0, bit, first, last);
+    const found = findBit(part, bit, first, last);
     return found < 0 ? null : before + found;
   };
   replyLookedUp(context, slot, bits, look, () => behind, reply);
@@ -274,15 +277,44 @@ function combined(
   }
   if (operation === 'NOT') for (let at = 0; at < length; at++) result[at] = ~result[at]!;
   let shortest = length;
-  for (const slot of slots.slice(1)) {
-    const other = viewOfValue(context, slot);
-    const end = other.length;
+  const { keyspace } = context;
+  for (let nth = 1; nth < slots.length; nth++) {
+    const slot = slots[nth]!;
+    const end = slot === ABSENT ? 0 : keyspace.valueLength(slot);
     shortest = Math.min(shortest, end);
-    if (operation === 'AND') for (let at = 0; at < end; at++) result[at]! &= other[at]!;
-    else if (operation === 'OR') for (let at = 0; at < end; at++) result[at]! |= other[at]!;
-    else for (let at = 0; at < end; at++) result[at]! ^= other[at]!;
+    if (end > 0)
+      combine(operation, result, keyspace.valueBuffer(slot), keyspace.valueStart(slot), end);
   }
   return operation === 'AND' ? result.fill(0, shortest) : result;
+}
+
+/** Applies AND, OR or XOR to the first `length` bytes of the result and those from `start` on. */
+function combine(
+  operation: BitOperation,
+  result: Uint8Array,
+  bytes: Uint8Array,
+  start: number,
+  length: number,
+): void {
+  const wordsEnd = length < viewedBytes ? 0 : length - (length % 4);
+  if (wordsEnd > 0) {
+    const target = viewOf(result, 0, wordsEnd);
+    const source = viewOf(bytes, start, start + wordsEnd);
+    for (let at = 0; at < wordsEnd; at += 4) {
+      target.setInt32(
+        at,
+        applied(operation, target.getInt32(at, true), source.getInt32(at, true)),
+        true,
+      );
+    }
+  }
+  for (let at = wordsEnd; at < length; at++)
+    result[at] = applied(operation, result[at]!, bytes[start + at]!);
+}
+
+function applied(operation: BitOperation, one: number, other: number): number {
+  if (operation === 'AND') return one & other;
+  return operation === 'OR' ? one | other : one ^ other;
 }
 
 /** Changes `first` to the bits that are set in only one of it and the other values. */

@@ -5,6 +5,8 @@
  * a bit for each slot | for each word of bits, the number of bits set before it | an empty record,
  * which stands for all missing ones | the records in the order of their slots
  */
+import { onesIn } from '../../bytes/word-scans.js';
+
 export const RECORD_WORDS = 12;
 export const RECORD_BYTES = RECORD_WORDS * 4;
 export const RECORD_PAGE_SHIFT = 14;
@@ -29,7 +31,7 @@ export function packedUnit(packed: Int32Array, inPage: number): number {
   const bits = packed[inPage >>> 5]!;
   const bit = 1 << (inPage & 31);
   if ((bits & bit) === 0) return EMPTY_UNIT;
-  return FIRST_UNIT + packed[BIT_WORDS + (inPage >>> 5)]! + countBits(bits & ~-bit);
+  return FIRST_UNIT + packed[BIT_WORDS + (inPage >>> 5)]! + onesIn(bits & ~-bit);
 }
 
 /** Returns the numbers, within the page, of the slots that have a record. */
@@ -48,12 +50,6 @@ export function writeHead(packed: Int32Array, slots: readonly number[]): void {
   for (const slot of slots) packed[(slot & (PAGE_SLOTS - 1)) >>> 5]! |= 1 << (slot & 31);
   for (let word = 0, before = 0; word < BIT_WORDS; word++) {
     packed[BIT_WORDS + word] = before;
-    before += countBits(packed[word]!);
+    before += onesIn(packed[word]!);
   }
-}
-
-function countBits(word: number): number {
-  const pairs = word - ((word >>> 1) & 0x55555555);
-  const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
-  return Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }

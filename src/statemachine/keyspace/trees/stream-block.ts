@@ -21,8 +21,8 @@ import {
   idEnd,
   NUMBER_BYTES_MAX,
   numberEnd,
+  readCount,
   readId,
-  readNumber,
   readTime,
   type StreamId,
   writeId,
@@ -44,14 +44,36 @@ const MARK_BYTES = 1;
 const LENGTH_BYTES_MAX = 5;
 const HEAD_BYTES_MAX = 1 + 2 * NUMBER_BYTES_MAX + LENGTH_BYTES_MAX;
 
-export interface StreamEntry {
-  readonly id: StreamId;
-  /** Positions from the start of the block: of the entry, of its strings, and its end. */
-  readonly start: number;
-  readonly stringsAt: number;
-  readonly end: number;
-  /** True if the entry has the fields of the block, so that only its values are stored. */
-  readonly isSame: boolean;
+/** An entry of a block. Its ID is assembled on demand, because BigInts are slow. */
+export class StreamEntry {
+  private knownId: StreamId | null = null;
+
+  constructor(
+    /** The time with which the block began, and by how many ms the entry is later. */
+    private readonly firstTime: bigint,
+    private readonly difference: number | bigint,
+    private readonly sequence: number | bigint,
+    /** Positions from the start of the block: of the entry, of its strings, and its end. */
+    readonly start: number,
+    readonly stringsAt: number,
+    readonly end: number,
+    /** True if the entry has the fields of the block, so that only its values are stored. */
+    readonly isSame: boolean,
+  ) {}
+
+  get id(): StreamId {
+    this.knownId ??= (this.time << HALF_BITS) | BigInt(this.sequence);
+    return this.knownId;
+  }
+
+  /** The same as textOfId(id). */
+  get idText(): string {
+    return `${this.time}-${this.sequence}`;
+  }
+
+  private get time(): bigint {
+    return this.firstTime + BigInt(this.difference);
+  }
 }
 
 /** Names and values in turn. */
@@ -84,14 +106,14 @@ export class StreamBlock {
     for (let left = bytes[countAt]!; left > 0; left--) {
       const entryAt = at;
       const head = bytes[at++]!;
-      let difference = BigInt(head >>> TIME_SHIFT);
+      let difference: number | bigint = head >>> TIME_SHIFT;
       if (head >>> TIME_SHIFT === LONG_DIFFERENCE) {
-        difference = readNumber(bytes, at);
+        difference = readCount(bytes, at);
         at = numberEnd(bytes, at);
       }
-      let sequence = 0n;
+      let sequence: number | bigint = 0;
       if ((head & NO_SEQUENCE) === 0) {
-        sequence = readNumber(bytes, at);
+        sequence = readCount(bytes, at);
         at = numberEnd(bytes, at);
       }
       const stringsAt = at;
@@ -102,13 +124,17 @@ export class StreamBlock {
         at += lengthBytes(bytes[at]!);
       }
       for (; strings > 0; strings--) at += lengthBytes(bytes[at]!) + readLength(bytes, at);
-      entries.push({
-        id: ((firstTime + difference) << HALF_BITS) | sequence,
-        start: entryAt - start,
-        stringsAt: stringsAt - start,
-        end: at - start,
-        isSame,
-      });
+      entries.push(
+        new StreamEntry(
+          firstTime,
+          difference,
+          sequence,
+          entryAt - start,
+          stringsAt - start,
+          at - start,
+          isSame,
+        ),
+      );
     }
     this.entries = entries;
   }

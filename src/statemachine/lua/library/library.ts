@@ -24,7 +24,8 @@ export function define(machine: Machine, into: Table, functions: Functions): voi
       machine.takeRoom(callBytes + argumentBytes * values.length);
       const results = run(new Arguments(machine, values));
       machine.stackLeft = stackLeft;
-      machine.frame = frame;
+      // Storing a new object in an old one is slow, and few functions change the frame.
+      if (machine.frame !== frame) machine.frame = frame;
       if (!Array.isArray(results)) return results;
       if (results.length > resultsMax) throw machine.overflow(' (too many results)');
       return machine.listed(results);

@@ -1,0 +1,104 @@
+/** Scans of bitmaps that read whole words instead of single bytes. */
+
+/** The loops are unrolled to read a block of this many words at a time. */
+const blockWords = 8;
+const blockBytes = 4 * blockWords;
+const noWords = new Int32Array(0);
+
+export function onesIn(word: number): number {
+  const pairs = (word - ((word >>> 1) & 0x55555555)) | 0;
+  const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
+  return Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
+}
+
+/** Returns the first position from `from` on at which a word can begin, but at most `end`. */
+function aligned({ byteOffset }: Uint8Array, from: number, end: number): number {
+  return Math.min(end, from + (-(byteOffset + from) & 3));
+}
+
+/** Returns the whole blocks that begin at an aligned position and fit before `end`. */
+function blocksOf(bytes: Uint8Array, from: number, end: number): Int32Array {
+  const blocks = Math.floor((end - from) / blockBytes);
+  if (blocks === 0) return noWords;
+  return new Int32Array(bytes.buffer, bytes.byteOffset + from, blocks * blockWords);
+}
+
+/** Counts the set bits in the bytes from `from` to before `end`. */
+export function countOnes(bytes: Uint8Array, from: number, end: number): number {
+  const wordsAt = aligned(bytes, from, end);
+  const words = blocksOf(bytes, wordsAt, end);
+  let count = countInBlocks(words);
+  for (let at = from; at < wordsAt; at++) count += onesIn(bytes[at]!);
+  for (let at = wordsAt + words.byteLength; at < end; at++) count += onesIn(bytes[at]!);
+  return count;
+}
+
+/**
+ * Uses the Harley-Seal method: each of the 32 bit positions has a binary counter, whose digits are
+ * in `ones`, `twos` and `fours`. Only the carries out of the last digit need to be counted.
+ */
+function countInBlocks(words: Int32Array): number {
+  let ones = 0;
+  let twos = 0;
+  let fours = 0;
+  let eights = 0;
+  for (let at = 0; at < words.length; at += blockWords) {
+    const a = words[at]!;
+    const ab = a ^ words[at + 1]!;
+    const twos1 = carryOf(ones, a, ab);
+    ones ^= ab;
+    const c = words[at + 2]!;
+    const cd = c ^ words[at + 3]!;
+    const twos2 = carryOf(ones, c, cd);
+    ones ^= cd;
+    const fours1 = carryOf(twos, twos1, twos1 ^ twos2);
+    twos ^= twos1 ^ twos2;
+    const e = words[at + 4]!;
+    const ef = e ^ words[at + 5]!;
+    const twos3 = carryOf(ones, e, ef);
+    ones ^= ef;
+    const g = words[at + 6]!;
+    const gh = g ^ words[at + 7]!;
+    const twos4 = carryOf(ones, g, gh);
+    ones ^= gh;
+    const fours2 = carryOf(twos, twos3, twos3 ^ twos4);
+    twos ^= twos3 ^ twos4;
+    eights += onesIn(carryOf(fours, fours1, fours1 ^ fours2));
+    fours ^= fours1 ^ fours2;
+  }
+  return 8 * eights + 4 * onesIn(fours) + 2 * onesIn(twos) + onesIn(ones);
+}
+
+/** Returns the carries of adding two words to a digit, given the first word and their XOR. */
+function carryOf(digit: number, first: number, differing: number): number {
+  return first ^ ((first ^ digit) & differing);
+}
+
+/** Returns the position of the first byte that isn't `skipped`, or `end` if there is none. */
+export function skipBytes(bytes: Uint8Array, from: number, end: number, skipped: number): number {
+  const wordsAt = aligned(bytes, from, end);
+  let at = from;
+  while (at < wordsAt && bytes[at] === skipped) at++;
+  if (at === wordsAt)
+    at += 4 * skipBlocks(blocksOf(bytes, at, end), Math.imul(skipped, 0x01010101));
+  while (at < end && bytes[at] === skipped) at++;
+  return at;
+}
+
+/** Returns the number of words before the first block that has another word. */
+function skipBlocks(words: Int32Array, skipped: number): number {
+  let at = 0;
+  for (; at < words.length; at += blockWords) {
+    const differing =
+      (words[at]! ^ skipped) |
+      (words[at + 1]! ^ skipped) |
+      (words[at + 2]! ^ skipped) |
+      (words[at + 3]! ^ skipped) |
+      (words[at + 4]! ^ skipped) |
+      (words[at + 5]! ^ skipped) |
+      (words[at + 6]! ^ skipped) |
+      (words[at + 7]! ^ skipped);
+    if (differing !== 0) break;
+  }
+  return at;
+}
