@@ -34,10 +34,11 @@ import {
 import { Keyspace } from './keyspace/keyspace.js';
 import { KeyspaceRestorer, type RestoreMode } from './keyspace/keyspace-restorer.js';
 import { DATABASES_MAX } from './keyspace/records/databases.js';
-import { AHEAD_MAX } from './keyspace/records/key-prefetcher.js';
 import { memoryCapacitySetting, memoryHeadroomSetting } from './keyspace/state/capacity.js';
+import { AHEAD_MAX } from './keyspace/state/key-prefetcher.js';
 import { type PolicyName, policyNumbers } from './keyspace/state/policy-numbers.js';
 import { machineLimits } from './limits.js';
+import { FirstKeys } from './machine/first-keys.js';
 import { fullMemory, mayGrow } from './machine/growth.js';
 import { specByOpcode } from './machine/logged-commands.js';
 import { LocalReadContext, LogApplyContext, type MissListener } from './machine/machine-context.js';
@@ -93,6 +94,7 @@ export class StateMachine {
   private readonly reader = new PayloadReader();
   private readonly args = new Args();
   private readonly ahead = new Args();
+  private readonly firstKeys = new FirstKeys();
   private readonly prng = new Prng();
   private readonly applyContext: LogApplyContext;
   private readonly localContext: LocalReadContext;
@@ -272,7 +274,7 @@ export class StateMachine {
   private prefetch(): void {
     this.announced = Math.min(AHEAD_MAX, this.remaining);
     if (this.announced === 1) return;
-    this.reader.peek(this.announced, this.ahead);
+    this.reader.peek(this.announced, this.ahead, this.firstKeys);
     this.keyspace.prefetch(this.ahead, this.applyContext.database);
   }
 

@@ -95,8 +95,8 @@ function rewind(): void {
 
 const costs: PassCost[] = [];
 while (costs.length < Number(passes)) {
-  costs.push(measurePass());
   rewind();
+  costs.push(measurePass());
 }
 const cost: ReplayCost = { passes: costs, firstCallsMs };
 console.log(JSON.stringify(cost));

@@ -1,6 +1,9 @@
 /** Scans of bitmaps that read whole words instead of single bytes. */
 
-/** The loops are unrolled to read a block of this many words at a time. */
+/**
+ * The loops are unrolled to read a block of this many words at a time. They add offsets with `|`,
+ * which needs no overflow check.
+ */
 const blockWords = 8;
 const blockBytes = 4 * blockWords;
 const noWords = new Int32Array(0);
@@ -42,23 +45,23 @@ function countInBlocks(words: Int32Array): number {
   let twos = 0;
   let fours = 0;
   let eights = 0;
-  for (let at = 0; at < words.length; at += blockWords) {
+  for (let at = 0, { length } = words; at < length; at += blockWords) {
     const a = words[at]!;
-    const ab = a ^ words[at + 1]!;
+    const ab = a ^ words[at | 1]!;
     const twos1 = carryOf(ones, a, ab);
     ones ^= ab;
-    const c = words[at + 2]!;
-    const cd = c ^ words[at + 3]!;
+    const c = words[at | 2]!;
+    const cd = c ^ words[at | 3]!;
     const twos2 = carryOf(ones, c, cd);
     ones ^= cd;
     const fours1 = carryOf(twos, twos1, twos1 ^ twos2);
     twos ^= twos1 ^ twos2;
-    const e = words[at + 4]!;
-    const ef = e ^ words[at + 5]!;
+    const e = words[at | 4]!;
+    const ef = e ^ words[at | 5]!;
     const twos3 = carryOf(ones, e, ef);
     ones ^= ef;
-    const g = words[at + 6]!;
-    const gh = g ^ words[at + 7]!;
+    const g = words[at | 6]!;
+    const gh = g ^ words[at | 7]!;
     const twos4 = carryOf(ones, g, gh);
     ones ^= gh;
     const fours2 = carryOf(twos, twos3, twos3 ^ twos4);
@@ -91,13 +94,13 @@ function skipBlocks(words: Int32Array, skipped: number): number {
   for (; at < words.length; at += blockWords) {
     const differing =
       (words[at]! ^ skipped) |
-      (words[at + 1]! ^ skipped) |
-      (words[at + 2]! ^ skipped) |
-      (words[at + 3]! ^ skipped) |
-      (words[at + 4]! ^ skipped) |
-      (words[at + 5]! ^ skipped) |
-      (words[at + 6]! ^ skipped) |
-      (words[at + 7]! ^ skipped);
+      (words[at | 1]! ^ skipped) |
+      (words[at | 2]! ^ skipped) |
+      (words[at | 3]! ^ skipped) |
+      (words[at | 4]! ^ skipped) |
+      (words[at | 5]! ^ skipped) |
+      (words[at | 6]! ^ skipped) |
+      (words[at | 7]! ^ skipped);
     if (differing !== 0) break;
   }
   return at;

@@ -345,6 +345,14 @@ function pushArguments(bytes: Uint8Array, start: number, into: Args): void {
   }
 }
 
+/** Adds the first argument of the part at this place in `into.bytes`, if it has one. */
+export function pushFirstArgument(start: number, end: number, into: Args): void {
+  const { bytes } = into;
+  const at = start + commandHeaderBytes + 4;
+  if (at <= end && bytes[start] === kindCommand)
+    into.push(at, Math.min(end, at + wordAt(bytes, at - 4)));
+}
+
 const codeAt = (bytes: Uint8Array, start: number) => bytes[start + 1]! | (bytes[start + 2]! << 8);
 
 /** Points `queued` at the arguments of the command in argument `index`; returns its code. */

@@ -95,6 +95,14 @@ const varintFactorMax = 2 ** (7 * varintBytesMax);
 /** A larger buffer, left by one huge batch, is replaced before the next batch. */
 const keptBytesMax = 4 * 1024 * 1024;
 
+/** Knows where commands have their keys, which the format itself doesn't. */
+export interface KeyLocator {
+  /** Returns the position of the argument that contains the first key, or 0 if there is none. */
+  positionIn(opcode: number): number;
+  /** Adds the key in that argument, which is at this place in `keys.bytes`. */
+  add(opcode: number, start: number, end: number, keys: Args): void;
+}
+
 export interface PayloadMemory {
   take(bytes: number): Uint8Array | null;
 }
@@ -423,18 +431,22 @@ export class PayloadReader {
   }
 
   /**
-   * Collects the first argument, usually a key, of each of the next `commands`, without moving on.
-   * Long arguments are left out, because the caller reads all bytes of them.
+   * Collects the first key of each of the next `commands`, without moving on. Long arguments are
+   * left out, because the caller reads all bytes of them.
    */
-  peek(commands: number, firsts: Args): void {
+  peek(commands: number, firsts: Args, locator: KeyLocator): void {
     const { at } = this;
     firsts.reset(this.bytes);
     for (let left = commands; left > 0; left--) {
-      const first = isAttempt(this.varint()) ? 2 : 0;
+      const code = this.varint();
+      const opcode = opcodeOf(code);
+      const first = locator.positionIn(opcode) + (isAttempt(code) ? 1 : -1);
       const count = this.varint();
       for (let index = 0; index < count; index++) {
         const length = this.varint();
-        if (index === first && length <= peekedBytesMax) firsts.push(this.at, this.at + length);
+        if (index === first && length <= peekedBytesMax) {
+          locator.add(opcode, this.at, this.at + length, firsts);
+        }
         this.at += length;
       }
     }

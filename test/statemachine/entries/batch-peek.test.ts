@@ -1,11 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { Args } from '../../../src/resp/args.js';
+import { execOpcode } from '../../../src/statemachine/commands/transaction.js';
 import {
   BatchWriter,
   opcodeOf,
   PayloadReader,
 } from '../../../src/statemachine/entries/batch-format.js';
+import { FirstKeys } from '../../../src/statemachine/machine/first-keys.js';
+import { transactionOf } from '../commands/exec/random-transactions.js';
 import { argsOf, specOf } from '../words.js';
+
+const locator = new FirstKeys();
 
 function readerOf(...commands: string[][]): PayloadReader {
   const writer = new BatchWriter();
@@ -21,7 +26,7 @@ describe('PayloadReader.peek', () => {
     const reader = readerOf(['SET', 'a', 'x'], ['DEL', 'bb', 'c'], ['INCR', 'ccc']);
     const [firsts, args] = [new Args(), new Args()];
     const peeked = (commands: number) => {
-      reader.peek(commands, firsts);
+      reader.peek(commands, firsts, locator);
       return Array.from({ length: firsts.count }, (_, at) => firsts.text(at));
     };
     expect(peeked(3)).toEqual(['a', 'bb', 'ccc']);
@@ -32,10 +37,29 @@ describe('PayloadReader.peek', () => {
     expect(args.text(2)).toBe('c');
   });
 
+  it('finds the first keys of scripts and transactions', () => {
+    const writer = new BatchWriter();
+    writer.append(specOf('EVAL').opcode, argsOf('EVAL', 'return 1', '1', 'a'));
+    writer.append(specOf('EVAL').opcode, argsOf('EVAL', 'return 1', '0'));
+    writer.append(
+      execOpcode,
+      transactionOf([
+        ['SET', 'bb', 'x'],
+        ['GET', 'c'],
+      ]),
+    );
+    writer.append(execOpcode, transactionOf([['DBSIZE']]));
+    const reader = new PayloadReader();
+    reader.open(writer.finish(1000, 1));
+    const firsts = new Args();
+    reader.peek(4, firsts, locator);
+    expect(firsts.texts(0)).toEqual(['a', 'bb']);
+  });
+
   it('skips long arguments and commands without arguments', () => {
     const reader = readerOf(['DEL', 'k'.repeat(1000)], ['FLUSHALL'], ['DEL', 'k']);
     const firsts = new Args();
-    reader.peek(3, firsts);
+    reader.peek(3, firsts, locator);
     expect([firsts.count, firsts.text(0)]).toEqual([1, 'k']);
   });
 
@@ -49,7 +73,7 @@ describe('PayloadReader.peek', () => {
     const reader = new PayloadReader();
     reader.open(writer.finish(1000, 1));
     const args = new Args();
-    reader.peek(2, args);
+    reader.peek(2, args, locator);
     expect([args.text(0), args.text(1)]).toEqual(['a', 'b']);
     expect(reader.peekCommand(args, 10).count).toBe(3);
     expect(args.text(1)).toBe('a');
@@ -65,7 +89,7 @@ describe('PayloadReader.peek', () => {
     writer.append(specOf('SET').opcode, argsOf('SET', 'a', 'x'));
     const reader = new PayloadReader();
     reader.open(writer.finish(1000, 1));
-    expect(() => reader.peek(2, new Args())).toThrow('damaged');
+    expect(() => reader.peek(2, new Args(), locator)).toThrow('damaged');
   });
 });
 

@@ -130,6 +130,11 @@ export function isLargeIn(flags: number): boolean {
   return (flags & LARGE_FLAG) !== 0;
 }
 
+/** Returns the code of the value's type from Field.flags. */
+export function typeIn(flags: number): number {
+  return (flags & TYPE_MASK) >>> TYPE_SHIFT;
+}
+
 /** Returns Field.dueLow without its flag. */
 const lowBits = (word: number) => (word < IMPOSED_FLAG ? word : word - IMPOSED_FLAG);
 
@@ -342,7 +347,7 @@ export class RecordTable {
   }
 
   typeOf(slot: number): number {
-    return (this.get(slot, Field.flags) & TYPE_MASK) >>> TYPE_SHIFT;
+    return typeIn(this.get(slot, Field.flags));
   }
 
   /** Returns the due time in unix ms, or 0 if there is none. */

@@ -21,7 +21,6 @@ import { RecencyQueue } from '../orders/recency-queue.js';
 import { ThrashDuel } from '../orders/thrash-duel.js';
 import { Databases } from '../records/databases.js';
 import { HashIndex } from '../records/hash-index.js';
-import { KeyPrefetcher } from '../records/key-prefetcher.js';
 import { RECORD_BYTES } from '../records/record-pages.js';
 import {
   ABSENT,
@@ -47,6 +46,7 @@ import { HashItems } from '../trees/hash-items.js';
 import { Nodes } from '../trees/nodes.js';
 import { Capacity } from './capacity.js';
 import { FlushedKeys } from './flushed-keys.js';
+import { KeyPrefetcher } from './key-prefetcher.js';
 import { MemberTimers, TIMER_CHARGE } from './member-timers.js';
 import { policyNumbers } from './policy-numbers.js';
 import { StreamedReads } from './streamed-reads.js';
@@ -163,7 +163,14 @@ export class KeyspaceState {
     this.records = new RecordTable(views, records, header);
     this.blocks = new BlockStore(slab, ints(slabMeta), own, ints(ownMeta), header);
     this.index = new HashIndex(ints(buckets), this.records, this.blocks, header);
-    this.prefetcher = new KeyPrefetcher(this.index.buckets, this.records, this.blocks, header);
+    this.nodes = new Nodes(this.blocks);
+    this.prefetcher = new KeyPrefetcher(
+      this.index.buckets,
+      this.records,
+      this.blocks,
+      this.nodes,
+      header,
+    );
     this.wheel = new TimingWheel(this.records, header);
     this.probation = new RecencyQueue(this.records, header.ints, Queue.probation);
     this.main = new RecencyQueue(this.records, header.ints, Queue.main);
@@ -175,7 +182,6 @@ export class KeyspaceState {
     this.ownKeys = new OwnKeys(this.records, header);
     this.databases = new Databases(header);
     this.flushed = new FlushedKeys(this);
-    this.nodes = new Nodes(this.blocks);
     this.graves = new Graves(this.nodes, header);
     this.capacity = new Capacity(header, this.blocks, this.graves);
     this.expiring = new HashItems(this.nodes, header);

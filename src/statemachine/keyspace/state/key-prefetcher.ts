@@ -8,13 +8,26 @@ import type { Args } from '../../../resp/args.js';
 import { type Header, Int } from '../memory/header.js';
 import type { PagedInts } from '../memory/paged-region.js';
 import type { BlockStore } from '../memory/slab.js';
-import { hashKey, linearBucket, linearParent } from './key-hash.js';
-import { ABSENT, Field, isLargeIn, keyLengthOf, type RecordTable } from './record-table.js';
+import { hashKey, linearBucket, linearParent } from '../records/key-hash.js';
+import {
+  ABSENT,
+  Field,
+  isLargeIn,
+  keyLengthOf,
+  type RecordTable,
+  typeIn,
+} from '../records/record-table.js';
+import { isTree, rootIn } from '../trees/collection.js';
+import type { Nodes } from '../trees/nodes.js';
 
 /** Maximum number of keys that are prefetched together. */
 export const AHEAD_MAX = 16;
 /** Maximum number of bytes to prefetch per entry. The processor prefetches the rest by itself. */
 const AHEAD_BYTES = 160;
+
+/** Roots up to this size are prefetched whole, one cache line after the other. */
+const ROOT_BYTES = 1024;
+const LINE_BYTES = 64;
 
 const noBytes = new Uint8Array(0);
 
@@ -29,6 +42,11 @@ export class KeyPrefetcher {
   private readonly firsts = new Int32Array(AHEAD_MAX);
   private readonly lasts = new Int32Array(AHEAD_MAX);
   private found = 0;
+  /** The values that are trees: which of the found keys has it, where its handle is, and its root. */
+  private readonly owners = new Int32Array(AHEAD_MAX);
+  private readonly handles = new Int32Array(AHEAD_MAX);
+  private readonly roots = new Int32Array(AHEAD_MAX);
+  private trees = 0;
   /** Depends on the prefetched bytes, so that the compiler does not remove the reads. */
   private read = 0;
 
@@ -36,6 +54,7 @@ export class KeyPrefetcher {
     private readonly buckets: PagedInts,
     private readonly records: RecordTable,
     private readonly blocks: BlockStore,
+    private readonly nodes: Nodes,
     header: Header,
   ) {
     this.ints = header.ints;
@@ -47,12 +66,16 @@ export class KeyPrefetcher {
     // A single key has no other one with which it could share a wait.
     if (count < 2) return;
     this.found = 0;
+    this.trees = 0;
     this.readBuckets(keys, count, seed);
     while (this.sought > 0) {
       this.readRecords();
       this.followChains();
     }
     this.readBlocks();
+    if (this.trees > 0) this.readRoots();
+    // The buffers would otherwise stay in memory after their keys are deleted.
+    for (let at = 0; at < this.found; at++) this.buffers[at] = noBytes;
     this.readSplits(count - this.found);
   }
 
@@ -107,6 +130,9 @@ export class KeyPrefetcher {
     this.buffers[at] = this.blocks.buffer(address, large);
     this.firsts[at] = first;
     this.lasts[at] = first + Math.min(Math.max(length, 1), AHEAD_BYTES) - 1;
+    if (!isTree(typeIn(words[record + Field.flags]!))) return;
+    this.owners[this.trees] = at;
+    this.handles[this.trees++] = first + keyLengthOf(words[record + Field.key]!);
   }
 
   private readBlocks(): void {
@@ -117,8 +143,27 @@ export class KeyPrefetcher {
       const first = firsts[at]!;
       const last = lasts[at]!;
       read ^= buffer[first]! ^ buffer[(first + last) >>> 1]! ^ buffer[last]!;
-      // The buffer would otherwise stay in memory after its key is deleted.
-      buffers[at] = noBytes;
+    }
+    this.read ^= read;
+  }
+
+  /** A small tree is a single node, which commands search from its start to its end. */
+  private readRoots(): void {
+    const { buffers, owners, handles, roots, trees, nodes, blocks } = this;
+    let read = 0;
+    for (let at = 0; at < trees; at++) {
+      roots[at] = rootIn(buffers[owners[at]!]!, handles[at]!);
+      read ^= nodes.count(roots[at]!);
+    }
+    for (let at = 0; at < trees; at++) {
+      const root = roots[at]!;
+      const buffer = blocks.buffer(root, false);
+      const start = blocks.start(root, false);
+      const capacity = nodes.capacity(root);
+      read ^= buffer[start + capacity - 1]!;
+      if (capacity > ROOT_BYTES) continue;
+      for (let line = LINE_BYTES; line < capacity; line += LINE_BYTES)
+        read ^= buffer[start + line]!;
     }
     this.read ^= read;
   }
