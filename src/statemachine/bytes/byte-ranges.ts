@@ -1,9 +1,9 @@
 /**
  * Compares and copies byte ranges. Short ones are handled byte by byte, because creating a view of
- * an array costs as much as fifty iterations of a loop. Long ones, such as keys of a megabyte, are
- * read four bytes at a time.
+ * an array costs as much as fifty iterations of a loop, and far more if the array itself has at
+ * most 64 bytes. Long ones, such as keys of a megabyte, are read four bytes at a time.
  */
-const LOOP_BYTES_MAX = 48;
+const LOOP_BYTES_MAX = 64;
 /** A comparison needs two views, and they save only part of its loop. */
 const COMPARED_BYTES_MAX = 128;
 

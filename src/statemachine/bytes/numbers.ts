@@ -49,3 +49,35 @@ export function addInt64(a: Int64, b: Int64): Int64 | null {
   const exact = BigInt(a) + BigInt(b);
   return exact > int64Max || exact < int64Min ? null : narrow(exact);
 }
+
+const partRange = 1e8;
+const partDigits = 8;
+
+/** Writes a safe integer that isn't negative so that it ends at `end`. Returns where it begins. */
+export function writeDigits(bytes: Uint8Array, end: number, value: number): number {
+  if (value < partRange) return writePart(bytes, end, value, 1);
+  const low = value % partRange;
+  const middle = writePart(bytes, end, low, partDigits);
+  return writePart(bytes, middle, (value - low) / partRange, 1);
+}
+
+/** Pads with zeros to `least` digits. The part has 32 bits, for which division is much faster. */
+function writePart(bytes: Uint8Array, end: number, part: number, least: number): number {
+  let at = end;
+  for (let rest = part | 0; rest > 0 || at > end - least; rest = (rest / 10) | 0) {
+    bytes[--at] = 48 + (rest % 10);
+  }
+  return at;
+}
+
+const digitBytes = new Uint8Array(2 * partDigits);
+
+/** Does the same as String() for a safe integer. V8 is slow at those beyond 32 bits, such as times. */
+export function textOfInteger(value: number): string {
+  if (value < 2 ** 31) return `${value}`;
+  return textOfBytes(
+    digitBytes,
+    writeDigits(digitBytes, digitBytes.length, value),
+    digitBytes.length,
+  );
+}

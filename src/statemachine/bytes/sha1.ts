@@ -1,7 +1,6 @@
 /** SHA-1, with which Redis identifies scripts. */
 
 const blockBytes = 64;
-const rotated = (value: number, by: number) => (value << by) | (value >>> (32 - by));
 
 function padded(text: string): Uint8Array {
   const blocks = Math.ceil((text.length + 9) / blockBytes);
@@ -24,13 +23,14 @@ export function sha1Hex(text: string): string {
     for (let at = 0; at < 16; at++) words[at] = view.getInt32(block + at * 4);
     for (let at = 16; at < 80; at++) {
       const word = words[at - 3]! ^ words[at - 8]! ^ words[at - 14]! ^ words[at - 16]!;
-      words[at] = rotated(word, 1);
+      words[at] = (word << 1) | (word >>> 31);
     }
     mix(state, words);
   }
   return [...state].map((word) => (word >>> 0).toString(16).padStart(8, '0')).join('');
 }
 
+/** The rotations are written out, because a first script is hashed before V8 has inlined anything. */
 function mix(state: Int32Array, words: Int32Array): void {
   let a = state[0]!;
   let b = state[1]!;
@@ -43,10 +43,10 @@ function mix(state: Int32Array, words: Int32Array): void {
     else if (round < 40) mixed = (b ^ c ^ d) + 0x6ed9eba1;
     else if (round < 60) mixed = ((b & c) | (b & d) | (c & d)) + 0x8f1bbcdc;
     else mixed = (b ^ c ^ d) + 0xca62c1d6;
-    const next = (rotated(a, 5) + mixed + e + words[round]!) | 0;
+    const next = (((a << 5) | (a >>> 27)) + mixed + e + words[round]!) | 0;
     e = d;
     d = c;
-    c = rotated(b, 30);
+    c = (b << 30) | (b >>> 2);
     b = a;
     a = next;
   }

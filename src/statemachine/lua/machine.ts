@@ -42,7 +42,7 @@ export interface Bounds {
   readonly bytes: number;
 }
 
-interface Place extends Site {
+interface Place extends Omit<Site, 'isStatement'> {
   readonly chunk: string;
 }
 
@@ -105,6 +105,8 @@ export class Machine {
   /** Number of steps that were available so far. */
   private stepsGiven = 0;
   private readonly places: Place[] = [];
+  /** Site.isStatement of each place. Calls ask for it, and places are scattered in memory. */
+  private readonly areStatements: boolean[] = [];
   private readonly operations: Operations = operationsOf(this);
 
   /**
@@ -226,7 +228,9 @@ export class Machine {
 
   /** Forgets the newest positions, whose scripts do not exist any more. */
   keepPlaces(count: number): void {
-    if (this.places.length !== count) this.places.length = count;
+    if (this.places.length === count) return;
+    this.places.length = count;
+    this.areStatements.length = count;
   }
 
   /**
@@ -255,7 +259,8 @@ export class Machine {
     const { js, sites } = compileChunk(source, options);
     for (let at = 0; at < sites.length; at++) {
       const { line, names, isStatement } = sites[at]!;
-      this.places.push({ line, names, isStatement, chunk });
+      this.places.push({ line, names, chunk });
+      this.areStatements.push(isStatement);
     }
     const names = Object.keys(this.operations).join();
     const make = new Function('V', 'E', 'O', `'use strict';const {${names}}=O;${js}`);
@@ -325,7 +330,7 @@ export class Machine {
 
   /** True if the current call is a statement, so that nothing keeps its results. */
   get discardsResults(): boolean {
-    return this.site >= 0 && this.places[this.site]?.isStatement === true;
+    return this.site >= 0 && this.areStatements[this.site] === true;
   }
 
   /** Creates an error that begins with the position in the script, unless `site` is -1. */

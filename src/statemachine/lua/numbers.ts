@@ -1,4 +1,5 @@
 /** Formats and parses numbers as C does, equally on every machine. */
+import { textOfInteger } from '../bytes/numbers.js';
 
 const view = new DataView(new ArrayBuffer(8));
 
@@ -92,7 +93,7 @@ const usualDigits = 14;
 /** Formats a number as Lua does (%.14g), or with another number of digits. */
 export function textOfNumber(value: number, digits = usualDigits): string {
   if (digits >= usualDigits && Number.isInteger(value) && Math.abs(value) < shortMax) {
-    return Object.is(value, -0) ? '-0' : String(value);
+    return Object.is(value, -0) ? '-0' : textOfInteger(value);
   }
   // On common machines, a NaN that results from an operation has its sign bit set.
   if (Number.isNaN(value)) return '-nan';

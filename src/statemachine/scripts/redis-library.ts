@@ -5,6 +5,7 @@ import { Level } from '../../levels.js';
 import { textOfFraction } from '../../resp/double-text.js';
 import { comparedBytesPerStep } from '../bytes/budget.js';
 import { CapacityError } from '../bytes/capacity-error.js';
+import { textOfInteger } from '../bytes/numbers.js';
 import { sha1Hex } from '../bytes/sha1.js';
 import type { Arguments } from '../lua/library/arguments.js';
 import { define } from '../lua/library/library.js';
@@ -169,7 +170,7 @@ export class RedisLibrary {
     // Redis 8 writes all digits of such integers, and -0 as 0.
     const isWhole = Number.isInteger(value) && Math.abs(value) <= 2 ** 62;
     if (isWhole && commands.level >= Level.wholeNumbersFromScripts) {
-      return String(Number.isSafeInteger(value) ? value : BigInt(value));
+      return Number.isSafeInteger(value) ? textOfInteger(value) : String(BigInt(value));
     }
     const isFraction = Number.isFinite(value) && !Number.isInteger(value);
     const isShort = isFraction && commands.level >= Level.shortFractionsFromScripts;

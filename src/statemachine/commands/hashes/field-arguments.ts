@@ -125,7 +125,7 @@ export function longestValue(context: ReadContext, args: Args, first: number): n
   return longest;
 }
 
-/** Sets the deadline (deadline.ts) of an existing field, or deletes it if that has passed. */
+/** Sets the deadline of the field that finds() has just found, or deletes it if that has passed. */
 export function expireField(
   { nowMs, keyspace }: ApplyContext,
   args: Args,

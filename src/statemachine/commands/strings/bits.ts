@@ -296,6 +296,9 @@ function combine(
   start: number,
   length: number,
 ): void {
+  // OR keeps both the bits that AND keeps and those that XOR keeps.
+  const common = operation === 'XOR' ? 0 : -1;
+  const differing = operation === 'AND' ? 0 : -1;
   const wordsEnd = length < viewedBytes ? 0 : length - (length % 4);
   if (wordsEnd > 0) {
     const target = viewOf(result, 0, wordsEnd);
@@ -303,18 +306,17 @@ function combine(
     for (let at = 0; at < wordsEnd; at += 4) {
       target.setInt32(
         at,
-        applied(operation, target.getInt32(at, true), source.getInt32(at, true)),
+        merged(target.getInt32(at, true), source.getInt32(at, true), common, differing),
         true,
       );
     }
   }
   for (let at = wordsEnd; at < length; at++)
-    result[at] = applied(operation, result[at]!, bytes[start + at]!);
+    result[at] = merged(result[at]!, bytes[start + at]!, common, differing);
 }
 
-function applied(operation: BitOperation, one: number, other: number): number {
-  if (operation === 'AND') return one & other;
-  return operation === 'OR' ? one | other : one ^ other;
+function merged(one: number, other: number, common: number, differing: number): number {
+  return (one & other & common) | ((one ^ other) & differing);
 }
 
 /** Changes `first` to the bits that are set in only one of it and the other values. */

@@ -25,6 +25,8 @@ import {
   readId,
   readTime,
   type StreamId,
+  textOfHalves,
+  textOfId,
   writeId,
   writeNumber,
 } from './stream-ids.js';
@@ -62,17 +64,15 @@ export class StreamEntry {
   ) {}
 
   get id(): StreamId {
-    this.knownId ??= (this.time << HALF_BITS) | BigInt(this.sequence);
+    this.knownId ??=
+      ((this.firstTime + BigInt(this.difference)) << HALF_BITS) | BigInt(this.sequence);
     return this.knownId;
   }
 
   /** The same as textOfId(id). */
   get idText(): string {
-    return `${this.time}-${this.sequence}`;
-  }
-
-  private get time(): bigint {
-    return this.firstTime + BigInt(this.difference);
+    const time = Number(this.firstTime) + Number(this.difference);
+    return textOfHalves(time, Number(this.sequence)) ?? textOfId(this.id);
   }
 }
 

@@ -6,6 +6,9 @@
  * needs 7 bytes while its time fits in 47 bits, which is until the year 6429, and there are fewer
  * than 248 entries per ms.
  */
+import { textOfBytes } from '../../bytes/latin1.js';
+import { writeDigits } from '../../bytes/numbers.js';
+
 export type StreamId = bigint;
 
 export const HALF_BITS = 64n;
@@ -15,7 +18,19 @@ export const ID_BYTES_MAX = 18;
 
 /** Returns the ID as clients know it, such as 1700000000000-0. */
 export function textOfId(id: StreamId): string {
-  return `${id >> HALF_BITS}-${id & HALF_MAX}`;
+  const time = id >> HALF_BITS;
+  const sequence = id & HALF_MAX;
+  return textOfHalves(Number(time), Number(sequence)) ?? `${time}-${sequence}`;
+}
+
+const textBytes = new Uint8Array(33);
+
+/** Does the same without BigInts. Returns null if a half is too large to be exact. */
+export function textOfHalves(time: number, sequence: number): string | null {
+  if (time > Number.MAX_SAFE_INTEGER || sequence > Number.MAX_SAFE_INTEGER) return null;
+  const dash = writeDigits(textBytes, textBytes.length, sequence) - 1;
+  textBytes[dash] = 0x2d;
+  return textOfBytes(textBytes, writeDigits(textBytes, dash, time), textBytes.length);
 }
 
 /** Precedes times that need all 64 bits. */
@@ -25,6 +40,8 @@ const SHORT_TIME_MAX = 2n ** 47n - 1n;
 /** From this value on, the first byte of a number tells how many more bytes it has. */
 const LONG_NUMBER = 0xf8;
 export const NUMBER_BYTES_MAX = 9;
+/** Converts between BigInts and bytes, which is much faster than shifting. */
+const wide = new DataView(new ArrayBuffer(8));
 
 /** Writes a number with up to 64 bits. The bytes sort like the numbers. */
 export function writeNumber(bytes: Uint8Array, at: number, value: bigint): number {
@@ -32,8 +49,9 @@ export function writeNumber(bytes: Uint8Array, at: number, value: bigint): numbe
     bytes[at] = Number(value);
     return at + 1;
   }
-  let length = 1;
-  while (value >> BigInt(8 * length) > 0n) length++;
+  wide.setBigUint64(0, value);
+  let length = 8;
+  while (wide.getUint8(8 - length) === 0) length--;
   bytes[at] = LONG_NUMBER + length - 1;
   return putBytes(bytes, at + 1, value, length);
 }
@@ -84,7 +102,7 @@ export function readIdText(bytes: Uint8Array, at: number): string {
   const first = bytes[sequenceAt]!;
   const sequence =
     first < LONG_NUMBER ? first : takeExact(bytes, sequenceAt + 1, numberEnd(bytes, sequenceAt));
-  return `${takeExact(bytes, at, sequenceAt)}-${sequence}`;
+  return textOfHalves(takeExact(bytes, at, sequenceAt), sequence)!;
 }
 
 /** Like readNumber(), but small numbers are no BigInts. */
@@ -94,17 +112,8 @@ export function readCount(bytes: Uint8Array, at: number): number | bigint {
 
 /** Writes the lowest `length` bytes of the value, highest first. */
 function putBytes(bytes: Uint8Array, at: number, value: bigint, length: number): number {
-  let rest = value;
-  let left = length;
-  // Numbers are faster than BigInts as long as they are exact.
-  for (; left > 6; left--) {
-    bytes[at + left - 1] = Number(rest & 0xffn);
-    rest >>= 8n;
-  }
-  for (let low = Number(rest); left > 0; left--) {
-    bytes[at + left - 1] = low % 256;
-    low = Math.floor(low / 256);
-  }
+  wide.setBigUint64(0, value);
+  for (let each = 0; each < length; each++) bytes[at + each] = wide.getUint8(8 - length + each);
   return at + length;
 }
 
@@ -116,8 +125,7 @@ function takeExact(bytes: Uint8Array, from: number, end: number): number {
 }
 
 function takeBytes(bytes: Uint8Array, from: number, end: number): bigint {
-  const exactEnd = Math.min(end, from + 6);
-  let whole = BigInt(takeExact(bytes, from, exactEnd));
-  for (let at = exactEnd; at < end; at++) whole = (whole << 8n) | BigInt(bytes[at]!);
-  return whole;
+  for (let each = 0, at = end - 8; each < 8; each++, at++)
+    wide.setUint8(each, at < from ? 0 : bytes[at]!);
+  return wide.getBigUint64(0);
 }
