@@ -40,7 +40,7 @@ const SHORT_TIME_MAX = 2n ** 47n - 1n;
 /** From this value on, the first byte of a number tells how many more bytes it has. */
 const LONG_NUMBER = 0xf8;
 export const NUMBER_BYTES_MAX = 9;
-/** Converts between BigInts and bytes, which is much faster than shifting. */
+/** Converts bytes to a BigInt, which is much faster than shifting. */
 const wide = new DataView(new ArrayBuffer(8));
 
 /** Writes a number with up to 64 bits. The bytes sort like the numbers. */
@@ -49,9 +49,8 @@ export function writeNumber(bytes: Uint8Array, at: number, value: bigint): numbe
     bytes[at] = Number(value);
     return at + 1;
   }
-  wide.setBigUint64(0, value);
-  let length = 8;
-  while (wide.getUint8(8 - length) === 0) length--;
+  let length = 1;
+  while (value >> BigInt(8 * length) > 0n) length++;
   bytes[at] = LONG_NUMBER + length - 1;
   return putBytes(bytes, at + 1, value, length);
 }
@@ -112,8 +111,17 @@ export function readCount(bytes: Uint8Array, at: number): number | bigint {
 
 /** Writes the lowest `length` bytes of the value, highest first. */
 function putBytes(bytes: Uint8Array, at: number, value: bigint, length: number): number {
-  wide.setBigUint64(0, value);
-  for (let each = 0; each < length; each++) bytes[at + each] = wide.getUint8(8 - length + each);
+  let rest = value;
+  let left = length;
+  // Numbers are faster than BigInts as long as they are exact.
+  for (; left > 6; left--) {
+    bytes[at + left - 1] = Number(rest & 0xffn);
+    rest >>= 8n;
+  }
+  for (let low = Number(rest); left > 0; left--) {
+    bytes[at + left - 1] = low % 256;
+    low = Math.floor(low / 256);
+  }
   return at + length;
 }
 

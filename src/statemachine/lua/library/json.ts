@@ -25,6 +25,8 @@ const escapes: Readonly<Record<string, string>> = {
 const escaped = /["\\/\u0000-\u001f\u007f]/g;
 
 function withEscapes(text: string): string {
+  // Replacing with a function is slow even if nothing matches.
+  if (text.search(escaped) < 0) return text;
   const write = (char: string) =>
     escapes[char] ?? `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return text.replace(escaped, write);
