@@ -41,6 +41,11 @@ export function addRatesCommands(program: Command): void {
       .option('--only <text...>', 'rows whose title contains one of these texts', [''])
       .option('--rounds <n>', 'turns; figures are medians', Number, 7)
       .option('--seconds <n>', 'length of each', Number, 2)
+      .option(
+        '--warm-up <n>',
+        'seconds of full load before a node is measured (default: 4)',
+        Number,
+      )
       .addOption(new Option('--quick', 'short rounds').implies({ rounds: 5, seconds: 0.6 }))
       .addOption(baseline)
       .option('--at-once', 'at a fixed rate, load all servers at the same time')

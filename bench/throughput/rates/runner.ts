@@ -21,6 +21,8 @@ import { type Row, titleOf } from './table.js';
 export interface RunOptions {
   readonly rounds: number;
   readonly seconds: number;
+  /** How many seconds new Node.js processes run at full load before they are measured. */
+  readonly warmUp?: number;
   /** The `dist` of another build. The first deployment of a row is then compared only with it. */
   readonly baseline?: string | undefined;
   /** Rows with a fixed rate load all deployments at once, so that they have the same noise. */
@@ -71,7 +73,7 @@ export async function measureRow(row: Row, options: RunOptions): Promise<Turns> 
       if (shared === undefined) await fill(targets.at(-1)!, row);
     }
     const ofNodeJs = targets.filter(({ deployment }) => deployment.needs === undefined);
-    const rate = await compile(ofNodeJs, row);
+    const rate = await compile(ofNodeJs, row, options.warmUp);
     const run = (target: Target) => turn(target, row, 1000 * options.seconds, rate);
     for (const target of options.counts ? ofNodeJs : []) {
       await printCounts(target.deployment.name, target.peer, async () => {
@@ -88,14 +90,19 @@ export async function measureRow(row: Row, options: RunOptions): Promise<Turns> 
 }
 
 /** Lets the processes compile their code. Returns the rate of the row, if it has a fixed one. */
-async function compile(targets: readonly Target[], row: Row): Promise<number | undefined> {
+async function compile(
+  targets: readonly Target[],
+  row: Row,
+  seconds = compileMs / 1000,
+): Promise<number | undefined> {
   const { pace } = row;
   if (pace !== undefined && pace >= 1) {
     await Promise.all(targets.map((target) => turn(target, row, pacedCompileMs, pace)));
     return pace;
   }
   const highest: number[] = [];
-  for (const target of targets) highest.push((await turn(target, row, compileMs)).opsPerSecond);
+  for (const target of targets)
+    highest.push((await turn(target, row, 1000 * seconds)).opsPerSecond);
   return pace && pace * highest[0]!;
 }
 

@@ -4,7 +4,7 @@
  * The loops are unrolled to read a block of this many words at a time. They add offsets with `|`,
  * which needs no overflow check.
  */
-const blockWords = 8;
+const blockWords = 16;
 const blockBytes = 4 * blockWords;
 const noWords = new Int32Array(0);
 
@@ -38,38 +38,63 @@ export function countOnes(bytes: Uint8Array, from: number, end: number): number 
 
 /**
  * Uses the Harley-Seal method: each of the 32 bit positions has a binary counter, whose digits are
- * in `ones`, `twos` and `fours`. Only the carries out of the last digit need to be counted.
+ * in `ones` to `eights`. Only the carries out of the last digit need to be counted.
  */
 function countInBlocks(words: Int32Array): number {
   let ones = 0;
   let twos = 0;
   let fours = 0;
   let eights = 0;
+  let sixteens = 0;
   for (let at = 0, { length } = words; at < length; at += blockWords) {
-    const a = words[at]!;
-    const ab = a ^ words[at | 1]!;
-    const twos1 = carryOf(ones, a, ab);
-    ones ^= ab;
-    const c = words[at | 2]!;
-    const cd = c ^ words[at | 3]!;
-    const twos2 = carryOf(ones, c, cd);
-    ones ^= cd;
-    const fours1 = carryOf(twos, twos1, twos1 ^ twos2);
-    twos ^= twos1 ^ twos2;
-    const e = words[at | 4]!;
-    const ef = e ^ words[at | 5]!;
-    const twos3 = carryOf(ones, e, ef);
-    ones ^= ef;
-    const g = words[at | 6]!;
-    const gh = g ^ words[at | 7]!;
-    const twos4 = carryOf(ones, g, gh);
-    ones ^= gh;
-    const fours2 = carryOf(twos, twos3, twos3 ^ twos4);
-    twos ^= twos3 ^ twos4;
-    eights += onesIn(carryOf(fours, fours1, fours1 ^ fours2));
-    fours ^= fours1 ^ fours2;
+    let word = words[at]!;
+    let pair = word ^ words[at | 1]!;
+    let twosA = carryOf(ones, word, pair);
+    ones ^= pair;
+    word = words[at | 2]!;
+    pair = word ^ words[at | 3]!;
+    let twosB = carryOf(ones, word, pair);
+    ones ^= pair;
+    let foursA = carryOf(twos, twosA, twosA ^ twosB);
+    twos ^= twosA ^ twosB;
+    word = words[at | 4]!;
+    pair = word ^ words[at | 5]!;
+    twosA = carryOf(ones, word, pair);
+    ones ^= pair;
+    word = words[at | 6]!;
+    pair = word ^ words[at | 7]!;
+    twosB = carryOf(ones, word, pair);
+    ones ^= pair;
+    let foursB = carryOf(twos, twosA, twosA ^ twosB);
+    twos ^= twosA ^ twosB;
+    const eightsA = carryOf(fours, foursA, foursA ^ foursB);
+    fours ^= foursA ^ foursB;
+    word = words[at | 8]!;
+    pair = word ^ words[at | 9]!;
+    twosA = carryOf(ones, word, pair);
+    ones ^= pair;
+    word = words[at | 10]!;
+    pair = word ^ words[at | 11]!;
+    twosB = carryOf(ones, word, pair);
+    ones ^= pair;
+    foursA = carryOf(twos, twosA, twosA ^ twosB);
+    twos ^= twosA ^ twosB;
+    word = words[at | 12]!;
+    pair = word ^ words[at | 13]!;
+    twosA = carryOf(ones, word, pair);
+    ones ^= pair;
+    word = words[at | 14]!;
+    pair = word ^ words[at | 15]!;
+    twosB = carryOf(ones, word, pair);
+    ones ^= pair;
+    foursB = carryOf(twos, twosA, twosA ^ twosB);
+    twos ^= twosA ^ twosB;
+    const eightsB = carryOf(fours, foursA, foursA ^ foursB);
+    fours ^= foursA ^ foursB;
+    sixteens = (sixteens + onesIn(carryOf(eights, eightsA, eightsA ^ eightsB))) | 0;
+    eights ^= eightsA ^ eightsB;
   }
-  return 8 * eights + 4 * onesIn(fours) + 2 * onesIn(twos) + onesIn(ones);
+  return 16 * sixteens + 8 * onesIn(eights) + 4 * onesIn(fours) + 2 * onesIn(twos) + onesIn(ones);
 }
 
 /** Returns the carries of adding two words to a digit, given the first word and their XOR. */
@@ -88,10 +113,10 @@ export function skipBytes(bytes: Uint8Array, from: number, end: number, skipped:
   return at;
 }
 
-/** Returns the number of words before the first block that has another word. */
+/** Returns the number of words before the first half of a block that has another word. */
 function skipBlocks(words: Int32Array, skipped: number): number {
   let at = 0;
-  for (; at < words.length; at += blockWords) {
+  for (const { length } = words; at < length; at += blockWords / 2) {
     const differing =
       (words[at]! ^ skipped) |
       (words[at | 1]! ^ skipped) |
