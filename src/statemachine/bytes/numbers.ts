@@ -72,7 +72,7 @@ function writePart(bytes: Uint8Array, end: number, part: number, least: number):
 
 const digitBytes = new Uint8Array(2 * partDigits);
 
-/** Does the same as String() for a safe integer. V8 is slow at those beyond 32 bits, such as times. */
+/** Does the same as String() for a safe integer, which V8 does slowly beyond 32 bits. */
 export function textOfInteger(value: number): string {
   if (value < 2 ** 31) return `${value}`;
   return textOfBytes(

@@ -30,7 +30,7 @@ export function sha1Hex(text: string): string {
   return [...state].map((word) => (word >>> 0).toString(16).padStart(8, '0')).join('');
 }
 
-/** The rotations are written out, because a first script is hashed before V8 has inlined anything. */
+/** The rotations are written out, because V8 hasn't inlined anything yet for the first script. */
 function mix(state: Int32Array, words: Int32Array): void {
   let a = state[0]!;
   let b = state[1]!;

@@ -42,7 +42,7 @@ class Open {
   }
 }
 
-/** Converts one reply at a time to a Lua value. For protocol 3, some types become special tables. */
+/** Converts one reply at a time to a Lua value. With protocol 3, some types become tables. */
 export class LuaSink implements ReplySink {
   /** The value of the whole reply. */
   private value: Value = undefined;

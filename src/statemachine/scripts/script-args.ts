@@ -23,7 +23,7 @@ export class ScriptArgs {
    */
   private readonly args = new Args();
 
-  /** Lets the next arguments overwrite the earlier ones, whose memory is still in the CPU's cache. */
+  /** Lets new arguments overwrite the earlier ones, whose memory is still in the CPU's cache. */
   reuse(): void {
     this.used = 0;
   }

@@ -37,7 +37,7 @@ export function checkExpire(
   return isValid ? null : `ERR invalid expire time in '${command}' command`;
 }
 
-/** Only a BigInt needs this check, because a safe integer is in range even when it is in seconds. */
+/** Only a BigInt needs this check, because a safe integer is in range even in seconds. */
 function fitsInt64(value: bigint, unit: ExpireUnit): boolean {
   const ms = value * (inSeconds(unit) ? 1000n : 1n);
   // The current time will be added to a relative time, so this keeps a margin, whose exact size

@@ -42,7 +42,7 @@ export class KeyPrefetcher {
   private readonly firsts = new Int32Array(AHEAD_MAX);
   private readonly lasts = new Int32Array(AHEAD_MAX);
   private found = 0;
-  /** The values that are trees: which of the found keys has it, where its handle is, and its root. */
+  /** For each value that is a tree: its key among the found ones, its handle and its root. */
   private readonly owners = new Int32Array(AHEAD_MAX);
   private readonly handles = new Int32Array(AHEAD_MAX);
   private readonly roots = new Int32Array(AHEAD_MAX);
