@@ -20,13 +20,14 @@ interface Resident {
   readonly filled: number;
 }
 
-export async function benchMemory(counts: readonly number[]): Promise<void> {
+/** `dist` selects another build to measure instead of this one. */
+export async function benchMemory(counts: readonly number[], dist?: string): Promise<void> {
   for (const keys of counts) {
     const shape = { keys, valueBytes: 100, prefix: 'session:' };
     console.log(`${keys} keys of 20 bytes, values of 100 bytes, a TTL each`);
     const redis = isInstalled('redis-server') ? await ofRedis(shape) : null;
     if (redis !== null) print('redis-server', redis, keys);
-    for (const [id, own] of await ofCluster(shape)) {
+    for (const [id, own] of await ofCluster(shape, dist)) {
       print(id, own, keys);
       if (redis === null) continue;
       const whole = own.filled / redis.filled;
@@ -53,8 +54,8 @@ async function ofRedis(shape: LoadShape): Promise<Resident> {
   }
 }
 
-async function ofCluster(shape: LoadShape): Promise<[string, Resident][]> {
-  const cluster = await startCluster({ name: 'tgcache' });
+async function ofCluster(shape: LoadShape, dist?: string): Promise<[string, Resident][]> {
+  const cluster = await startCluster({ name: 'tgcache', ...(dist && { dist }) });
   try {
     const leader = await cluster.leaderPort();
     await settle();
