@@ -110,7 +110,9 @@ const startSlidingWindow = withClient(async (client) => () => {
 const startSessions = withClient(async (client) => {
   const fields = Array.from({ length: 12 }, (_, at) => [`field${at}`, 'x'.repeat(40)]).flat();
   const keys = Array.from({ length: sessionCount }, (_, at) => `session:${at}`);
-  await Promise.all(keys.map((key) => client.hset(key, ...fields)));
+  for (let at = 0; at < sessionCount; at += concurrency) {
+    await Promise.all(keys.slice(at, at + concurrency).map((key) => client.hset(key, ...fields)));
+  }
   return async () => {
     const key = keys[pick(sessionCount)]!;
     await client.hgetall(key);
