@@ -170,17 +170,17 @@ export class Guest {
     const qemu = this.processes[0]!;
     const isStopped = (task: string) =>
       /^State:\tT/m.test(fs.readFileSync(`/proc/${qemu.pid}/task/${task}/status`, 'latin1'));
+    const isDirty = () => this.disks.some((disk) => disk.hasUnflushedWrites);
     const probe = async () => {
+      if (!isDirty()) return null;
       qemu.kill('SIGSTOP');
       const tasks = () => fs.readdirSync(`/proc/${qemu.pid}/task`);
       await waitFor('QEMU to pause', () => tasks().every(isStopped) || null);
-      const logs = this.disks.map((disk) => disk.readEpochs());
-      const areComplete = logs.every((epochs) => epochs !== null);
-      if (areComplete && logs.some((epochs) => epochs.at(-1)!.writes.length > 0)) return true;
+      if (isDirty() && this.disks.every((disk) => disk.readEpochs() !== null)) return true;
       qemu.kill('SIGCONT');
       return null;
     };
-    await waitFor('unflushed writes', probe, 15 * 60_000, 50);
+    await waitFor('unflushed writes', probe, 15 * 60_000, 2);
     await this.kill();
     return this.disks.reduce((sum, disk) => sum + disk.losePower(), 0);
   }

@@ -2,7 +2,15 @@
 
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { bytesIn, type Epoch, parseWriteLog, survivors, type Write } from './write-log.js';
+import {
+  bytesIn,
+  type Epoch,
+  isFlush,
+  parseWriteLog,
+  sectorBytes,
+  survivors,
+  type Write,
+} from './write-log.js';
 
 const diskBytes = 1500 * 1024 * 1024;
 
@@ -45,9 +53,11 @@ export class RecordedDisk {
       cache: { 'no-flush': true },
     });
     const [file, log] = [this.image, this.log].map(fileAt);
+    // A merged request can have too many buffers for QEMU to log, which leaves a hole in the log.
+    const options = 'write-cache=on,discard=off,write-zeroes=off,request-merging=off';
     return [
       ...['-blockdev', JSON.stringify({ driver: 'blklogwrites', 'node-name': id, file, log })],
-      ...['-device', `virtio-blk-pci,drive=${id},write-cache=on,discard=off,write-zeroes=off`],
+      ...['-device', `virtio-blk-pci,drive=${id},${options}`],
     ];
   }
 
@@ -57,6 +67,19 @@ export class RecordedDisk {
    */
   get position(): number {
     return fs.statSync(this.log).size;
+  }
+
+  /** This only reads the end of the log, so it is cheap enough to poll. */
+  get hasUnflushedWrites(): boolean {
+    const at = this.position - sectorBytes;
+    if (at <= 0) return false;
+    const [fd, last] = [fs.openSync(this.log, 'r'), Buffer.alloc(sectorBytes)];
+    try {
+      fs.readSync(fd, last, 0, sectorBytes, at);
+    } finally {
+      fs.closeSync(fd);
+    }
+    return !isFlush(last);
   }
 
   /** Returns null if QEMU was in the middle of logging a write. */

@@ -47,6 +47,13 @@ export function parseWriteLog(log: Buffer): Epoch[] | null {
   return [...epochs, { writes, end: log.length }];
 }
 
+/** Checks whether a sector of the log is a flush entry. */
+export function isFlush(sector: Buffer): boolean {
+  const flush = Buffer.alloc(sectorBytes);
+  flush.writeBigUInt64LE(flushFlag, 16);
+  return sector.equals(flush);
+}
+
 /** Returns the sectors of these unflushed writes that survive a power cut. */
 export function survivors(writes: readonly Write[], random: () => number): Write[] {
   const pick = (...choices: number[]) => choices[Math.floor(random() * choices.length)]!;
