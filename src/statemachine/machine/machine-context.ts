@@ -159,7 +159,8 @@ export class LogApplyContext implements ApplyContext {
   }
 
   peek(args: Args, index: number): number {
-    const [start, end] = [args.start(index), args.end(index)];
+    const start = args.start(index);
+    const end = args.end(index);
     const slot = this.keyspace.find(args.bytes, start, end, this.database);
     if (slot === ABSENT) this.keyspace.listener?.lacked?.(args.bytes, start, end, this.database);
     return slot;
