@@ -76,7 +76,7 @@ function expireSpec(opcode: number, name: string, unit: ExpireUnit, word: string
       group,
       keys: withKeyUses(oneKey, 'RW update'),
       since: unit === 'EX' ? '1.0.0' : unit === 'EXAT' ? '1.2.0' : '2.6.0',
-      summary: 'Sets the expiration time of a key.',
+      summary: 'Sets when a key expires.',
       syntax: `key ${word} [NX | XX | GT | LT]`,
     },
     (args) => {
@@ -94,7 +94,7 @@ function ttlSpec(
   since: string,
   value: (context: ReadContext, dueMs: number) => number,
 ): ReadSpec {
-  const summary = 'Returns the expiration time of a key.';
+  const summary = 'Returns when a key expires.';
   return readSpec(opcode, name, 2, { group, since, summary }, (context, args, reply) => {
     const slot = inspectKey(context, args, 1);
     if (slot === ABSENT) return reply.integer(-2);
@@ -133,7 +133,7 @@ export const expiryCommands: readonly KeyspaceSpec[] = [
       keys: withKeyUses(oneKey, 'RW update'),
       group,
       since: '2.2.0',
-      summary: 'Removes the expiration time of a key.',
+      summary: 'Stops a key from expiring.',
     },
     noCheck,
     persist,

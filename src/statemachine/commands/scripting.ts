@@ -56,7 +56,7 @@ function base(described: Described): SpecBase {
     group: 'scripting',
     since: '2.6.0',
     level: Level.scripts,
-    complexity: 'Depends on the script that is executed.',
+    complexity: 'Set by the work that the script does.',
     ...described,
   };
 }
@@ -157,7 +157,7 @@ export const scriptCommands: readonly KeyspaceSpec[] = [
     {
       name: 'eval',
       arity: -3,
-      summary: 'Executes a server-side Lua script.',
+      summary: 'Runs a Lua script atomically.',
       syntax: `script ${callSyntax}`,
       isQuick: (args, scripts) => scripts.isQuick(args, 1),
     },
@@ -168,7 +168,7 @@ export const scriptCommands: readonly KeyspaceSpec[] = [
     {
       name: 'evalsha',
       arity: -3,
-      summary: 'Executes a server-side Lua script by SHA1 digest.',
+      summary: 'Runs a cached Lua script, given its hash.',
       syntax: `sha1 ${callSyntax}`,
       isQuick: (args, scripts) => scripts.isQuickSha(args, 1),
     },
@@ -179,7 +179,7 @@ export const scriptCommands: readonly KeyspaceSpec[] = [
     {
       name: 'eval_ro',
       arity: -3,
-      summary: 'Executes a read-only server-side Lua script.',
+      summary: 'Runs a Lua script that may only read.',
       syntax: `script ${callSyntax}`,
     },
     evaluate,
@@ -189,7 +189,7 @@ export const scriptCommands: readonly KeyspaceSpec[] = [
     {
       name: 'evalsha_ro',
       arity: -3,
-      summary: 'Executes a read-only server-side Lua script by SHA1 digest.',
+      summary: 'Like EVALSHA, for scripts that only read.',
       syntax: `sha1 ${callSyntax}`,
     },
     evaluateKnown,
@@ -200,7 +200,7 @@ export const scriptCommands: readonly KeyspaceSpec[] = [
       name: 'fcall',
       arity: -3,
       since: '7.0.0',
-      summary: 'Invokes a function.',
+      summary: 'Runs a function from a loaded library.',
       syntax: `function ${callSyntax}`,
     },
     call,
@@ -210,7 +210,7 @@ export const scriptCommands: readonly KeyspaceSpec[] = [
     {
       name: 'fcall_ro',
       arity: -3,
-      summary: 'Invokes a read-only function.',
+      summary: 'Runs a function that may only read.',
       syntax: `function ${callSyntax}`,
     },
     call,
@@ -446,7 +446,7 @@ export const scriptSubcommands: readonly KeyspaceSpec[] = [
     sub('script', {
       name: 'load',
       arity: 3,
-      summary: 'Loads a server-side Lua script to the script cache.',
+      summary: 'Caches a Lua script on all nodes, and returns its hash.',
       syntax: 'script',
     }),
     noCheck,
@@ -461,7 +461,7 @@ export const scriptSubcommands: readonly KeyspaceSpec[] = [
     sub('script', {
       name: 'flush',
       arity: -2,
-      summary: 'Removes all server-side Lua scripts from the script cache.',
+      summary: 'Empties the script cache on all nodes.',
       syntax: '[ASYNC | SYNC]',
     }),
     (args) => checkFlush(args, 'SCRIPT'),
@@ -476,7 +476,7 @@ export const scriptSubcommands: readonly KeyspaceSpec[] = [
     ...sub('script', {
       name: 'exists',
       arity: -3,
-      summary: 'Determines whether server-side Lua scripts exist in the script cache.',
+      summary: 'Checks which of these script hashes are cached.',
       syntax: 'sha1 [sha1 ...]',
     }),
     read: (context, args, reply) => {
@@ -492,7 +492,7 @@ export const scriptSubcommands: readonly KeyspaceSpec[] = [
       name: 'load',
       arity: -3,
       flags: ['noscript', 'denyoom'],
-      summary: 'Creates a library.',
+      summary: 'Loads a function library on all nodes.',
       syntax: '[REPLACE] function-code',
     }),
     checkLoad,
@@ -503,7 +503,7 @@ export const scriptSubcommands: readonly KeyspaceSpec[] = [
     sub('function', {
       name: 'delete',
       arity: 3,
-      summary: 'Deletes a library and its functions.',
+      summary: 'Unloads one function library.',
       syntax: 'library-name',
     }),
     noCheck,
@@ -517,7 +517,7 @@ export const scriptSubcommands: readonly KeyspaceSpec[] = [
     sub('function', {
       name: 'flush',
       arity: -2,
-      summary: 'Deletes all libraries and functions.',
+      summary: 'Unloads every function library.',
       syntax: '[ASYNC | SYNC]',
     }),
     (args) => checkFlush(args, 'FUNCTION'),
@@ -532,7 +532,7 @@ export const scriptSubcommands: readonly KeyspaceSpec[] = [
       name: 'restore',
       arity: -3,
       flags: ['noscript', 'denyoom'],
-      summary: 'Restores all libraries from a payload.',
+      summary: 'Loads the libraries that FUNCTION DUMP saved.',
       syntax: 'serialized-value [FLUSH | APPEND | REPLACE]',
     }),
     (args) => {
@@ -550,7 +550,7 @@ export const scriptSubcommands: readonly KeyspaceSpec[] = [
     ...sub('function', {
       name: 'list',
       arity: -2,
-      summary: 'Returns information about all libraries.',
+      summary: 'Describes the loaded libraries.',
       syntax: '[LIBRARYNAME library-name-pattern] [WITHCODE]',
     }),
     read: listLibraries,
@@ -561,7 +561,7 @@ export const scriptSubcommands: readonly KeyspaceSpec[] = [
     ...sub('function', {
       name: 'dump',
       arity: 2,
-      summary: 'Dumps all libraries into a serialized binary payload.',
+      summary: 'Saves the libraries for FUNCTION RESTORE.',
       syntax: '',
     }),
     read: (context, _args, reply) => dumpLibraries(context, reply),
@@ -572,7 +572,7 @@ export const scriptSubcommands: readonly KeyspaceSpec[] = [
     ...sub('function', {
       name: 'stats',
       arity: 2,
-      summary: 'Returns information about a function during execution.',
+      summary: 'Counts the loaded libraries and functions.',
       syntax: '',
     }),
     read: (context, _args, reply) => replyStats(context, reply),

@@ -153,7 +153,7 @@ const sortRo: ReadSpec = {
       flags: ['movablekeys'],
       keys: { ...oneKey, patternAt },
       since: '7.0.0',
-      summary: 'Returns the sorted elements of a list, set or sorted set.',
+      summary: "Like SORT, but can't store the result.",
       syntax,
     },
     (context, args, reply) => {
@@ -174,7 +174,7 @@ const sortWrite: WriteSpec = {
       ...shared,
       flags: ['denyoom', 'movablekeys'],
       keys: { ...oneKey, uses: ['RO access'], patternAt, storedAt },
-      summary: 'Sorts the elements of a list, set or sorted set, and returns or stores them.',
+      summary: "Orders a collection's elements, and returns or stores them.",
       syntax: `${syntax} [STORE destination]`,
     },
     (args) => {

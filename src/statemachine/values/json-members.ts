@@ -31,7 +31,7 @@ function textsIn(value: unknown): readonly string[] {
   if (!Array.isArray(value)) throw new Error('its value must be an array of texts: ["a", "b"]');
   const wrong = value.findIndex((element) => typeof element !== 'string');
   if (wrong >= 0)
-    throw new Error(`element ${wrong + 1} of its value is not a text: put it in quotes`);
+    throw new Error(`element ${wrong + 1} of its value is not a string: put it in quotes`);
   return value;
 }
 

@@ -123,10 +123,10 @@ it('existing keys are kept or replaced, and wrong lines are refused with the rea
   ]);
   const types = 'list, set, hash, zset, stream, ReJSON-RL or MBbloom--';
   expect(refusals.map(({ why }: { why: string }) => why)).toEqual([
-    "the value of the field 'age' is not a text: put it in quotes",
+    "the value of the field 'age' is not a string: put it in quotes",
     'its value must be an object: {"name": ...}',
     'its set is empty, and Redis has no empty ones',
-    'element 2 of its value is not a text: put it in quotes',
+    'element 2 of its value is not a string: put it in quotes',
     "the score of the member 'b' is not a number",
     "the score of the member 'b' is not a number",
     `its type is unknown: use string, ${types}`,

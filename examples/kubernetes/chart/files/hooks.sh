@@ -26,7 +26,7 @@ send() {
 
 wait_for_leader() {
   until run_at "$1" cluster status; do
-    ((SECONDS < 3600)) || fail "$1 has no leader after an hour: read the logs of its pods"
+    ((SECONDS < 3600)) || fail "Could not reach a leader of $1 within an hour: read the logs of its pods"
     sleep 2
   done
 }

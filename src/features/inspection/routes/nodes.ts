@@ -41,7 +41,7 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
       const isHere = server.others.canAsk(row.id) || row.id === server.nodeId;
       const isSilent = isHere ? said.get(row.id) === undefined : node?.connected !== true;
       const silentSince = isSilent ? lastContact(row.id, node, standings, now) : null;
-      return { ...rowOf(row, node, said, leads), silentSince };
+      return { ...rowOf(row, node, said, leads, server.extensions.usedBytes), silentSince };
     }),
     replaced: parseSpareNodes(server.sharedSettings.clusterSetting(spareNodesSetting)).replaced,
     backupAt: lastBackup(server.sharedSettings)?.takenAtMs ?? null,
@@ -71,11 +71,13 @@ function rowOf(
   node: ClusterNode | undefined,
   said: Said,
   leads: MemberStatus | undefined,
+  indexBytes: number,
 ): Omit<NodeRow, 'silentSince'> {
   const { id, staysLearner, isSpare, peerAddress, clientAddress } = row;
   const says = said.get(id) ?? null;
   const role = leads?.leader === id ? 'leader' : row.role === 'learner' ? 'learner' : 'follower';
-  const whole = said.get(leads?.leader ?? '')?.usedBytes ?? 0;
+  // Search indexes count towards maxmemory, but are not part of a snapshot.
+  const whole = Math.max(0, (said.get(leads?.leader ?? '')?.usedBytes ?? 0) - indexBytes);
   const received = says?.receivedBytes ?? null;
   return {
     id,

@@ -304,7 +304,7 @@ export const geoCommands: readonly KeyspaceSpec[] = [
     {
       ...described,
       since: '3.2.0',
-      summary: 'Returns the distance between two members.',
+      summary: 'Measures how far apart two members are.',
       syntax: 'key member1 member2 [M | KM | FT | MI]',
     },
     geodist,

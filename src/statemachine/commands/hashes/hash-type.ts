@@ -55,7 +55,7 @@ const json: JsonForm = {
     const fields = entriesIn(value).map(([field, text]) => {
       const name = dumpedString(bytesOf(field));
       if (typeof text === 'string') return [...name, ...dumpedString(bytesOf(text))];
-      throw new Error(`the value of the field '${field}' is not a text: put it in quotes`);
+      throw new Error(`the value of the field '${field}' is not a string: put it in quotes`);
     });
     return dumpOfMembers('hash', Kind.strings, fields);
   },

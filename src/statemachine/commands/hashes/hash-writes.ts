@@ -199,7 +199,7 @@ export const hashWrites: readonly WriteSpec[] = [
     {
       ...described,
       since: '2.0.0',
-      summary: 'Increments the integer value of a field of a hash.',
+      summary: 'Adds an integer to a hash field.',
       syntax: 'key field increment',
     },
     (args) => (delta(args) === null ? notAnInteger : null),
@@ -212,7 +212,7 @@ export const hashWrites: readonly WriteSpec[] = [
     {
       ...described,
       since: '2.6.0',
-      summary: 'Increments the floating point value of a field of a hash.',
+      summary: 'Adds a decimal number to a hash field.',
       syntax: 'key field increment',
     },
     checkFloat,

@@ -113,7 +113,7 @@ export const blockingListPops: readonly WriteSpec[] = [
         flags: ['denyoom', 'blocking'],
         keys: moved,
         since: '2.2.0',
-        summary: 'Moves the last element of a list to the start of another. Waits for one.',
+        summary: 'Like RPOPLPUSH, but blocks while the list is empty.',
         syntax: 'source destination timeout',
         isQuick: () => true,
       },

@@ -307,7 +307,7 @@ export const listRemovals: readonly WriteSpec[] = [
       flags: ['denyoom'],
       keys: withKeyUses(twoKeys, 'RW access delete', 'RW insert'),
       since: '1.2.0',
-      summary: 'Moves the last element of a list to the start of another and returns it.',
+      summary: "Pops a list's tail, and pushes it onto another list's head.",
       syntax: 'source destination',
       isQuick: () => true,
     },

@@ -138,7 +138,7 @@ export const listWrites: readonly WriteSpec[] = [
       keys: withKeyUses(oneKey, 'RW insert'),
       since: '2.2.0',
       complexity: 'O(N)',
-      summary: 'Inserts an element before or after another one.',
+      summary: 'Adds an element next to an existing one.',
       syntax: 'key <BEFORE | AFTER> pivot element',
     },
     checkInsert,

@@ -141,12 +141,12 @@ function sintercard(context: ReadContext, args: Args, reply: ReplySink): void {
 }
 
 export const setReads: readonly ReadSpec[] = [
-  readSpec(230, 'smembers', 2, { ...slow, summary: 'Returns all members of a set.' }, smembers),
+  readSpec(230, 'smembers', 2, { ...slow, summary: 'Reads a whole set.' }, smembers),
   readSpec(
     231,
     'scard',
     2,
-    { ...described, keys, summary: 'Returns the number of members of a set.' },
+    { ...described, keys, summary: 'Counts how many members a set contains.' },
     scard,
   ),
   readSpec(
@@ -214,7 +214,7 @@ export const setReads: readonly ReadSpec[] = [
       flags: ['movablekeys'],
       since: '7.0.0',
       complexity: 'O(N*M)',
-      summary: 'Returns the number of members of an intersection.',
+      summary: 'Counts the members that all sets share.',
       syntax: 'numkeys key [key ...] [LIMIT limit]',
     },
     sintercard,

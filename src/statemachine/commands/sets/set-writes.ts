@@ -219,7 +219,7 @@ export const setWrites: readonly WriteSpec[] = [
     {
       ...described,
       keys: withKeyUses(twoKeys, 'RW access delete', 'RW insert'),
-      summary: 'Moves a member from one set to another.',
+      summary: 'Transfers a member between two sets.',
       syntax: 'source destination member',
     },
     noCheck,

@@ -149,7 +149,7 @@ export const sortedSetRemovals: readonly WriteSpec[] = [
         keys: withKeyUses(oneKey, 'RW delete'),
         since,
         complexity: 'O(log(N)+M)',
-        summary: `Removes all members of a sorted set within a range of ${whatOf[kind]}.`,
+        summary: `Deletes the members within a range of ${whatOf[kind]}.`,
         syntax: `key ${limits}`,
       },
       checkLimits(kind),

@@ -272,7 +272,7 @@ export const sortedSetResults: readonly KeyspaceSpec[] = [
       keys: sourceKeys,
       since: '7.0.0',
       complexity: 'O(N*K)',
-      summary: 'Returns the number of members of an intersection.',
+      summary: 'Counts the members that all sets share.',
       syntax: `${severalKeys} [LIMIT limit]`,
     },
     combine('zintercard', 'inter', 'count'),

@@ -187,7 +187,7 @@ export const zaddCommands: readonly WriteSpec[] = [
       ...described,
       keys: withKeyUses(oneKey, 'RW update'),
       complexity: 'O(log(N))',
-      summary: 'Adds members to a sorted set, or changes their scores.',
+      summary: "Sets members' scores, adding any that are new.",
       syntax: 'key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]',
     },
     checkAdd,
@@ -200,7 +200,7 @@ export const zaddCommands: readonly WriteSpec[] = [
     {
       ...described,
       complexity: 'O(log(N))',
-      summary: 'Increments the score of a member of a sorted set.',
+      summary: "Adds a number to a member's score.",
       syntax: 'key increment member',
     },
     (args) => checkScores(args, 2),

@@ -465,7 +465,7 @@ export const groupReads: readonly ReadSpec[] = [
     386,
     'groups',
     3,
-    { summary: 'Describes the consumer groups of a stream.', syntax: 'key' },
+    { summary: "Describes a stream's consumer groups.", syntax: 'key' },
     infoGroups,
   ),
   info(

@@ -208,7 +208,7 @@ export const groupWrites: readonly WriteSpec[] = [
     -5,
     {
       flags: ['denyoom'],
-      summary: 'Creates a consumer group.',
+      summary: 'Adds a consumer group to a stream.',
       syntax: 'key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read]',
     },
     checkGroup(true),

@@ -166,7 +166,7 @@ function setWithTtl(opcode: number, name: string, unit: ExpireUnit, word: string
     keys: withKeyUses(oneKey, 'OW update'),
     flags: denyoom,
     since: unit === 'EX' ? '2.0.0' : '2.6.0',
-    summary: 'Sets the string value and expiration time of a key.',
+    summary: 'Stores a string with a TTL.',
     syntax: `key ${word} value`,
   };
   return writeSpec(
@@ -200,7 +200,7 @@ export const setCommands: readonly WriteSpec[] = [
       keys: setKeys,
       levelOf: levelOfSet,
       flags: denyoom,
-      summary: 'Sets the string value of a key, ignoring its type.',
+      summary: 'Stores a string, replacing any existing value.',
       syntax:
         'key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | ' +
         'IFDNE ifdne-digest | IFUNCHANGED position] [GET] [EX seconds | PX milliseconds | ' +

@@ -184,7 +184,7 @@ function getEx(context: ApplyContext, args: Args, reply: ReplySink): void {
 }
 
 export const stringCommands: readonly KeyspaceSpec[] = [
-  readSpec(10, 'get', 2, { summary: 'Returns the string value of a key.' }, get),
+  readSpec(10, 'get', 2, { summary: 'Reads a string.' }, get),
   readSpec(
     11,
     'mget',
@@ -201,7 +201,7 @@ export const stringCommands: readonly KeyspaceSpec[] = [
     12,
     'strlen',
     2,
-    { keys: withKeyUses(oneKey, 'RO'), since: '2.2.0', summary: 'Returns the length of a string.' },
+    { keys: withKeyUses(oneKey, 'RO'), since: '2.2.0', summary: 'Counts the bytes in a string.' },
     strlen,
   ),
   readSpec(
@@ -247,7 +247,7 @@ export const stringCommands: readonly KeyspaceSpec[] = [
       keys: withKeyUses(oneKey, 'RW update'),
       flags: ['denyoom'],
       since: '2.2.0',
-      summary: 'Overwrites a part of a string.',
+      summary: 'Writes into a string at an offset.',
       resultBytes: (context, args) =>
         args.length(3) === 0 ? 0 : Math.max(stringBytes(context, args, 1), rangeEnd(args)),
       syntax: 'key offset value',
@@ -262,7 +262,7 @@ export const stringCommands: readonly KeyspaceSpec[] = [
     {
       keys: withKeyUses(oneKey, 'RW access delete'),
       since: '6.2.0',
-      summary: 'Returns the value of a key and deletes the key.',
+      summary: 'Reads a string, and then deletes it.',
     },
     noCheck,
     getDel,
@@ -273,7 +273,7 @@ export const stringCommands: readonly KeyspaceSpec[] = [
     -2,
     {
       since: '6.2.0',
-      summary: 'Returns the value of a key and sets its expiration.',
+      summary: 'Reads a string, and changes its TTL.',
       syntax:
         'key [EX seconds | PX milliseconds | EXAT unix-time-seconds | ' +
         'PXAT unix-time-milliseconds | PERSIST]',
