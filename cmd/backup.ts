@@ -6,7 +6,6 @@
 import { progress } from '../src/admin/backup/read-cluster.js';
 import { takeBackup } from '../src/admin/backup/take-backup.js';
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
-import { sizeText } from '../src/admin/operator.js';
 import { readBackup } from '../src/admin/restore/restore.js';
 import { backupAt, isFolder } from '../src/admin/shard-backup/backup-folder.js';
 import { shardNameAt } from '../src/admin/shards/one-shard.js';
@@ -14,6 +13,7 @@ import { nodesOf } from './connection-options.js';
 import { checkOutputFile, inputOf, outputOf } from './data-files.js';
 import { describeState } from './describe-state.js';
 import { checkShardBackup } from './shard-backup.js';
+import { decimalSize } from './table.js';
 import { say, terminal } from './terminal.js';
 
 export async function check(name: string): Promise<void> {
@@ -31,7 +31,7 @@ export async function check(name: string): Promise<void> {
     ['cluster', clusterId],
     ['log index', String(index)],
     ['digest', digest],
-    ['size', sizeText(bytes)],
+    ['size', decimalSize(bytes)],
     ...describeState(machine),
   ];
   const width = Math.max(...lines.map(([name]) => name!.length));

@@ -27,6 +27,11 @@ async function run(line: string) {
   return { code, error, files: readdirSync('.') };
 }
 
+it("'backup check' shows the size in the decimal units that scripts read", async () => {
+  await run('backup create saved');
+  expect((await call('backup', 'check', 'saved')).out).toMatch(/^size +\d+ kB$/m);
+});
+
 it("'backup check' without a file fails instead of writing a backup", async () => {
   const error = expect.stringContaining('./check');
   expect(await run('backup check')).toEqual({ code: 2, error, files: [] });
