@@ -4,6 +4,7 @@
  * are .ci/install.mjs, and moving.test.ts and production.test.ts in test/system/examples.
  */
 import { describe, expect, it } from 'vitest';
+import { nextSteps } from '../../cmd/restore.js';
 import { blocksOf, commandsOf, TypedPage } from './typed-page.js';
 
 const programs = 'npm|npx|node|tgcache-node|redis-cli|redis-server|curl|sudo|systemctl|git|docker';
@@ -51,4 +52,10 @@ it.each([
   const section = text.slice(text.indexOf(heading));
   expect(section).toContain(deletion);
   expect(section.slice(0, section.indexOf(deletion))).toContain('tgcache-node backup check');
+});
+
+it('the Kubernetes recovery quotes the message that allows deleting the other disks', () => {
+  const { text } = TypedPage.read('examples/kubernetes/README.md');
+  const [, quoted] = /only continue if the last command reports[^`]*`([^`]+)`/.exec(text)!;
+  expect(nextSteps({ id: 'tgcache-0', dataDir: 'no-cluster/data' })).toContain(quoted);
 });
