@@ -18,6 +18,8 @@ export interface AskOptions extends Login {
   readonly timeoutMs: number;
   /** How much longer a node may take for its answers if it has answered a PING before them. */
   readonly patienceMs?: number;
+  /** Also waits, within the time limit, until the node has closed its end of the connection. */
+  readonly awaitsClose?: boolean;
 }
 
 /**
@@ -61,6 +63,7 @@ export async function converse(options: AskOptions): Promise<Conversation> {
       cancel();
       cancel = session.closeAfter(timeoutMs + patienceMs);
     }
+    if (options.awaitsClose) await session.leave();
     return { replies: answersIn(replies, before.length), requiresPassword: isLocked(replies[0]) };
   } catch (error) {
     const [first] = replies;

@@ -46,6 +46,12 @@ export class RespSession extends RespClient {
     return reply!;
   }
 
+  /** Stops sending, and resolves when the connection is closed. The caller must limit the time. */
+  async leave(): Promise<void> {
+    this.socket.end();
+    await this.ended;
+  }
+
   /** Commands that follow at once are sent together. */
   override send(bytes: Buffer, count: number, timeoutMs: number | null = null) {
     this.socket.cork();

@@ -90,7 +90,6 @@ export interface NodeStatus {
 const answerMs = 2500;
 
 const sections = [
-  'server',
   'raft',
   'memory',
   'keyspace',
@@ -101,7 +100,8 @@ const sections = [
   'notices',
   'cluster',
 ];
-const questions = sections.map((section) => ['INFO', section]);
+/** ACL rules can allow single sections, so the last one, which only adds the version, may fail. */
+const questions = [...sections, 'server'].map((section) => ['INFO', section]);
 
 /** The answer of one node. */
 interface Answer {
@@ -159,9 +159,10 @@ async function answerOf(endpoint: Endpoint, login: Login): Promise<Answer> {
   }
   const { replies, requiresPassword } = result;
   const access = requiresPassword === null ? {} : { requiresPassword };
-  const refusal = replies.find((reply) => reply instanceof Error)?.message;
+  const required = replies.slice(0, sections.length);
+  const refusal = required.find((reply) => reply instanceof Error)?.message;
   if (refusal !== undefined) return withoutAnswer(endpoint, 'refused', { refusal, ...access });
-  const info = parseInfo(replies.join('\r\n'));
+  const info = parseInfo(replies.filter((reply) => typeof reply === 'string').join('\r\n'));
   const members = [...idsIn(info, 'voters'), ...idsIn(info, 'learners')];
   const shardId = info.get('shard_id') ?? null;
   const replaced = idsIn(info, 'replaced');
@@ -353,8 +354,10 @@ const nodeLine = /(\S+) (\S+):(\d+)@\S* ?(\S*) ?(\S*)/g;
  * If there are other shards, their nodes are left out, and `shard` is the name of its own.
  */
 async function membersOf(address: HostPort, login: Login) {
+  // The status follows immediately, and must not count this connection as a client.
+  const request = { ...login, address, timeoutMs: answerMs, awaitsClose: true };
   const lastReply = async (...commands: string[][]) =>
-    (await ask({ ...login, address, commands, timeoutMs: answerMs }).catch(() => [])).at(-1);
+    (await ask({ ...request, commands }).catch(() => [])).at(-1);
   const nodes = ['CLUSTER', 'NODES'];
   const first = await lastReply(nodes);
   // Nodes with `cluster-enabled no` show the cluster after READONLY. Others do not get it, because

@@ -57,6 +57,29 @@ describe('status', () => {
     expect(found.map(({ address }) => address)).toEqual(ports.map((port) => `127.0.0.1:${port}`));
     expect(gotReadonly).toBe(isHidden);
   });
+
+  it("doesn't count the connection that listed the members as a client", async () => {
+    let clients = 0;
+    const server = net.createServer({ allowHalfOpen: true }, (socket) => {
+      clients++;
+      socket.on('data', (chunk) => {
+        for (const [name] of String(chunk).matchAll(/CLUSTER|INFO/g)) {
+          socket.write(name === 'INFO' ? `+connected_clients:${clients}\r\n` : '+\r\n');
+        }
+      });
+      // A busy node may answer a new connection before it closes an old one.
+      const close = () => {
+        clients--;
+        socket.destroy();
+      };
+      socket.on('end', () => setTimeout(close, 100));
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address() as net.AddressInfo;
+    const found = await statusOfMembers([{ host: '127.0.0.1', port }], { password: '' });
+    server.close();
+    expect(found).toMatchObject([{ clients: 1 }]);
+  });
 });
 
 describe('the client', () => {

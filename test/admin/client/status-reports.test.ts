@@ -102,6 +102,17 @@ it("doesn't call members unjoined just because the user can't list their address
   expect([status.nodes.length, status.notices]).toEqual([1, []]);
 });
 
+it('works for a user who may only read the INFO sections that 0.11.0 needed', async () => {
+  const { leader } = await startCluster();
+  const sections = 'raft memory keyspace clients persistence replication findings notices cluster';
+  const rules = sections.split(' ').map((section) => `+info|${section}`);
+  expect(await leader.command('ACL', 'SETUSER', 'default', '-info', ...rules)).toBe('OK');
+  await pass(1000);
+  const status = await statusAt(leader);
+  expect(status.nodes.map(({ role }) => role)).toEqual(['leader', 'follower', 'follower']);
+  expect(status.check).not.toThrow();
+});
+
 it('points out that only some nodes need a password, without failing the check', async () => {
   const cluster = await startCluster();
   await cluster.leader.command('CONFIG', 'SET', 'requirepass', 'secret');
