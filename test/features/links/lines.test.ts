@@ -37,7 +37,7 @@ describe('a pending link', () => {
   }, async () => {
     nodes.eu.crash();
     const out = await typed('us', 'add', `eu=${addressOf('eu')}`, '--as', 'us', '--prefix', 'k:');
-    expect(out).toMatch(/no contact yet.*'k:' is pending/s);
+    expect(out).toMatch(/hasn't connected yet.*'k:' is pending/s);
     expect(await typed('us', 'list')).toContain("'k:' is pending");
     await expect(run('us', 'SET', 'k:2', 'v')).rejects.toThrow(/^NOTHOME .* the link is pending/);
     await add('ap', 'us');

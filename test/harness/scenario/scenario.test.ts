@@ -36,7 +36,9 @@ describe('a scenario', () => {
 
   it('tells what has happened, in order', async () => {
     const { story } = await failover();
-    expect(story).toMatch(/BLPOP jobs 0.*n1:7001 is killed.*is leader.*RPUSH jobs j1.*jobs j1/s);
+    expect(story).toMatch(
+      /BLPOP jobs 0.*n1:7001 is killed.*became leader.*RPUSH jobs j1.*jobs j1/s,
+    );
   });
 
   it('lets exactly the time pass that a test asks for', async () => {

@@ -171,7 +171,7 @@ describe('many keys', () => {
     await send('empty.csv', 'key,value');
     await page.getByText('The file contains no keys.').waitFor();
     await send('names.csv', 'name,content\r\nuser:1,Zoë');
-    await page.getByText('nor a row that names the columns').waitFor();
+    await page.getByText('nor a CSV header row').waitFor();
     // The columns have the wrong names, so the reason is the same for each line.
     const wrong = Array.from({ length: 300 }, (_, at) => `user:${at},`);
     await send('columns.csv', ['value,key', ...wrong].join('\n'));
