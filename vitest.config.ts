@@ -46,7 +46,7 @@ const computing = inSystem(
   'client/{near,source}/planted',
   'cluster/state',
   'cluster/upgrade/differential/differential',
-  'cluster/upgrade/{older-results,same-state}',
+  'cluster/upgrade/{older-results,same-state,script-limits}',
   'features/links/{link-failover,link-night,ring}',
   'features/shard-backups/one-moment',
   'node/compaction',

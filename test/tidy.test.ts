@@ -696,7 +696,7 @@ describe('habits', () => {
   const own = 'test/tidy.test.ts';
 
   it('no test is postponed, skipped conditionally or retried', () => {
-    const pattern = /\b(it|test|describe)\.(todo|skipIf|runIf|skip\.\w+)\b|\bcontext\.skip\b|\bretry: \d/;
+    const pattern = /\b(it|test|describe)\.(todo|skipIf|runIf|skip\.)|context\.skip|\bretry: \d/;
     const wrong = inFolder('test').filter(({ name, text }) => name !== own && pattern.test(text));
     expect(wrong.map(({ name }) => name)).toEqual([]);
   });

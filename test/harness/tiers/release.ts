@@ -1,4 +1,4 @@
-/** Implements `npm run test:release`, which runs all tests outside `vm/` and records the results. */
+/** Implements `npm run test:release`, which runs all tests outside `vm/` and records results. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import path from 'node:path';

@@ -41,7 +41,8 @@ function hasKvm(): boolean {
 
 /**
  * Without KVM, `-icount` ties the guest's clock to the instructions that it executes. Otherwise,
- * the guest would be too slow for the default timeouts. AVX is slow to emulate, so the CPU lacks it.
+ * the guest would be too slow for the default timeouts. AVX is slow to emulate, so the CPU lacks
+ * it.
  */
 const processor = hasKvm()
   ? '-accel kvm -cpu host -smp 2'

@@ -52,7 +52,9 @@ function write(file: string, lines: readonly string[], mode = 0o644): void {
   fs.writeFileSync(file, `${lines.join('\n')}\n`, { mode });
 }
 
-/** Installs Debian in ./tree, from the host's mirror, and removes all references to that network. */
+/**
+ * Installs Debian in ./tree, from the host's mirror, and removes all references to that network.
+ */
 function bootstrap(suite: string, packages: readonly string[]): void {
   const query = ['indextargets', '--format', '$(REPO_URI)', 'Label: Debian'];
   const [mirror] = execFileSync('apt-get', query, { encoding: 'utf8' }).split('\n');

@@ -1,6 +1,7 @@
 /**
  * Replays a recorded ext4 disk up to chosen flushes, cuts the power just before each of them, and
- * starts a node on the host with the files that survive. That is much faster than booting the guest.
+ * starts a node on the host with the files that survive. That is much faster than booting the
+ * guest.
  */
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process';

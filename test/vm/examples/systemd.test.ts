@@ -89,8 +89,8 @@ it('uploads a backup through the backup unit, and enables its timer', async () =
   try {
     await startStore(box, 9000, `--addr ${hostAddress}:9000`);
     for (const step of ['bin/', '.service', '.timer', '/backup']) await guest.run(page.take(step));
-    const edits = `s|https://s3.example|http://${hostAddress}:9000|; s/change-this-\\(id\\|key\\)/test-\\1/`;
-    await guest.run(`sed -i '${edits}' /etc/tgcache/backup`);
+    const endpoint = `s|https://s3.example|http://${hostAddress}:9000|`;
+    await guest.run(`sed -i '${endpoint}; /^RCLONE/s/change-this/test/' /etc/tgcache/backup`);
     for (const step of ['daemon-reload', 'start', 'enable']) await guest.run(page.take(step));
     expect(await guest.run('systemctl is-active tgcache-backup.timer')).toBe('active');
 
