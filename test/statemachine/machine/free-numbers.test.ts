@@ -16,14 +16,14 @@ function offered(what: string): number[] {
 }
 
 it('no command has one of the free opcodes, and all of them fit into the log', () => {
-  const opcodes = offered('Take the next of');
+  const opcodes = offered('Take the next free one from');
   expect(opcodes.length).toBeGreaterThan(0);
   expect(opcodes.filter((opcode) => findSpec(opcode) !== undefined)).toEqual([]);
   expect(opcodes.map(opcodeOf)).toEqual(opcodes);
 });
 
 it('each code of a tree belongs to one type, or is free', () => {
-  const free = /Free type codes: ([\d, ]+)\./.exec(readme)![1]!.split(', ').map(Number);
+  const free = /free type codes? (?:is|are) ([\d, ]+)\./.exec(readme)![1]!.split(', ').map(Number);
   const codes = [...valueTypes.map(({ code }) => code), ...free];
   expect(codes.sort((a, b) => a - b)).toEqual([0, 8, 9, 10, 11, 12, 13, 14, 15]);
 });
