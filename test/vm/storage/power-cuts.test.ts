@@ -129,7 +129,7 @@ it("reports lost writes if the journal's sync is removed", async () => {
     firstWrite = disk.position;
     await ledger.advance(150);
   });
-  const cuts = new Set(sample(between(firstWrite, disk.position), 10));
+  const cuts = new Set(sample(between(firstWrite, disk.position), 30));
   const { failures, dir } = await replayCuts(disk, epochs, cuts, ledger);
   rmSync(dir, { recursive: true, force: true });
   console.log(`${failures.length} of ${cuts.size} cuts failed without the sync`);
