@@ -163,7 +163,7 @@ describe('many keys', () => {
       file.setInputFiles({ name, mimeType: 'text/csv', buffer: Buffer.from(text, 'utf16le') });
     await send('users.csv', '\ufeffkey\tvalue\tttlMs\r\nuser:1\tZoë\t\r\nuser:2\tBob\tsoon\r\n');
     const result = page.getByRole('region', { name: 'users.csv' });
-    await result.getByText('ttlMs must be a whole number from 1 on').waitFor();
+    await result.getByText('ttlMs must be a positive whole number').waitFor();
     const refused = result.getByRole('row').filter({ hasText: 'ttlMs' });
     expect(await refused.getByRole('cell').first().textContent()).toBe('3');
     expect((await node.http('GET', '/v1/keys/user%3A1')).body.toString()).toBe('Zoë');
@@ -181,7 +181,7 @@ describe('many keys', () => {
     const type = 'application/octet-stream';
     await file.setInputFiles({ name: 'dump.rdb', mimeType: type, buffer: dump });
     await page.getByText('skipped (expired)').waitFor();
-    await page.getByRole('row', { name: "2 'doc' is a value of the module" }).waitFor();
+    await page.getByRole('row', { name: "2 'doc' is a value from the module" }).waitFor();
     expect(errors).toEqual([]);
     await close();
   });
