@@ -42,15 +42,18 @@ it.each<[number, Mode[]]>([
   await type('kubectl wait');
 
   const restore = commandsOf(blocksOf(page.text, 'bash').find((each) => /restore/.test(each))!);
-  expect(restore).toHaveLength(4);
-  const [name] = (await cache.type(restore[0]!)).split('/');
+  expect(restore).toHaveLength(3);
+  const [name] = (await type('rclone lsf')).split('/');
+  await cache.type(page.take('rclone copy').replaceAll('NAME', name!));
+  const check = page.take('backup check').replace('NAME', name!);
+  await cache.type(shards === 1 ? check : check.replace('/tgcache.backup', ''));
+  await cache.type(restore[0]!);
   await cache.type(restore[1]!);
-  await cache.type(restore[2]!);
   expect(await box.run('kubectl get pvc -o name')).toBe('');
-  if (shards === 1) await cache.type(restore[3]!.replace('NAME', name!));
+  if (shards === 1) await cache.type(restore[2]!.replace('NAME', name!));
   else {
     // The name is mistyped at first, and the first pods are deleted as their log asks.
-    await expect(cache.type(`${restore[3]} --timeout 5s`)).rejects.toThrow();
+    await expect(cache.type(`${restore[2]} --timeout 5s`)).rejects.toThrow();
     const corrected = `test $(kubectl get sts -o yaml | grep -c 'value: ${name}') = 2`;
     await Promise.all([
       cache.type(`${upgrade} --set restore.from=${name}`),
