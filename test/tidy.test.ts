@@ -695,8 +695,8 @@ describe('sizes', () => {
 describe('habits', () => {
   const own = 'test/tidy.test.ts';
 
-  it('no test is postponed, skipped conditionally or retried', () => {
-    const pattern = /\b(it|test|describe)\.(todo|skipIf|runIf|skip\.)|context\.skip|\bretry: \d/;
+  it('no test is singled out, skipped or retried', () => {
+    const pattern = /\b(it|test|describe|context)\.(only|skip|todo|skipIf|runIf)\b|\bretry: \d/;
     const wrong = inFolder('test').filter(({ name, text }) => name !== own && pattern.test(text));
     expect(wrong.map(({ name }) => name)).toEqual([]);
   });
