@@ -330,7 +330,7 @@ export interface Clock {
 }
 
 /** The source of random values. Those of a real node are fit for secrets. */
-export interface Chance {
+export interface Random {
   /** Returns an integer in [0, bound). The maximum of `bound` is 2^32. */
   below(bound: number): number;
   bytes(count: number): Buffer;

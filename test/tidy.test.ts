@@ -658,7 +658,7 @@ describe('limits', () => {
 describe('pure folders', () => {
   const pure = inFolder('src/raft', 'src/statemachine');
 
-  it('are joined by server/ and features/ in taking clock and chance as arguments', () => {
+  it('are joined by server/ and features/ in taking their clock and randomness as arguments', () => {
     const ofProcess = /^(Date\.now|Math\.random|performance\.now|process\.hrtime|new Date\(\))$/;
     const functions = /^(set(Timeout|Interval|Immediate)|random(Bytes|Fill|Int|UUID))$/;
     const find = (node: ts.Node): string | null => {

@@ -12,7 +12,7 @@ import { checkPort } from '../net/sockets.js';
 import { RefusalLog } from '../net/tls/refusal-log.js';
 import type { TlsPort } from '../net/tls/server-tls.js';
 import type { ClientServer, NodeHooks, NodeServices } from '../node/node-ports.js';
-import type { Chance, Clock } from '../ports.js';
+import type { Clock, Random } from '../ports.js';
 import type { ClientListener } from '../server/clients/connections.js';
 import { faultLogText } from '../server/faults.js';
 import { RespListener } from '../server/resp/resp-listener.js';
@@ -34,7 +34,7 @@ export interface AssembledServer extends ClientServer {
 /** What the server for clients uses of the machine. */
 export interface ServerEnvironment extends Omit<Machine, 'tlsFor'> {
   readonly clock: Clock;
-  readonly chance: Chance;
+  readonly random: Random;
   readonly readDisk: ServerOptions['readDisk'];
   /** Returns null while neither a port nor a feature uses TLS. */
   readonly tls: () => TlsPorts | null;
@@ -61,7 +61,7 @@ export function createClientServer(
   features: readonly Feature[] = allFeatures,
 ): AssembledServer {
   const { group, sharedSettings, report, broadcast, questions, membership } = services;
-  const { clock, chance, network, changeFiles, readDisk, tls, loadCredentials } = environment;
+  const { clock, random, network, changeFiles, readDisk, tls, loadCredentials } = environment;
   const { id: nodeId, settings } = config;
   const { logger } = hooks;
   const served = createServer({
@@ -71,7 +71,7 @@ export function createClientServer(
     report,
     membership,
     clock,
-    chance,
+    random,
     readDisk,
     settings: new RedisSettings(settings),
     onShutdown: () => hooks.onShutdownCommand(),

@@ -10,7 +10,7 @@ import type { IoProcesses } from '../net/io/io-processes.js';
 import { systemNetwork } from '../net/sockets.js';
 import type { NodeAdapters, NodeHooks, NodeServices } from '../node/node-ports.js';
 import { SystemClock } from '../node/time/system-clock.js';
-import type { Chance } from '../ports.js';
+import type { Random } from '../ports.js';
 import type { NodeConfig } from '../settings/node-config.js';
 import { ChangeFolder } from '../storage/change-files.js';
 import type { DataDirectory } from '../storage/data-directory.js';
@@ -19,7 +19,7 @@ import { type AssembledServer, createClientServer } from './client-server.js';
 import { detectMemory } from './detect-memory.js';
 import { makeTlsPorts, peerTransport } from './peer-transport.js';
 
-const chance: Chance = { below: (bound) => randomInt(bound), bytes: (count) => randomBytes(count) };
+const random: Random = { below: (bound) => randomInt(bound), bytes: (count) => randomBytes(count) };
 
 /** Null if the node itself serves the connections of its clients. */
 async function makeIoProcesses(
@@ -59,7 +59,7 @@ export async function realAdapters(
   const server = (services: NodeServices) =>
     createClientServer(config, hooks, services, {
       clock,
-      chance,
+      random,
       network: systemNetwork,
       ioProcesses,
       loadCredentials,
@@ -69,7 +69,7 @@ export async function realAdapters(
     });
   return {
     clock,
-    chance,
+    random,
     level: newestLevel(),
     oldestPeer,
     directory,

@@ -106,10 +106,10 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     private readonly hooks: NodeHooks,
     adapters: NodeAdapters<Server>,
   ) {
-    const { clock, chance, directory } = adapters;
+    const { clock, random, directory } = adapters;
     const { id, settings, peerAdvertise } = config;
     this.clock = clock;
-    this.random = (bound) => chance.below(bound);
+    this.random = (bound) => random.below(bound);
     this.directory = directory;
     this.transport = adapters.transport;
     this.loadBackup = adapters.loadBackup;

@@ -9,7 +9,7 @@ import type { Group, GroupReport, SharedSettings } from '../group/group.js';
 import type { Membership } from '../group/membership.js';
 import type { Release } from '../levels.js';
 import type { Logger } from '../log.js';
-import type { Chance, Clock, PeerHello, Transport } from '../ports.js';
+import type { Clock, PeerHello, Random, Transport } from '../ports.js';
 import type { Heap } from '../runtime/heap.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import type { Broadcast } from './members/broadcast.js';
@@ -56,7 +56,7 @@ export interface ClientServer {
 
 export interface NodeAdapters<Server extends ClientServer = ClientServer> {
   readonly clock: Clock;
-  readonly chance: Chance;
+  readonly random: Random;
   /** The default of `memory-limit`: what the container or the machine has for this node. */
   readonly detectedMemory: DetectedMemory;
   /** Feature level of the build (levels.ts). */

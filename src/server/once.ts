@@ -11,7 +11,7 @@
 
 import { createHash } from 'node:crypto';
 import { Level } from '../levels.js';
-import type { Chance } from '../ports.js';
+import type { Random } from '../ports.js';
 import type { Args } from '../resp/args.js';
 import { parseInt64 } from '../statemachine/api/bytes.js';
 import { numberEndIn, unknownSession } from '../statemachine/api/sessions.js';
@@ -49,9 +49,9 @@ function markOf(user: User): string {
 }
 
 /** Returns a random secret that only this user can use. */
-export function newSecret(user: User, chance: Chance, level: number): string {
-  const random = chance.bytes(secretBytes).toString('base64url');
-  return `${random}${level < Level.heldAnswers ? '' : '.'}${markOf(user)}`;
+export function newSecret(user: User, random: Random, level: number): string {
+  const secret = random.bytes(secretBytes).toString('base64url');
+  return `${secret}${level < Level.heldAnswers ? '' : '.'}${markOf(user)}`;
 }
 
 /** Points `attempt` and `command` to the two parts of the arguments. */

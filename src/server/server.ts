@@ -8,7 +8,7 @@ import type { Group, GroupReport, SharedSettings } from '../group/group.js';
 import type { UncertainWrites } from '../group/leadership-history.js';
 import type { Membership, OtherNodes } from '../group/membership.js';
 import type { CertificateFacts, DiskSpace } from '../group/node-reports.js';
-import type { Chance, Clock } from '../ports.js';
+import type { Clock, Random } from '../ports.js';
 import type { SettingsAccess } from '../settings/settings-access.js';
 import { keyspaceSpecs } from '../statemachine/api/commands.js';
 import { Acl } from './acl/acl.js';
@@ -62,7 +62,7 @@ export interface ServerOptions {
   readonly membership: Membership;
   readonly settings: SettingsAccess;
   readonly clock: Clock;
-  readonly chance: Chance;
+  readonly random: Random;
   /** Returns the space on the disk with the data of the node. */
   readonly readDisk: () => Promise<DiskSpace | null>;
   /** Called when a client has sent SHUTDOWN. */
@@ -191,7 +191,7 @@ async function uncertainWrites({ report, clock }: Server): Promise<UncertainWrit
 }
 
 function createParts(options: ServerOptions) {
-  const { nodeId, group, sharedSettings, report, clock, chance } = options;
+  const { nodeId, group, sharedSettings, report, clock, random } = options;
   const basics = createBasics(options);
   const { clients, live, table, extensions, faults, clientScheduler, senders, checks } = basics;
   const metrics = createMetrics(options, basics);
@@ -206,7 +206,7 @@ function createParts(options: ServerOptions) {
     group,
     sharedSettings,
     clock,
-    chance,
+    random,
     live,
     clients,
     table,
@@ -265,7 +265,7 @@ function createParts(options: ServerOptions) {
 type Basics = ReturnType<typeof createBasics>;
 
 function createBasics(options: ServerOptions) {
-  const { nodeId, group, sharedSettings, clock, chance, settings, others, onFault } = options;
+  const { nodeId, group, sharedSettings, clock, random, settings, others, onFault } = options;
   const clients = new Map<number, Client>();
   const live = new LiveSettings(settings, sharedSettings, options.report.memory);
   const extensions = new Extensions();
@@ -281,7 +281,7 @@ function createBasics(options: ServerOptions) {
     shownRole: new ShownRole({ group, clock, live, requests }),
     faults: new Faults({ clock, onFault }),
     clientScheduler: new ClientScheduler(clock),
-    senders: new Senders(nodeId, chance),
+    senders: new Senders(nodeId, random),
     /**
      * Shared by the clients of all listeners, so that together they stay within the time budget of
      * an event loop iteration.

@@ -21,7 +21,7 @@ import type { Server } from '../../server/server.js';
 import { busy } from './http-error.js';
 
 /** The parts of the server that logins use. */
-export type LoginParts = Pick<Server, 'acl' | 'sharedSettings' | 'chance' | 'clock' | 'report'>;
+export type LoginParts = Pick<Server, 'acl' | 'sharedSettings' | 'random' | 'clock' | 'report'>;
 
 const cookieName = 'tgcache-login';
 const ownName = ({ report }: LoginParts) => `${cookieName}-${report.clusterId ?? ''}`;
@@ -106,11 +106,11 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
 }
 
 /** Returns the signing key. The first login creates it. */
-async function keyOf({ acl, chance, sharedSettings }: LoginParts): Promise<string> {
+async function keyOf({ acl, random, sharedSettings }: LoginParts): Promise<string> {
   const keyNow = () => sharedSettings.clusterSetting(keyName);
   const known = keyNow();
   if (known !== null) return known;
-  const newKey = [keyName, chance.bytes(32).toString('base64url')] as const;
+  const newKey = [keyName, random.bytes(32).toString('base64url')] as const;
   await acl.share(() => (keyNow() === null ? [newKey] : []));
   // Another node may have stored its key first.
   const made = keyNow();

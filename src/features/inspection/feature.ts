@@ -51,12 +51,12 @@ const jobsEvicted =
   'maxmemory-policy to volatile-tlru, and leave default-ttl and max-ttl unset';
 
 function createParts({ server, logger, use }: FeatureHost) {
-  const { nodeId, group, sharedSettings, report, clock, chance, others, table, faults } = server;
+  const { nodeId, group, sharedSettings, report, clock, random, others, table, faults } = server;
   const { clients, senders, listeners, usage } = server;
   const { waitingClients } = use(waiting);
   const keyHistory = new KeyHistory({ nodeId, group, listeners, senders, waitingClients });
   const keyScans = new KeyScanScheduler({ group, clock, table });
-  const keyUses = new KeyUses(clock, () => chance.below(2 ** 32) / 2 ** 32);
+  const keyUses = new KeyUses(clock, () => random.below(2 ** 32) / 2 ** 32);
   usage.sampler = keyUses;
   const queueWatch = new QueueWatch({ group, clock, listeners, faults });
   const onJobsEvicted = (keys: number) => logger.warn({ keys }, jobsEvicted);

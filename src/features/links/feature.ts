@@ -29,9 +29,9 @@ export const links: HttpFeature<LinkParts> = {
 const memoryOnly = "can't use the change files for links, so changes are kept in memory only";
 
 function create({ server, machine, logger }: FeatureHost): LinkParts {
-  const { group, sharedSettings, report, clock, others, listeners, table, chance } = server;
+  const { group, sharedSettings, report, clock, others, listeners, table, random } = server;
   const logWriter = new LogWriter(group, clock);
-  const linkChanges = new LinkChanges({ group, sharedSettings, logWriter, chance });
+  const linkChanges = new LinkChanges({ group, sharedSettings, logWriter, random });
   const linkClients = new RunningLinks({
     group,
     sharedSettings,

@@ -8,7 +8,7 @@ import type { Group, SharedSettings } from '../../group/group.js';
 import type { LogWriter } from '../../group/log-writer.js';
 import { refusalText } from '../../group/refusals.js';
 import { firstLevel, Level } from '../../levels.js';
-import type { Chance } from '../../ports.js';
+import type { Random } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import {
   isStorable,
@@ -26,7 +26,7 @@ export interface LinkChangesParts {
   readonly group: Group;
   readonly sharedSettings: SharedSettings;
   readonly logWriter: LogWriter;
-  readonly chance: Chance;
+  readonly random: Random;
 }
 
 /** An attempt fails only because another change was made, such as that of each reader. */
@@ -48,10 +48,10 @@ export class LinkChanges {
 
   /** Returns the name for a line that begins here, unless a member may not keep it. */
   newLine(): string | undefined {
-    const { group, chance } = this.parts;
+    const { group, random } = this.parts;
     return group.level < Level.homeLineages
       ? undefined
-      : Buffer.from(chance.bytes(8)).toString('hex');
+      : Buffer.from(random.bytes(8)).toString('hex');
   }
 
   /** Logs an entry that changes nothing. Returns an error text, or null. */

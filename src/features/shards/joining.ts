@@ -36,7 +36,7 @@ import { claimName } from './unique-names.js';
 import { unsupportedSetting } from './unsupported.js';
 
 export interface JoiningParts
-  extends Pick<Server, 'acl' | 'group' | 'sharedSettings' | 'report' | 'chance' | 'live'> {
+  extends Pick<Server, 'acl' | 'group' | 'sharedSettings' | 'report' | 'random' | 'live'> {
   readonly log: ShardLog;
   readonly peers: PeerConnections;
   readonly facts: OwnFacts;
@@ -60,7 +60,7 @@ export async function enable(
 ): Promise<string> {
   const shard = await newShard(parts, name, true);
   const { id } = shard;
-  const key = parts.chance.bytes(32).toString('hex');
+  const key = parts.random.bytes(32).toString('hex');
   const epoch = parts.group.state.shards.formerEpoch;
   const owners: Beginning['owners'] = [[0, HASH_SLOTS - 1, epoch, id]];
   if (isShared) await parts.store.raiseLevel();
@@ -190,13 +190,13 @@ async function adopt(
 }
 
 async function newShard(parts: JoiningParts, name: string, isFirst: boolean): Promise<Shard> {
-  const { chance, facts, shardName } = parts;
+  const { random, facts, shardName } = parts;
   if (!isName(name)) {
     throw new ShardError("ERR the name of a shard has 1 to 64 letters, digits, '_', '.' or '-'");
   }
   await checkBeginning(parts, isFirst);
   shardName.check(name);
-  const id = chance.bytes(8).toString('hex');
+  const id = random.bytes(8).toString('hex');
   return { id, name, repairs: 0, version: 1, isRemoved: false, ...facts.present() };
 }
 
@@ -208,9 +208,9 @@ async function checkBeginning({ log, group, live }: JoiningParts, mayHaveKeys: b
 }
 
 async function begin(parts: JoiningParts, beginning: Beginning): Promise<string> {
-  const { log, chance, store } = parts;
+  const { log, random, store } = parts;
   await store.forget();
   const isLevel7 = beginning.held === undefined && beginning.isShared === undefined;
-  const random = isLevel7 ? [] : [chance.bytes(4).toString('hex')];
-  return log.write(shardBeginSpec, jsonText(beginning), ...random);
+  const nonce = isLevel7 ? [] : [random.bytes(4).toString('hex')];
+  return log.write(shardBeginSpec, jsonText(beginning), ...nonce);
 }

@@ -17,7 +17,7 @@ export interface Waiting extends Extension {
 export const waiting: HttpFeature<Waiting> = { create, routes: waitedKeyRoutes };
 
 function create({ server }: FeatureHost): Waiting {
-  const { nodeId, group, report, clock, chance, settings, listeners, others, usage } = server;
+  const { nodeId, group, report, clock, random, settings, listeners, others, usage } = server;
   const waitedKeys = new WaitedKeys({ group, clock });
   const keyWaits = new KeyWaits({ group, clock, listeners });
   const waitingClients = new WaitingClients({
@@ -25,7 +25,7 @@ function create({ server }: FeatureHost): Waiting {
     group,
     report,
     clock,
-    chance,
+    random,
     settings,
     listeners,
     others,

@@ -9,7 +9,7 @@ import { LogWriter } from '../../group/log-writer.js';
 import type { OtherNodes } from '../../group/membership.js';
 import { Level } from '../../levels.js';
 import { limits } from '../../limits.js';
-import type { Chance, Clock } from '../../ports.js';
+import type { Clock, Random } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { commandOfAll } from '../../resp/words.js';
 import { noLeaderInTime, replyNothing, whileWaiting } from '../../server/clients/blocked.js';
@@ -44,7 +44,7 @@ export interface WaitingClientsParts {
   readonly group: Group;
   readonly report: Pick<GroupReport, 'raftNumbers'>;
   readonly clock: Clock;
-  readonly chance: Chance;
+  readonly random: Random;
   readonly settings: SettingsAccess;
   readonly listeners: KeyListeners;
   readonly others: OtherNodes;
@@ -161,7 +161,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
 
   constructor(private readonly parts: WaitingClientsParts) {
     const { nodeId, group, clock } = parts;
-    this.owner = processName(nodeId, parts.chance.bytes(6).toString('hex'));
+    this.owner = processName(nodeId, parts.random.bytes(6).toString('hex'));
     this.queue = new WaitQueue(parts);
     this.writer = new LogWriter(group, clock);
     this.settlement = new Settlement(parts, this.owner);

@@ -13,7 +13,7 @@ import {
   type SettingPairs,
   type SharedSettings,
 } from '../../group/group.js';
-import type { Chance, Clock } from '../../ports.js';
+import type { Clock, Random } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { forEachQueued, specByOpcode } from '../../statemachine/api/commands.js';
 import { fullName } from '../../statemachine/api/specs.js';
@@ -56,7 +56,7 @@ export type LoginGap = 'loading' | 'no-leader';
 export type Verdict = 'wait' | { readonly error: string } | null;
 
 export interface AclParts {
-  readonly chance: Chance;
+  readonly random: Random;
   readonly nodeId: string;
   readonly group: Group;
   readonly sharedSettings: SharedSettings;
@@ -107,7 +107,7 @@ export class Acl {
     this.log = new AclLog(() => live.aclLogMax);
     this.commands = new AclCommands(table.all);
     this.changes = new AclChanges(sharedSettings);
-    this.tokens = new Tokens(sharedSettings, parts.chance);
+    this.tokens = new Tokens(sharedSettings, parts.random);
     this.logouts = new Logouts(sharedSettings);
     this.defaultUser = storedUser('default', defaultRules, this.commands);
     this.users.set('default', this.defaultUser);

@@ -1,7 +1,7 @@
 /** Hashes and compares passwords. As in Redis, they are stored as SHA-256 in hexadecimal. */
 
 import { createHash, timingSafeEqual } from 'node:crypto';
-import type { Chance } from '../../ports.js';
+import type { Random } from '../../ports.js';
 
 /** `password` is latin1 text, with one character per byte. */
 export function hashPassword(password: string): string {
@@ -23,9 +23,9 @@ export function isOneOf(hash: string, hashes: readonly string[]): boolean {
 /**
  * Returns a random password with enough hexadecimal digits for `bits` (Redis: getRandomHexChars).
  */
-export function randomPassword(bits: number, chance: Chance): string {
+export function randomPassword(bits: number, random: Random): string {
   const digits = Math.ceil(bits / 4);
-  return chance
+  return random
     .bytes(Math.ceil(digits / 2))
     .toString('hex')
     .slice(0, digits);

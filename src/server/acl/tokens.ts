@@ -4,7 +4,7 @@
  */
 
 import type { SettingPairs, SharedSettings } from '../../group/group.js';
-import type { Chance } from '../../ports.js';
+import type { Random } from '../../ports.js';
 import { serverLimits } from '../limits.js';
 import { hashPassword, isOneOf } from './passwords.js';
 
@@ -21,7 +21,7 @@ export interface Token {
 export class Tokens {
   constructor(
     private readonly settings: Pick<SharedSettings, 'clusterSetting' | 'clusterSettings'>,
-    private readonly chance: Chance,
+    private readonly random: Random,
   ) {}
 
   /** All tokens, oldest first. */
@@ -43,8 +43,8 @@ export class Tokens {
     if (this.all.length >= serverLimits.tokensMax) {
       return `ERR the maximum of ${serverLimits.tokensMax} tokens is reached: revoke some first`;
     }
-    const id = this.chance.bytes(6).toString('hex');
-    const token = `${id}_${this.chance.bytes(24).toString('base64url')}`;
+    const id = this.random.bytes(6).toString('hex');
+    const token = `${id}_${this.random.bytes(24).toString('base64url')}`;
     const text = [user, hashPassword(token), nowMs].join(separator);
     return { pairs: [[tokenPrefix + id, text]], token };
   }

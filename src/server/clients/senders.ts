@@ -6,7 +6,7 @@
  */
 
 import { limits } from '../../limits.js';
-import type { Chance } from '../../ports.js';
+import type { Random } from '../../ports.js';
 import { serverLimits } from '../limits.js';
 import type { Client } from './client.js';
 
@@ -41,9 +41,9 @@ export class Senders {
 
   constructor(
     private readonly nodeId: string,
-    chance: Pick<Chance, 'below'>,
+    random: Pick<Random, 'below'>,
   ) {
-    this.base = chance.below(numberEnd);
+    this.base = random.below(numberEnd);
     this.last = this.base;
   }
 

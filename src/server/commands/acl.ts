@@ -3,7 +3,7 @@
 import type { Group } from '../../group/group.js';
 import { seenBy } from '../../group/nodes.js';
 import { changeRefusal } from '../../group/refusals.js';
-import type { Chance, Clock } from '../../ports.js';
+import type { Clock, Random } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import {
   doubleOf,
@@ -32,7 +32,7 @@ import { withoutAttempt } from '../once.js';
 
 /** The parts of the server that these commands use. */
 export interface AclCommandParts {
-  readonly chance: Chance;
+  readonly random: Random;
   readonly group: Group;
   readonly clock: Clock;
   readonly table: CommandTable;
@@ -180,7 +180,7 @@ function cat(parts: AclCommandParts, args: Args, reply: ReplySink): void {
   writeValue(reply, found.map(fullName));
 }
 
-function genpass({ chance }: AclCommandParts, args: Args, reply: ReplySink): void {
+function genpass({ random }: AclCommandParts, args: Args, reply: ReplySink): void {
   if (args.count > 3) return reply.error(wrongSubcommand('acl', args));
   const given = args.count === 3 ? args.text(2) : String(genpassBits);
   if (!/^-?\d{1,15}$/.test(given)) {
@@ -193,7 +193,7 @@ function genpass({ chance }: AclCommandParts, args: Args, reply: ReplySink): voi
         `number up to ${genpassBitsMax}`,
     );
   }
-  reply.text(randomPassword(bits, chance));
+  reply.text(randomPassword(bits, random));
 }
 
 function getUser(parts: AclCommandParts, args: Args, reply: ReplySink): void {

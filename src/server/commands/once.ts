@@ -3,7 +3,7 @@
 import { assert } from '../../errors.js';
 import type { Group } from '../../group/group.js';
 import { Level } from '../../levels.js';
-import type { Chance } from '../../ports.js';
+import type { Random } from '../../ports.js';
 import { openSessionSpec } from '../../statemachine/api/sessions.js';
 import type { Dispatcher } from '../dispatcher.js';
 import { type LocalSpec, local } from '../local-spec.js';
@@ -11,7 +11,7 @@ import { newSecret } from '../once.js';
 
 /** The parts of the server that these commands use. */
 export interface OnceCommandParts {
-  readonly chance: Chance;
+  readonly random: Random;
   readonly dispatcher: Dispatcher;
   readonly group: Pick<Group, 'level'>;
 }
@@ -32,7 +32,7 @@ export function onceCommands(parts: OnceCommandParts): readonly LocalSpec[] {
         summary: openSessionSpec.summary,
       },
       (client, given) => {
-        const args = given.with(newSecret(client.user, parts.chance, parts.group.level));
+        const args = given.with(newSecret(client.user, parts.random, parts.group.level));
         return parts.dispatcher.execute(client, openSessionSpec, args) ?? undefined;
       },
     ),

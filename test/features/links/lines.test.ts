@@ -278,7 +278,7 @@ it('a change in a new cluster gets a line, although the level was not applied ye
     group,
     logWriter: { write },
     sharedSettings: { clusterSetting: () => null },
-    chance: { bytes: () => Uint8Array.of(0xab) },
+    random: { bytes: () => Uint8Array.of(0xab) },
   } as never);
   expect(await changes.change(() => [['link-home:k', changes.newLine() ?? 'none']])).toBeNull();
   expect(written.slice(-3)).toEqual(['link-home:k', '', 'ab']);

@@ -17,7 +17,7 @@ import { formatHostPort } from '../../../src/net/host-port.js';
 import { NodeHost } from '../../../src/node/node-host.js';
 import type { NodeParts } from '../../../src/node/node-parts.js';
 import type { NodeAdapters, NodeHooks, NodeServices } from '../../../src/node/node-ports.js';
-import type { Chance, Clock, PeerHello, TransportHandler } from '../../../src/ports.js';
+import type { Clock, PeerHello, Random, TransportHandler } from '../../../src/ports.js';
 import type { Message } from '../../../src/raft/messages.js';
 import type { RaftCore } from '../../../src/raft/raft.js';
 import type { GroupId, NodeId } from '../../../src/raft/types.js';
@@ -231,7 +231,7 @@ export class SimNode {
     const whenFree = (run: () => void) => this.whenFree(life, run);
     this.transport = new SimTransport(this.id, network, life, this.options.reaches, whenFree);
     const clock = new SimClock(this, life);
-    const chance = chanceOf(random);
+    const seeded = seededRandom(random);
     const logger = this.options.logger ?? silent((error) => scheduler.fail(error));
     const hooks = { logger, configFile: null, onShutdownCommand: () => this.stopGently() };
     const adapters: NodeAdapters<AssembledServer> = {
@@ -243,13 +243,13 @@ export class SimNode {
       level: this.level,
       oldestPeer: this.oldestPeer,
       clock,
-      chance,
+      random: seeded,
       directory: this.directory(life, clock),
       transport: this.gated(this.transport, clock),
       loadBackup: (onProgress) => readBackup('the backup', this.backupPieces(life), onProgress),
       server: (services) => {
         this.membership = services.membership;
-        return this.createServer(config, hooks, services, { clock, chance });
+        return this.createServer(config, hooks, services, { clock, random: seeded });
       },
     };
     const host = new NodeHost(config, hooks, adapters);
@@ -273,7 +273,7 @@ export class SimNode {
     config: NodeConfig,
     hooks: NodeHooks,
     services: NodeServices,
-    machine: { readonly clock: Clock; readonly chance: Chance },
+    machine: { readonly clock: Clock; readonly random: Random },
   ): AssembledServer {
     const { clients, features } = this.options;
     const { wires, region } = clients;
@@ -453,7 +453,7 @@ export class SimNode {
   }
 }
 
-function chanceOf(random: (bound: number) => number): Chance {
+function seededRandom(random: (bound: number) => number): Random {
   return {
     below: random,
     bytes: (count) => Buffer.from(Array.from({ length: count }, () => random(256))),

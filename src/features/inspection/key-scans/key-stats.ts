@@ -1,5 +1,5 @@
 /** Statistics of many keys, shown before a job changes all of them. */
-import type { Chance } from '../../../ports.js';
+import type { Random } from '../../../ports.js';
 import type { StreamedView } from '../../../statemachine/api/keys.js';
 
 const samplesMax = 5;
@@ -20,7 +20,7 @@ export class KeyStats {
   readonly samples: Uint8Array[] = [];
   private sampled = 0;
 
-  constructor(private readonly chance: Chance) {}
+  constructor(private readonly random: Random) {}
 
   add(keyspace: StreamedView, slot: number): void {
     this.keys++;
@@ -31,7 +31,7 @@ export class KeyStats {
     if (uses === null) this.usedMost = null;
     else if (uses >= usedMost && this.usedMost !== null) this.usedMost++;
     if (keyspace.keyLength(slot) > sampleBytesMax) return;
-    const place = this.chance.below(++this.sampled);
+    const place = this.random.below(++this.sampled);
     if (this.samples.length < samplesMax) this.samples.push(keyOf(keyspace, slot));
     else if (place < samplesMax) this.samples[place] = keyOf(keyspace, slot);
   }

@@ -48,7 +48,7 @@ async function countKeys(exchange: Exchange<Parts>): Promise<void> {
   const { response, server } = exchange;
   await select(exchange);
   const fenced = exchange.query.flag('fence') ? { whyNotFenced: await fence(exchange) } : {};
-  const figures = new KeyStats(server.chance);
+  const figures = new KeyStats(server.random);
   const isLeftOut = undumpable(exchange);
   let [until, notExportable]: [string | null, number] = [null, 0];
   const counted = await runKeyScan(exchange, (keyspace, slot) => {

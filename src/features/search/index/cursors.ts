@@ -1,5 +1,5 @@
 /** The results of FT.AGGREGATE that clients read in parts. They exist only at this node. */
-import type { Chance, Clock } from '../../../ports.js';
+import type { Clock, Random } from '../../../ports.js';
 import type { Table } from '../run/table.js';
 import { SearchError } from '../search-error.js';
 import type { SearchIndex } from './search-index.js';
@@ -25,7 +25,7 @@ export class Cursors {
 
   constructor(
     private readonly clock: Pick<Clock, 'monotonicMs'>,
-    private readonly chance: Chance,
+    private readonly random: Random,
     private readonly bytesMax: () => number,
   ) {}
 
@@ -44,7 +44,7 @@ export class Cursors {
     if (this.bytes + bytesOf(cursor) > most) {
       throw new SearchError('TRYAGAIN too many cursors are open at this node: read or delete some');
     }
-    let id = 1 + this.chance.bytes(6).readUIntBE(0, 6);
+    let id = 1 + this.random.bytes(6).readUIntBE(0, 6);
     while (this.byId.has(id)) id++;
     this.byId.set(id, { cursor, usedMs: this.clock.monotonicMs() });
     this.bytes += bytesOf(cursor);

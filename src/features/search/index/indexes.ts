@@ -18,7 +18,7 @@ import { type Task, TaskQueue, type Work } from './task-queue.js';
 
 export type IndexesParts = Pick<
   Server,
-  'group' | 'sharedSettings' | 'report' | 'live' | 'listeners' | 'clock' | 'chance' | 'faults'
+  'group' | 'sharedSettings' | 'report' | 'live' | 'listeners' | 'clock' | 'random' | 'faults'
 >;
 
 export interface NamedIndex {
@@ -61,7 +61,7 @@ export class Indexes implements KeyListener {
 
   constructor(private readonly parts: IndexesParts) {
     this.reserved = new ReservedMemory(parts.group, parts.sharedSettings, parts.report.memory);
-    this.cursors = new Cursors(parts.clock, parts.chance, () => this.bytesMax.copied / 2);
+    this.cursors = new Cursors(parts.clock, parts.random, () => this.bytesMax.copied / 2);
     parts.sharedSettings.onSettings((changed) => {
       if (changed === null) return this.followDefinitions();
       const isNew = parts.sharedSettings.settingsKnown === 'current';
@@ -196,9 +196,9 @@ export class Indexes implements KeyListener {
   }
 
   private create(name: string, text: string, isNew = false): NamedIndex {
-    const { group, chance, clock } = this.parts;
+    const { group, random, clock } = this.parts;
     const keyspace = () => group.keyspace();
-    const index = new SearchIndex(text, new Meter(this.meter), keyspace, chance.below(2 ** 30));
+    const index = new SearchIndex(text, new Meter(this.meter), keyspace, random.below(2 ** 30));
     index.isFirstBuild = isNew;
     const named = { name, text, index, queue: new TaskQueue(index, clock) };
     this.byName.set(name, named);

@@ -84,11 +84,11 @@ export class Checks {
   }
 
   answer(details: unknown): NodeFindings | null {
-    const { clock, chance, monitors, clusterMap } = this.server;
+    const { clock, random, monitors, clusterMap } = this.server;
     const { data } = requestShape.safeParse(details);
     if (data === undefined || !this.hasSpaceFor(data.id)) return null;
     const check = this.running.get(data.id) ?? {
-      run: chance.bytes(8).toString('hex'),
+      run: random.bytes(8).toString('hex'),
       traffic: new Traffic(),
       untilMs: 0,
     };

@@ -30,7 +30,7 @@ import { checkTarget, matchLevel } from './target-check.js';
 interface MoveCommandParts
   extends Pick<
     Server,
-    'group' | 'sharedSettings' | 'clock' | 'chance' | 'live' | 'settings' | 'extensions' | 'report'
+    'group' | 'sharedSettings' | 'clock' | 'random' | 'live' | 'settings' | 'extensions' | 'report'
   > {
   readonly log: ShardLog;
   readonly peers: PeerConnections;
@@ -111,14 +111,14 @@ function rangeOf(...words: readonly [string, string]): SlotRange {
 }
 
 async function migrate(parts: MoveCommandParts, requests: readonly Request[]): Promise<string> {
-  const { log, chance } = parts;
+  const { log, random } = parts;
   const state = await log.current();
   const wanted = requests.map(({ node, slots, mayEvict }): Order => {
     const target = state.shards.find((shard) =>
       shard.nodes.some(({ id }) => redisNodeId(nodeOfShard(shard.id, id)) === node),
     );
     if (target === undefined) throw new ShardError(`ERR Unknown node name: ${node.slice(0, 64)}`);
-    return { name: chance.bytes(20).toString('hex'), to: target.id, slots, bytes: 0, mayEvict };
+    return { name: random.bytes(20).toString('hex'), to: target.id, slots, bytes: 0, mayEvict };
   });
   const [planned, answer] = rules.plan(state, { orders: wanted }, parts.group.state.shards.facts);
   if (planned === state) throw new ShardError(answer);

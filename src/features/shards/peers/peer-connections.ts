@@ -8,7 +8,7 @@ import { nonceBytes, PeerProof } from '../../../net/peer-proof.js';
 import { RespClient } from '../../../net/resp-client.js';
 import { serverProblem } from '../../../net/tls/causes.js';
 import { connectWithTls } from '../../../net/tls/client-tls.js';
-import type { Chance, Clock } from '../../../ports.js';
+import type { Clock, Random } from '../../../ports.js';
 import { encodeCommand, type Word } from '../../../resp/words.js';
 import type { InfoFields } from '../../../server/extension.js';
 import { jsonText } from '../../../statemachine/api/links.js';
@@ -28,7 +28,7 @@ export interface Destination {
 interface PeerParts {
   readonly log: Pick<ShardLog, 'known' | 'isStopped'>;
   readonly clock: Clock;
-  readonly chance: Chance;
+  readonly random: Random;
   readonly machine: Machine;
   /** The cluster secret, and the second one if there is one. */
   readonly secrets: readonly string[];
@@ -102,11 +102,11 @@ export class PeerConnections {
   }
 
   proof(key: string, isDialer: boolean): PeerProof {
-    const { secrets, chance } = this.parts;
+    const { secrets, random } = this.parts;
     return new PeerProof(
       secrets.map((secret) => `${key} ${secret}`),
       isDialer,
-      chance.bytes(nonceBytes),
+      random.bytes(nonceBytes),
     );
   }
 

@@ -7,7 +7,7 @@ import { bitFunctions } from './bits.js';
 import { coroutineLibrary } from './coroutines.js';
 import { JsonSettings, jsonLibrary } from './json.js';
 import { define, libraryOf } from './library.js';
-import { Chance, mathConstants, mathFunctions } from './math.js';
+import { mathConstants, mathFunctions, RandomGenerator } from './math.js';
 import { packConstants, packFunctions } from './message-pack.js';
 import { stringFunctions } from './strings.js';
 import { structFunctions } from './structs.js';
@@ -24,7 +24,7 @@ export interface Environment {
 /** `hasArrayMarks` is that of jsonLibrary(). */
 export function environmentOf(machine: Machine, hasArrayMarks = true): Environment {
   const globals = new Table();
-  const chance = new Chance();
+  const generator = new RandomGenerator();
   const names = new Names();
   const json = new JsonSettings();
   define(machine, globals, baseFunctions(machine, globals, names));
@@ -32,7 +32,7 @@ export function environmentOf(machine: Machine, hasArrayMarks = true): Environme
     coroutine: coroutineLibrary(machine),
     string: libraryOf(machine, stringFunctions(machine)),
     table: libraryOf(machine, tableFunctions(machine)),
-    math: libraryOf(machine, mathFunctions(chance), mathConstants),
+    math: libraryOf(machine, mathFunctions(generator), mathConstants),
     bit: libraryOf(machine, bitFunctions),
     cjson: jsonLibrary(machine, json, hasArrayMarks),
     cmsgpack: libraryOf(machine, packFunctions, packConstants),
@@ -48,7 +48,7 @@ export function environmentOf(machine: Machine, hasArrayMarks = true): Environme
     globals,
     fixed: [...Object.values(libraries), strings],
     begin(seed) {
-      chance.seed(seed);
+      generator.seed(seed);
       names.begin();
       json.begin();
     },

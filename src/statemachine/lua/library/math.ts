@@ -22,7 +22,7 @@ import type { Arguments } from './arguments.js';
 import type { Functions } from './library.js';
 
 /** The generator of lrand48() in C. */
-export class Chance {
+export class RandomGenerator {
   private seeded = 0;
   /** Null before the first number, which most scripts do not need. */
   private state: bigint | null = null;
@@ -41,10 +41,10 @@ export class Chance {
   }
 }
 
-const chanceMax = 2 ** 31 - 1;
+const randomMax = 2 ** 31 - 1;
 
-function random(given: Arguments, chance: Chance): Results {
-  const share = (chance.next() % chanceMax) / chanceMax;
+function random(given: Arguments, generator: RandomGenerator): Results {
+  const share = (generator.next() % randomMax) / randomMax;
   if (given.count === 0) return share;
   if (given.count > 2) throw given.machine.fault('wrong number of arguments');
   const [low, high] = given.count === 1 ? [1, given.int32(1)] : [given.int32(1), given.int32(2)];
@@ -69,7 +69,7 @@ function modf(value: number): Results {
 
 export const mathConstants = { pi: Math.PI, huge: Number.POSITIVE_INFINITY } as const;
 
-export function mathFunctions(chance: Chance): Functions {
+export function mathFunctions(generator: RandomGenerator): Functions {
   const of = (compute: (value: number) => number) => (given: Arguments) => compute(given.number(1));
   const elementary = (compute: (value: number) => number) => (given: Arguments) => {
     given.machine.took(elementarySteps);
@@ -120,9 +120,9 @@ export function mathFunctions(chance: Chance): Functions {
     modf: (given) => modf(given.number(1)),
     max: first((a, b) => a > b),
     min: first((a, b) => a < b),
-    random: (given) => random(given, chance),
+    random: (given) => random(given, generator),
     randomseed: (given) => {
-      chance.seed(given.int32(1));
+      generator.seed(given.int32(1));
       return [];
     },
   };
