@@ -60,7 +60,7 @@ export function createClientServer(
   environment: ServerEnvironment,
   features: readonly Feature[] = allFeatures,
 ): AssembledServer {
-  const { group, sharedSettings, report, broadcast, questions, membership } = services;
+  const { group, sharedSettings, report, broadcast, peerRpc, membership } = services;
   const { clock, random, network, changeFiles, readDisk, tls, loadCredentials } = environment;
   const { id: nodeId, settings } = config;
   const { logger } = hooks;
@@ -79,7 +79,7 @@ export function createClientServer(
     rewriteConfig: () => rewriteConfig(hooks.configFile, settings),
     broadcast: broadcast.publish,
     clusterListeners: broadcast.exchange.listeners,
-    others: questions,
+    peerRpc,
     certificates: () => tls()?.credentials.facts(clock.wallMs()) ?? [],
     onFault: (what, error) =>
       logger.error(
@@ -113,8 +113,8 @@ export function createClientServer(
       for (const extension of served.extensions.all) await extension.openFiles?.();
     },
     deliver: (message) => served.pubsub.deliver(message),
-    answer: (about, details) =>
-      served.requests.answer(about, details).catch((error: unknown) => {
+    handleRpc: (about, details) =>
+      served.clusterRpc.handle(about, details).catch((error: unknown) => {
         served.faults.report(`the '${about}' request from another node`, error);
       }),
   };

@@ -14,12 +14,12 @@ export const ApplicationKind = {
   listeners: 7,
   sharedChange: 8,
   sharedChanged: 9,
-  question: 10,
-  answer: 11,
+  rpcRequest: 10,
+  rpcResponse: 11,
   forwardBatch: 12,
   forwardBatchRefused: 13,
-  clockQuestion: 14,
-  clockAnswer: 15,
+  clockRequest: 14,
+  clockResponse: 15,
   health: 16,
 } as const;
 
@@ -68,32 +68,32 @@ export function decodeWallClock(reader: ByteReader): number {
 }
 
 /** Asks a node for its clocks. `askedMs` is a time of the sender, which returns in the answer. */
-export function encodeClockQuestion(askedMs: number): Uint8Array {
-  const message = begin('clockQuestion');
+export function encodeClockRequest(askedMs: number): Uint8Array {
+  const message = begin('clockRequest');
   message.integer(askedMs);
   return message.take();
 }
 
-export function decodeClockQuestion(reader: ByteReader): number {
+export function decodeClockRequest(reader: ByteReader): number {
   return reader.integer();
 }
 
-export interface ClockAnswer {
+export interface ClockResponse {
   readonly askedMs: number;
   readonly unixMs: number;
   /** The time of the log, or null if the sender does not know it. */
   readonly logMs: number | null;
 }
 
-export function encodeClockAnswer({ askedMs, unixMs, logMs }: ClockAnswer): Uint8Array {
-  const message = begin('clockAnswer');
+export function encodeClockResponse({ askedMs, unixMs, logMs }: ClockResponse): Uint8Array {
+  const message = begin('clockResponse');
   message.integer(askedMs);
   message.integer(unixMs);
   message.integer(logMs ?? -1);
   return message.take();
 }
 
-export function decodeClockAnswer(reader: ByteReader): ClockAnswer {
+export function decodeClockResponse(reader: ByteReader): ClockResponse {
   const askedMs = reader.integer();
   const unixMs = reader.integer();
   const logMs = reader.integer(-1);
@@ -229,33 +229,33 @@ export function decodeSharedChanged(reader: ByteReader): { id: number; outcome: 
 }
 
 /** A request to another node, with its name in the table of requests and details as JSON. */
-export interface Question {
+export interface RpcRequest {
   readonly id: number;
-  readonly about: string;
-  readonly details: string;
+  readonly method: string;
+  readonly params: string;
 }
 
-export function encodeQuestion({ id, about, details }: Question): Uint8Array {
-  const message = begin('question');
+export function encodeRpcRequest({ id, method, params }: RpcRequest): Uint8Array {
+  const message = begin('rpcRequest');
   message.u32(id);
-  message.name(about);
-  message.bytes(Buffer.from(details));
+  message.name(method);
+  message.bytes(Buffer.from(params));
   return message.take();
 }
 
-export function decodeQuestion(reader: ByteReader): Question {
+export function decodeRpcRequest(reader: ByteReader): RpcRequest {
   const id = reader.u32();
-  return { id, about: reader.name(), details: Buffer.from(reader.rest()).toString() };
+  return { id, method: reader.name(), params: Buffer.from(reader.rest()).toString() };
 }
 
 /** `text` is JSON, or empty if there is no answer. */
-export function encodeAnswer(id: number, text: string): Uint8Array {
-  const message = begin('answer');
+export function encodeRpcResponse(id: number, text: string): Uint8Array {
+  const message = begin('rpcResponse');
   message.u32(id);
   message.bytes(Buffer.from(text));
   return message.take();
 }
 
-export function decodeAnswer(reader: ByteReader): { id: number; text: string } {
+export function decodeRpcResponse(reader: ByteReader): { id: number; text: string } {
   return { id: reader.u32(), text: Buffer.from(reader.rest()).toString() };
 }

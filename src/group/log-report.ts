@@ -103,15 +103,17 @@ export function leadersLog({ report }: LeadersLogParts, details: unknown): Leade
 const rounded = (ms: number | null) => (ms === null ? null : Math.round(ms * 100) / 100);
 
 interface AskingParts {
-  readonly others: { askLeader(about: string, details: unknown, msMax: number): Promise<unknown> };
+  readonly peerRpc: {
+    callLeader(about: string, details: unknown, msMax: number): Promise<unknown>;
+  };
 }
 
 /** Resolves to null if there is no leader, or if it does not respond in time. */
 export async function askLeadersLog(
-  { others }: AskingParts,
+  { peerRpc }: AskingParts,
   indexes: readonly LogIndex[],
 ): Promise<LeadersLog | null> {
-  const answer = await others.askLeader('log', indexes, logAnswerMsMax);
+  const answer = await peerRpc.callLeader('log', indexes, logAnswerMsMax);
   return isLeadersLog(answer) ? answer : null;
 }
 

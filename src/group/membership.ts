@@ -52,19 +52,19 @@ export interface Membership {
 }
 
 /** The other members, as far as they are connected. */
-export interface OtherNodes {
+export interface PeerRpc {
   /** Returns false if the node is not connected. */
-  canAsk(id: string): boolean;
+  isConnected(id: string): boolean;
   /**
    * Resolves to undefined if the node does not respond in time. `msMax` replaces the default
    * timeout.
    */
-  ask(to: string, about: string, details?: unknown, msMax?: number): Promise<unknown>;
+  call(to: string, about: string, details?: unknown, msMax?: number): Promise<unknown>;
   /**
    * Asks the node that this one knows as the leader, which may be this node. Resolves to undefined
    * if none is known or it does not respond in time.
    */
-  askLeader(about: string, details?: unknown, msMax?: number): Promise<unknown>;
+  callLeader(about: string, details?: unknown, msMax?: number): Promise<unknown>;
   /** Returns the responses by node id, with an entry for each node that was asked. */
-  askAll(about: string, details?: unknown, msMax?: number): Promise<ReadonlyMap<string, unknown>>;
+  callAll(about: string, details?: unknown, msMax?: number): Promise<ReadonlyMap<string, unknown>>;
 }

@@ -114,8 +114,8 @@ export const nodeLimits = {
   /**
    * Requests from one node to others: maximum number without an answer, and length of an answer.
    */
-  questionsMax: 1000,
-  answerLengthMax: 8 * MiB,
+  pendingRpcsMax: 1000,
+  rpcResponseLengthMax: 8 * MiB,
   /** Maximum number of batches of writes that a follower has sent to the leader or is about to. */
   sentBatchesMax: 4096,
   /** Maximum size of forwarded commands that a leader holds while it transfers leadership. */

@@ -202,7 +202,7 @@ export class LogRunner {
   }
 
   private makeRecorder(): LeadershipRecorder {
-    const { parts, clock, others } = this.options;
+    const { parts, clock, peerRpc } = this.options;
     const { state, sharedSettings, health } = parts;
     return new LeadershipRecorder({
       state,
@@ -211,7 +211,7 @@ export class LogRunner {
       health,
       isFirst: () => this.settingsProposed,
       ownUncertain: () => parts.report.uncertainWrites(),
-      othersUncertain: () => others.askAll('lost-writes'),
+      othersUncertain: () => peerRpc.callAll('lost-writes'),
     });
   }
 

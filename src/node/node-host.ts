@@ -29,8 +29,8 @@ import { MemberChanges } from './members/member-changes.js';
 import { MemberReconciler } from './members/member-reconciler.js';
 import { MovedMembers } from './members/moved-members.js';
 import { PeerManager } from './members/peer-manager.js';
-import { Questions } from './members/questions.js';
 import { RemovalDetector } from './members/removal-detector.js';
+import { RpcEndpoint } from './members/rpc-endpoint.js';
 import { Spares } from './members/spares.js';
 import { Governor } from './memory/governor.js';
 import { RealLimit } from './memory/real-limit.js';
@@ -85,7 +85,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   private readonly view: ClusterView;
   private readonly level: ClusterLevel;
   private readonly broadcast: Broadcast;
-  private readonly questions: Questions;
+  private readonly peerRpc: RpcEndpoint;
   private readonly reconciler: MemberReconciler;
   private readonly spares: Spares;
   private readonly removalDetector: RemovalDetector;
@@ -148,8 +148,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       peers: () => this.peerManager.peers().flatMap((peer) => (peer.id === id ? [] : [peer.id])),
       send: sendApplication,
     });
-    this.questions = this.makeQuestions(sendApplication);
-    const { broadcast, questions } = this;
+    this.peerRpc = this.createRpcEndpoint(sendApplication);
+    const { broadcast, peerRpc } = this;
     const membership = this.makeMembership();
     this.leaderZone = new LeaderZone({
       wanted: settings.watch('leader-zone'),
@@ -163,7 +163,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       sharedSettings,
       report,
       broadcast,
-      questions,
+      peerRpc,
       membership,
     });
   }
@@ -263,13 +263,13 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     });
   }
 
-  private makeQuestions(send: (to: NodeId, payload: Uint8Array) => boolean): Questions {
+  private createRpcEndpoint(send: (to: NodeId, payload: Uint8Array) => boolean): RpcEndpoint {
     const answer = (about: string, details: unknown) => {
       const own = this.runner?.verifier.answer(about, details);
-      return own === undefined ? this.server.answer(about, details) : Promise.resolve(own);
+      return own === undefined ? this.server.handleRpc(about, details) : Promise.resolve(own);
     };
     const leader = () => this.parts.consensus.leader;
-    return new Questions({ self: this.config.id, clock: this.clock, leader, send, answer });
+    return new RpcEndpoint({ self: this.config.id, clock: this.clock, leader, send, answer });
   }
 
   private clockOptions(): WallClocksOptions {
@@ -408,7 +408,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
 
   private makePeerEvents(opener: LogOpener): PeerEvents {
     const { clock, hooks, view, reconciler, peerManager, parts, server } = this;
-    const { broadcast, questions, wallClocks, clockStarter } = this;
+    const { broadcast, peerRpc, wallClocks, clockStarter } = this;
     return new PeerEvents({
       clock,
       view,
@@ -416,7 +416,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       peerManager,
       server,
       broadcast,
-      questions,
+      peerRpc,
       wallClocks,
       clockStarter,
       logger: hooks.logger,
@@ -537,7 +537,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       level: this.level,
       storing: this.storing,
       peers: () => this.view.connectedPeers(),
-      others: this.questions,
+      peerRpc: this.peerRpc,
       electionTicks: electionTicksOf(config),
       heartbeatTicks: Math.max(1, Math.round(settings.number('heartbeat-interval-ms') / tickMs)),
       random: this.random,

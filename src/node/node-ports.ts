@@ -13,8 +13,8 @@ import type { Clock, PeerHello, Random, Transport } from '../ports.js';
 import type { Heap } from '../runtime/heap.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import type { Broadcast } from './members/broadcast.js';
-import type { Questions } from './members/questions.js';
 import type { BackupLoader } from './members/restorer.js';
+import type { RpcEndpoint } from './members/rpc-endpoint.js';
 import type { DetectedMemory } from './memory/node-memory.js';
 
 export interface NodeHooks {
@@ -33,7 +33,7 @@ export interface NodeServices {
   readonly sharedSettings: SharedSettings;
   readonly report: GroupReport;
   readonly broadcast: Broadcast;
-  readonly questions: Questions;
+  readonly peerRpc: RpcEndpoint;
   readonly membership: Membership;
 }
 
@@ -51,7 +51,7 @@ export interface ClientServer {
   /** Delivers a message that was published at another node. */
   deliver(message: PublishedMessage): void;
   /** Answers a request of another node. Returns undefined if the kind of request is not known. */
-  answer(about: string, details: unknown): Promise<unknown>;
+  handleRpc(about: string, details: unknown): Promise<unknown>;
 }
 
 export interface NodeAdapters<Server extends ClientServer = ClientServer> {

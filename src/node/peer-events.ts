@@ -15,7 +15,7 @@ import type { Broadcast } from './members/broadcast.js';
 import type { ClusterView } from './members/cluster-view.js';
 import type { MemberReconciler } from './members/member-reconciler.js';
 import type { PeerManager } from './members/peer-manager.js';
-import type { Questions } from './members/questions.js';
+import type { RpcEndpoint } from './members/rpc-endpoint.js';
 import type { ClientServer } from './node-ports.js';
 import type { ClockStarter } from './time/clock-starter.js';
 import type { WallClocks } from './time/wall-clocks.js';
@@ -28,7 +28,7 @@ export interface PeerEventsOptions {
   readonly reconciler: MemberReconciler;
   readonly peerManager: PeerManager;
   readonly broadcast: Broadcast;
-  readonly questions: Questions;
+  readonly peerRpc: RpcEndpoint;
   readonly wallClocks: WallClocks;
   readonly clockStarter: ClockStarter;
   readonly health: Health;
@@ -69,7 +69,7 @@ export class PeerEvents implements TransportHandler {
     options.reconciler.peerUp(peer);
     options.peerManager.peerUp(peer);
     options.broadcast.exchange.peerUp(peer.nodeId);
-    options.questions.peerUp(peer.nodeId);
+    options.peerRpc.peerUp(peer.nodeId);
     options.wallClocks.peerUp(peer.nodeId);
     options.clockStarter.peerUp(peer);
     options.health.peerUp(peer);
@@ -79,14 +79,14 @@ export class PeerEvents implements TransportHandler {
   }
 
   onPeerDown(peer: NodeId): void {
-    const { view, clock, reconciler, wallClocks, broadcast, questions } = this.options;
+    const { view, clock, reconciler, wallClocks, broadcast, peerRpc } = this.options;
     view.peerDown(peer, clock.wallMs());
     reconciler.peerDown(peer);
     wallClocks.peerDown(peer);
     this.options.clockStarter.peerDown(peer);
     this.options.health.peerDown(peer);
     broadcast.exchange.peerDown(peer);
-    questions.peerDown(peer);
+    peerRpc.peerDown(peer);
     (this.runner ?? this.options.opener).peerDown(peer);
   }
 
@@ -103,7 +103,7 @@ export class PeerEvents implements TransportHandler {
   }
 
   onApplication(from: NodeId, _group: GroupId, payload: Uint8Array): void {
-    const { server, broadcast, questions, wallClocks, clockStarter } = this.options;
+    const { server, broadcast, peerRpc, wallClocks, clockStarter } = this.options;
     const reader = new ByteReader(payload);
     const kind = reader.u8();
     switch (kind) {
@@ -111,16 +111,16 @@ export class PeerEvents implements TransportHandler {
         return server.deliver(broadcast.decode(reader));
       case ApplicationKind.listeners:
         return broadcast.exchange.received(from, reader);
-      case ApplicationKind.question:
-        return questions.receivedQuestion(from, reader);
-      case ApplicationKind.answer:
-        return questions.receivedAnswer(from, reader);
+      case ApplicationKind.rpcRequest:
+        return peerRpc.receivedRequest(from, reader);
+      case ApplicationKind.rpcResponse:
+        return peerRpc.receivedResponse(from, reader);
       case ApplicationKind.wallClock:
         return wallClocks.heard(from, reader);
-      case ApplicationKind.clockQuestion:
-        return clockStarter.receivedQuestion(from, reader);
-      case ApplicationKind.clockAnswer:
-        return clockStarter.receivedAnswer(from, reader);
+      case ApplicationKind.clockRequest:
+        return clockStarter.receivedRequest(from, reader);
+      case ApplicationKind.clockResponse:
+        return clockStarter.receivedResponse(from, reader);
       case ApplicationKind.health:
         return this.options.health.received(from, reader);
       default:

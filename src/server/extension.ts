@@ -80,7 +80,7 @@ export interface Extension {
   /** At most one extension has this. */
   readonly blockingWrites?: BlockingWrites;
   /** The requests of other nodes that it answers, by their names (other-nodes.ts). */
-  readonly answers?: Readonly<Record<string, Answerer>>;
+  readonly rpcHandlers?: Readonly<Record<string, Answerer>>;
   readonly info?: readonly InfoAddition[];
   /** Further sources of clients. */
   readonly listeners?: readonly ClientListener[];

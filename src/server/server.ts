@@ -6,7 +6,7 @@
 import type { ClusterSubscribers, PublishedMessage } from '../group/cluster-subscribers.js';
 import type { Group, GroupReport, SharedSettings } from '../group/group.js';
 import type { UncertainWrites } from '../group/leadership-history.js';
-import type { Membership, OtherNodes } from '../group/membership.js';
+import type { Membership, PeerRpc } from '../group/membership.js';
 import type { CertificateFacts, DiskSpace } from '../group/node-reports.js';
 import type { Clock, Random } from '../ports.js';
 import type { SettingsAccess } from '../settings/settings-access.js';
@@ -24,6 +24,7 @@ import { ClientsBudget } from './clients/memory/budget.js';
 import { Senders } from './clients/senders.js';
 import { StreamedReplies } from './clients/streamed-replies.js';
 import { ClusterMap } from './cluster-map.js';
+import { ClusterRpc } from './cluster-rpc.js';
 import { CommandTable } from './command-table.js';
 import { withVariants } from './command-variants.js';
 import { localCommands } from './commands/local-commands.js';
@@ -39,7 +40,6 @@ import { ResponseTimes } from './metrics/response-times.js';
 import { SlowLog } from './metrics/slow-log.js';
 import { ServerStats } from './metrics/stats.js';
 import { UsageMeter } from './metrics/usage.js';
-import { NodeRequests } from './other-nodes.js';
 import { PeriodicChecks } from './periodic-checks.js';
 import { KeyEvents } from './pushes/key-events.js';
 import { KeyListeners } from './pushes/key-listeners.js';
@@ -78,7 +78,7 @@ export interface ServerOptions {
   readonly rewriteConfig: () => string | null;
   /** Sends a published message to the other nodes. The message may be lost. */
   readonly broadcast: (message: PublishedMessage) => void;
-  readonly others: OtherNodes;
+  readonly peerRpc: PeerRpc;
   readonly clusterListeners: ClusterSubscribers;
   readonly certificates: () => readonly CertificateFacts[];
   /** Called with an exception that has ended the work `what`, but not the node (faults.ts). */
@@ -120,7 +120,7 @@ export function createServer(options: ServerOptions): Server {
   group.hooks.hostScripts(new ServerScriptHost(server, options.onScriptLog));
   group.onChange(() => clientScheduler.wakeSoon());
   announceLeaders(group, pubsub, server.live);
-  server.requests.add({
+  server.clusterRpc.register({
     'lost-writes': () => uncertainWrites(server),
     [replicasWith]: (index) => countReplicas(group, index),
   });
@@ -137,7 +137,7 @@ function extend(server: Server, extensions: readonly Extension[]): void {
   ]);
   server.acl.commandsAdded();
   server.dispatcher.commandsAdded();
-  for (const { answers = {} } of extensions) server.requests.add(answers);
+  for (const { rpcHandlers: answers = {} } of extensions) server.clusterRpc.register(answers);
 }
 
 async function start(
@@ -265,11 +265,11 @@ function createParts(options: ServerOptions) {
 type Basics = ReturnType<typeof createBasics>;
 
 function createBasics(options: ServerOptions) {
-  const { nodeId, group, sharedSettings, clock, random, settings, others, onFault } = options;
+  const { nodeId, group, sharedSettings, clock, random, settings, peerRpc, onFault } = options;
   const clients = new Map<number, Client>();
   const live = new LiveSettings(settings, sharedSettings, options.report.memory);
   const extensions = new Extensions();
-  const requests = new NodeRequests(nodeId, others);
+  const clusterRpc = new ClusterRpc(nodeId, peerRpc);
   return {
     /** The clients of this node, by id. */
     clients,
@@ -277,8 +277,8 @@ function createBasics(options: ServerOptions) {
     live,
     table: new CommandTable(),
     extensions,
-    requests,
-    shownRole: new ShownRole({ group, clock, live, requests }),
+    clusterRpc,
+    shownRole: new ShownRole({ group, clock, live, clusterRpc }),
     faults: new Faults({ clock, onFault }),
     clientScheduler: new ClientScheduler(clock),
     senders: new Senders(nodeId, random),

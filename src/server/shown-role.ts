@@ -7,15 +7,15 @@
 import type { Group } from '../group/group.js';
 import type { Clock } from '../ports.js';
 import type { Client } from './clients/client.js';
+import type { ClusterRpc } from './cluster-rpc.js';
 import { serverLimits } from './limits.js';
 import type { LiveSettings } from './live-settings.js';
-import type { NodeRequests } from './other-nodes.js';
 
 export interface ShownRoleParts {
   readonly group: Pick<Group, 'isLeader'>;
   readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
   readonly live: Pick<LiveSettings, 'isStandalone'>;
-  readonly requests: NodeRequests;
+  readonly clusterRpc: ClusterRpc;
 }
 
 const request = 'replica-reader';
@@ -38,7 +38,7 @@ export class ShownRole {
   private readonly expected = new Map<string, number>();
 
   constructor(private readonly parts: ShownRoleParts) {
-    parts.requests.add({ [request]: (marks) => this.expect(marks as readonly string[]) });
+    parts.clusterRpc.register({ [request]: (marks) => this.expect(marks as readonly string[]) });
   }
 
   isMasterFor(client: Client): boolean {
@@ -51,7 +51,7 @@ export class ShownRole {
 
   /** Announces a client that looks for replicas. Returns the ids of the nodes that expect it. */
   async announce(client: Client): Promise<ReadonlySet<string>> {
-    const answers = await this.parts.requests.askAll(request, marksOf(client), announceMsMax);
+    const answers = await this.parts.clusterRpc.callAll(request, marksOf(client), announceMsMax);
     return new Set([...answers].flatMap(([id, answer]) => (answer === true ? [id] : [])));
   }
 

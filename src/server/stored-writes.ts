@@ -4,7 +4,7 @@
  */
 
 import type { Group, GroupReport } from '../group/group.js';
-import type { OtherNodes } from '../group/membership.js';
+import type { PeerRpc } from '../group/membership.js';
 import { replicaNodes } from '../group/nodes.js';
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
@@ -14,7 +14,7 @@ export interface StoredWritesParts {
   readonly group: Group;
   readonly report: GroupReport;
   readonly clock: Clock;
-  readonly others: OtherNodes;
+  readonly peerRpc: PeerRpc;
 }
 
 export interface StoredWrites {
@@ -86,11 +86,11 @@ class AtFollower implements StoredWrites {
   }
 
   async refresh(nth: number, untilMs: number): Promise<boolean> {
-    const { clock, others } = this.parts;
+    const { clock, peerRpc } = this.parts;
     const pauseMs = Math.min(nth * checkEveryMs, askEveryMsMax);
     if (pauseMs > 0) await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
-    const msMax = Math.min(limits.questionMsMax, Math.max(0, untilMs - clock.monotonicMs()));
-    const count = await others.askLeader(replicasWith, this.index, msMax);
+    const msMax = Math.min(limits.rpcTimeoutMs, Math.max(0, untilMs - clock.monotonicMs()));
+    const count = await peerRpc.callLeader(replicasWith, this.index, msMax);
     if (Number.isSafeInteger(count)) this.replicas = Math.max(this.replicas, Number(count));
     return true;
   }

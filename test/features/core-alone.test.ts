@@ -72,7 +72,7 @@ it('the server calls each member of a feature', async () => {
       value: use(number).value,
       commands: [seven('seven', 1)],
       subcommands: [seven('seven', 2)],
-      answers: { double: (details) => 2 * Number(details) },
+      rpcHandlers: { double: (details) => 2 * Number(details) },
       info: [
         { section: 'CPU', after: 'used_cpu_sys', fields: () => [['among', 1]] },
         { section: 'Seven', fields: () => [['alone', 2]] },
@@ -98,7 +98,7 @@ it('the server calls each member of a feature', async () => {
   const cluster = await startCluster({ nodes: 2, features: [feature, http, number] });
   const node = cluster.node('n1');
   expect([await node.command('SEVEN'), await node.command('TGCACHE', 'SEVEN')]).toEqual([7, 7]);
-  expect(await node.server.requests.ask('n2', 'double', 4)).toBe(8);
+  expect(await node.server.clusterRpc.call('n2', 'double', 4)).toBe(8);
   expect(await node.command('INFO')).toMatch(
     /used_cpu_sys:.*\r\namong:1\r\n[\s\S]*# Seven\r\nalone:2\r\n$/,
   );

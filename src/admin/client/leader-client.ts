@@ -12,7 +12,7 @@ import type { NodeFinder, Nodes } from './nodes.js';
 import { errorForPeople, isTransient } from './refusals.js';
 import { TlsError } from './tls-options.js';
 
-export interface LeaderQuestion extends Nodes {
+export interface LeaderRequest extends Nodes {
   readonly command: readonly string[];
   /** No retry starts after this time. */
   readonly withinMs: number;
@@ -29,8 +29,8 @@ const anyAnswerMs = 3000;
 const pauseMs = 200;
 
 /** Returns the reply, which may be an error reply. Returns the last error if no node answers. */
-export async function askLeader(question: LeaderQuestion): Promise<unknown> {
-  const { addresses, command, withinMs, ...login } = question;
+export async function askLeader(request: LeaderRequest): Promise<unknown> {
+  const { addresses, command, withinMs, ...login } = request;
   const deadline = performance.now() + withinMs;
   let address = addresses[0]!;
   for (let tries = 1; ; tries++) {
@@ -83,8 +83,8 @@ function movedTo(error: Error, asked: HostPort): HostPort | null {
  */
 const usualWithinMs = 15_000;
 
-/** Returns the question for the command TGCACHE with these arguments. */
-export function question(nodes: NodeFinder, words: readonly string[]): LeaderQuestion {
+/** Returns the request for the command TGCACHE with these arguments. */
+export function leaderRequest(nodes: NodeFinder, words: readonly string[]): LeaderRequest {
   return { ...nodes.find(), command: ['TGCACHE', ...words], withinMs: usualWithinMs };
 }
 

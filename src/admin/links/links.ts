@@ -1,7 +1,7 @@
 /** Lists, adds and changes the links of a running cluster, with the command TGCACHE LINK. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { askLeader, failure, question, Unreachable } from '../client/leader-client.js';
+import { askLeader, failure, leaderRequest, Unreachable } from '../client/leader-client.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
 import { asTyped } from './typed-words.js';
@@ -143,7 +143,7 @@ export async function compareLink(
 
 async function ask(nodes: NodeFinder, words: readonly string[]): Promise<string> {
   const patienceMs = patience.get(words[0]!);
-  const asked = question(nodes, ['LINK', ...words]);
+  const asked = leaderRequest(nodes, ['LINK', ...words]);
   const reply = await askLeader(patienceMs === undefined ? asked : { ...asked, patienceMs });
   if (!(reply instanceof Error)) return String(reply);
   throw failure(reply instanceof Unreachable ? reply : new Error(asTyped(reply.message)), nodes);

@@ -2,7 +2,7 @@
 
 import { ask } from '../client/ask.js';
 import { parseInfo } from '../client/info.js';
-import { askLeader, failure, type LeaderQuestion, question } from '../client/leader-client.js';
+import { askLeader, failure, type LeaderRequest, leaderRequest } from '../client/leader-client.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { type MemberRow, memberRows } from './member-rows.js';
 
@@ -19,13 +19,13 @@ export interface MemberList {
 
 /** Runs the command TGCACHE with these arguments at the leader, and returns what that says. */
 export async function changeMembers(nodes: NodeFinder, words: readonly string[]): Promise<string> {
-  const reply = await askLeader(question(nodes, words));
+  const reply = await askLeader(leaderRequest(nodes, words));
   if (reply instanceof Error) throw failure(reply, nodes);
   return String(reply).replace(/^OK ?/, '') || 'done';
 }
 
 export async function listMembers(nodes: NodeFinder): Promise<MemberList> {
-  const asked = { ...question(nodes, ['MEMBER', 'LIST']), withinMs: listMs };
+  const asked = { ...leaderRequest(nodes, ['MEMBER', 'LIST']), withinMs: listMs };
   const reply = await askLeader(asked);
   const members = memberRows(
     reply instanceof Error ? await listAnywhere(asked, reply, nodes) : reply,
@@ -35,7 +35,7 @@ export async function listMembers(nodes: NodeFinder): Promise<MemberList> {
 }
 
 /** Returns former members that a spare has replaced, as far as the user may run INFO. */
-async function replacedMembers(asked: LeaderQuestion): Promise<readonly string[]> {
+async function replacedMembers(asked: LeaderRequest): Promise<readonly string[]> {
   const reply = await askLeader({ ...asked, command: ['INFO', 'raft'] });
   const replaced = reply instanceof Error ? '' : (parseInfo(String(reply)).get('replaced') ?? '');
   return replaced === '' ? [] : replaced.split(',');
@@ -43,7 +43,7 @@ async function replacedMembers(asked: LeaderQuestion): Promise<readonly string[]
 
 /** Without a leader, returns what any of the nodes knows. */
 async function listAnywhere(
-  asked: LeaderQuestion,
+  asked: LeaderRequest,
   error: Error,
   nodes: NodeFinder,
 ): Promise<unknown> {

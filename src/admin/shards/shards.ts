@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type HostPort, readHostPort } from '../../net/host-port.js';
 import type { SlotRanges } from '../../statemachine/api/slots.js';
-import { askLeader, failure, question } from '../client/leader-client.js';
+import { askLeader, failure, leaderRequest } from '../client/leader-client.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
 import { slotsText } from './slot-lists.js';
@@ -73,7 +73,7 @@ export const pollMs = 100;
 
 /** Sends a command that may run twice to one of these nodes. Throws CommandError if it fails. */
 export async function order(nodes: NodeFinder, ...command: readonly string[]): Promise<string> {
-  const reply = await askLeader({ ...question(nodes, []), command, patienceMs });
+  const reply = await askLeader({ ...leaderRequest(nodes, []), command, patienceMs });
   if (reply instanceof Error) throw failure(reply, nodes);
   return String(reply);
 }

@@ -11,7 +11,7 @@
 
 import type { Group, GroupReport } from '../../group/group.js';
 import { logNumber } from '../../group/log-number.js';
-import type { OtherNodes } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/membership.js';
 import type { Clock } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import type { Acl } from '../../server/acl/acl.js';
@@ -53,7 +53,7 @@ export interface FeedParts {
   readonly group: Group;
   readonly report: GroupReport;
   readonly clock: Clock;
-  readonly others: OtherNodes;
+  readonly peerRpc: PeerRpc;
   readonly listeners: KeyListeners;
   readonly acl: Acl;
   readonly table: CommandTable;
@@ -196,12 +196,12 @@ export class ChangeFeed implements KeyListener {
    * requested them.
    */
   private async askOthersToHold(): Promise<void> {
-    const { clock, others } = this.parts;
+    const { clock, peerRpc } = this.parts;
     const nowMs = clock.monotonicMs();
     const values = nowMs <= this.valuesUntilMs;
     this.askedOthersAtMs = nowMs;
     if (values) this.askedForValuesAtMs = nowMs;
-    await others.askAll(holdChanges, { values });
+    await peerRpc.callAll(holdChanges, { values });
   }
 
   /**

@@ -17,15 +17,15 @@ export interface Changes extends Extension {
 export const changes: HttpFeature<Changes> = { create, routes: changeRoutes };
 
 function create({ server }: FeatureHost): Changes {
-  const { group, report, clock, others, listeners, acl, table, faults } = server;
-  const feed = new ChangeFeed({ group, report, clock, others, listeners, acl, table, faults });
+  const { group, report, clock, peerRpc, listeners, acl, table, faults } = server;
+  const feed = new ChangeFeed({ group, report, clock, peerRpc, listeners, acl, table, faults });
   const feedReaders = new FeedReaders(clock);
   return {
     feed,
     feedReaders,
     subcommands: [getCommand(server), unchangedCommand(server), nearCommand({ feedReaders })],
     variants: [feedXread({ group, clock, table, acl, feed, feedReaders })],
-    answers: { [holdChanges]: (details) => feed.holdForOthers(details) },
+    rpcHandlers: { [holdChanges]: (details) => feed.holdForOthers(details) },
     checks: [() => feed.tick()],
     forget: (client) => feedReaders.forget(client),
   };

@@ -5,7 +5,7 @@
  * the same, so a position is valid at each of them.
  */
 import type { Group } from '../../group/group.js';
-import type { OtherNodes } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/membership.js';
 import { smallValueBytesMax } from '../../move/repeatable-commands.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
@@ -28,7 +28,7 @@ import { exportLimits } from './limits.js';
 export interface EditLogParts {
   readonly group: Pick<Group, 'appliedIndex' | 'keyspace'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  readonly others: OtherNodes;
+  readonly peerRpc: PeerRpc;
   readonly listeners: KeyListeners;
 }
 
@@ -84,12 +84,12 @@ export class EditLog implements KeyListener {
 
   /** Makes all nodes record. Only the first call waits for the others. */
   async holdEverywhere(): Promise<void> {
-    const { clock, others } = this.parts;
+    const { clock, peerRpc } = this.parts;
     this.hold();
     const sinceMs = clock.monotonicMs() - this.askedOthersAtMs;
     if (sinceMs < changeLimits.changesAskedAgainMs) return;
     this.askedOthersAtMs = clock.monotonicMs();
-    const asked = others.askAll(holdEdits, null);
+    const asked = peerRpc.callAll(holdEdits, null);
     if (sinceMs > changeLimits.changesHeldMs / 2) await asked;
   }
 

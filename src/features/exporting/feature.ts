@@ -6,13 +6,13 @@ import { SyncCommands } from './sync-commands.js';
 
 export const exporting: Feature = {
   create({ server, config }) {
-    const { group, report, clock, others, listeners, table } = server;
+    const { group, report, clock, peerRpc, listeners, table } = server;
     const { dataDir } = config;
-    const editLog = new EditLog({ group, clock, others, listeners });
+    const editLog = new EditLog({ group, clock, peerRpc, listeners });
     return {
       commands: new SyncCommands({ group, report, clock, table, listeners, dataDir }).commands,
       subcommands: [editsCommand({ group, report, table, editLog })],
-      answers: { [holdEdits]: () => editLog.hold() },
+      rpcHandlers: { [holdEdits]: () => editLog.hold() },
       checks: [() => editLog.tick()],
     };
   },

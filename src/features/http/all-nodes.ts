@@ -21,8 +21,8 @@ export async function collect<T>(
   const members = server.group.nodes().map(({ id }) => id);
   const answers =
     node === null
-      ? await server.requests.askAll(about, details)
-      : new Map([[node, await server.requests.ask(node, about, details)]]);
+      ? await server.clusterRpc.callAll(about, details)
+      : new Map([[node, await server.clusterRpc.call(node, about, details)]]);
   const byNode = new Map<string, T>();
   for (const [id, answer] of answers) {
     const report = parse(answer);

@@ -28,8 +28,8 @@ export async function confirmAt(
   if (!isProvisional) return null;
   const proof = proofOf(server, request, login);
   const details: Credentials = { user: login.user.name, proof, command };
-  const msMax = limits.waitMsMax + limits.questionMsMax;
-  const answer = await server.others.ask(node, confirmLoginRequest, details, msMax);
+  const msMax = limits.waitMsMax + limits.rpcTimeoutMs;
+  const answer = await server.peerRpc.call(node, confirmLoginRequest, details, msMax);
   if (answer === true) return null;
   if (answer === false) return new HttpError(403, `NOPERM ${node} refuses this login or request`);
   return errorOfReply(new Error(unconfirmedLogin));

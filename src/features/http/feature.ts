@@ -23,7 +23,7 @@ export const http: Feature<HttpParts> = {
     return {
       listeners,
       // A node without HTTP answers these too, because the request may have come to another one.
-      answers: {
+      rpcHandlers: {
         'member-order': (details) => handleMemberRequest(host.server, details),
         [confirmLoginRequest]: (details) => confirmLogin(host.server, details),
       },

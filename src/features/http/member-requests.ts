@@ -3,7 +3,7 @@
  * rights that the user has there.
  */
 
-import type { MemberOutcome, Membership, OtherNodes } from '../../group/membership.js';
+import type { MemberOutcome, Membership, PeerRpc } from '../../group/membership.js';
 import { Args } from '../../resp/args.js';
 import type { Acl } from '../../server/acl/acl.js';
 import type { CommandTable } from '../../server/command-table.js';
@@ -73,12 +73,14 @@ export async function handleMemberRequest(
  * the request cannot be sent to `leader`.
  */
 export async function sendMemberRequest(
-  { others }: { readonly others: OtherNodes },
+  { peerRpc }: { readonly peerRpc: PeerRpc },
   leader: string,
   user: string,
   order: MemberRequest,
 ): Promise<MemberOutcome | undefined | null> {
-  if (!others.canAsk(leader)) return null;
+  if (!peerRpc.isConnected(leader)) return null;
   const details: Ordered = { user, order };
-  return (await others.askLeader('member-order', details, orderMsMax)) as MemberOutcome | undefined;
+  return (await peerRpc.callLeader('member-order', details, orderMsMax)) as
+    | MemberOutcome
+    | undefined;
 }

@@ -37,7 +37,7 @@ export const inspection: HttpFeature<Inspection> = {
     const parts = createParts(host);
     return {
       ...parts,
-      answers: answersOf(host, parts),
+      rpcHandlers: answersOf(host, parts),
       checks: checksOf(host.server, parts),
       findings: () => [...parts.evictedJobs.findings(), ...parts.stuckQueues.findings()],
     };
@@ -51,7 +51,7 @@ const jobsEvicted =
   'maxmemory-policy to volatile-tlru, and leave default-ttl and max-ttl unset';
 
 function createParts({ server, logger, use }: FeatureHost) {
-  const { nodeId, group, sharedSettings, report, clock, random, others, table, faults } = server;
+  const { nodeId, group, sharedSettings, report, clock, random, peerRpc, table, faults } = server;
   const { clients, senders, listeners, usage } = server;
   const { waitingClients } = use(waiting);
   const keyHistory = new KeyHistory({ nodeId, group, listeners, senders, waitingClients });
@@ -64,7 +64,7 @@ function createParts({ server, logger, use }: FeatureHost) {
     keyHistory,
     keyScans,
     keyUses,
-    senderExchange: new SenderExchange({ nodeId, others, clock, senders, keyHistory }),
+    senderExchange: new SenderExchange({ nodeId, peerRpc, clock, senders, keyHistory }),
     jobs: new Jobs({ nodeId, group, clock, table, faults, keyScans }),
     queueWatch,
     stuckQueues: new StuckQueues(server, queueWatch),
@@ -75,7 +75,10 @@ function createParts({ server, logger, use }: FeatureHost) {
   };
 }
 
-function answersOf({ server, use }: FeatureHost, parts: Parts): NonNullable<Extension['answers']> {
+function answersOf(
+  { server, use }: FeatureHost,
+  parts: Parts,
+): NonNullable<Extension['rpcHandlers']> {
   const { clients, clock, acl, table, tracking, senders, budget, stats } = server;
   const { keyHistory, keyUses, metricHistory, clientRates, jobs } = parts;
   const { waitedKeys, waitingClients } = use(waiting);

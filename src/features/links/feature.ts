@@ -29,7 +29,7 @@ export const links: HttpFeature<LinkParts> = {
 const memoryOnly = "can't use the change files for links, so changes are kept in memory only";
 
 function create({ server, machine, logger }: FeatureHost): LinkParts {
-  const { group, sharedSettings, report, clock, others, listeners, table, random } = server;
+  const { group, sharedSettings, report, clock, peerRpc, listeners, table, random } = server;
   const logWriter = new LogWriter(group, clock);
   const linkChanges = new LinkChanges({ group, sharedSettings, logWriter, random });
   const linkClients = new RunningLinks({
@@ -51,7 +51,7 @@ function create({ server, machine, logger }: FeatureHost): LinkParts {
     sharedSettings,
     report,
     clock,
-    others,
+    peerRpc,
     keyLog,
     changeRecorder,
     linkChanges,
@@ -60,7 +60,7 @@ function create({ server, machine, logger }: FeatureHost): LinkParts {
     group,
     sharedSettings,
     clock,
-    others,
+    peerRpc,
     linkChanges,
     linkClients,
     linkReaders,
@@ -70,7 +70,7 @@ function create({ server, machine, logger }: FeatureHost): LinkParts {
     linkClients,
     linkReaders,
     subcommands: linkCommands({ group, report, clock, table, links, linkReaders }),
-    answers: {
+    rpcHandlers: {
       [readersRequest]: (upTo) => linkReaders.answer(upTo),
       [linkStatuses]: () => linkClients.statuses,
     },

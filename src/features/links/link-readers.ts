@@ -4,7 +4,7 @@
  */
 
 import type { GroupReport } from '../../group/group.js';
-import type { OtherNodes } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/membership.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Client } from '../../server/clients/client.js';
@@ -33,7 +33,7 @@ export interface ReaderReport {
 export interface LinkReadersParts extends LinkReaderParts {
   readonly report: Pick<GroupReport, 'clusterId'>;
   readonly linkChanges: LinkChanges;
-  readonly others: OtherNodes;
+  readonly peerRpc: PeerRpc;
 }
 
 /** Interval in which other nodes are asked how far a cluster has come, and their minimum time. */
@@ -137,7 +137,7 @@ export class LinkReaders {
     untilMs: number,
     isOver: () => boolean,
   ): Promise<ReaderReport | string | null> {
-    const { sharedSettings, clock, others } = this.parts;
+    const { sharedSettings, clock, peerRpc } = this.parts;
     if (!readersIn(sharedSettings).some((reader) => reader.name === name)) {
       return `ERR no cluster '${name}' copies keys from here`;
     }
@@ -146,8 +146,8 @@ export class LinkReaders {
       const here = this.answer(index).find(hasAll);
       if (here !== undefined) return here;
       const leftMs = Math.max(askOthersMs, untilMs - clock.monotonicMs());
-      const answerMs = Math.min(limits.questionMsMax, leftMs);
-      const answers = await others.askAll(linkReaders, index, answerMs);
+      const answerMs = Math.min(limits.rpcTimeoutMs, leftMs);
+      const answers = await peerRpc.callAll(linkReaders, index, answerMs);
       const there = [...answers.values()].filter(Array.isArray).flat().find(hasAll);
       if (there !== undefined) return there;
       if (isOver() || clock.monotonicMs() >= untilMs) return null;

@@ -4,7 +4,7 @@
  */
 
 import type { Group, SharedSettings } from '../../group/group.js';
-import type { OtherNodes } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/membership.js';
 import type { LinkStatus, LinksReport } from '../../group/node-reports.js';
 import { Level } from '../../levels.js';
 import { readHostPort } from '../../net/host-port.js';
@@ -48,7 +48,7 @@ export interface LinksParts extends PrefixScanParts {
   readonly group: Group;
   readonly clock: Clock;
   readonly sharedSettings: SharedSettings;
-  readonly others: OtherNodes;
+  readonly peerRpc: PeerRpc;
   readonly linkChanges: LinkChanges;
   readonly linkClients: LinkClients;
   readonly linkReaders: Pick<LinkReaders, 'wait'>;
@@ -585,7 +585,7 @@ export class Links {
 
   /** Returns what the leader knows. */
   private async statuses(): Promise<readonly LinkStatus[]> {
-    const answer = await this.parts.others.askLeader(linkStatuses);
+    const answer = await this.parts.peerRpc.callLeader(linkStatuses);
     return Array.isArray(answer) ? (answer as LinkStatus[]) : [];
   }
 

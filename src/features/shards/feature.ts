@@ -16,10 +16,10 @@ import { Mover } from './moves/mover.js';
 import { factsAsTarget, targetAnswers } from './moves/target-check.js';
 import { OwnFacts } from './own-facts.js';
 import { MessageRelay } from './peers/message-relay.js';
+import type { ShardHandlers } from './peers/methods.js';
 import { NewsExchange } from './peers/news-exchange.js';
 import { PeerCommands } from './peers/peer-commands.js';
 import { type PeerConnection, PeerConnections } from './peers/peer-connections.js';
-import type { Answers } from './peers/questions.js';
 import { Repairs } from './repairing.js';
 import { Router } from './router.js';
 import { shardRoutes } from './routes.js';
@@ -81,7 +81,7 @@ function create(host: FeatureHost): ShardParts {
     for (const task of [news, describing, naming, sweeping, mover.task, repairs]) task.check();
   };
   followState(server, parts, messages, check);
-  const answers: Answers = {
+  const answers: ShardHandlers = {
     async news(told) {
       if (told !== null) await log.learn(told);
       return { ...facts.newsFrom(log.known()), setupDigest: setupDigest(server) };
@@ -108,7 +108,7 @@ function create(host: FeatureHost): ShardParts {
       ...new PeerCommands({ ...parts, ...forwarding, answers }).specs,
     ],
     clusterSubcommands: moveCommands(parts),
-    answers: {
+    rpcHandlers: {
       [movesRequest]: () => log.state && mover.statuses(log.state),
       [checkRequest]: (details) => checks.answer(details),
       [nameRequest]: () => server.live.shardName,

@@ -24,8 +24,8 @@ import {
 } from '../../statemachine/api/shards.js';
 import type { WriteSpec } from '../../statemachine/api/specs.js';
 import type { OwnFacts } from './own-facts.js';
+import type { ShardMethods } from './peers/methods.js';
 import type { PeerConnections } from './peers/peer-connections.js';
-import type { Questions } from './peers/questions.js';
 import { loadScripts, scriptsAt } from './setup/loaded-scripts.js';
 import { ownLimits } from './setup/own-setup.js';
 import { expected, ShardError, type ShardLog } from './shard-log.js';
@@ -156,7 +156,7 @@ export function setupOf({
   sharedSettings,
   report,
   facts,
-}: JoiningParts): Questions['setup']['answer'] {
+}: JoiningParts): ShardMethods['setup']['result'] {
   const settings: SettingPairs = [
     ...copiedSettings.map((name) => [name, sharedSettings.clusterSetting(name) ?? ''] as const),
     ...ownLimits({ sharedSettings }),
@@ -169,7 +169,7 @@ export function setupOf({
 /** Takes the functions and settings of the other shard, and its users in place of the own ones. */
 async function adopt(
   { acl, log, sharedSettings, group }: JoiningParts,
-  { settings, libraries }: Questions['setup']['answer'],
+  { settings, libraries }: ShardMethods['setup']['result'],
   isShared = false,
 ): Promise<void> {
   const load = specByName('function|load') as WriteSpec;

@@ -2,7 +2,7 @@
 import type { SettingPairs } from '../../group/group.js';
 import { nodeOfShard, redisNodeId } from '../../group/nodes.js';
 import { formatHostPort } from '../../net/host-port.js';
-import type { NodeRequests } from '../../server/other-nodes.js';
+import type { ClusterRpc } from '../../server/cluster-rpc.js';
 import type { Server } from '../../server/server.js';
 import {
   allSlots,
@@ -23,8 +23,8 @@ import { shardLimits } from './limits.js';
 import type { Mover } from './moves/mover.js';
 import { freeSpace } from './moves/target-check.js';
 import type { OwnFacts } from './own-facts.js';
+import type { ShardMethods } from './peers/methods.js';
 import type { PeerConnections } from './peers/peer-connections.js';
-import type { Questions } from './peers/questions.js';
 import { ownSetup } from './setup/own-setup.js';
 import type {
   MoveStatus,
@@ -40,7 +40,7 @@ import type { SharedStore } from './sharing/shared-store.js';
 export interface StatusParts
   extends Pick<Server, 'group' | 'sharedSettings' | 'extensions' | 'settings' | 'report'> {
   readonly shardName: ShardName;
-  readonly requests: NodeRequests;
+  readonly clusterRpc: ClusterRpc;
   readonly log: ShardLog;
   readonly peers: PeerConnections;
   readonly facts: OwnFacts;
@@ -53,11 +53,12 @@ export const movesRequest = 'slot-moves';
 /** The request for the setting `shard-name` of another member. */
 export const nameRequest = 'shard-name';
 
-export async function ownReport(parts: StatusParts): Promise<Questions['report']['answer']> {
-  const { group, requests, log, facts, mover } = parts;
+export async function ownReport(parts: StatusParts): Promise<ShardMethods['report']['result']> {
+  const { group, clusterRpc, log, facts, mover } = parts;
   const leader = group.leader();
-  const ofLeader = leader && ((await requests.ask(leader.id, movesRequest)) as MoveStatus[] | null);
-  const names = await requests.askAll(nameRequest, null, shardLimits.shardAnswerMs / 5);
+  const ofLeader =
+    leader && ((await clusterRpc.call(leader.id, movesRequest)) as MoveStatus[] | null);
+  const names = await clusterRpc.callAll(nameRequest, null, shardLimits.shardAnswerMs / 5);
   const state = await log.current();
   const {
     size: keys,

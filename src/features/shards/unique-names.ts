@@ -14,11 +14,11 @@ import {
 } from '../../statemachine/api/shards.js';
 import type { Work } from './leader-task.js';
 import { shardLimits } from './limits.js';
+import type { ShardMethods } from './peers/methods.js';
 import type { PeerConnections } from './peers/peer-connections.js';
-import type { Questions } from './peers/questions.js';
 import { expected, ShardError, type ShardLog } from './shard-log.js';
 
-type Claim = Questions['reserveName']['details'];
+type Claim = ShardMethods['reserveName']['params'];
 
 /** The shared setting with the claims of the clusters that are joining. */
 const reservedSetting = 'reserved-shard-names';

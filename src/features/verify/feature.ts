@@ -74,7 +74,7 @@ function ageMsOf({ clock }: Server, { atMs }: Verification): number {
 }
 
 async function runCheck(
-  { others, clock, group }: Server,
+  { peerRpc, clock, group }: Server,
   client: Client,
   clears: boolean,
 ): Promise<void> {
@@ -87,7 +87,7 @@ async function runCheck(
   let request: CheckRequest = { after: null, isUrgent: true, clears };
   let answeredMs = clock.monotonicMs();
   while (!client.closed && clock.monotonicMs() - answeredMs < leaderlessMsMax) {
-    const answer = (await others.askLeader(checkRequest, request)) as CheckAnswer | undefined;
+    const answer = (await peerRpc.callLeader(checkRequest, request)) as CheckAnswer | undefined;
     if (answer?.result) {
       const { result, after } = answer;
       if (clears && (result.clearedIndex ?? 0) <= after) return client.reply.error(notCleared);

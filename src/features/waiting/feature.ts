@@ -17,7 +17,7 @@ export interface Waiting extends Extension {
 export const waiting: HttpFeature<Waiting> = { create, routes: waitedKeyRoutes };
 
 function create({ server }: FeatureHost): Waiting {
-  const { nodeId, group, report, clock, random, settings, listeners, others, usage } = server;
+  const { nodeId, group, report, clock, random, settings, listeners, peerRpc, usage } = server;
   const waitedKeys = new WaitedKeys({ group, clock });
   const keyWaits = new KeyWaits({ group, clock, listeners });
   const waitingClients = new WaitingClients({
@@ -28,7 +28,7 @@ function create({ server }: FeatureHost): Waiting {
     random,
     settings,
     listeners,
-    others,
+    peerRpc,
     usage,
     waitedKeys,
   });
@@ -42,7 +42,7 @@ function create({ server }: FeatureHost): Waiting {
     waitingClients,
     blockingWrites: waitingClients,
     variants: [blockingXread({ group, clock, keyWaits, waitedKeys })],
-    answers: {
+    rpcHandlers: {
       [messages.waitingClients]: (changes) => waitingClients.queue.change(changes),
       [waitedKeysRequest]: () => waitedKeys.report,
       [waitsForKey]: (details) => waitedKeys.countFor(details),

@@ -6,7 +6,7 @@
 
 import type { Group, GroupReport } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
-import type { OtherNodes } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/membership.js';
 import { Level } from '../../levels.js';
 import { limits } from '../../limits.js';
 import type { Clock, Random } from '../../ports.js';
@@ -47,7 +47,7 @@ export interface WaitingClientsParts {
   readonly random: Random;
   readonly settings: SettingsAccess;
   readonly listeners: KeyListeners;
-  readonly others: OtherNodes;
+  readonly peerRpc: PeerRpc;
   readonly waitedKeys: WaitedKeys;
   readonly usage: Pick<UsageMeter, 'served'>;
 }
@@ -438,7 +438,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   }
 
   private async sendAll(): Promise<void> {
-    const { group, clock, others } = this.parts;
+    const { group, clock, peerRpc } = this.parts;
     this.cancelSend();
     this.sendAtMs = Number.POSITIVE_INFINITY;
     if (group.leader() === null) return;
@@ -452,7 +452,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     if (sent.length === 0 && !this.hasNews) return;
     const changes = this.changesOf(sent);
     const messages = sent.map((waiting) => ++waiting.messages);
-    const answer = (await others.askLeader(waitingClients, changes)) as WaitAnswer | undefined;
+    const answer = (await peerRpc.callLeader(waitingClients, changes)) as WaitAnswer | undefined;
     if (answer !== undefined) for (const wait of changes.withdrawn) this.abandoned.delete(wait);
     if (this.era !== era) return;
     this.isKnown ||= answer !== undefined;

@@ -6,10 +6,10 @@
  */
 import {
   ApplicationKind,
-  decodeClockAnswer,
-  decodeClockQuestion,
-  encodeClockAnswer,
-  encodeClockQuestion,
+  decodeClockRequest,
+  decodeClockResponse,
+  encodeClockRequest,
+  encodeClockResponse,
 } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import type { PeerHello } from '../../ports.js';
@@ -64,7 +64,7 @@ export class ClockStarter {
   constructor(private readonly options: ClockStarterOptions) {}
 
   peerUp({ nodeId, messageKinds }: Pick<PeerHello, 'nodeId' | 'messageKinds'>): void {
-    this.peers.set(nodeId, messageKinds >= ApplicationKind.clockAnswer);
+    this.peers.set(nodeId, messageKinds >= ApplicationKind.clockResponse);
     if (!this.options.logClock.isRunning) this.ask(nodeId);
   }
 
@@ -91,20 +91,20 @@ export class ClockStarter {
 
   private ask(id: NodeId): void {
     const { clock, send } = this.options;
-    if (this.peers.get(id)) send(id, encodeClockQuestion(Math.floor(clock.elapsedMs())));
+    if (this.peers.get(id)) send(id, encodeClockRequest(Math.floor(clock.elapsedMs())));
   }
 
-  receivedQuestion(from: NodeId, reader: ByteReader): void {
+  receivedRequest(from: NodeId, reader: ByteReader): void {
     const { clock, logClock, send } = this.options;
-    const askedMs = decodeClockQuestion(reader);
+    const askedMs = decodeClockRequest(reader);
     const unixMs = Math.max(0, Math.floor(clock.wallMs()));
     const logMs = logClock.isRunning ? logClock.now() : null;
-    send(from, encodeClockAnswer({ askedMs, unixMs, logMs }));
+    send(from, encodeClockResponse({ askedMs, unixMs, logMs }));
   }
 
-  receivedAnswer(from: NodeId, reader: ByteReader): void {
+  receivedResponse(from: NodeId, reader: ByteReader): void {
     const { clock, logClock, electionTimeoutMs } = this.options;
-    const { askedMs, unixMs, logMs } = decodeClockAnswer(reader);
+    const { askedMs, unixMs, logMs } = decodeClockResponse(reader);
     if (logClock.isRunning) return;
     const ownMs = clock.wallMs();
     const atMs = clock.elapsedMs();

@@ -25,8 +25,8 @@ export interface CheckRoundOptions {
   readonly clock: Pick<Clock, 'after' | 'monotonicMs'>;
   readonly electionTimeoutMs: number;
   /** Also asks this node itself. Resolves to undefined if there is no answer. */
-  readonly ask: (to: NodeId, about: string, details: unknown) => Promise<unknown>;
-  readonly canAsk: (to: NodeId) => boolean;
+  readonly call: (to: NodeId, about: string, details: unknown) => Promise<unknown>;
+  readonly isConnected: (to: NodeId) => boolean;
 }
 
 /** Number of election timeouts for which a node may be silent or behind. */
@@ -41,7 +41,7 @@ export class CheckRound {
 
   /** Resolves to null if this node has lost the leadership, or could not log the check. */
   async run(): Promise<{ readonly index: LogIndex; readonly reports: MemberReport[] } | null> {
-    const { consensus, ask } = this.options;
+    const { consensus, call: ask } = this.options;
     await this.repeat(async () => {
       const answers = await Promise.all(
         this.members.map(({ id }) => ask(id, prepareRequest, null)),
@@ -69,7 +69,7 @@ export class CheckRound {
   }
 
   private async collect({ id, incarnation }: Member, index: LogIndex): Promise<MemberReport> {
-    const { ask, canAsk, clock, electionTimeoutMs } = this.options;
+    const { call: ask, isConnected: canAsk, clock, electionTimeoutMs } = this.options;
     let activeMs = clock.monotonicMs();
     const found = await this.repeat(async () => {
       if (!canAsk(id)) return 'it is not connected';

@@ -3,7 +3,7 @@
  * entry meanwhile, so the snapshot is ahead of it, and neither its state nor its stored snapshot
  * ever goes back. It continues to store entries and to vote.
  */
-import type { OtherNodes } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/membership.js';
 import type { Clock } from '../../ports.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
 import type { AppliedState } from '../consensus/applied-state.js';
@@ -24,7 +24,7 @@ export interface RepairOptions {
   readonly state: Pick<AppliedState, 'receivedBytes'>;
   readonly consensus: Consensus;
   readonly snapshotter: Pick<Snapshotter, 'takeNow' | 'send' | 'info'>;
-  readonly others: Pick<OtherNodes, 'askLeader'>;
+  readonly peerRpc: Pick<PeerRpc, 'callLeader'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly electionTimeoutMs: number;
 }
@@ -52,7 +52,7 @@ export class Repair {
   }
 
   private async ask(): Promise<void> {
-    const { consensus, others, clock, electionTimeoutMs } = this.options;
+    const { consensus, peerRpc, clock, electionTimeoutMs } = this.options;
     const { id: node, commitIndex } = consensus.core!;
     consensus.driver!.act((core) => core.awaitRepair(true));
     this.attempt ??= {
@@ -61,7 +61,7 @@ export class Repair {
     };
     const { after, untilMs } = this.attempt;
     this.isAsking = true;
-    const answer = await others.askLeader(repairRequest, { node, after } satisfies RepairRequest);
+    const answer = await peerRpc.callLeader(repairRequest, { node, after } satisfies RepairRequest);
     this.isAsking = false;
     const hasFailed = answer === false || clock.monotonicMs() > untilMs;
     this.askAtMs = clock.monotonicMs() + electionTimeoutMs * (hasFailed ? retryTimeouts : 1 / 2);

@@ -1,7 +1,7 @@
 /** Starts checks at the leader, and lets each node act on their results. */
 
 import { storageFault } from '../../errors.js';
-import type { OtherNodes } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/membership.js';
 import {
   type CheckAnswer,
   type CheckRequest,
@@ -44,7 +44,7 @@ export interface VerifierHost {
   readonly id: NodeId;
   readonly incarnation: string;
   readonly clusterId: () => string | null;
-  readonly others: OtherNodes;
+  readonly peerRpc: PeerRpc;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly electionTimeoutMs: number;
@@ -243,10 +243,10 @@ export class Verifier {
   }
 
   private request(after: LogIndex, isUrgent: boolean): void {
-    const { others, clock, electionTimeoutMs } = this.options;
+    const { peerRpc, clock, electionTimeoutMs } = this.options;
     if (clock.monotonicMs() < this.suspected.askAtMs) return;
     this.suspected.askAtMs = clock.monotonicMs() + electionTimeoutMs;
-    void others.askLeader(checkRequest, { after, isUrgent } satisfies CheckRequest);
+    void peerRpc.callLeader(checkRequest, { after, isUrgent } satisfies CheckRequest);
   }
 
   private takeRequest(request: CheckRequest): CheckAnswer {
@@ -271,14 +271,14 @@ export class Verifier {
   }
 
   private async runRound(): Promise<void> {
-    const { id, others, clock, consensus, sharedSettings, logger } = this.options;
+    const { id, peerRpc, clock, consensus, sharedSettings, logger } = this.options;
     this.isChecking = true;
     const fromMs = clock.monotonicMs();
     const collected = await new CheckRound({
       ...this.options,
-      ask: async (to, ...request) =>
-        to === id ? this.answer(...request) : others.ask(to, ...request),
-      canAsk: (to) => to === id || others.canAsk(to),
+      call: async (to, ...request) =>
+        to === id ? this.answer(...request) : peerRpc.call(to, ...request),
+      isConnected: (to) => to === id || peerRpc.isConnected(to),
     }).run();
     if (collected !== null) {
       const { configuration } = consensus.core!;

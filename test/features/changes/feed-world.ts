@@ -94,7 +94,7 @@ export class FeedWorld {
         endOfIteration: soon,
         after: (_ms: number, run: () => void) => soon(run),
       },
-      others: { askAll: async () => this.askedOthers++ },
+      peerRpc: { callAll: async () => this.askedOthers++ },
       report: { clusterId: null },
       acl: { version: 0 },
       faults: {

@@ -76,7 +76,7 @@ it('the leader checks the permissions again', async () => {
   // The follower acts as if it still had older rules, by which the user may change members.
   const rules = node.server.acl.find('none')!;
   vi.spyOn(rules, 'check').mockReturnValue(null);
-  const ask = vi.spyOn(node.server.others, 'ask');
+  const ask = vi.spyOn(node.server.peerRpc, 'call');
   const headers = as('none');
   const answer = await node.http('POST', '/v1/cluster/members', { headers, body: member });
   expect([answer.status, memberIds()]).toEqual([403, ['n1', 'n2', 'n3']]);
@@ -104,7 +104,7 @@ it('reports an unknown result if the leader does not answer', async () => {
 });
 
 it('names the leader if it is not connected to it', async () => {
-  vi.spyOn(node.server.others, 'canAsk').mockReturnValue(false);
+  vi.spyOn(node.server.peerRpc, 'isConnected').mockReturnValue(false);
   const { status, body } = await node.http('POST', '/v1/cluster/members', addition);
   expect([status, JSON.parse(body.toString()).error]).toEqual([
     421,

@@ -124,7 +124,7 @@ it('adds the clients of other nodes, unless their report is invalid', async () =
     ['n2', { total: 20_000, found: 20_000, clients: [row, { id: 8 }] }],
     ['n3', { total: 'many' }],
   ]);
-  vi.spyOn(node.server.others, 'askAll').mockResolvedValue(answers);
+  vi.spyOn(node.server.peerRpc, 'callAll').mockResolvedValue(answers);
   const { total, clients: rows, silent } = await clients();
   expect([total, rows[0], rows.length, silent]).toEqual([
     20_001,
@@ -143,7 +143,7 @@ it('disconnects a client at this node or another one', async () => {
   expect(await end(`n1/${rows[0]!.id}`)).toBe(204);
   await until(() => client.closed);
   expect(await end(`n1/${rows[0]!.id}`)).toBe(404);
-  const ask = vi.spyOn(node.server.others, 'ask').mockResolvedValue(true);
+  const ask = vi.spyOn(node.server.peerRpc, 'call').mockResolvedValue(true);
   expect(await end('n2/7')).toBe(204);
   expect(ask).toHaveBeenCalledWith('n2', 'end-client', 7, expect.any(Number));
   ask.mockResolvedValue(false);

@@ -155,7 +155,7 @@ it('adds the rates of all nodes, and uses the longest time', { tags: 'release' }
     ['n2', leaderRows(newest)],
     ['n3', undefined],
   ]);
-  vi.spyOn(node.server.others, 'askAll').mockResolvedValue(answers);
+  vi.spyOn(node.server.peerRpc, 'callAll').mockResolvedValue(answers);
   const both = await figures('minutes=1');
   // Nothing is known of the other node before its start, and so the sum is unknown too.
   expect(last(both.columns.reads, 4)).toEqual([null, 5, 10, 20]);
@@ -179,7 +179,7 @@ it('returns those of one node, this one or another', async () => {
   await pass(rowMs);
   await client.pipeline(repeated(35, 'GET', 'k'));
   await pass(rowMs);
-  const asked = vi.spyOn(node.server.others, 'ask');
+  const asked = vi.spyOn(node.server.peerRpc, 'call');
   const other = await figures('minutes=5&node=n2');
   expect(asked).toHaveBeenCalledWith('n2', 'last-hour', 61);
   expect([other.columns.reads[0], ...last(other.columns.reads, 2)]).toEqual([null, 0, about(7)]);

@@ -193,7 +193,7 @@ describe('consumer groups', () => {
     await run(node, ...create('read', 'unread'), 'XADD s 1-1 a 1', read('read'));
     await pass(stuckMs);
     const older = { keys: [{ db: 0, key: 's', clients: 1 }], total: 1 };
-    vi.spyOn(node.server.others, 'askAll').mockResolvedValue(new Map([['n2', older]]));
+    vi.spyOn(node.server.peerRpc, 'callAll').mockResolvedValue(new Map([['n2', older]]));
     expect(await states(node)).toEqual({ 's/read': 'ok', 's/unread': 'stuck' });
     expect(await pageOf(node)).toMatchObject({ queues: [{ waiting: 1, oldestMs: null }] });
   });

@@ -24,13 +24,13 @@ beforeEach(async () => {
   // A node without clients makes its periodic checks less often.
   await second.connect();
   asked = [];
-  const { others } = second.server;
-  const [ask, askAll] = [others.ask.bind(others), others.askAll.bind(others)];
-  vi.spyOn(others, 'ask').mockImplementation((to, about, ...more) => {
+  const { peerRpc } = second.server;
+  const [ask, askAll] = [peerRpc.call.bind(peerRpc), peerRpc.callAll.bind(peerRpc)];
+  vi.spyOn(peerRpc, 'call').mockImplementation((to, about, ...more) => {
     if (about === 'senders') asked.push(about);
     return ask(to, about, ...more);
   });
-  vi.spyOn(others, 'askAll').mockImplementation((about, ...more) => {
+  vi.spyOn(peerRpc, 'callAll').mockImplementation((about, ...more) => {
     if (about === 'change-senders') asked.push(about);
     return askAll(about, ...more);
   });

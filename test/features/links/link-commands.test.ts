@@ -316,7 +316,7 @@ it('LINK-WAIT gives other nodes time to answer, also when its own is nearly over
   await open();
   await redis.set('a:1', 'x');
   const limitsMs: number[] = [];
-  const askAll = vi.spyOn(node.server.others, 'askAll');
+  const askAll = vi.spyOn(node.server.peerRpc, 'callAll');
   onTestFinished(() => askAll.mockRestore());
   askAll.mockImplementation(async (_about, _details, msMax) => {
     // Periodic checks ask without a limit of their own.

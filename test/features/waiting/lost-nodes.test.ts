@@ -222,7 +222,7 @@ describe('the clients of a lost node', () => {
   });
 
   it('are forgotten because each process introduces itself to the leader', async () => {
-    const ask = vi.spyOn(leader.server.others, 'ask');
+    const ask = vi.spyOn(leader.server.peerRpc, 'call');
     await cluster.changeLeader(follower);
     await until(() => ask.mock.calls.some(([, about]) => about === waitingClients));
     const changes = { owner: expect.stringMatching(/^n1\/\w+$/), begun: [], ended: [] };
@@ -235,7 +235,7 @@ describe('the clients of a lost node', () => {
     const words = ['brpoplpush', 'k', 'active', '0'];
     const wait = { wait: 0, database: 0, words, attempt: noAttempt, waitedMs: 0, usersMark: 0 };
     const changes = { owner: 'n2/a', begun: [{ ...wait, isNew: true }], ended: [] };
-    expect(await leader.server.requests.answer(waitingClients, changes)).toEqual({
+    expect(await leader.server.clusterRpc.handle(waitingClients, changes)).toEqual({
       ended: [],
       refused: [],
     });

@@ -239,7 +239,7 @@ it('the history of a key names the client that waited, and its command', async (
   await ask('RPUSH', 'k', 'job', 'next');
   await worker.take(job.length);
   const asked = { key: 'k', database: 0, count: 1 };
-  const { changes } = (await node.server.requests.answer(keyHistory, asked)) as PastChanges;
+  const { changes } = (await node.server.clusterRpc.handle(keyHistory, asked)) as PastChanges;
   expect(changes).toMatchObject([{ event: 'lpop', command: 'blpop', client: { id } }]);
 });
 

@@ -159,7 +159,7 @@ it('changes the members only with credentials that the leader confirms', async (
   await expect(client.call('TGCACHE', 'MEMBER', 'REMOVE', 'n1')).rejects.toThrow('MOVED');
   await expect(client.call('SHUTDOWN')).rejects.toThrow(unconfirmedLogin);
   // A leader of an earlier release gives no answer.
-  const ask = vi.spyOn(n1.server.others, 'ask').mockResolvedValue(undefined);
+  const ask = vi.spyOn(n1.server.peerRpc, 'call').mockResolvedValue(undefined);
   expect(await remove(basic('kept'))).toBe(503);
   ask.mockRestore();
   expect(n2.group.nodes()).toHaveLength(3);

@@ -4,7 +4,7 @@
  * each other: once a second, and only if keys were changed.
  */
 
-import type { OtherNodes } from '../../../group/membership.js';
+import type { PeerRpc } from '../../../group/membership.js';
 import { limits } from '../../../limits.js';
 import type { Clock } from '../../../ports.js';
 import { type Sender, type Senders, sendersByNumber } from '../../../server/clients/senders.js';
@@ -17,7 +17,7 @@ const everyMs = 1000;
 
 export interface SenderExchangeParts {
   readonly nodeId: string;
-  readonly others: Pick<OtherNodes, 'ask' | 'askAll'>;
+  readonly peerRpc: Pick<PeerRpc, 'call' | 'callAll'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly senders: Senders;
   readonly keyHistory: Pick<KeyHistory, 'newestIndex' | 'learnSenders'>;
@@ -68,9 +68,9 @@ export class SenderExchange {
   }
 
   private async ask(newestIndex: number): Promise<void> {
-    const { others, keyHistory } = this.parts;
+    const { peerRpc, keyHistory } = this.parts;
     // Other nodes may have applied less than this one, so each change is asked for twice.
-    const answers = await others.askAll(changeSenders, this.knownIndex);
+    const answers = await peerRpc.callAll(changeSenders, this.knownIndex);
     const reported = [...answers.values()].map(sendersIn).filter((senders) => senders !== null);
     for (const senders of reported) {
       keyHistory.learnSenders(senders);
@@ -84,7 +84,7 @@ export class SenderExchange {
   }
 
   private async learnClients(changes: readonly ChangeSender[]): Promise<void> {
-    const { nodeId, others, senders } = this.parts;
+    const { nodeId, peerRpc, senders } = this.parts;
     const wanted = new Map<string, Set<number>>();
     for (const [, , , node, number] of changes) {
       if (node === nodeId || senders.of(node, number) !== null) continue;
@@ -95,7 +95,7 @@ export class SenderExchange {
     }
     const ask = async ([node, some]: readonly [string, ReadonlySet<number>]) => {
       const numbers = [...some];
-      const answer = await others.ask(node, sendersByNumber, numbers);
+      const answer = await peerRpc.call(node, sendersByNumber, numbers);
       if (!Array.isArray(answer)) return;
       for (const [at, number] of numbers.entries()) {
         const sender: unknown = answer[at];

@@ -148,7 +148,7 @@ export interface QueueParts {
 
 /** Returns all queues with their states, the worst first. */
 export async function judgeQueues(server: Server, queueWatch: QueueWatch) {
-  const answers = await server.requests.askAll(waitedKeys, null, askMsMax);
+  const answers = await server.clusterRpc.callAll(waitedKeys, null, askMsMax);
   const waiters = new Waiters(server, queueWatch, answers);
   const judge = new Judge(server, waiters);
   const all = [...queueWatch.all].map((queue) => judge.queue(queue)).sort(worstFirst);

@@ -86,8 +86,8 @@ async function endClient(exchange: Exchange): Promise<void> {
   const refusal = await confirmAt(exchange, node, 'client|kill');
   if (refusal !== null) throw refusal;
   // The other node may itself wait for the leader.
-  const msMax = limits.waitMsMax + limits.questionMsMax;
-  const ended = await server.others.ask(node, 'end-client', Number(id), msMax);
+  const msMax = limits.waitMsMax + limits.rpcTimeoutMs;
+  const ended = await server.peerRpc.call(node, 'end-client', Number(id), msMax);
   if (ended === false) throw noSuchClient();
   if (ended !== true)
     throw new HttpError(504, `${node} did not answer: the client may or may not be closed`);

@@ -204,12 +204,12 @@ async function stopJob(exchange: Exchange): Promise<void> {
   const node = id.slice(0, id.lastIndexOf('-'));
   const noSuchJob = () => new HttpError(404, 'no such job, or it has ended');
   if (!server.group.nodes().some((each) => each.id === node)) throw noSuchJob();
-  const reports = reportsIn(await server.requests.ask(node, 'jobs'));
+  const reports = reportsIn(await server.clusterRpc.call(node, 'jobs'));
   if (reports === null) throw busy(`${node} does not answer`);
   const report = reports.find((each) => each.id === id);
   if (report === undefined || !maySee(exchange, report)) throw noSuchJob();
   if (!isOwn(exchange, report)) await checkRight(exchange, 'client|kill');
-  const isStopped = await server.requests.ask(node, 'stop-job', id);
+  const isStopped = await server.clusterRpc.call(node, 'stop-job', id);
   if (isStopped === false) throw noSuchJob();
   if (isStopped !== true)
     throw new HttpError(504, `${node} did not answer: the job may or may not continue`);

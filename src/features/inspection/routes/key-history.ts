@@ -113,7 +113,7 @@ async function clientsOf(
   }
   const ask = async ([node, some]: readonly [string, ReadonlySet<number>]) => {
     const wanted = [...some];
-    const answer = await server.requests.ask(node, sendersByNumber, wanted);
+    const answer = await server.clusterRpc.call(node, sendersByNumber, wanted);
     if (!Array.isArray(answer)) return;
     for (const [at, number] of wanted.entries()) {
       const sender = answer[at] as Sender | null | undefined;

@@ -24,7 +24,7 @@ const answerMsMax = 500;
 type Said = ReadonlyMap<string, NodeFacts | undefined>;
 
 async function giveNodes({ response, server }: Exchange): Promise<void> {
-  const said = (await server.requests.askAll('node', null, answerMsMax)) as Said;
+  const said = (await server.clusterRpc.callAll('node', null, answerMsMax)) as Said;
   const standings = [...said.values()].flatMap((facts) => facts?.standing ?? []);
   const leads = newest(standings.filter(({ role }) => role === 'leader'));
   const newestSaid = newest(standings);
@@ -38,7 +38,7 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
     voters: (leads ?? newestSaid)?.voters ?? [],
     nodes: (typeof rows === 'string' ? [] : rows).map((row) => {
       const node = known.get(row.id);
-      const isHere = server.others.canAsk(row.id) || row.id === server.nodeId;
+      const isHere = server.peerRpc.isConnected(row.id) || row.id === server.nodeId;
       const isSilent = isHere ? said.get(row.id) === undefined : node?.connected !== true;
       const silentSince = isSilent ? lastContact(row.id, node, standings, now) : null;
       return { ...rowOf(row, node, said, leads, server.extensions.usedBytes), silentSince };
@@ -119,7 +119,7 @@ async function giveLeaders({ response, server }: Exchange): Promise<void> {
   const history = parseLeadershipHistory(
     server.sharedSettings.clusterSetting(leadershipHistorySetting),
   );
-  const answers = await server.requests.askAll('lost-writes', null, answerMsMax);
+  const answers = await server.clusterRpc.callAll('lost-writes', null, answerMsMax);
   const leaders: Leaders = {
     terms: history.map((row, at) => {
       const before = history[at + 1];

@@ -67,14 +67,14 @@ export class Checks {
 
   /** In the result, a member that has not answered is null. */
   private async askAll(id: string, isLast: boolean): Promise<object> {
-    const { group, requests } = this.server;
+    const { group, clusterRpc } = this.server;
     if (group.state.shards.state !== null && !this.running.has(id)) {
       throw new ShardError('ERR this cluster is a shard already, and refuses what cannot work');
     }
     if (!this.hasSpaceFor(id)) {
       throw new ShardError(`ERR ${shardLimits.checksMax} checks are running: wait for one to end`);
     }
-    const answers = await requests.askAll(checkRequest, { id, isLast });
+    const answers = await clusterRpc.callAll(checkRequest, { id, isLast });
     const nodes = group.nodes().map((node) => [node.id, answers.get(node.id) ?? null]);
     return { nodes: Object.fromEntries(nodes), findings: findingsOfCluster(this.server) };
   }

@@ -19,8 +19,8 @@ import {
   unite,
 } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
+import type { Space } from '../peers/methods.js';
 import type { PeerConnections } from '../peers/peer-connections.js';
-import type { Space } from '../peers/questions.js';
 import { replyLater } from '../replies.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 import type { Mover } from './mover.js';

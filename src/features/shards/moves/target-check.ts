@@ -7,8 +7,8 @@ import { raiseLevelSpec } from '../../../statemachine/api/commands.js';
 import { indexBytesSetting } from '../../../statemachine/api/entries.js';
 import { allSlots } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
+import type { ShardHandlers, Space, TargetFacts } from '../peers/methods.js';
 import type { PeerConnection } from '../peers/peer-connections.js';
-import type { Answers, Space, TargetFacts } from '../peers/questions.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 import { measureSlots, sumOver } from './slot-sizes.js';
 
@@ -149,5 +149,5 @@ export function targetAnswers(server: Server, log: ShardLog) {
   return {
     spaceAfterEviction: () => spaceAfterEviction(server),
     reachLevel: (level) => reachLevel(server, log, level),
-  } satisfies Partial<Answers>;
+  } satisfies Partial<ShardHandlers>;
 }

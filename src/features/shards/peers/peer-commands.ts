@@ -10,14 +10,14 @@ import type { Server } from '../../../server/server.js';
 import { noShardError, shardRuleSpec, shardStoreSpec } from '../../../statemachine/api/shards.js';
 import { replyLater } from '../replies.js';
 import type { ShardLog } from '../shard-log.js';
+import { peerRules, type ShardHandlers } from './methods.js';
 import type { PeerConnections } from './peer-connections.js';
-import { type Answers, peerRules } from './questions.js';
 
 interface PeerCommandParts
   extends Pick<Server, 'acl' | 'budget' | 'dispatcher' | 'pubsub' | 'group' | 'sharedSettings'> {
   readonly log: ShardLog;
   readonly peers: PeerConnections;
-  readonly answers: Answers;
+  readonly answers: ShardHandlers;
   readonly receiver: Pick<LocalSpec, 'run'>;
 }
 
@@ -113,7 +113,7 @@ export class PeerCommands {
     const details = args.text(4);
     return replyLater(client, async () => {
       await log.current();
-      return answers[name as keyof Answers](JSON.parse(details) as never);
+      return answers[name as keyof ShardHandlers](JSON.parse(details) as never);
     });
   }
 }

@@ -16,7 +16,7 @@ import type { DetailsOf, ShardNode } from '../../../statemachine/api/shards.js';
 import type { Machine } from '../../feature.js';
 import { shardLimits } from '../limits.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
-import type { PeerRule, Questions } from './questions.js';
+import type { PeerRule, ShardMethods } from './methods.js';
 
 /** Where a shard is found. Without an id, any shard is accepted. */
 export interface Destination {
@@ -38,7 +38,7 @@ interface PeerParts {
 export class NotReady extends ShardError {}
 
 /** Returns whether a question has failed because the other node runs an older release. */
-export function isUnknownQuestion(error: unknown): boolean {
+export function isUnknownMethod(error: unknown): boolean {
   return expected(error).message.endsWith('does not know the request');
 }
 
@@ -50,11 +50,11 @@ export class PeerConnection {
     return this.client.isClosed;
   }
 
-  async ask<Name extends keyof Questions>(
+  async ask<Name extends keyof ShardMethods>(
     name: Name,
-    details: Questions[Name]['details'],
+    details: ShardMethods[Name]['params'],
     withinMs: number = shardLimits.shardAnswerMs,
-  ): Promise<Questions[Name]['answer']> {
+  ): Promise<ShardMethods[Name]['result']> {
     const words = ['SHARD-PEER', 'ASK', name, jsonText(details)];
     return JSON.parse(String(await this.send(words, withinMs)));
   }

@@ -13,8 +13,8 @@ import { policyFlags, policySetting } from '../../../statemachine/api/admission.
 import { otherShards, type Shard } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
 import type { OwnFacts } from '../own-facts.js';
-import { isUnknownQuestion } from '../peers/peer-connections.js';
-import type { Questions } from '../peers/questions.js';
+import type { ShardMethods } from '../peers/methods.js';
+import { isUnknownMethod } from '../peers/peer-connections.js';
 import { expected, ShardError } from '../shard-log.js';
 import { changesBetween } from './shared-store.js';
 import { checkMember, type ExchangeParts, type SharingExchange } from './sharing-exchange.js';
@@ -35,7 +35,7 @@ export interface SharingPlan {
   }[];
 }
 
-type Unshared = Questions['unshared']['answer'];
+type Unshared = ShardMethods['unshared']['result'];
 
 export function unsharedOf({ store, facts, group }: FirstSharingParts): Unshared {
   const olderNodes = group
@@ -94,7 +94,7 @@ function checkLevel(where: string, { olderNodes }: Unshared): void {
 /** Returns the handler for the error of a shard that may not know the questions about sharing. */
 export function explainOlder(name: string): (error: unknown) => never {
   return (error) => {
-    if (!isUnknownQuestion(error)) throw error;
+    if (!isUnknownMethod(error)) throw error;
     throw levelError(`the shard ${name}`, 'runs an older version');
   };
 }

@@ -9,7 +9,7 @@ import type { Server } from '../../../server/server.js';
 import { answeringShards } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
 import {
-  isUnknownQuestion,
+  isUnknownMethod,
   type PeerConnection,
   type PeerConnections,
 } from '../peers/peer-connections.js';
@@ -31,7 +31,7 @@ export class LogoutExchange {
     const unsent = own.filter(([id]) => !this.sent.get(other)?.has(id));
     if (unsent.length === 0) return;
     await other.ask('logouts', unsent, shardLimits.shardWriteMs).catch((error: unknown) => {
-      if (!isUnknownQuestion(error)) throw error;
+      if (!isUnknownMethod(error)) throw error;
     });
     this.sent.set(other, new Set(own.map(([id]) => id)));
   }

@@ -13,8 +13,8 @@ import {
   silentShards,
 } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
+import type { ShardMethods } from '../peers/methods.js';
 import type { PeerConnection } from '../peers/peer-connections.js';
-import type { Questions } from '../peers/questions.js';
 import { expected, ShardError } from '../shard-log.js';
 import { changesBetween, isSharedByShards, sharingSetting } from './shared-store.js';
 import { checkMember, type ExchangeParts, type SharingExchange } from './sharing-exchange.js';
@@ -23,7 +23,7 @@ interface ChangeParts extends ExchangeParts, Pick<Server, 'sharedSettings'> {
   readonly exchange: SharingExchange;
 }
 
-type Order = Questions['order'];
+type Order = ShardMethods['order'];
 
 const stampOf = ({ epoch, founder, version }: Stamp): Stamp => ({ epoch, founder, version });
 
@@ -72,7 +72,7 @@ export class OrderedChanges implements ChangeRoute {
   }
 
   /** Does the part of the ordering shard. A refusal is an answer, because it is certain. */
-  async order({ basis, pairs }: Order['details']): Promise<Order['answer']> {
+  async order({ basis, pairs }: Order['params']): Promise<Order['result']> {
     const { store } = this.parts;
     let isOutdated = false;
     try {
@@ -90,7 +90,7 @@ export class OrderedChanges implements ChangeRoute {
   }
 
   /** Returns the stamp of the change, or null if it must be computed again from a newer state. */
-  private async submit(order: Order['details']): Promise<Stamp | null> {
+  private async submit(order: Order['params']): Promise<Stamp | null> {
     const { store, exchange } = this.parts;
     const { news, sharing } = store.standing;
     checkMember({ news, sharing });
@@ -180,7 +180,7 @@ export class OrderedChanges implements ChangeRoute {
   }
 }
 
-function stampIn(answer: Order['answer']): Stamp | null {
+function stampIn(answer: Order['result']): Stamp | null {
   if ('error' in answer) throw new ShardError(answer.error);
   return answer.stamp;
 }

@@ -31,7 +31,7 @@ import {
 } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
 import type { OwnFacts } from '../own-facts.js';
-import type { SharingMessage, Update } from '../peers/questions.js';
+import type { SharingMessage, Update } from '../peers/methods.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 
 /** The settings that shards share besides the users. A new shard copies them in any case. */

@@ -15,8 +15,8 @@ import {
   unconfirmed,
 } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
+import type { SharingMessage } from '../peers/methods.js';
 import type { Destination, PeerConnection, PeerConnections } from '../peers/peer-connections.js';
-import type { SharingMessage } from '../peers/questions.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 import type { SharedStore } from './shared-store.js';
 

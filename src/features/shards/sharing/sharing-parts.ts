@@ -3,8 +3,8 @@
 import { Level } from '../../../levels.js';
 import type { Server } from '../../../server/server.js';
 import type { OwnFacts } from '../own-facts.js';
+import type { ShardHandlers, ShardMethods } from '../peers/methods.js';
 import type { PeerConnection, PeerConnections } from '../peers/peer-connections.js';
-import type { Answers, Questions } from '../peers/questions.js';
 import { ShardError, type ShardLog } from '../shard-log.js';
 import { unsharedOf } from './first-sharing.js';
 import { LogoutExchange } from './logout-exchange.js';
@@ -36,7 +36,7 @@ export function createSharing(server: Server, given: Given) {
     appoint: (to) => exchange.appoint(to),
     unshared: () => unsharedOf(parts),
     raiseLevel: () => store.raiseLevel().then(() => ({ level: server.group.level })),
-  } satisfies Partial<Answers>;
+  } satisfies Partial<ShardHandlers>;
   return {
     store,
     exchange,
@@ -52,7 +52,7 @@ export function createSharing(server: Server, given: Given) {
       throw new ShardError('TRYAGAIN the target has not got the shared users yet');
     },
     /** An older release would join without ever following the users. */
-    ifShareable<Answer>(details: Questions['setup']['details'], answer: () => Answer): Answer {
+    ifShareable<Answer>(details: ShardMethods['setup']['params'], answer: () => Answer): Answer {
       if (!store.isShared || details?.canShare) return answer();
       throw new ShardError(
         `ERR these shards share their users, which needs level ${Level.sharedUsers}: ` +

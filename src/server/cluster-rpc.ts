@@ -4,18 +4,18 @@
  * JSON.
  */
 import { assert } from '../errors.js';
-import type { OtherNodes } from '../group/membership.js';
+import type { PeerRpc } from '../group/membership.js';
 import type { Answerer } from './extension.js';
 
-export class NodeRequests {
+export class ClusterRpc {
   private readonly answers = new Map<string, Answerer>();
 
   constructor(
     private readonly nodeId: string,
-    private readonly others: OtherNodes,
+    private readonly peerRpc: PeerRpc,
   ) {}
 
-  add(answers: Readonly<Record<string, Answerer>>): void {
+  register(answers: Readonly<Record<string, Answerer>>): void {
     for (const [about, answer] of Object.entries(answers)) {
       assert(!this.answers.has(about), `two answers to the request ${about}`);
       this.answers.set(about, answer);
@@ -23,7 +23,7 @@ export class NodeRequests {
   }
 
   /** Resolves to undefined if this version does not know the request. */
-  async answer(about: string, details: unknown): Promise<unknown> {
+  async handle(about: string, details: unknown): Promise<unknown> {
     return this.answers.get(about)?.(details);
   }
 
@@ -31,22 +31,22 @@ export class NodeRequests {
    * Sends a request to another node, or answers it here if `id` is this node. Resolves to undefined
    * if there is no response.
    */
-  ask(id: string, about: string, details: unknown = null): Promise<unknown> {
-    return id === this.nodeId ? this.answer(about, details) : this.others.ask(id, about, details);
+  call(id: string, about: string, details: unknown = null): Promise<unknown> {
+    return id === this.nodeId ? this.handle(about, details) : this.peerRpc.call(id, about, details);
   }
 
   /**
    * Returns the responses of this node and of all others; undefined for each node that did not
    * respond.
    */
-  async askAll(
+  async callAll(
     about: string,
     details: unknown = null,
     msMax?: number,
   ): Promise<ReadonlyMap<string, unknown>> {
     const [own, others] = await Promise.all([
-      this.answer(about, details),
-      this.others.askAll(about, details, msMax),
+      this.handle(about, details),
+      this.peerRpc.callAll(about, details, msMax),
     ]);
     return new Map([[this.nodeId, own], ...others]);
   }

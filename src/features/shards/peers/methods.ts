@@ -44,52 +44,52 @@ export interface SharingMessage {
 }
 
 /** The questions about shared users are known from level 8 on. */
-interface SharingQuestions {
-  readonly sharing: { details: SharingMessage | null; answer: SharingMessage };
+interface SharingMethods {
+  readonly sharing: { params: SharingMessage | null; result: SharingMessage };
   /** Asks the ordering shard for a change. The stamp is null if `basis` is not its state. */
   readonly order: {
-    details: { basis: Stamp; pairs: SettingPairs };
-    answer: { stamp: Stamp | null } | { error: string };
+    params: { basis: Stamp; pairs: SettingPairs };
+    result: { stamp: Stamp | null } | { error: string };
   };
   /** Has the ordering shard pass its role to the shard with this id. */
-  readonly appoint: { details: string; answer: Stamp };
+  readonly appoint: { params: string; result: Stamp };
   /** What sharing would replace. `requirepass` is a digest. */
   readonly unshared: {
-    details: null;
-    answer: {
+    params: null;
+    result: {
       standing: Standing;
       settings: SettingPairs;
       requirepass: string;
       olderNodes: readonly string[];
     };
   };
-  readonly raiseLevel: { details: null; answer: { level: number } };
+  readonly raiseLevel: { params: null; result: { level: number } };
 }
 
-export interface Questions extends SharingQuestions {
+export interface ShardMethods extends SharingMethods {
   /** Sends the own news, unless it is null, and gets that of the other shard. */
-  readonly news: { details: ShardNews | null; answer: ShardNews & { setupDigest?: string } };
+  readonly news: { params: ShardNews | null; result: ShardNews & { setupDigest?: string } };
   /** `users` has a digest for each name. Older releases leave `setup` out. */
   readonly report: {
-    details: null;
-    answer: { report: ShardReport; users: SettingPairs; setup?: Setup };
+    params: null;
+    result: { report: ShardReport; users: SettingPairs; setup?: Setup };
   };
   /** The sources of the loaded scripts. Known from level 8 on. */
-  readonly scripts: { details: null; answer: readonly string[] };
+  readonly scripts: { params: null; result: readonly string[] };
   /** The ids of ended logins of the console, with their expiry. Known from 0.8.0 on. */
-  readonly logouts: { details: SettingPairs; answer: true };
+  readonly logouts: { params: SettingPairs; result: true };
   /** The answer is false if another shard has the name, or will. Known from 0.8.0 on. */
-  readonly reserveName: { details: Pick<Shard, 'id' | 'name' | 'cluster'>; answer: boolean };
-  readonly target: { details: null; answer: TargetFacts };
+  readonly reserveName: { params: Pick<Shard, 'id' | 'name' | 'cluster'>; result: boolean };
+  readonly target: { params: null; result: TargetFacts };
   /** Has the target of a move raise its level to this one. Known from 0.8.0 on. */
-  readonly reachLevel: { details: number; answer: true };
+  readonly reachLevel: { params: number; result: true };
   /** What would be free if all keys were evicted that may be. Known from level 8 on. */
-  readonly spaceAfterEviction: { details: null; answer: Space };
+  readonly spaceAfterEviction: { params: null; result: Space };
   /** What a new shard copies: shared settings with the users, and the sources of functions. */
   readonly setup: {
     /** Older releases send null. */
-    details: { canShare: true } | null;
-    answer: {
+    params: { canShare: true } | null;
+    result: {
       settings: SettingPairs;
       libraries: readonly string[];
       /** A digest of this setting, which cannot be copied. Null if it has no effect. */
@@ -98,10 +98,10 @@ export interface Questions extends SharingQuestions {
   };
 }
 
-export type Answers = {
-  readonly [Name in keyof Questions]: (
-    details: Questions[Name]['details'],
-  ) => Questions[Name]['answer'] | Promise<Questions[Name]['answer']>;
+export type ShardHandlers = {
+  readonly [Name in keyof ShardMethods]: (
+    params: ShardMethods[Name]['params'],
+  ) => ShardMethods[Name]['result'] | Promise<ShardMethods[Name]['result']>;
 };
 
 /** The rules that a source may have its target apply, and a repair any shard. */

@@ -4,19 +4,19 @@
  * the request, counts as silent.
  */
 import {
-  decodeAnswer,
-  decodeQuestion,
-  encodeAnswer,
-  encodeQuestion,
+  decodeRpcRequest,
+  decodeRpcResponse,
+  encodeRpcRequest,
+  encodeRpcResponse,
 } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
-import type { OtherNodes } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/membership.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
 import { nodeLimits } from '../limits.js';
 
-export interface QuestionsOptions {
+export interface RpcEndpointOptions {
   readonly self: NodeId;
   readonly clock: Pick<Clock, 'after'>;
   /** Returns null if no leader is known. */
@@ -32,13 +32,13 @@ interface Asked {
   readonly answered: (answer: unknown) => void;
 }
 
-export class Questions implements OtherNodes {
+export class RpcEndpoint implements PeerRpc {
   /** The connected peers. */
   private readonly peers = new Set<NodeId>();
   private readonly asked = new Map<number, Asked>();
   private lastId = 0;
 
-  constructor(private readonly options: QuestionsOptions) {}
+  constructor(private readonly options: RpcEndpointOptions) {}
 
   peerUp(id: NodeId): void {
     this.peers.add(id);
@@ -49,17 +49,17 @@ export class Questions implements OtherNodes {
     for (const { to, answered } of [...this.asked.values()]) if (to === id) answered(undefined);
   }
 
-  canAsk(id: NodeId): boolean {
+  isConnected(id: NodeId): boolean {
     return this.peers.has(id);
   }
 
-  ask(
+  call(
     to: NodeId,
     about: string,
     details: unknown = null,
-    msMax: number = limits.questionMsMax,
+    msMax: number = limits.rpcTimeoutMs,
   ): Promise<unknown> {
-    if (!this.peers.has(to) || this.asked.size >= nodeLimits.questionsMax) {
+    if (!this.peers.has(to) || this.asked.size >= nodeLimits.pendingRpcsMax) {
       return Promise.resolve(undefined);
     }
     this.lastId = (this.lastId + 1) >>> 0;
@@ -72,37 +72,37 @@ export class Questions implements OtherNodes {
       };
       const cancel = this.options.clock.after(msMax, () => answered(undefined));
       this.asked.set(id, { to, answered });
-      const question = encodeQuestion({ id, about, details: JSON.stringify(details) });
+      const question = encodeRpcRequest({ id, method: about, params: JSON.stringify(details) });
       if (!this.options.send(to, question)) answered(undefined);
     });
   }
 
-  askLeader(about: string, details: unknown = null, msMax?: number): Promise<unknown> {
+  callLeader(about: string, details: unknown = null, msMax?: number): Promise<unknown> {
     const leader = this.options.leader();
     if (leader === null) return Promise.resolve(undefined);
     if (leader === this.options.self) return this.options.answer(about, details);
-    return this.ask(leader, about, details, msMax);
+    return this.call(leader, about, details, msMax);
   }
 
-  async askAll(
+  async callAll(
     about: string,
     details: unknown = null,
     msMax?: number,
   ): Promise<ReadonlyMap<NodeId, unknown>> {
     const ids = [...this.peers];
-    const answers = await Promise.all(ids.map((id) => this.ask(id, about, details, msMax)));
+    const answers = await Promise.all(ids.map((id) => this.call(id, about, details, msMax)));
     return new Map(ids.map((id, at) => [id, answers[at]]));
   }
 
   /** Handles a request of a peer. @throws TgError PROTOCOL if it is damaged. */
-  receivedQuestion(from: NodeId, reader: ByteReader): void {
-    const { id, about, details } = decodeQuestion(reader);
-    const reply = (text: string) => void this.options.send(from, encodeAnswer(id, text));
+  receivedRequest(from: NodeId, reader: ByteReader): void {
+    const { id, method: about, params: details } = decodeRpcRequest(reader);
+    const reply = (text: string) => void this.options.send(from, encodeRpcResponse(id, text));
     this.answerTo(about, details).then(reply, () => reply(''));
   }
 
-  receivedAnswer(from: NodeId, reader: ByteReader): void {
-    const { id, text } = decodeAnswer(reader);
+  receivedResponse(from: NodeId, reader: ByteReader): void {
+    const { id, text } = decodeRpcResponse(reader);
     const asked = this.asked.get(id);
     if (asked?.to === from) asked.answered(text === '' ? undefined : JSON.parse(text));
   }
@@ -110,6 +110,6 @@ export class Questions implements OtherNodes {
   private async answerTo(about: string, details: string): Promise<string> {
     const answer = await this.options.answer(about, JSON.parse(details));
     const text = answer === undefined ? '' : JSON.stringify(answer);
-    return text.length > nodeLimits.answerLengthMax ? '' : text;
+    return text.length > nodeLimits.rpcResponseLengthMax ? '' : text;
   }
 }
