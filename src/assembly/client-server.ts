@@ -113,9 +113,9 @@ export function createClientServer(
       for (const extension of served.extensions.all) await extension.openFiles?.();
     },
     deliver: (message) => served.pubsub.deliver(message),
-    handleRpc: (about, details) =>
-      served.clusterRpc.handle(about, details).catch((error: unknown) => {
-        served.faults.report(`the '${about}' request from another node`, error);
+    handleRpc: (method, params) =>
+      served.clusterRpc.handle(method, params).catch((error: unknown) => {
+        served.faults.report(`the '${method}' request from another node`, error);
       }),
   };
 }

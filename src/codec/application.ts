@@ -228,7 +228,7 @@ export function decodeSharedChanged(reader: ByteReader): { id: number; outcome: 
   return { id: reader.u32(), outcome: reader.u8() };
 }
 
-/** A request to another node, with its name in the table of requests and details as JSON. */
+/** A call to one of the `RpcMethods` (group/peer-rpc.ts), with its parameters as JSON. */
 export interface RpcRequest {
   readonly id: number;
   readonly method: string;

@@ -3,8 +3,10 @@
  * which nodes have them on disk, which only the leader knows. Only the entries that are shown are
  * copied.
  */
+
 import { limits } from '../limits.js';
 import type { Configuration, Entry, LogIndex, RaftStatus } from '../raft/types.js';
+import type { PeerRpc } from './peer-rpc.js';
 
 /** Maximum time to wait for the leader's part of the log view. */
 const logAnswerMsMax = 300;
@@ -70,14 +72,21 @@ export interface LeadersLog {
   readonly slowestMs: number | null;
 }
 
+declare module './peer-rpc.js' {
+  interface RpcMethods {
+    /** Takes the indexes of the entries whose commit times are wanted. */
+    log: { params: readonly LogIndex[]; result: LeadersLog };
+  }
+}
+
 interface LeadersLogParts {
   readonly report: { readonly log: LogReport | null };
 }
 
-/** Answers the request `log` of another node. Returns undefined if this node is not the leader. */
-export function leadersLog({ report }: LeadersLogParts, details: unknown): LeadersLog | undefined {
+/** Handles the RPC `log`. Returns undefined if this node is not the leader. */
+export function leadersLog({ report }: LeadersLogParts, indexes: unknown): LeadersLog | undefined {
   const { log } = report;
-  if (log === null || !isListOf(details, isIndex)) return undefined;
+  if (log === null || !isListOf(indexes, isIndex)) return undefined;
   const { id, role, commitIndex, lastLogIndex, peers } = log.status;
   if (role !== 'leader') return undefined;
   log.watch();
@@ -93,7 +102,7 @@ export function leadersLog({ report }: LeadersLogParts, details: unknown): Leade
         answers: peer.recentlyActive,
       })),
     ],
-    tookMs: details
+    tookMs: indexes
       .slice(0, limits.logPageMax + limits.logMilestonesMax)
       .map((index) => rounded(log.notesOf(index)?.tookMs ?? null)),
     slowestMs: rounded(log.slowestMs),
@@ -102,15 +111,9 @@ export function leadersLog({ report }: LeadersLogParts, details: unknown): Leade
 
 const rounded = (ms: number | null) => (ms === null ? null : Math.round(ms * 100) / 100);
 
-interface AskingParts {
-  readonly peerRpc: {
-    callLeader(about: string, details: unknown, msMax: number): Promise<unknown>;
-  };
-}
-
 /** Resolves to null if there is no leader, or if it does not respond in time. */
 export async function askLeadersLog(
-  { peerRpc }: AskingParts,
+  { peerRpc }: { readonly peerRpc: PeerRpc },
   indexes: readonly LogIndex[],
 ): Promise<LeadersLog | null> {
   const answer = await peerRpc.callLeader('log', indexes, logAnswerMsMax);

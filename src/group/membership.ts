@@ -1,7 +1,4 @@
-/**
- * The interfaces to the members: changes of them, and requests to the others. src/node implements
- * them.
- */
+/** The interface for listing and changing the members. src/node implements it. */
 import type { Refusal } from './group.js';
 
 export interface MemberRow {
@@ -49,22 +46,4 @@ export interface Membership {
   remove(id: string): Promise<MemberOutcome>;
   /** Null transfers leadership to the most up-to-date follower. */
   transferLeadership(to: string | null): Promise<MemberOutcome>;
-}
-
-/** The other members, as far as they are connected. */
-export interface PeerRpc {
-  /** Returns false if the node is not connected. */
-  isConnected(id: string): boolean;
-  /**
-   * Resolves to undefined if the node does not respond in time. `msMax` replaces the default
-   * timeout.
-   */
-  call(to: string, about: string, details?: unknown, msMax?: number): Promise<unknown>;
-  /**
-   * Asks the node that this one knows as the leader, which may be this node. Resolves to undefined
-   * if none is known or it does not respond in time.
-   */
-  callLeader(about: string, details?: unknown, msMax?: number): Promise<unknown>;
-  /** Returns the responses by node id, with an entry for each node that was asked. */
-  callAll(about: string, details?: unknown, msMax?: number): Promise<ReadonlyMap<string, unknown>>;
 }

@@ -1,8 +1,6 @@
 /** The result of the last comparison of the replicas, which the leader logs as a shared setting. */
 
 export const verificationSetting = 'verification';
-/** The request that asks the leader for a check. Its details are a CheckRequest. */
-export const checkRequest = 'check-request';
 /** A node that differs again after this number of repairs in a row stays out. */
 export const repairsMax = 3;
 

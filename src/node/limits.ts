@@ -111,9 +111,7 @@ export const nodeLimits = {
   scrubBytesPerMs: 16 * KiB,
   /** Number of newest entries whose commit times are recorded. */
   logNotesMax: 4096,
-  /**
-   * Requests from one node to others: maximum number without an answer, and length of an answer.
-   */
+  /** Maximum number of RPCs awaiting a response, and maximum length of a response's JSON. */
   pendingRpcsMax: 1000,
   rpcResponseLengthMax: 8 * MiB,
   /** Maximum number of batches of writes that a follower has sent to the leader or is about to. */

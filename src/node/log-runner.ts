@@ -211,7 +211,7 @@ export class LogRunner {
       health,
       isFirst: () => this.settingsProposed,
       ownUncertain: () => parts.report.uncertainWrites(),
-      othersUncertain: () => peerRpc.callAll('lost-writes'),
+      othersUncertain: () => peerRpc.callAll('lost-writes', null),
     });
   }
 

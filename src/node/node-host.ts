@@ -7,6 +7,7 @@
 import { agreedLimits } from '../agreed-limits.js';
 import { TgError } from '../errors.js';
 import { storingMembers } from '../group/node-status.js';
+import { dispatchRpc } from '../group/peer-rpc.js';
 import { storedPairs } from '../group/shared-values.js';
 import { spareNodesSetting } from '../group/spare-nodes.js';
 import { formatHostPort, isAnyHost, readHostPort } from '../net/host-port.js';
@@ -264,12 +265,14 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   }
 
   private createRpcEndpoint(send: (to: NodeId, payload: Uint8Array) => boolean): RpcEndpoint {
-    const answer = (about: string, details: unknown) => {
-      const own = this.runner?.verifier.answer(about, details);
-      return own === undefined ? this.server.handleRpc(about, details) : Promise.resolve(own);
+    const handle = (method: string, params: unknown) => {
+      const own = this.runner
+        ? dispatchRpc(this.runner.verifier.rpcHandlers, method, params)
+        : undefined;
+      return own === undefined ? this.server.handleRpc(method, params) : Promise.resolve(own);
     };
     const leader = () => this.parts.consensus.leader;
-    return new RpcEndpoint({ self: this.config.id, clock: this.clock, leader, send, answer });
+    return new RpcEndpoint({ self: this.config.id, clock: this.clock, leader, send, handle });
   }
 
   private clockOptions(): WallClocksOptions {

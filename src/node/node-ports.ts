@@ -50,8 +50,8 @@ export interface ClientServer {
   derivedBytes(): number;
   /** Delivers a message that was published at another node. */
   deliver(message: PublishedMessage): void;
-  /** Answers a request of another node. Returns undefined if the kind of request is not known. */
-  handleRpc(about: string, details: unknown): Promise<unknown>;
+  /** Runs a method for a peer. Resolves to undefined if the method is unknown. */
+  handleRpc(method: string, params: unknown): Promise<unknown>;
 }
 
 export interface NodeAdapters<Server extends ClientServer = ClientServer> {

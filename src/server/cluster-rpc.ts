@@ -1,52 +1,56 @@
 /**
- * The requests that nodes send each other about their state, so that any node can show the whole
- * cluster. Each request has a name, under which its handler is added. Requests and responses are
- * JSON.
+ * Holds this node's RPC handlers, and calls methods on any member, including this node. That lets
+ * every node report on the whole cluster.
  */
 import { assert } from '../errors.js';
-import type { PeerRpc } from '../group/membership.js';
-import type { Answerer } from './extension.js';
+import {
+  dispatchRpc,
+  type PeerRpc,
+  type RpcHandlers,
+  type RpcMethod,
+  type RpcParams,
+  type RpcResult,
+  type RpcResults,
+} from '../group/peer-rpc.js';
 
 export class ClusterRpc {
-  private readonly answers = new Map<string, Answerer>();
+  private readonly handlers: RpcHandlers = {};
 
   constructor(
     private readonly nodeId: string,
     private readonly peerRpc: PeerRpc,
   ) {}
 
-  register(answers: Readonly<Record<string, Answerer>>): void {
-    for (const [about, answer] of Object.entries(answers)) {
-      assert(!this.answers.has(about), `two answers to the request ${about}`);
-      this.answers.set(about, answer);
+  register(handlers: RpcHandlers): void {
+    for (const method of Object.keys(handlers)) {
+      assert(!Object.hasOwn(this.handlers, method), `two handlers for the RPC method ${method}`);
     }
+    Object.assign(this.handlers, handlers);
   }
 
-  /** Resolves to undefined if this version does not know the request. */
-  async handle(about: string, details: unknown): Promise<unknown> {
-    return this.answers.get(about)?.(details);
+  /** Runs a method on this node. Resolves to undefined if this release doesn't know it. */
+  async handle(method: string, params: unknown): Promise<unknown> {
+    return dispatchRpc(this.handlers, method, params);
   }
 
-  /**
-   * Sends a request to another node, or answers it here if `id` is this node. Resolves to undefined
-   * if there is no response.
-   */
-  call(id: string, about: string, details: unknown = null): Promise<unknown> {
-    return id === this.nodeId ? this.handle(about, details) : this.peerRpc.call(id, about, details);
+  call<Method extends RpcMethod>(
+    node: string,
+    method: Method,
+    params: RpcParams<Method>,
+  ): Promise<RpcResult<Method>> {
+    if (node !== this.nodeId) return this.peerRpc.call(node, method, params);
+    return this.handle(method, params) as Promise<RpcResult<Method>>;
   }
 
-  /**
-   * Returns the responses of this node and of all others; undefined for each node that did not
-   * respond.
-   */
-  async callAll(
-    about: string,
-    details: unknown = null,
-    msMax?: number,
-  ): Promise<ReadonlyMap<string, unknown>> {
+  /** Calls this node and every connected peer, and returns the results by node ID. */
+  async callAll<Method extends RpcMethod>(
+    method: Method,
+    params: RpcParams<Method>,
+    timeoutMs?: number,
+  ): Promise<RpcResults<Method>> {
     const [own, others] = await Promise.all([
-      this.handle(about, details),
-      this.peerRpc.callAll(about, details, msMax),
+      this.call(this.nodeId, method, params),
+      this.peerRpc.callAll(method, params, timeoutMs),
     ]);
     return new Map([[this.nodeId, own], ...others]);
   }

@@ -5,6 +5,7 @@
 
 import type { SessionReadSpec } from '../group/group.js';
 import type { Finding, Notice } from '../group/node-reports.js';
+import type { RpcHandlers } from '../group/peer-rpc.js';
 import type { Args } from '../resp/args.js';
 import type { KeySpec, WriteSpec } from '../statemachine/api/specs.js';
 import type { Client } from './clients/client.js';
@@ -32,12 +33,6 @@ export interface InfoAddition {
   readonly after?: string;
   fields(): InfoFields;
 }
-
-/**
- * Answers a request of another node, which may run another version. So it must validate the
- * details. Both they and the answer are JSON.
- */
-export type Answerer = (details: unknown) => unknown;
 
 /** Runs the write commands that may block. Without it they return at once, as inside MULTI. */
 export interface BlockingWrites {
@@ -79,8 +74,8 @@ export interface Extension {
   readonly variants?: readonly CommandVariant[];
   /** At most one extension has this. */
   readonly blockingWrites?: BlockingWrites;
-  /** The requests of other nodes that it answers, by their names (other-nodes.ts). */
-  readonly rpcHandlers?: Readonly<Record<string, Answerer>>;
+  /** Handlers for the methods that it adds to `RpcMethods` (group/peer-rpc.ts). */
+  readonly rpcHandlers?: RpcHandlers;
   readonly info?: readonly InfoAddition[];
   /** Further sources of clients. */
   readonly listeners?: readonly ClientListener[];

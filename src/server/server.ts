@@ -6,8 +6,9 @@
 import type { ClusterSubscribers, PublishedMessage } from '../group/cluster-subscribers.js';
 import type { Group, GroupReport, SharedSettings } from '../group/group.js';
 import type { UncertainWrites } from '../group/leadership-history.js';
-import type { Membership, PeerRpc } from '../group/membership.js';
+import type { Membership } from '../group/membership.js';
 import type { CertificateFacts, DiskSpace } from '../group/node-reports.js';
+import type { PeerRpc } from '../group/peer-rpc.js';
 import type { Clock, Random } from '../ports.js';
 import type { SettingsAccess } from '../settings/settings-access.js';
 import { keyspaceSpecs } from '../statemachine/api/commands.js';
@@ -51,7 +52,7 @@ import { announceLeaders } from './pushes/switch-master.js';
 import { Tracking } from './pushes/tracking.js';
 import { ShownRole } from './shown-role.js';
 import { shutDown } from './shutdown.js';
-import { countReplicas, replicasWith } from './stored-writes.js';
+import { countReplicas } from './stored-writes.js';
 
 /** What a node passes to the server. */
 export interface ServerOptions {
@@ -122,7 +123,7 @@ export function createServer(options: ServerOptions): Server {
   announceLeaders(group, pubsub, server.live);
   server.clusterRpc.register({
     'lost-writes': () => uncertainWrites(server),
-    [replicasWith]: (index) => countReplicas(group, index),
+    'replicas-with': (index) => countReplicas(group, index),
   });
   return server;
 }
@@ -137,7 +138,7 @@ function extend(server: Server, extensions: readonly Extension[]): void {
   ]);
   server.acl.commandsAdded();
   server.dispatcher.commandsAdded();
-  for (const { rpcHandlers: answers = {} } of extensions) server.clusterRpc.register(answers);
+  for (const { rpcHandlers = {} } of extensions) server.clusterRpc.register(rpcHandlers);
 }
 
 async function start(

@@ -18,7 +18,6 @@ export interface ShownRoleParts {
   readonly clusterRpc: ClusterRpc;
 }
 
-const request = 'replica-reader';
 /** Time in which an announced client connects and checks the role. */
 const expectedMs = 5000;
 /** Maximum time to wait for other nodes. Clients give a sentinel little time for its answer. */
@@ -38,7 +37,7 @@ export class ShownRole {
   private readonly expected = new Map<string, number>();
 
   constructor(private readonly parts: ShownRoleParts) {
-    parts.clusterRpc.register({ [request]: (marks) => this.expect(marks as readonly string[]) });
+    parts.clusterRpc.register({ 'replica-reader': (marks) => this.expect(marks) });
   }
 
   isMasterFor(client: Client): boolean {
@@ -51,7 +50,11 @@ export class ShownRole {
 
   /** Announces a client that looks for replicas. Returns the ids of the nodes that expect it. */
   async announce(client: Client): Promise<ReadonlySet<string>> {
-    const answers = await this.parts.clusterRpc.callAll(request, marksOf(client), announceMsMax);
+    const answers = await this.parts.clusterRpc.callAll(
+      'replica-reader',
+      marksOf(client),
+      announceMsMax,
+    );
     return new Set([...answers].flatMap(([id, answer]) => (answer === true ? [id] : [])));
   }
 

@@ -4,8 +4,8 @@
  */
 
 import type { Group, GroupReport } from '../group/group.js';
-import type { PeerRpc } from '../group/membership.js';
 import { replicaNodes } from '../group/nodes.js';
+import type { PeerRpc } from '../group/peer-rpc.js';
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import type { Client } from './clients/client.js';
@@ -27,9 +27,6 @@ export interface StoredWrites {
   refresh(nth: number, untilMs: number): Promise<boolean>;
 }
 
-/** The name of the request for the number of replicas with all entries up to an index. */
-export const replicasWith = 'replicas-with';
-
 const checkEveryMs = 10;
 const askEveryMsMax = 100;
 /**
@@ -38,10 +35,10 @@ const askEveryMsMax = 100;
  */
 const quickChecksMax = 8;
 
-/** Answers the request of another node. Returns undefined if this node is not the leader. */
-export function countReplicas(group: Group, index: unknown): number | undefined {
+/** Counts the replicas that have the log up to `index`. Only the leader knows. */
+export function countReplicas(group: Group, index: number): number | undefined {
   if (!group.isLeader) return undefined;
-  return replicaNodes(group).filter(({ offset }) => offset >= Number(index)).length;
+  return replicaNodes(group).filter(({ offset }) => offset >= index).length;
 }
 
 /** Returns the writes of the client that were answered until now. */
@@ -90,8 +87,8 @@ class AtFollower implements StoredWrites {
     const pauseMs = Math.min(nth * checkEveryMs, askEveryMsMax);
     if (pauseMs > 0) await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
     const msMax = Math.min(limits.rpcTimeoutMs, Math.max(0, untilMs - clock.monotonicMs()));
-    const count = await peerRpc.callLeader(replicasWith, this.index, msMax);
-    if (Number.isSafeInteger(count)) this.replicas = Math.max(this.replicas, Number(count));
+    const count = await peerRpc.callLeader('replicas-with', this.index, msMax);
+    if (count !== undefined) this.replicas = Math.max(this.replicas, count);
     return true;
   }
 }

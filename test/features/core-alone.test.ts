@@ -9,6 +9,12 @@ import type { Extension } from '../../src/server/extension.js';
 import { local } from '../../src/server/local-spec.js';
 import { pass, startCluster, startNode, until } from '../harness/scenario/index.js';
 
+declare module '../../src/group/peer-rpc.js' {
+  interface RpcMethods {
+    double: { params: number; result: number };
+  }
+}
+
 it('a cluster without features serves keys and scripts through a failover', async () => {
   const cluster = await startCluster({ features: [] });
   const script = "return redis.call('INCRBY', KEYS[1], ARGV[1])";
@@ -72,7 +78,7 @@ it('the server calls each member of a feature', async () => {
       value: use(number).value,
       commands: [seven('seven', 1)],
       subcommands: [seven('seven', 2)],
-      rpcHandlers: { double: (details) => 2 * Number(details) },
+      rpcHandlers: { double: (number) => 2 * number },
       info: [
         { section: 'CPU', after: 'used_cpu_sys', fields: () => [['among', 1]] },
         { section: 'Seven', fields: () => [['alone', 2]] },

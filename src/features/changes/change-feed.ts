@@ -11,7 +11,7 @@
 
 import type { Group, GroupReport } from '../../group/group.js';
 import { logNumber } from '../../group/log-number.js';
-import type { PeerRpc } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/peer-rpc.js';
 import type { Clock } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import type { Acl } from '../../server/acl/acl.js';
@@ -59,12 +59,6 @@ export interface FeedParts {
   readonly table: CommandTable;
   readonly faults: Pick<Faults, 'report'>;
 }
-
-/**
- * The request that makes other nodes hold their changes. With `values: true` they also hold the
- * values.
- */
-export const holdChanges = 'hold-changes';
 
 const noArgs = new Args();
 
@@ -129,8 +123,8 @@ export class ChangeFeed implements KeyListener {
   }
 
   /** Called when another node requests it, because changes are read there. */
-  holdForOthers(details: unknown): void {
-    this.hold((details as { readonly values?: unknown } | null)?.values === true);
+  holdForOthers(withValues: boolean): void {
+    this.hold(withValues);
     this.othersReadUntilMs = this.parts.clock.monotonicMs() + 2 * changeLimits.changesAskedAgainMs;
     this.othersRead = true;
   }
@@ -201,7 +195,7 @@ export class ChangeFeed implements KeyListener {
     const values = nowMs <= this.valuesUntilMs;
     this.askedOthersAtMs = nowMs;
     if (values) this.askedForValuesAtMs = nowMs;
-    await peerRpc.callAll(holdChanges, { values });
+    await peerRpc.callAll('hold-changes', { values });
   }
 
   /**

@@ -5,7 +5,7 @@
  * the same, so a position is valid at each of them.
  */
 import type { Group } from '../../group/group.js';
-import type { PeerRpc } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/peer-rpc.js';
 import { smallValueBytesMax } from '../../move/repeatable-commands.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
@@ -31,9 +31,6 @@ export interface EditLogParts {
   readonly peerRpc: PeerRpc;
   readonly listeners: KeyListeners;
 }
-
-/** The request that makes other nodes record too. */
-export const holdEdits = 'hold-edits';
 
 /** These can concern any key while a command changes another one, whose members were named. */
 const ofAnyKey: ReadonlySet<string> = new Set([
@@ -89,7 +86,7 @@ export class EditLog implements KeyListener {
     const sinceMs = clock.monotonicMs() - this.askedOthersAtMs;
     if (sinceMs < changeLimits.changesAskedAgainMs) return;
     this.askedOthersAtMs = clock.monotonicMs();
-    const asked = peerRpc.callAll(holdEdits, null);
+    const asked = peerRpc.callAll('hold-edits', null);
     if (sinceMs > changeLimits.changesHeldMs / 2) await asked;
   }
 

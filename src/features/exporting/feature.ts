@@ -1,8 +1,15 @@
 /** Keys for Redis and Valkey: an RDB file for SYNC, and the changes for servers that replicate. */
 import type { Feature } from '../feature.js';
-import { EditLog, holdEdits } from './edit-log.js';
+import { EditLog } from './edit-log.js';
 import { editsCommand } from './edits-command.js';
 import { SyncCommands } from './sync-commands.js';
+
+declare module '../../group/peer-rpc.js' {
+  interface RpcMethods {
+    /** Makes the node keep recording edits, so that a reader can continue there. */
+    'hold-edits': { params: null; result: undefined };
+  }
+}
 
 export const exporting: Feature = {
   create({ server, config }) {
@@ -12,7 +19,7 @@ export const exporting: Feature = {
     return {
       commands: new SyncCommands({ group, report, clock, table, listeners, dataDir }).commands,
       subcommands: [editsCommand({ group, report, table, editLog })],
-      rpcHandlers: { [holdEdits]: () => editLog.hold() },
+      rpcHandlers: { 'hold-edits': () => void editLog.hold() },
       checks: [() => editLog.tick()],
     };
   },

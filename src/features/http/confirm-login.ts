@@ -11,9 +11,7 @@ import { loginOfSender, proofOf } from './forwarding/logins.js';
 import type { Sender } from './forwarding/other-shards.js';
 import { errorOfReply, HttpError } from './http-error.js';
 
-export const confirmLoginRequest = 'confirm-login';
-
-interface Credentials extends Pick<Sender, 'user' | 'proof'> {
+export interface Credentials extends Pick<Sender, 'user' | 'proof'> {
   /** The full name of the command that the user must be allowed to run. */
   readonly command: string;
 }
@@ -27,18 +25,21 @@ export async function confirmAt(
   const { isProvisional, login } = caller.client.session;
   if (!isProvisional) return null;
   const proof = proofOf(server, request, login);
-  const details: Credentials = { user: login.user.name, proof, command };
+  const credentials = { user: login.user.name, proof, command };
   const msMax = limits.waitMsMax + limits.rpcTimeoutMs;
-  const answer = await server.peerRpc.call(node, confirmLoginRequest, details, msMax);
+  const answer = await server.peerRpc.call(node, 'confirm-login', credentials, msMax);
   if (answer === true) return null;
   if (answer === false) return new HttpError(403, `NOPERM ${node} refuses this login or request`);
   return errorOfReply(new Error(unconfirmedLogin));
 }
 
 /** Answers the request of confirmAt(). Resolves to null if this node cannot tell either. */
-export async function confirmLogin(server: Server, details: unknown): Promise<boolean | null> {
+export async function confirmLogin(
+  server: Server,
+  credentials: Credentials,
+): Promise<boolean | null> {
   if (!(await server.acl.confirmations.ask())) return null;
-  const { user, proof, command } = details as Credentials;
+  const { user, proof, command } = credentials;
   const spec = server.table.named(command);
   const login = loginOfSender(server, { user, proof });
   if (spec === null || login === null || login.user.check(spec, new Args()) !== null) return false;

@@ -1,16 +1,26 @@
 /** The HTTP listener: keys and commands, health, metrics and the files of the console. */
 
+import type { MemberOutcome } from '../../group/membership.js';
 import { formatHostPort } from '../../net/host-port.js';
 import { RefusalLog } from '../../net/tls/refusal-log.js';
 import type { TlsPort } from '../../net/tls/server-tls.js';
 import type { Extension } from '../../server/extension.js';
 import type { Feature, FeatureHost } from '../feature.js';
-import { confirmLogin, confirmLoginRequest } from './confirm-login.js';
+import { type Credentials, confirmLogin } from './confirm-login.js';
 import type { ForwardedSocket } from './forwarding/forwarded-socket.js';
 import type { HttpFeature } from './http-feature.js';
 import { HttpListener } from './http-listener.js';
-import { handleMemberRequest } from './member-requests.js';
+import { handleMemberRequest, type UserMemberRequest } from './member-requests.js';
 import { routesOf } from './routes.js';
+
+declare module '../../group/peer-rpc.js' {
+  interface RpcMethods {
+    /** Asks the leader to change the members on a user's behalf. */
+    'member-order': { params: UserMemberRequest; result: MemberOutcome };
+    /** Checks a provisional login. Returns null if the node can't be sure either. */
+    'confirm-login': { params: Credentials; result: boolean | null };
+  }
+}
 
 export interface HttpParts extends Extension {
   serveForwarded(socket: ForwardedSocket): void;
@@ -24,8 +34,8 @@ export const http: Feature<HttpParts> = {
       listeners,
       // A node without HTTP answers these too, because the request may have come to another one.
       rpcHandlers: {
-        'member-order': (details) => handleMemberRequest(host.server, details),
-        [confirmLoginRequest]: (details) => confirmLogin(host.server, details),
+        'member-order': (params) => handleMemberRequest(host.server, params),
+        'confirm-login': (params) => confirmLogin(host.server, params),
       },
       serveForwarded(socket) {
         listener ??= new HttpListener(host.server, { ...commonOptions(host), ...nowhere });

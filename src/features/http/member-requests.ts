@@ -3,7 +3,8 @@
  * rights that the user has there.
  */
 
-import type { MemberOutcome, Membership, PeerRpc } from '../../group/membership.js';
+import type { MemberOutcome, Membership } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/peer-rpc.js';
 import { Args } from '../../resp/args.js';
 import type { Acl } from '../../server/acl/acl.js';
 import type { CommandTable } from '../../server/command-table.js';
@@ -19,7 +20,7 @@ export type MemberRequest =
   | { readonly what: 'promote' | 'remove'; readonly id: string }
   | { readonly what: 'transfer'; readonly id: string | null };
 
-interface Ordered {
+export interface UserMemberRequest {
   readonly user: string;
   readonly order: MemberRequest;
 }
@@ -57,9 +58,8 @@ interface MemberRequestParts {
 /** Executes the request of another node's sendMemberRequest() at the leader. */
 export async function handleMemberRequest(
   { acl, table, membership }: MemberRequestParts,
-  details: unknown,
+  { user: name, order }: UserMemberRequest,
 ): Promise<MemberOutcome> {
-  const { user: name, order } = details as Ordered;
   const user = acl.find(name);
   const spec = table.named(commandFor(order));
   if (user === null || !user.enabled || spec === null || user.check(spec, new Args()) !== null) {
@@ -79,8 +79,5 @@ export async function sendMemberRequest(
   order: MemberRequest,
 ): Promise<MemberOutcome | undefined | null> {
   if (!peerRpc.isConnected(leader)) return null;
-  const details: Ordered = { user, order };
-  return (await peerRpc.callLeader('member-order', details, orderMsMax)) as
-    | MemberOutcome
-    | undefined;
+  return peerRpc.callLeader('member-order', { user, order }, orderMsMax);
 }

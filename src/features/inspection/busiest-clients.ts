@@ -220,9 +220,9 @@ interface EndParts extends Pick<Parts, 'clients'> {
  */
 export async function endClient(
   { clients, waitingClients }: EndParts,
-  id: unknown,
+  id: number,
 ): Promise<boolean> {
-  const client = clients.get(Number(id));
+  const client = clients.get(id);
   if (client === undefined) return false;
   client.close();
   await waitingClients.whenDequeued([client]);

@@ -3,31 +3,25 @@
  * start. No command of a client depends on it.
  */
 
-import { leadersLog } from '../../group/log-report.js';
-import { sendersByNumber } from '../../server/clients/senders.js';
 import type { Extension } from '../../server/extension.js';
-import { slowCommandsFor } from '../../server/metrics/slow-log.js';
 import type { Server } from '../../server/server.js';
-import { backups } from '../backups/feature.js';
-import { changes } from '../changes/feature.js';
 import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';
 import { waiting } from '../waiting/feature.js';
-import { ClientRates, clientsFor, endClient } from './busiest-clients.js';
+import { ClientRates } from './busiest-clients.js';
 import { ChangeTimes } from './change-times.js';
 import { Jobs } from './jobs/jobs.js';
-import { keyHistory as historyRequest, KeyHistory } from './key-history/key-history.js';
-import { changeSenders, SenderExchange } from './key-history/sender-exchange.js';
+import { KeyHistory } from './key-history/key-history.js';
+import { SenderExchange } from './key-history/sender-exchange.js';
 import { KeyScanScheduler } from './key-scans/key-scans.js';
-import { busiestKeys, KeyUses } from './key-uses.js';
-import { MetricHistory, rowsFor } from './metric-history.js';
-import { holdersOfKey, nearCaches, nearCachesFor } from './near-caches.js';
-import { nodeFacts } from './node-facts.js';
+import { KeyUses } from './key-uses.js';
+import { MetricHistory } from './metric-history.js';
 import { EvictedJobs } from './queues/evicted-jobs.js';
 import { queueMetrics } from './queues/queue-metrics.js';
 import { QueueWatch } from './queues/queue-watch.js';
 import { StuckQueues } from './queues/stuck-queues.js';
 import { inspectionRoutes } from './routes.js';
+import { createRpcHandlers } from './rpc-handlers.js';
 
 type Parts = ReturnType<typeof createParts>;
 export interface Inspection extends Extension, Parts {}
@@ -37,7 +31,7 @@ export const inspection: HttpFeature<Inspection> = {
     const parts = createParts(host);
     return {
       ...parts,
-      rpcHandlers: answersOf(host, parts),
+      rpcHandlers: createRpcHandlers(host, parts),
       checks: checksOf(host.server, parts),
       findings: () => [...parts.evictedJobs.findings(), ...parts.stuckQueues.findings()],
     };
@@ -72,37 +66,6 @@ function createParts({ server, logger, use }: FeatureHost) {
     metricHistory: new MetricHistory(server),
     changeTimes: new ChangeTimes({ group, report, sharedSettings, clock }),
     clientRates: new ClientRates({ clients, clock }),
-  };
-}
-
-function answersOf(
-  { server, use }: FeatureHost,
-  parts: Parts,
-): NonNullable<Extension['rpcHandlers']> {
-  const { clients, clock, acl, table, tracking, senders, budget, stats } = server;
-  const { keyHistory, keyUses, metricHistory, clientRates, jobs } = parts;
-  const { waitedKeys, waitingClients } = use(waiting);
-  const { feedReaders } = use(changes);
-  const { schedule } = use(backups);
-  return {
-    node: () => nodeFacts(server, schedule.ageMs),
-    log: (indexes) => leadersLog(server, indexes),
-    'last-hour': (rows) => rowsFor(metricHistory, rows),
-    'slow-commands': (details) => slowCommandsFor(server, details),
-    clients: (details) =>
-      clientsFor(
-        { clients, clock, tracking, budget, stats, feedReaders, waitedKeys, clientRates },
-        details,
-      ),
-    'end-client': (id) => endClient({ clients, waitingClients }, id),
-    jobs: () => jobs.reports,
-    'stop-job': (id) => jobs.stop(id),
-    [nearCaches]: (user) => nearCachesFor({ acl, clock, table, tracking, feedReaders }, user),
-    [holdersOfKey]: (key) => tracking.holdersOf(String(key)),
-    [historyRequest]: (details) => keyHistory.answer(details),
-    [changeSenders]: (after) => keyHistory.sendersAfter(Number(after)),
-    [sendersByNumber]: (numbers) => senders.answer(numbers),
-    [busiestKeys]: (database) => keyUses.answer(database),
   };
 }
 

@@ -27,9 +27,6 @@ export interface BusiestKeys extends UseRates {
   readonly keys: readonly (UseRates & { readonly key: string })[];
 }
 
-/** The request for the busiest keys at another node, with the number of the database. */
-export const busiestKeys = 'busiest-keys';
-
 interface Uses {
   reads: number;
   writes: number;

@@ -18,11 +18,6 @@ import type { FeedReader, FeedReaders, ReadRates } from '../changes/feed-readers
 import { changeLimits } from '../changes/limits.js';
 import { inspectionLimits } from './limits.js';
 
-/** The request to other nodes. Its details are the name of the user who requests the list. */
-export const nearCaches = 'near-caches';
-/** The request for the number of holders of a key. Its details are the key as latin1 text. */
-export const holdersOfKey = 'holders-of-key';
-
 /** The near caches of one application at one node. Texts are latin1. */
 export interface NearCache {
   /** The name that was set with CLIENT SETNAME, otherwise the name of the library. */
@@ -205,11 +200,8 @@ interface Parts {
 /**
  * Answers the request of another node. Names of keys are included only if this user may read them.
  */
-export async function nearCachesFor(
-  parts: Parts,
-  userName: unknown,
-): Promise<readonly NearCache[]> {
-  const user = parts.acl.find(String(userName));
+export async function nearCachesFor(parts: Parts, userName: string): Promise<readonly NearCache[]> {
+  const user = parts.acl.find(userName);
   if (user === null || !(parts.tracking.clientCount > 0 || parts.feedReaders.any)) return [];
   const mayRead = readingOf(parts, user);
   const [byClient, all] = await talliesOf(parts, mayRead);

@@ -1,5 +1,7 @@
 /** Links between clusters: what this one copies from others, and what others copy from it. */
+
 import { LogWriter } from '../../group/log-writer.js';
+import type { LinkStatus } from '../../group/node-reports.js';
 import type { Extension } from '../../server/extension.js';
 import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';
@@ -9,10 +11,18 @@ import { LinkChanges } from './link-changes.js';
 import { RunningLinks } from './link-clients.js';
 import { linkCommands } from './link-commands.js';
 import { linkFindings, linkInfo, linkMetrics, linkNotices } from './link-metrics.js';
-import { LinkReaders, linkReaders as readersRequest } from './link-readers.js';
-import { linkStatuses } from './link-status.js';
+import { LinkReaders, type ReaderReport } from './link-readers.js';
 import { Links } from './links.js';
 import { linkRoutes } from './routes.js';
+
+declare module '../../group/peer-rpc.js' {
+  interface RpcMethods {
+    /** Lists the clusters that read from the node, and hurries them up to a log index. */
+    'link-readers': { params: number; result: readonly ReaderReport[] };
+    /** Asks the leader for the status of its links. */
+    'link-statuses': { params: null; result: readonly LinkStatus[] };
+  }
+}
 
 export interface LinkParts extends Extension {
   readonly links: Links;
@@ -71,8 +81,8 @@ function create({ server, machine, logger }: FeatureHost): LinkParts {
     linkReaders,
     subcommands: linkCommands({ group, report, clock, table, links, linkReaders }),
     rpcHandlers: {
-      [readersRequest]: (upTo) => linkReaders.answer(upTo),
-      [linkStatuses]: () => linkClients.statuses,
+      'link-readers': (upTo) => linkReaders.answer(upTo),
+      'link-statuses': () => linkClients.statuses,
     },
     info: [{ section: 'Links', fields: () => linkInfo(linkClients.statuses) }],
     findings: () => linkClients.statuses.flatMap(linkFindings),

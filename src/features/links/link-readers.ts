@@ -4,7 +4,7 @@
  */
 
 import type { GroupReport } from '../../group/group.js';
-import type { PeerRpc } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/peer-rpc.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Client } from '../../server/clients/client.js';
@@ -17,9 +17,6 @@ import type { LinkRequest } from './link-messages.js';
 import { LinkReader, type LinkReaderParts } from './link-reader.js';
 import { ownName, readerPrefix, readersIn } from './link-settings.js';
 import { callerOf, standingsIn, stored } from './standings.js';
-
-/** The request to other nodes for the readers that are connected there. */
-export const linkReaders = 'link-readers';
 
 /** What a node reports about a cluster that copies keys from it. */
 export interface ReaderReport {
@@ -147,8 +144,8 @@ export class LinkReaders {
       if (here !== undefined) return here;
       const leftMs = Math.max(askOthersMs, untilMs - clock.monotonicMs());
       const answerMs = Math.min(limits.rpcTimeoutMs, leftMs);
-      const answers = await peerRpc.callAll(linkReaders, index, answerMs);
-      const there = [...answers.values()].filter(Array.isArray).flat().find(hasAll);
+      const answers = await peerRpc.callAll('link-readers', index, answerMs);
+      const there = [...answers.values()].flatMap((reports) => reports ?? []).find(hasAll);
       if (there !== undefined) return there;
       if (isOver() || clock.monotonicMs() >= untilMs) return null;
       await sleep(clock, Math.min(askOthersMs, untilMs - clock.monotonicMs()));

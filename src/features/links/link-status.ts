@@ -27,6 +27,3 @@ export interface LinkClients {
    */
   ask(link: LinkAccess, words: readonly string[], signal?: AbortSignal): Promise<Reply>;
 }
-
-/** The request to the leader for the state of its links. */
-export const linkStatuses = 'link-statuses';

@@ -4,8 +4,8 @@
  */
 
 import type { Group, SharedSettings } from '../../group/group.js';
-import type { PeerRpc } from '../../group/membership.js';
 import type { LinkStatus, LinksReport } from '../../group/node-reports.js';
+import type { PeerRpc } from '../../group/peer-rpc.js';
 import { Level } from '../../levels.js';
 import { readHostPort } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
@@ -38,7 +38,7 @@ import {
   readerPrefix,
   readersIn,
 } from './link-settings.js';
-import { type LinkClients, linkStatuses, NoAnswer } from './link-status.js';
+import { type LinkClients, NoAnswer } from './link-status.js';
 import { addRefusal, forceRefusal, isHomeAround, moveRefusal } from './nesting.js';
 import { digestOf, type PrefixDigest } from './prefix-digest.js';
 import { hasKeys, type PrefixScanParts } from './prefix-scan.js';
@@ -585,8 +585,7 @@ export class Links {
 
   /** Returns what the leader knows. */
   private async statuses(): Promise<readonly LinkStatus[]> {
-    const answer = await this.parts.peerRpc.callLeader(linkStatuses);
-    return Array.isArray(answer) ? (answer as LinkStatus[]) : [];
+    return (await this.parts.peerRpc.callLeader('link-statuses', null)) ?? [];
   }
 
   /** Returns null if `signal` has ended it. */

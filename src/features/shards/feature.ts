@@ -6,7 +6,8 @@ import { clusterSecrets } from '../../settings/cluster-secrets.js';
 import { shardSweepSpec } from '../../statemachine/api/shards.js';
 import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';
-import { Checks, checkRequest } from './check/checks.js';
+import { Checks } from './check/checks.js';
+import type { NodeFindings } from './check/findings.js';
 import { createForwarding, type Forwarding } from './forwarding/forwarding.js';
 import { setupOf } from './joining.js';
 import { LeaderTask } from './leader-task.js';
@@ -24,13 +25,24 @@ import { Repairs } from './repairing.js';
 import { Router } from './router.js';
 import { shardRoutes } from './routes.js';
 import { setupDigest } from './setup/own-setup.js';
-import type { ShardsStatus } from './shapes/shards.js';
+import type { MoveStatus, ShardsStatus } from './shapes/shards.js';
 import { shardCommand } from './shard-command.js';
 import { ShardLog } from './shard-log.js';
 import { ShardName } from './shard-name.js';
 import { createSharing } from './sharing/sharing-parts.js';
-import { movesRequest, nameRequest, ownReport, statusOfAll } from './status.js';
+import { ownReport, statusOfAll } from './status.js';
 import { renaming, reserveName } from './unique-names.js';
+
+declare module '../../group/peer-rpc.js' {
+  interface RpcMethods {
+    /** Asks the leader for the progress of slot migrations. Returns null without shards. */
+    'slot-moves': { params: null; result: readonly MoveStatus[] | null };
+    /** Starts, renews or ends a check. Returns null if the node can't take part. */
+    'shard-check': { params: { id: string; isLast: boolean }; result: NodeFindings | null };
+    /** Returns the node's `shard-name` setting. */
+    'shard-name': { params: null; result: string };
+  }
+}
 
 export interface ShardParts extends Extension {
   readonly log: ShardLog;
@@ -109,9 +121,9 @@ function create(host: FeatureHost): ShardParts {
     ],
     clusterSubcommands: moveCommands(parts),
     rpcHandlers: {
-      [movesRequest]: () => log.state && mover.statuses(log.state),
-      [checkRequest]: (details) => checks.answer(details),
-      [nameRequest]: () => server.live.shardName,
+      'slot-moves': () => log.state && mover.statuses(log.state),
+      'shard-check': (params) => checks.answer(params),
+      'shard-name': () => server.live.shardName,
     },
     info: [{ section: 'raft', fields: () => (log.state === null ? [] : peers.infoFields()) }],
     checks: [check, () => checks.endAbandoned(), forwarding.check],

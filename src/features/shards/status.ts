@@ -26,13 +26,7 @@ import type { OwnFacts } from './own-facts.js';
 import type { ShardMethods } from './peers/methods.js';
 import type { PeerConnections } from './peers/peer-connections.js';
 import { ownSetup } from './setup/own-setup.js';
-import type {
-  MoveStatus,
-  ShardNodeStatus,
-  ShardStatus,
-  ShardsStatus,
-  SlotList,
-} from './shapes/shards.js';
+import type { ShardNodeStatus, ShardStatus, ShardsStatus, SlotList } from './shapes/shards.js';
 import { expected, ShardError, type ShardLog } from './shard-log.js';
 import type { ShardName } from './shard-name.js';
 import type { SharedStore } from './sharing/shared-store.js';
@@ -48,17 +42,11 @@ export interface StatusParts
   readonly store: SharedStore;
 }
 
-/** The request with which a follower asks its leader for the progress of moves. */
-export const movesRequest = 'slot-moves';
-/** The request for the setting `shard-name` of another member. */
-export const nameRequest = 'shard-name';
-
 export async function ownReport(parts: StatusParts): Promise<ShardMethods['report']['result']> {
   const { group, clusterRpc, log, facts, mover } = parts;
   const leader = group.leader();
-  const ofLeader =
-    leader && ((await clusterRpc.call(leader.id, movesRequest)) as MoveStatus[] | null);
-  const names = await clusterRpc.callAll(nameRequest, null, shardLimits.shardAnswerMs / 5);
+  const ofLeader = leader && (await clusterRpc.call(leader.id, 'slot-moves', null));
+  const names = await clusterRpc.callAll('shard-name', null, shardLimits.shardAnswerMs / 5);
   const state = await log.current();
   const {
     size: keys,

@@ -2,9 +2,7 @@
 import { duration, finding } from '../../group/findings.js';
 import type { Finding } from '../../group/node-reports.js';
 import {
-  type CheckAnswer,
   type CheckRequest,
-  checkRequest,
   openDisputeOf,
   overallResult,
   parseVerification,
@@ -87,7 +85,7 @@ async function runCheck(
   let request: CheckRequest = { after: null, isUrgent: true, clears };
   let answeredMs = clock.monotonicMs();
   while (!client.closed && clock.monotonicMs() - answeredMs < leaderlessMsMax) {
-    const answer = (await peerRpc.callLeader(checkRequest, request)) as CheckAnswer | undefined;
+    const answer = await peerRpc.callLeader('check-request', request);
     if (answer?.result) {
       const { result, after } = answer;
       if (clears && (result.clearedIndex ?? 0) <= after) return client.reply.error(notCleared);

@@ -4,10 +4,21 @@ import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';
 import { blockingXread } from './blocking-xread.js';
 import { KeyWaits } from './key-waits.js';
-import * as messages from './messages.js';
+import type { WaitAnswer, WaitChanges } from './messages.js';
 import { waitedKeyRoutes } from './routes.js';
-import { WaitedKeys, waitedKeys as waitedKeysRequest, waitsForKey } from './waited-keys.js';
+import { type WaitedKeyReport, WaitedKeys } from './waited-keys.js';
 import { WaitingClients } from './waiting-clients.js';
+
+declare module '../../group/peer-rpc.js' {
+  interface RpcMethods {
+    /** Tells the leader which of the node's clients have started or stopped blocking. */
+    'waiting-clients': { params: WaitChanges; result: WaitAnswer };
+    /** Lists the keys on which the node's clients are blocked. */
+    'waited-keys': { params: null; result: WaitedKeyReport };
+    /** Counts the node's clients that are blocked on one key. */
+    'waits-for-key': { params: { db: number; key: string }; result: number };
+  }
+}
 
 export interface Waiting extends Extension {
   readonly waitedKeys: WaitedKeys;
@@ -43,9 +54,9 @@ function create({ server }: FeatureHost): Waiting {
     blockingWrites: waitingClients,
     variants: [blockingXread({ group, clock, keyWaits, waitedKeys })],
     rpcHandlers: {
-      [messages.waitingClients]: (changes) => waitingClients.queue.change(changes),
-      [waitedKeysRequest]: () => waitedKeys.report,
-      [waitsForKey]: (details) => waitedKeys.countFor(details),
+      'waiting-clients': (changes) => waitingClients.queue.change(changes),
+      'waited-keys': () => waitedKeys.report,
+      'waits-for-key': ({ db, key }) => waitedKeys.countFor(db, key),
     },
     info: [{ section: 'Clients', after: 'clients_in_timeout_table', fields: blockingKeys }],
     checks: [() => waitingClients.tick()],

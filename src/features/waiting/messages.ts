@@ -1,8 +1,5 @@
 /** What a node sends to the leader about its clients that wait for elements. */
 
-/** The name of the request. */
-export const waitingClients = 'waiting-clients';
-
 export interface BegunWait {
   /** The number of the wait in the process of its node. */
   readonly wait: number;

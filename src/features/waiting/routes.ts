@@ -7,13 +7,13 @@ import { encodePart } from '../http/percent.js';
 import { countParameter, type Route } from '../http/route.js';
 import { waitingLimits } from './limits.js';
 import type { WaitedKeyPage, WaitedKeyRow } from './shapes/waited-keys.js';
-import { parseWaitedKeys, waitedKeys } from './waited-keys.js';
+import { parseWaitedKeys } from './waited-keys.js';
 
 const countDefault = 100;
 
 async function giveWaitedKeys(exchange: Exchange): Promise<void> {
   const { caller, query, response, server } = exchange;
-  const { byNode, silent } = await collect(server, waitedKeys, null, parseWaitedKeys);
+  const { byNode, silent } = await collect(server, 'waited-keys', null, parseWaitedKeys);
   const merged = new Map<string, WaitedKeyRow>();
   const readable = new ReadableKeys(caller.client.session.user, server.table.named('type')!);
   const hidden = new Set<string>();

@@ -193,8 +193,8 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
    * Receives the changes of a node. Resolves to undefined if the node must send them again, for
    * example because this node is not the leader.
    */
-  async change(details: unknown): Promise<WaitAnswer | undefined> {
-    const { owner, begun, ended, ...changes } = details as WaitChanges;
+  async change(request: WaitChanges): Promise<WaitAnswer | undefined> {
+    const { owner, begun, ended, ...changes } = request;
     const { withdrawn = this.unchecked(owner, ended), appliedIndex = Number.POSITIVE_INFINITY } =
       changes;
     const { group } = this.parts;

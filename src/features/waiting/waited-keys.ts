@@ -16,11 +16,6 @@ import { type KeyspaceSpec, keyPositions, type SpecBase } from '../../statemachi
 import { keepSpec, waitedPositions } from '../../statemachine/api/waiting.js';
 import { waitingLimits } from './limits.js';
 
-/** The request to other nodes for the keys for which their clients wait. */
-export const waitedKeys = 'waited-keys';
-/** The request for the number of clients that wait for a key. */
-export const waitsForKey = 'waits-for-key';
-
 /** Plain data, because it is sent between nodes. */
 export interface WaitedKey {
   readonly db: number;
@@ -42,9 +37,8 @@ export interface WaitedKeyReport {
 }
 
 /** Parses the answer of a node. Returns null if it is no report. */
-export function parseWaitedKeys(answer: unknown): WaitedKeyReport | null {
-  const report = answer as WaitedKeyReport | undefined;
-  return Array.isArray(report?.keys) ? report : null;
+export function parseWaitedKeys(report: WaitedKeyReport | undefined): WaitedKeyReport | null {
+  return report && Array.isArray(report.keys) ? report : null;
 }
 
 export interface WaitedKeysParts {
@@ -120,8 +114,7 @@ export class WaitedKeys {
     return { ...wait, keys, group, moreKeys: wait.keys.length - keys.length };
   }
 
-  countFor(details: unknown): number {
-    const { db, key } = details as Pick<WaitedKey, 'db' | 'key'>;
+  countFor(db: number, key: string): number {
     return this.clients.get(`${db} ${key}`)?.clients ?? 0;
   }
 

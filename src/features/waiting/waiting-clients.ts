@@ -6,7 +6,7 @@
 
 import type { Group, GroupReport } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
-import type { PeerRpc } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/peer-rpc.js';
 import { Level } from '../../levels.js';
 import { limits } from '../../limits.js';
 import type { Clock, Random } from '../../ports.js';
@@ -34,7 +34,7 @@ import {
   waitedPositions,
 } from '../../statemachine/api/waiting.js';
 import { waitingLimits } from './limits.js';
-import { type WaitAnswer, type WaitChanges, waitingClients } from './messages.js';
+import type { WaitAnswer, WaitChanges } from './messages.js';
 import { Settlement } from './settlement.js';
 import { WaitQueue } from './wait-queue.js';
 import type { WaitedKeys } from './waited-keys.js';
@@ -452,7 +452,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     if (sent.length === 0 && !this.hasNews) return;
     const changes = this.changesOf(sent);
     const messages = sent.map((waiting) => ++waiting.messages);
-    const answer = (await peerRpc.callLeader(waitingClients, changes)) as WaitAnswer | undefined;
+    const answer = await peerRpc.callLeader('waiting-clients', changes);
     if (answer !== undefined) for (const wait of changes.withdrawn) this.abandoned.delete(wait);
     if (this.era !== era) return;
     this.isKnown ||= answer !== undefined;

@@ -1,7 +1,6 @@
 /**
- * Requests between nodes for reports on the whole cluster, such as connected clients or metrics.
- * The cluster works without the answers. A node that does not answer in time, or does not know
- * the request, counts as silent.
+ * Sends RPC requests to peers, matches them with their responses, and serves the peers' requests.
+ * Nothing is retried: a call that times out or loses its connection resolves to undefined.
  */
 import {
   decodeRpcRequest,
@@ -10,7 +9,7 @@ import {
   encodeRpcResponse,
 } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
-import type { PeerRpc } from '../../group/membership.js';
+import type { PeerRpc, RpcMethod, RpcParams, RpcResult, RpcResults } from '../../group/peer-rpc.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
@@ -23,93 +22,98 @@ export interface RpcEndpointOptions {
   readonly leader: () => NodeId | null;
   /** Returns false if the message was certainly not sent. */
   readonly send: (to: NodeId, payload: Uint8Array) => boolean;
-  /** Returns this node's answer. A rejection means that there is none. */
-  readonly answer: (about: string, details: unknown) => Promise<unknown>;
+  /** Runs a method on this node. If it rejects, the caller gets an empty response. */
+  readonly handle: (method: string, params: unknown) => Promise<unknown>;
 }
 
-interface Asked {
-  readonly to: NodeId;
-  readonly answered: (answer: unknown) => void;
+interface PendingCall {
+  readonly peer: NodeId;
+  readonly settle: (result: unknown) => void;
 }
 
 export class RpcEndpoint implements PeerRpc {
-  /** The connected peers. */
-  private readonly peers = new Set<NodeId>();
-  private readonly asked = new Map<number, Asked>();
+  private readonly connected = new Set<NodeId>();
+  private readonly pending = new Map<number, PendingCall>();
   private lastId = 0;
 
   constructor(private readonly options: RpcEndpointOptions) {}
 
   peerUp(id: NodeId): void {
-    this.peers.add(id);
+    this.connected.add(id);
   }
 
   peerDown(id: NodeId): void {
-    this.peers.delete(id);
-    for (const { to, answered } of [...this.asked.values()]) if (to === id) answered(undefined);
+    this.connected.delete(id);
+    for (const { peer, settle } of [...this.pending.values()]) if (peer === id) settle(undefined);
   }
 
-  isConnected(id: NodeId): boolean {
-    return this.peers.has(id);
+  isConnected(peer: NodeId): boolean {
+    return this.connected.has(peer);
   }
 
-  call(
-    to: NodeId,
-    about: string,
-    details: unknown = null,
-    msMax: number = limits.rpcTimeoutMs,
-  ): Promise<unknown> {
-    if (!this.peers.has(to) || this.asked.size >= nodeLimits.pendingRpcsMax) {
+  call<Method extends RpcMethod>(
+    peer: NodeId,
+    method: Method,
+    params: RpcParams<Method>,
+    timeoutMs: number = limits.rpcTimeoutMs,
+  ): Promise<RpcResult<Method>> {
+    if (!this.connected.has(peer) || this.pending.size >= nodeLimits.pendingRpcsMax) {
       return Promise.resolve(undefined);
     }
     this.lastId = (this.lastId + 1) >>> 0;
     const id = this.lastId;
     return new Promise((resolve) => {
-      const answered = (answer: unknown) => {
-        this.asked.delete(id);
+      const settle = (result: unknown) => {
+        this.pending.delete(id);
         cancel();
-        resolve(answer);
+        resolve(result as RpcResult<Method>);
       };
-      const cancel = this.options.clock.after(msMax, () => answered(undefined));
-      this.asked.set(id, { to, answered });
-      const question = encodeRpcRequest({ id, method: about, params: JSON.stringify(details) });
-      if (!this.options.send(to, question)) answered(undefined);
+      const cancel = this.options.clock.after(timeoutMs, () => settle(undefined));
+      this.pending.set(id, { peer, settle });
+      const request = encodeRpcRequest({ id, method, params: JSON.stringify(params) });
+      if (!this.options.send(peer, request)) settle(undefined);
     });
   }
 
-  callLeader(about: string, details: unknown = null, msMax?: number): Promise<unknown> {
+  callLeader<Method extends RpcMethod>(
+    method: Method,
+    params: RpcParams<Method>,
+    timeoutMs?: number,
+  ): Promise<RpcResult<Method>> {
     const leader = this.options.leader();
     if (leader === null) return Promise.resolve(undefined);
-    if (leader === this.options.self) return this.options.answer(about, details);
-    return this.call(leader, about, details, msMax);
+    if (leader !== this.options.self) return this.call(leader, method, params, timeoutMs);
+    return this.options.handle(method, params) as Promise<RpcResult<Method>>;
   }
 
-  async callAll(
-    about: string,
-    details: unknown = null,
-    msMax?: number,
-  ): Promise<ReadonlyMap<NodeId, unknown>> {
-    const ids = [...this.peers];
-    const answers = await Promise.all(ids.map((id) => this.call(id, about, details, msMax)));
-    return new Map(ids.map((id, at) => [id, answers[at]]));
+  async callAll<Method extends RpcMethod>(
+    method: Method,
+    params: RpcParams<Method>,
+    timeoutMs?: number,
+  ): Promise<RpcResults<Method>> {
+    const peers = [...this.connected];
+    const calls = peers.map((peer) => this.call(peer, method, params, timeoutMs));
+    const results = await Promise.all(calls);
+    return new Map(peers.map((peer, at) => [peer, results[at]]));
   }
 
-  /** Handles a request of a peer. @throws TgError PROTOCOL if it is damaged. */
+  /** @throws TgError PROTOCOL if the request is malformed. */
   receivedRequest(from: NodeId, reader: ByteReader): void {
-    const { id, method: about, params: details } = decodeRpcRequest(reader);
-    const reply = (text: string) => void this.options.send(from, encodeRpcResponse(id, text));
-    this.answerTo(about, details).then(reply, () => reply(''));
+    const { id, method, params } = decodeRpcRequest(reader);
+    const respond = (text: string) => void this.options.send(from, encodeRpcResponse(id, text));
+    this.responseTo(method, params).then(respond, () => respond(''));
   }
 
   receivedResponse(from: NodeId, reader: ByteReader): void {
     const { id, text } = decodeRpcResponse(reader);
-    const asked = this.asked.get(id);
-    if (asked?.to === from) asked.answered(text === '' ? undefined : JSON.parse(text));
+    const call = this.pending.get(id);
+    if (call?.peer === from) call.settle(text === '' ? undefined : JSON.parse(text));
   }
 
-  private async answerTo(about: string, details: string): Promise<string> {
-    const answer = await this.options.answer(about, JSON.parse(details));
-    const text = answer === undefined ? '' : JSON.stringify(answer);
+  /** Returns the result as JSON, or an empty string if there is none or it is too long. */
+  private async responseTo(method: string, params: string): Promise<string> {
+    const result = await this.options.handle(method, JSON.parse(params));
+    const text = result === undefined ? '' : JSON.stringify(result);
     return text.length > nodeLimits.rpcResponseLengthMax ? '' : text;
   }
 }

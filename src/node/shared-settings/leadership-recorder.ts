@@ -12,6 +12,7 @@ import {
   parseLeadershipHistory,
 } from '../../group/leadership-history.js';
 import type { LeaderReason, LeaderTerm, NodeHealth, Vote } from '../../group/node-reports.js';
+import type { RpcResults } from '../../group/peer-rpc.js';
 import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { ElectionStatus, NodeId } from '../../raft/types.js';
@@ -30,7 +31,7 @@ export interface LeadershipRecorderOptions {
   readonly isFirst: () => boolean;
   /** Uncertain writes that this node knows of, and the answers of the other nodes by their ids. */
   readonly ownUncertain: () => UncertainWrites;
-  readonly othersUncertain: () => Promise<ReadonlyMap<NodeId, unknown>>;
+  readonly othersUncertain: () => Promise<RpcResults<'lost-writes'>>;
 }
 
 /** Number of checks for new information after an election, at ten per second. */
@@ -39,7 +40,7 @@ const checksMax = 50;
 export class LeadershipRecorder {
   private checksLeft = 0;
   private since = 0;
-  private answers: ReadonlyMap<NodeId, unknown> = new Map();
+  private answers: RpcResults<'lost-writes'> = new Map();
   /** The health of the previous leader, which may recover while the record is completed. */
   private previous: NodeHealth | null = null;
   private written = '';
@@ -123,7 +124,7 @@ export class LeadershipRecorder {
   /** Returns how long no node had a leader. One of the nodes that elected this one knows it. */
   private downMs(core: RaftCore): number | null {
     const times = [...this.allAnswers(core).values()].flatMap((answer) => {
-      const { lostAtMs } = (answer ?? {}) as Partial<UncertainWrites>;
+      const lostAtMs = answer?.lostAtMs;
       return typeof lostAtMs === 'number' ? [lostAtMs] : [];
     });
     return times.length === 0 ? null : Math.max(0, Math.round(this.since - Math.max(...times)));
@@ -134,12 +135,12 @@ export class LeadershipRecorder {
    * disk. Its clients waited too.
    */
   private heldBy(node: NodeId): number | null {
-    const { heldMs } = (this.answers.get(node) ?? {}) as Partial<UncertainWrites>;
+    const heldMs = this.answers.get(node)?.heldMs;
     const hungMs = this.previous?.ailment === 'hung-disk' ? this.previous.worstDiskMs : 0;
     return typeof heldMs === 'number' ? Math.round(heldMs + hungMs) : null;
   }
 
-  private allAnswers({ id }: RaftCore): ReadonlyMap<NodeId, unknown> {
+  private allAnswers({ id }: RaftCore): RpcResults<'lost-writes'> {
     return new Map([...this.answers, [id, this.options.ownUncertain()]]);
   }
 

@@ -7,11 +7,6 @@ import type { Consensus } from '../consensus/consensus.js';
 import { nodeLimits } from '../limits.js';
 import type { Digest, MemberReport } from './verdict.js';
 
-/** This request is answered with false while the check should wait for the node. */
-export const prepareRequest = 'check-prepare';
-/** The details of this request are the index of a check. */
-export const digestRequest = 'check-digest';
-
 export interface DigestAnswer {
   readonly version: string;
   readonly incarnation: string;
@@ -24,8 +19,9 @@ export interface CheckRoundOptions {
   readonly consensus: Consensus;
   readonly clock: Pick<Clock, 'after' | 'monotonicMs'>;
   readonly electionTimeoutMs: number;
-  /** Also asks this node itself. Resolves to undefined if there is no answer. */
-  readonly call: (to: NodeId, about: string, details: unknown) => Promise<unknown>;
+  /** These two also accept this node's own ID. They resolve to undefined if there is no response. */
+  readonly prepare: (to: NodeId) => Promise<boolean | undefined>;
+  readonly fetchDigest: (to: NodeId, index: LogIndex) => Promise<DigestAnswer | undefined>;
   readonly isConnected: (to: NodeId) => boolean;
 }
 
@@ -41,11 +37,9 @@ export class CheckRound {
 
   /** Resolves to null if this node has lost the leadership, or could not log the check. */
   async run(): Promise<{ readonly index: LogIndex; readonly reports: MemberReport[] } | null> {
-    const { consensus, call: ask } = this.options;
+    const { consensus, prepare } = this.options;
     await this.repeat(async () => {
-      const answers = await Promise.all(
-        this.members.map(({ id }) => ask(id, prepareRequest, null)),
-      );
+      const answers = await Promise.all(this.members.map(({ id }) => prepare(id)));
       return answers.includes(false) ? null : true;
     });
     const proposal = this.isLeader ? consensus.log(encodeCheck) : null;
@@ -69,11 +63,11 @@ export class CheckRound {
   }
 
   private async collect({ id, incarnation }: Member, index: LogIndex): Promise<MemberReport> {
-    const { call: ask, isConnected: canAsk, clock, electionTimeoutMs } = this.options;
+    const { fetchDigest, isConnected, clock, electionTimeoutMs } = this.options;
     let activeMs = clock.monotonicMs();
     const found = await this.repeat(async () => {
-      if (!canAsk(id)) return 'it is not connected';
-      const answer = (await ask(id, digestRequest, index)) as DigestAnswer | undefined;
+      if (!isConnected(id)) return 'it is not connected';
+      const answer = await fetchDigest(id, index);
       const isLate = clock.monotonicMs() - activeMs > patienceTimeouts * electionTimeoutMs;
       if (answer === undefined) return isLate ? 'it does not answer' : null;
       if (answer.version !== version) return `it runs ${answer.version}, and the leader ${version}`;

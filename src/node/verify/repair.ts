@@ -3,16 +3,13 @@
  * entry meanwhile, so the snapshot is ahead of it, and neither its state nor its stored snapshot
  * ever goes back. It continues to store entries and to vote.
  */
-import type { PeerRpc } from '../../group/membership.js';
+import type { PeerRpc } from '../../group/peer-rpc.js';
 import type { Clock } from '../../ports.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import { nodeLimits } from '../limits.js';
 import type { Snapshotter } from '../snapshots/snapshotter.js';
-
-/** This request is repeated until the snapshot arrives. The leader answers whether it will. */
-export const repairRequest = 'repair';
 
 export interface RepairRequest {
   readonly node: NodeId;
@@ -61,7 +58,7 @@ export class Repair {
     };
     const { after, untilMs } = this.attempt;
     this.isAsking = true;
-    const answer = await peerRpc.callLeader(repairRequest, { node, after } satisfies RepairRequest);
+    const answer = await peerRpc.callLeader('repair', { node, after });
     this.isAsking = false;
     const hasFailed = answer === false || clock.monotonicMs() > untilMs;
     this.askAtMs = clock.monotonicMs() + electionTimeoutMs * (hasFailed ? retryTimeouts : 1 / 2);

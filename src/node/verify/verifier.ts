@@ -1,11 +1,10 @@
 /** Starts checks at the leader, and lets each node act on their results. */
 
 import { storageFault } from '../../errors.js';
-import type { PeerRpc } from '../../group/membership.js';
+import type { PeerRpc, RpcHandlers } from '../../group/peer-rpc.js';
 import {
   type CheckAnswer,
   type CheckRequest,
-  checkRequest,
   isNodeOut,
   type NodeVerdict,
   openDisputeOf,
@@ -27,17 +26,22 @@ import { nodeLimits } from '../limits.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import type { Snapshotter } from '../snapshots/snapshotter.js';
 import type { UndoKeeper } from '../snapshots/undo-keeper.js';
-import {
-  CheckRound,
-  type DigestAnswer,
-  digestRequest,
-  patienceTimeouts,
-  prepareRequest,
-} from './check-round.js';
+import { CheckRound, type DigestAnswer, patienceTimeouts } from './check-round.js';
 import { trackDispute } from './disputes.js';
 import { OwnDigest } from './own-digest.js';
-import { Repair, type RepairRequest, repairRequest } from './repair.js';
+import { Repair, type RepairRequest } from './repair.js';
 import { judge, mayRepair } from './verdict.js';
+
+declare module '../../group/peer-rpc.js' {
+  interface RpcMethods {
+    /** Returns false while a check should wait for the node. */
+    'check-prepare': { params: null; result: boolean };
+    /** Takes the log index of a check. */
+    'check-digest': { params: LogIndex; result: DigestAnswer };
+    /** Repeated until the leader's snapshot arrives. Returns false if none is coming. */
+    repair: { params: RepairRequest; result: boolean };
+  }
+}
 
 /** What the verifier needs from outside of the parts that run the log. */
 export interface VerifierHost {
@@ -164,8 +168,7 @@ export class Verifier {
     else if (this.suspected.index > checkedIndex) this.request(this.suspected.index, false);
     // A former leader may lose the entries that these indexes name. Requests are repeated anyway.
     if (!consensus.isLeader) Object.assign(this.requested, { urgent: -1, other: -1, clearing: -1 });
-    const mayCheck = consensus.isLeader && consensus.driver!.hasAppliedOwn && !this.isChecking;
-    if (mayCheck && this.isDue(checkedIndex)) void this.runRound();
+    if (this.isReadyLeader && !this.isChecking && this.isDue(checkedIndex)) void this.runRound();
   }
 
   stop(): Promise<unknown> {
@@ -173,15 +176,20 @@ export class Verifier {
     return Promise.allSettled([this.saved]);
   }
 
-  /** Returns undefined if the request is not one of these, or if only a leader can answer it. */
-  answer(about: string, details: unknown): unknown {
+  readonly rpcHandlers: RpcHandlers = {
+    'check-prepare': () => this.prepare(),
+    'check-digest': (index) => this.reportDigest(index),
+    'check-request': (request) => (this.isReadyLeader ? this.takeRequest(request) : undefined),
+    repair: (request) => (this.isReadyLeader ? this.serveRepair(request) : undefined),
+  };
+
+  /** A new leader may not know the latest result until it has applied an entry of its own term. */
+  private get isReadyLeader(): boolean {
     const { consensus } = this.options;
-    if (about === prepareRequest) return this.prepare();
-    if (about === digestRequest) return this.reportDigest(Number(details));
-    if (!consensus.isLeader || !consensus.driver!.hasAppliedOwn) return undefined;
-    if (about === checkRequest) return this.takeRequest(details as CheckRequest);
-    if (about !== repairRequest) return undefined;
-    const request = details as RepairRequest;
+    return consensus.isLeader && consensus.driver!.hasAppliedOwn;
+  }
+
+  private serveRepair(request: RepairRequest): boolean {
     const node = this.result?.nodes.find(({ id }) => id === request.node);
     return mayRepair(this.own, node) && this.repair.serve(request);
   }
@@ -246,7 +254,7 @@ export class Verifier {
     const { peerRpc, clock, electionTimeoutMs } = this.options;
     if (clock.monotonicMs() < this.suspected.askAtMs) return;
     this.suspected.askAtMs = clock.monotonicMs() + electionTimeoutMs;
-    void peerRpc.callLeader(checkRequest, { after, isUrgent } satisfies CheckRequest);
+    void peerRpc.callLeader('check-request', { after, isUrgent });
   }
 
   private takeRequest(request: CheckRequest): CheckAnswer {
@@ -276,8 +284,9 @@ export class Verifier {
     const fromMs = clock.monotonicMs();
     const collected = await new CheckRound({
       ...this.options,
-      call: async (to, ...request) =>
-        to === id ? this.answer(...request) : peerRpc.call(to, ...request),
+      prepare: async (to) => (to === id ? this.prepare() : peerRpc.call(to, 'check-prepare', null)),
+      fetchDigest: async (to, index) =>
+        to === id ? this.reportDigest(index) : peerRpc.call(to, 'check-digest', index),
       isConnected: (to) => to === id || peerRpc.isConnected(to),
     }).run();
     if (collected !== null) {

@@ -19,9 +19,6 @@ export interface Sender {
   readonly user: string;
 }
 
-/** The request for the clients of another node, with a list of their numbers. */
-export const sendersByNumber = 'senders';
-
 /** Numbers are smaller than this, as the history of keys stores them as signed 32-bit numbers. */
 const numberEnd = 2 ** 31;
 

@@ -263,7 +263,7 @@ it('a leader sends changes at once to nodes where they are read, and many togeth
   world.log.run('SET', 'a', 'x');
   world.settle();
   expect(world.hurried).toBe(0);
-  world.feed.holdForOthers({ values: true });
+  world.feed.holdForOthers(true);
   for (const key of ['a', 'b', 'c']) world.log.run('SET', key, 'x');
   world.settle();
   expect(world.hurried).toBe(2);

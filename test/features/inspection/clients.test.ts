@@ -1,9 +1,11 @@
 /** Clients and slow commands of all nodes, as /v1/clients and /v1/slow-commands tell them. */
+
 import { afterEach, beforeAll, expect, it, vi } from 'vitest';
 import type {
   ClientPage,
   SlowCommandPage,
 } from '../../../src/features/inspection/shapes/clients.js';
+import type { RpcMethod, RpcResults } from '../../../src/group/peer-rpc.js';
 import {
   type Client,
   type Cluster,
@@ -124,7 +126,7 @@ it('adds the clients of other nodes, unless their report is invalid', async () =
     ['n2', { total: 20_000, found: 20_000, clients: [row, { id: 8 }] }],
     ['n3', { total: 'many' }],
   ]);
-  vi.spyOn(node.server.peerRpc, 'callAll').mockResolvedValue(answers);
+  vi.spyOn(node.server.peerRpc, 'callAll').mockResolvedValue(answers as RpcResults<RpcMethod>);
   const { total, clients: rows, silent } = await clients();
   expect([total, rows[0], rows.length, silent]).toEqual([
     20_001,

@@ -1,7 +1,9 @@
 // @module-tag slow
 /** The metrics of the last hour, of one node and of all. */
+
 import { beforeEach, expect, it, vi } from 'vitest';
 import type * as shapes from '../../../src/features/inspection/shapes/metric-history.js';
+import type { RpcMethod, RpcResults } from '../../../src/group/peer-rpc.js';
 import {
   type Client,
   type Cluster,
@@ -155,7 +157,7 @@ it('adds the rates of all nodes, and uses the longest time', { tags: 'release' }
     ['n2', leaderRows(newest)],
     ['n3', undefined],
   ]);
-  vi.spyOn(node.server.peerRpc, 'callAll').mockResolvedValue(answers);
+  vi.spyOn(node.server.peerRpc, 'callAll').mockResolvedValue(answers as RpcResults<RpcMethod>);
   const both = await figures('minutes=1');
   // Nothing is known of the other node before its start, and so the sum is unknown too.
   expect(last(both.columns.reads, 4)).toEqual([null, 5, 10, 20]);

@@ -2,6 +2,7 @@
 
 import { beforeEach, expect, it, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
+import '../../../src/features/inspection/rpc-handlers.js';
 import {
   type Cluster,
   pass,
@@ -25,14 +26,14 @@ beforeEach(async () => {
   await second.connect();
   asked = [];
   const { peerRpc } = second.server;
-  const [ask, askAll] = [peerRpc.call.bind(peerRpc), peerRpc.callAll.bind(peerRpc)];
-  vi.spyOn(peerRpc, 'call').mockImplementation((to, about, ...more) => {
-    if (about === 'senders') asked.push(about);
-    return ask(to, about, ...more);
+  const [call, callAll] = [peerRpc.call.bind(peerRpc), peerRpc.callAll.bind(peerRpc)];
+  vi.spyOn(peerRpc, 'call').mockImplementation((to, method, ...more) => {
+    if (method === 'senders') asked.push(method);
+    return call(to, method, ...more);
   });
-  vi.spyOn(peerRpc, 'callAll').mockImplementation((about, ...more) => {
-    if (about === 'change-senders') asked.push(about);
-    return askAll(about, ...more);
+  vi.spyOn(peerRpc, 'callAll').mockImplementation((method, ...more) => {
+    if (method === 'change-senders') asked.push(method);
+    return callAll(method, ...more);
   });
 });
 

@@ -3,7 +3,6 @@
 
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import { waitingClients } from '../../../src/features/waiting/messages.js';
 import { LogWriter } from '../../../src/group/log-writer.js';
 import {
   handOutSpec,
@@ -224,10 +223,10 @@ describe('the clients of a lost node', () => {
   it('are forgotten because each process introduces itself to the leader', async () => {
     const ask = vi.spyOn(leader.server.peerRpc, 'call');
     await cluster.changeLeader(follower);
-    await until(() => ask.mock.calls.some(([, about]) => about === waitingClients));
+    await until(() => ask.mock.calls.some(([, method]) => method === 'waiting-clients'));
     const changes = { owner: expect.stringMatching(/^n1\/\w+$/), begun: [], ended: [] };
     const sent = ask.mock.calls.map((call) => call.slice(0, 3));
-    expect(sent).toContainEqual(['n2', waitingClients, expect.objectContaining(changes)]);
+    expect(sent).toContainEqual(['n2', 'waiting-clients', expect.objectContaining(changes)]);
   });
 
   it('get nothing when this node leads again, unless they still wait', async () => {
@@ -235,7 +234,7 @@ describe('the clients of a lost node', () => {
     const words = ['brpoplpush', 'k', 'active', '0'];
     const wait = { wait: 0, database: 0, words, attempt: noAttempt, waitedMs: 0, usersMark: 0 };
     const changes = { owner: 'n2/a', begun: [{ ...wait, isNew: true }], ended: [] };
-    expect(await leader.server.clusterRpc.handle(waitingClients, changes)).toEqual({
+    expect(await leader.server.clusterRpc.handle('waiting-clients', changes)).toEqual({
       ended: [],
       refused: [],
     });

@@ -3,10 +3,7 @@
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import {
-  keyHistory,
-  type PastChanges,
-} from '../../../src/features/inspection/key-history/key-history.js';
+import type { PastChanges } from '../../../src/features/inspection/key-history/key-history.js';
 import { LogWriter } from '../../../src/group/log-writer.js';
 import {
   handOutSpec,
@@ -239,7 +236,7 @@ it('the history of a key names the client that waited, and its command', async (
   await ask('RPUSH', 'k', 'job', 'next');
   await worker.take(job.length);
   const asked = { key: 'k', database: 0, count: 1 };
-  const { changes } = (await node.server.clusterRpc.handle(keyHistory, asked)) as PastChanges;
+  const { changes } = (await node.server.clusterRpc.handle('key-history', asked)) as PastChanges;
   expect(changes).toMatchObject([{ event: 'lpop', command: 'blpop', client: { id } }]);
 });
 

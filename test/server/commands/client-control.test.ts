@@ -5,7 +5,6 @@
  */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { serverLimits } from '../../../src/server/limits.js';
-import { replicasWith } from '../../../src/server/stored-writes.js';
 import {
   type Client,
   type Cluster,
@@ -222,9 +221,9 @@ describe('CLIENT UNBLOCK', () => {
     await client.call('SET', 'k', '1');
     await pass(200);
     const index = node.group.appliedIndex;
-    expect(await node.server.clusterRpc.handle(replicasWith, index)).toBe(2);
-    expect(await node.server.clusterRpc.handle(replicasWith, index + 1)).toBe(0);
-    expect(await follower.server.clusterRpc.handle(replicasWith, index)).toBeUndefined();
+    expect(await node.server.clusterRpc.handle('replicas-with', index)).toBe(2);
+    expect(await node.server.clusterRpc.handle('replicas-with', index + 1)).toBe(0);
+    expect(await follower.server.clusterRpc.handle('replicas-with', index)).toBeUndefined();
     expect(await client.call('WAIT', 1, 0)).toBe(1);
     node.pause();
     expect(await client.call('WAIT', 2, 1)).toBe(1);

@@ -63,7 +63,7 @@ export class Jobs {
   }
 
   /** Returns false if there is no such job in progress. */
-  stop(id: unknown): boolean {
+  stop(id: string): boolean {
     const job = this.jobs.find((each) => each.id === id && !each.hasEnded);
     job?.stop();
     return job !== undefined;

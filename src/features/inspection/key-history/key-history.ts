@@ -66,9 +66,6 @@ export interface PastChanges {
   readonly since: Readonly<Record<ChangeKind, number>>;
 }
 
-/** The request for the history of a key at another node, with a `HistoryRequest`. */
-export const keyHistory = 'key-history';
-
 export interface HistoryRequest {
   /** Latin1 text. */
   readonly key: string;

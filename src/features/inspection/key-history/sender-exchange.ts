@@ -4,14 +4,11 @@
  * each other: once a second, and only if keys were changed.
  */
 
-import type { PeerRpc } from '../../../group/membership.js';
+import type { PeerRpc } from '../../../group/peer-rpc.js';
 import { limits } from '../../../limits.js';
 import type { Clock } from '../../../ports.js';
-import { type Sender, type Senders, sendersByNumber } from '../../../server/clients/senders.js';
+import type { Sender, Senders } from '../../../server/clients/senders.js';
 import type { ChangeSender, ChangeSenders, KeyHistory } from './key-history.js';
-
-/** The request to other nodes, with the log index after which the changes are wanted. */
-export const changeSenders = 'change-senders';
 
 const everyMs = 1000;
 
@@ -70,7 +67,7 @@ export class SenderExchange {
   private async ask(newestIndex: number): Promise<void> {
     const { peerRpc, keyHistory } = this.parts;
     // Other nodes may have applied less than this one, so each change is asked for twice.
-    const answers = await peerRpc.callAll(changeSenders, this.knownIndex);
+    const answers = await peerRpc.callAll('change-senders', this.knownIndex);
     const reported = [...answers.values()].map(sendersIn).filter((senders) => senders !== null);
     for (const senders of reported) {
       keyHistory.learnSenders(senders);
@@ -95,7 +92,7 @@ export class SenderExchange {
     }
     const ask = async ([node, some]: readonly [string, ReadonlySet<number>]) => {
       const numbers = [...some];
-      const answer = await peerRpc.call(node, sendersByNumber, numbers);
+      const answer = await peerRpc.call(node, 'senders', numbers);
       if (!Array.isArray(answer)) return;
       for (const [at, number] of numbers.entries()) {
         const sender: unknown = answer[at];

@@ -2,9 +2,10 @@
  * Joins the queues that this node has measured with the clients that wait at all nodes, and judges
  * them. The page Queues and the metrics show the same result.
  */
+import type { RpcResults } from '../../../group/peer-rpc.js';
 import type { Server } from '../../../server/server.js';
 import type { Exchange } from '../../http/exchange.js';
-import { parseWaitedKeys, waitedKeys } from '../../waiting/waited-keys.js';
+import { parseWaitedKeys } from '../../waiting/waited-keys.js';
 import type { GroupRow, QueueRow, QueueState, QueueTrend } from '../shapes/queues.js';
 import { type Backlog, fewJobs } from './backlog.js';
 import { encodeName, QueueRights } from './queue-names.js';
@@ -23,7 +24,7 @@ class Waiters {
   /** False if a node has too many keys to report all. */
   private isComplete = true;
 
-  constructor({ group }: Server, queueWatch: QueueWatch, answers: ReadonlyMap<string, unknown>) {
+  constructor({ group }: Server, queueWatch: QueueWatch, answers: RpcResults<'waited-keys'>) {
     const add = (counts: Map<string, number>, name: string, more: number) =>
       counts.set(name, (counts.get(name) ?? 0) + more);
     for (const { id } of group.nodes()) {
@@ -148,7 +149,7 @@ export interface QueueParts {
 
 /** Returns all queues with their states, the worst first. */
 export async function judgeQueues(server: Server, queueWatch: QueueWatch) {
-  const answers = await server.clusterRpc.callAll(waitedKeys, null, askMsMax);
+  const answers = await server.clusterRpc.callAll('waited-keys', null, askMsMax);
   const waiters = new Waiters(server, queueWatch, answers);
   const judge = new Judge(server, waiters);
   const all = [...queueWatch.all].map((queue) => judge.queue(queue)).sort(worstFirst);

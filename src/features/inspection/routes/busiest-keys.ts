@@ -6,7 +6,7 @@ import { type Exchange, sendJson } from '../../http/exchange.js';
 import { encodePart } from '../../http/percent.js';
 import { countParameter, type Route } from '../../http/route.js';
 import { conditionFailed, databaseParameter, select } from '../../http/routes/keys.js';
-import { type BusiestKeys, busiestKeys, type UseRates } from '../key-uses.js';
+import type { BusiestKeys, UseRates } from '../key-uses.js';
 import { inspectionLimits } from '../limits.js';
 import type { BusiestKeyPage } from '../shapes/busiest-keys.js';
 
@@ -49,7 +49,7 @@ async function giveBusiestKeys(exchange: Exchange): Promise<void> {
   const count = query.number('count') ?? countDefault;
   await select(exchange);
   const { database } = caller.client;
-  const { byNode, silent } = await collect(server, busiestKeys, database, keysIn);
+  const { byNode, silent } = await collect(server, 'busiest-keys', database, keysIn);
   const reports = [...byNode.values()];
   const total = reports.reduce<UseRates>(sum, none);
   const all = total.reads + total.writes;

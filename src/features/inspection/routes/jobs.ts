@@ -204,7 +204,7 @@ async function stopJob(exchange: Exchange): Promise<void> {
   const node = id.slice(0, id.lastIndexOf('-'));
   const noSuchJob = () => new HttpError(404, 'no such job, or it has ended');
   if (!server.group.nodes().some((each) => each.id === node)) throw noSuchJob();
-  const reports = reportsIn(await server.clusterRpc.call(node, 'jobs'));
+  const reports = reportsIn(await server.clusterRpc.call(node, 'jobs', null));
   if (reports === null) throw busy(`${node} does not answer`);
   const report = reports.find((each) => each.id === id);
   if (report === undefined || !maySee(exchange, report)) throw noSuchJob();

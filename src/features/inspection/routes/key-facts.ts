@@ -1,5 +1,6 @@
 /** Describes a key apart from its value: when it was changed and how often it is read. */
 
+import type { RpcParams } from '../../../group/peer-rpc.js';
 import { ABSENT, Kept } from '../../../statemachine/api/keys.js';
 import { ownShard } from '../../../statemachine/api/shards.js';
 import { collect } from '../../http/all-nodes.js';
@@ -14,10 +15,8 @@ import {
   select,
   versionOf,
 } from '../../http/routes/keys.js';
-import { waitsForKey } from '../../waiting/waited-keys.js';
 import type { ChangeTimes } from '../change-times.js';
 import { KeyRows } from '../key-scans/key-rows.js';
-import { holdersOfKey } from '../near-caches.js';
 import type { KeyFacts } from '../shapes/key-facts.js';
 
 interface Parts {
@@ -34,12 +33,12 @@ const reasons: Readonly<Record<number, KeyFacts['kept']>> = {
 };
 
 /** Adds what all nodes count. Returns null if a node did not answer. */
-async function countAll(
+async function countAll<Method extends 'holders-of-key' | 'waits-for-key'>(
   server: Exchange['server'],
-  about: string,
-  details: unknown,
+  method: Method,
+  params: RpcParams<Method>,
 ): Promise<number | null> {
-  const { byNode, silent } = await collect(server, about, details, countIn);
+  const { byNode, silent } = await collect(server, method, params, countIn);
   if (silent.length > 0) return null;
   return [...byNode.values()].reduce((sum, count) => sum + count, 0);
 }
@@ -62,8 +61,8 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   const uses = keyspace.useCount(slot);
   const name = key.toString('latin1');
   const [holders, waiting] = await Promise.all([
-    countAll(server, holdersOfKey, name),
-    countAll(server, waitsForKey, { db: caller.client.database, key: name }),
+    countAll(server, 'holders-of-key', name),
+    countAll(server, 'waits-for-key', { db: caller.client.database, key: name }),
   ]);
   const { state } = server.group.state.shards;
   const facts: KeyFacts = {

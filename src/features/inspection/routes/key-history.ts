@@ -6,18 +6,13 @@
 import { limits } from '../../../limits.js';
 import { commandOf } from '../../../resp/words.js';
 import { denialText } from '../../../server/acl/denials.js';
-import { type Sender, sendersByNumber } from '../../../server/clients/senders.js';
+import type { Sender } from '../../../server/clients/senders.js';
 import { collect } from '../../http/all-nodes.js';
 import { type Exchange, sendJson } from '../../http/exchange.js';
 import { HttpError } from '../../http/http-error.js';
 import { countParameter, type Route } from '../../http/route.js';
 import { conditionFailed, databaseParameter, select } from '../../http/routes/keys.js';
-import {
-  type HistoryRequest,
-  keyHistory,
-  type PastChange,
-  type PastChanges,
-} from '../key-history/key-history.js';
+import type { HistoryRequest, PastChange, PastChanges } from '../key-history/key-history.js';
 import type { KeyHistoryPage, PastClient, PastKeyChange } from '../shapes/key-history.js';
 
 const countDefault = 20;
@@ -113,10 +108,10 @@ async function clientsOf(
   }
   const ask = async ([node, some]: readonly [string, ReadonlySet<number>]) => {
     const wanted = [...some];
-    const answer = await server.clusterRpc.call(node, sendersByNumber, wanted);
+    const answer = await server.clusterRpc.call(node, 'senders', wanted);
     if (!Array.isArray(answer)) return;
     for (const [at, number] of wanted.entries()) {
-      const sender = answer[at] as Sender | null | undefined;
+      const sender = answer[at];
       if (sender) add(node, number, sender);
     }
   };
@@ -134,7 +129,7 @@ async function giveHistory(exchange: Exchange): Promise<void> {
   const count = query.number('count') ?? countDefault;
   const { database } = caller.client;
   const request: HistoryRequest = { key: key.toString('latin1'), database, count };
-  const { byNode, silent } = await collect(server, keyHistory, request, changesIn);
+  const { byNode, silent } = await collect(server, 'key-history', request, changesIn);
   const { changes, since } = merge([...byNode.values()], count);
   const listing = server.table.named('client|list')!;
   const mayList = user.check(listing, commandOf('CLIENT', 'LIST')) === null;

@@ -5,7 +5,7 @@ import { collect } from '../../http/all-nodes.js';
 import { type Exchange, sendJson } from '../../http/exchange.js';
 import { encodePart } from '../../http/percent.js';
 import type { Route } from '../../http/route.js';
-import { joinFeeds, type NearCache, nearCaches, newestOf, noFeeds } from '../near-caches.js';
+import { joinFeeds, type NearCache, newestOf, noFeeds } from '../near-caches.js';
 import type { NearApplication, NearCaches, ToldKey } from '../shapes/near-caches.js';
 
 const foldersMax = 10;
@@ -77,7 +77,7 @@ function mergeCaches(
 
 async function giveNearCaches({ caller, response, server }: Exchange): Promise<void> {
   const { name } = caller.client.session.user;
-  const { byNode, silent } = await collect(server, nearCaches, name, cachesIn);
+  const { byNode, silent } = await collect(server, 'near-caches', name, cachesIn);
   const parts = new Map<string, (readonly [string, NearCache])[]>();
   for (const [node, caches] of byNode) {
     for (const cache of caches) {

@@ -24,7 +24,7 @@ const answerMsMax = 500;
 type Said = ReadonlyMap<string, NodeFacts | undefined>;
 
 async function giveNodes({ response, server }: Exchange): Promise<void> {
-  const said = (await server.clusterRpc.callAll('node', null, answerMsMax)) as Said;
+  const said = await server.clusterRpc.callAll('node', null, answerMsMax);
   const standings = [...said.values()].flatMap((facts) => facts?.standing ?? []);
   const leads = newest(standings.filter(({ role }) => role === 'leader'));
   const newestSaid = newest(standings);

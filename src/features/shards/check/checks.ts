@@ -16,8 +16,6 @@ import type { NodeFindings } from './findings.js';
 import { findingsOfCluster, findingsOfNode } from './setup.js';
 import { Traffic } from './traffic.js';
 
-export const checkRequest = 'shard-check';
-
 const requestShape = z.object({ id: z.string(), isLast: z.boolean() });
 
 interface Check {
@@ -74,7 +72,7 @@ export class Checks {
     if (!this.hasSpaceFor(id)) {
       throw new ShardError(`ERR ${shardLimits.checksMax} checks are running: wait for one to end`);
     }
-    const answers = await clusterRpc.callAll(checkRequest, { id, isLast });
+    const answers = await clusterRpc.callAll('shard-check', { id, isLast });
     const nodes = group.nodes().map((node) => [node.id, answers.get(node.id) ?? null]);
     return { nodes: Object.fromEntries(nodes), findings: findingsOfCluster(this.server) };
   }

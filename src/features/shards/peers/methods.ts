@@ -43,7 +43,7 @@ export interface SharingMessage {
   readonly update: Update | null;
 }
 
-/** The questions about shared users are known from level 8 on. */
+/** The methods for shared users have existed since level 8. */
 interface SharingMethods {
   readonly sharing: { params: SharingMessage | null; result: SharingMessage };
   /** Asks the ordering shard for a change. The stamp is null if `basis` is not its state. */
