@@ -4,8 +4,8 @@ import { CommandError } from '../src/admin/command-error.js';
 import { quoted } from '../src/admin/own-command.js';
 import {
   adviceForEntry,
-  type DiskTrouble,
-  diskTrouble,
+  type DiskErrorKind,
+  diskErrorKind,
   EntryError,
   isFailedAllocation,
   type TgError,
@@ -28,7 +28,7 @@ export function commandErrorOf(error: TgError, config: NodeConfig): CommandError
       if (isFileInstead(error.cause)) {
         return new CommandError(`--data-dir: ${dataDir} is not a directory`, 2);
       }
-      return say(`${adviceFor(diskTrouble(error), dataDir)}, then start the node again.`);
+      return say(`${adviceFor(diskErrorKind(error), dataDir)}, then start the node again.`);
     case 'UNKNOWN_FORMAT':
       // Damage can turn any known version into an unknown one.
       return say(
@@ -87,7 +87,7 @@ function afterDamage({ id, dataDir, initialCluster, join }: NodeConfig): string 
 /**
  * Returns advice for disk errors. The data itself is intact, so none of it may lead to data loss.
  */
-function adviceFor(trouble: DiskTrouble | null, dataDir: string): string {
+function adviceFor(trouble: DiskErrorKind | null, dataDir: string): string {
   switch (trouble) {
     case 'full':
       return `The data is intact, but no space is left for ${dataDir}: free some space`;

@@ -2,7 +2,7 @@
 import { rmdir } from 'node:fs/promises';
 import {
   checkFiles,
-  outputFolder,
+  outputDirectory,
   prepareFolder,
   readManifest,
 } from '../src/admin/shard-backup/backup-folder.js';
@@ -24,7 +24,7 @@ const columns: Columns<ShardEntry> = [
 
 export async function backUpShards(dir: string, options: JsonOptions): Promise<void> {
   const isNew = await prepareFolder(dir);
-  const folder = outputFolder(dir, outputOf);
+  const folder = outputDirectory(dir, outputOf);
   const backup = await takeShardBackup(anyShardOf(options), folder, terminal()).catch(
     async (error: unknown) => {
       // It stays if something else has written into it.

@@ -50,13 +50,13 @@ export function assertFollows(index: number, last: number): void {
 }
 
 /** Reasons for which the system refuses to read or write. The stored data is not damaged then. */
-export type DiskTrouble = 'full' | 'read-only' | 'no-rights' | 'no-files' | 'no-locks' | 'device';
+export type DiskErrorKind = 'full' | 'read-only' | 'no-rights' | 'no-files' | 'no-locks' | 'device';
 
 /**
  * Error codes of Node.js and error texts of LevelDB for each reason. LevelDB reports only the text
  * of the system, which differs between systems.
  */
-const troubles: readonly (readonly [DiskTrouble, readonly string[], RegExp])[] = [
+const diskErrors: readonly (readonly [DiskErrorKind, readonly string[], RegExp])[] = [
   ['full', ['ENOSPC', 'EDQUOT'], /: (No space left on device|(Dis[ck] )?quota exceeded)$/i],
   ['read-only', ['EROFS'], /: Read-only file system$/],
   ['no-rights', ['EACCES', 'EPERM'], /: (Permission denied|Operation not permitted)$/],
@@ -74,13 +74,13 @@ const troubles: readonly (readonly [DiskTrouble, readonly string[], RegExp])[] =
 ];
 
 /** Returns why the system refused an operation, or null for other errors, such as damaged data. */
-export function diskTrouble(error: unknown): DiskTrouble | null {
+export function diskErrorKind(error: unknown): DiskErrorKind | null {
   if (!(error instanceof Error)) return null;
   const code = 'code' in error ? String(error.code) : '';
-  const found = troubles.find(
+  const found = diskErrors.find(
     ([, codes, text]) => codes.includes(code) || text.test(error.message),
   );
-  return found?.[0] ?? diskTrouble(error.cause);
+  return found?.[0] ?? diskErrorKind(error.cause);
 }
 
 /**

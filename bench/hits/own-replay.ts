@@ -166,7 +166,7 @@ export class OwnReplay implements Cache {
   }
 
   get probationShare(): number {
-    return this.machine.keyspace.outlook.probationShare;
+    return this.machine.keyspace.evictionPreview.probationShare;
   }
 
   private write(name: string): void {

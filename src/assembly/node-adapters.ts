@@ -12,7 +12,7 @@ import type { NodeAdapters, NodeHooks, NodeServices } from '../node/node-ports.j
 import { SystemClock } from '../node/time/system-clock.js';
 import type { Random } from '../ports.js';
 import type { NodeConfig } from '../settings/node-config.js';
-import { ChangeFolder } from '../storage/change-files.js';
+import { ChangeDirectory } from '../storage/change-files.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import { diskSpace } from '../storage/files.js';
 import { type AssembledServer, createClientServer } from './client-server.js';
@@ -64,7 +64,7 @@ export async function realAdapters(
       ioProcesses,
       loadCredentials,
       tls: () => tls,
-      changeFiles: new ChangeFolder(dataDir),
+      changeFiles: new ChangeDirectory(dataDir),
       readDisk: () => diskSpace(dataDir),
     });
   return {

@@ -263,8 +263,8 @@ export interface KeyspaceInfo {
   /** What the engine counts for them in addition, although it takes no memory of the system. */
   readonly untouchedBytes: number;
   /** The keys that are never evicted, whatever the policy is, and what they count. */
-  readonly keptKeys: number;
-  readonly keptBytes: number;
+  readonly protectedKeys: number;
+  readonly protectedBytes: number;
   readonly expired: number;
   /** Number of expired fields of hashes. */
   readonly expiredMembers: number;

@@ -9,13 +9,16 @@
  */
 export type Ailment = 'hung-disk' | 'slow-disk' | 'pauses' | 'wrong-data';
 
-/** The present condition of the disk and the process of a node. */
+/**
+ * The current condition of a node's disk and process. The HTTP API publishes this type and
+ * `Ailment`, so their names and fields must not change.
+ */
 export interface NodeHealth {
-  /** Null if the node is healthy. */
+  /** How the node is degraded, or null if it is healthy. */
   readonly ailment: Ailment | null;
   /** True from a hang of its disk until it has caught up. It sends clients away meanwhile. */
   readonly isStuck: boolean;
-  /** True for some time after it has given up the leadership because it was sick. */
+  /** True during the cooldown after it has given up leadership because it was degraded. */
   readonly isResting: boolean;
   /** The usual duration of recent writes to its log. */
   readonly diskMs: number;

@@ -22,7 +22,7 @@ export function readHostPort(text: string): HostPort | null {
  * Returns why `text` is not HOST:PORT, as the end of an error message, or an empty string if the
  * reason is not clear.
  */
-export function hostPortTrouble(text: string): string {
+export function hostPortProblem(text: string): string {
   if (net.isIPv6(text)) return ': write an IPv6 address in brackets, as in [::1]:7001';
   if (/^:?\d+$/.test(text)) return ': the host is missing, as in 127.0.0.1:7001';
   const port = /:(\d+)$/.exec(text)?.[1];

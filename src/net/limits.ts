@@ -6,7 +6,7 @@ export const netLimits = {
   acceptBatchMax: 64,
   acceptBatchMsMax: 100,
   /** After this time a look-up gives way to the last answer, unless that is too old. */
-  lookupPatienceMs: 200,
+  lookupTimeoutMs: 200,
   lookupAgeMsMax: 60_000,
   /**
    * Number of TLS handshakes that an event loop iteration begins. Each takes about 2 ms, and a

@@ -35,7 +35,7 @@ export class NameLookups {
     const last = this.recent.get(host);
     if (last === undefined) return fresh;
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(resolve, netLimits.lookupPatienceMs, last.found);
+      const timer = setTimeout(resolve, netLimits.lookupTimeoutMs, last.found);
       fresh.then(resolve, reject).finally(() => clearTimeout(timer));
     });
   }

@@ -188,7 +188,7 @@ export class LogRunner {
       openView: () => state.machine.openSnapshot(),
       stateBytes: () => state.machine.keyspace.usedBytes,
       keyspace: () => state.machine.keyspace,
-      copiesBytesMax: () => memory.copiesBytesMax,
+      cowBytesMax: () => memory.cowBytesMax,
       level: () => state.machine.level,
       changes: () => state.changingWrites,
       thresholdBytes: options.snapshotThresholdBytes,

@@ -66,7 +66,7 @@ const answerElections = 5;
  * Number of election timeouts after which operations at a follower fail if no leader answers. A new
  * leader may need two of them, and some time to begin.
  */
-const patienceElections = 3;
+const operationTimeoutElections = 3;
 /** Number of heartbeat intervals after which an unconfirmed read is requested again. */
 const silentHeartbeats = 3;
 
@@ -186,7 +186,7 @@ export class NodeParts {
       send,
       isConnected: (node) => view.isConnected(node),
       mayLog: () => this.group.hasAppliedSettings && !holds.isActive,
-      patienceTicks: this.ticksOf(patienceElections, 'election-timeout-ms'),
+      timeoutTicks: this.ticksOf(operationTimeoutElections, 'election-timeout-ms'),
     });
   }
 
@@ -201,7 +201,7 @@ export class NodeParts {
       startedMs: this.options.clock.wallMs(),
       hasKeys: () => !this.state.machine.keyspace.isReleased,
       silenceTicks: this.ticksOf(silentHeartbeats, 'heartbeat-interval-ms'),
-      patienceTicks: this.ticksOf(patienceElections, 'election-timeout-ms'),
+      timeoutTicks: this.ticksOf(operationTimeoutElections, 'election-timeout-ms'),
     });
   }
 

@@ -145,8 +145,8 @@ export class Dispatcher {
       if (verdict === 'wait') return 'wait';
       if (verdict === 'loading') {
         // Redis accepts these commands while it loads, so some clients end if one is refused.
-        const isPatient = spec.flags.includes('pubsub');
-        if (this.mayWait(client, verdict, isPatient)) return 'wait';
+        const hasNoTimeout = spec.flags.includes('pubsub');
+        if (this.mayWait(client, verdict, hasNoTimeout)) return 'wait';
         return this.refuse(client, refusalText(verdict, this.parts.group, spec, args), spec);
       }
       if (verdict !== null) return this.refuse(client, verdict.error, spec);
@@ -328,14 +328,14 @@ export class Dispatcher {
 
   /**
    * Returns whether the command may wait. If so, it is dispatched again when the state has changed.
-   * `isPatient`: it may wait without a time limit.
+   * With `hasNoTimeout`, it may wait indefinitely.
    */
-  mayWait(client: Client, refusal: Refusal, isPatient = false): boolean {
+  mayWait(client: Client, refusal: Refusal, hasNoTimeout = false): boolean {
     if (!isTransient(refusal) || sendsAway(refusal) || client.hasLeft) return false;
     const { clock, clientScheduler } = this.parts;
     const now = clock.monotonicMs();
     if (client.parkedUntilMs === 0) client.parkedUntilMs = now + limits.waitMsMax;
-    if (now >= client.parkedUntilMs && !isPatient && refusal !== 'hung-disk') return false;
+    if (now >= client.parkedUntilMs && !hasNoTimeout && refusal !== 'hung-disk') return false;
     clientScheduler.park(client);
     return true;
   }

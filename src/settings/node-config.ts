@@ -10,7 +10,7 @@ import { TgError } from '../errors.js';
 import {
   formatHostPort,
   type HostPort,
-  hostPortTrouble,
+  hostPortProblem,
   isAnyHost,
   readHostPort,
 } from '../net/host-port.js';
@@ -288,7 +288,7 @@ export function parseHostPort(given: Given): HostPort {
 }
 
 function badAddress({ from, value }: Given, rule: string, address = value): TgError {
-  return badConfig(from, `${rule}, not '${value}'${hostPortTrouble(address)}`);
+  return badConfig(from, `${rule}, not '${value}'${hostPortProblem(address)}`);
 }
 
 function hostPort(given: Given | undefined, otherwise: () => HostPort): HostPort {

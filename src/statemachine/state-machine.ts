@@ -133,7 +133,7 @@ export class StateMachine {
     this.namedKeys = new NamedKeys(keyspace, this.args);
     this.useLevel(levelIn(this.settings.get(levelSetting)));
     // The state already is as this setting requires.
-    keyspace.names.usePrefixes(this.keptPrefixes);
+    keyspace.names.usePrefixes(this.protectedPrefixes);
     this.useSettings();
   }
 
@@ -152,7 +152,7 @@ export class StateMachine {
    * only grows.
    */
   get maintenanceWork(): number {
-    const { expired, expiredMembers, evicted, copiedBytes, compactionSteps } = this.keyspace;
+    const { expired, expiredMembers, evicted, cowBytesTotal, compactionSteps } = this.keyspace;
     const compacted = compactionSteps / Steps.move;
     return (
       expired +
@@ -160,7 +160,7 @@ export class StateMachine {
       evicted +
       compacted +
       this.keyspace.freeingEntries * machineLimits.applyCommandsPerFreeingEntry +
-      copiedBytes / machineLimits.applyCopiedPieceBytes
+      cowBytesTotal / machineLimits.applyCopiedPieceBytes
     );
   }
 
@@ -447,7 +447,7 @@ export class StateMachine {
     this.keyspace.levelRaised(before);
   }
 
-  private get keptPrefixes(): string {
+  private get protectedPrefixes(): string {
     return this.level < Level.protectedKeys ? '' : (this.settings.get('keep-prefixes') ?? '');
   }
 
@@ -474,7 +474,7 @@ export class StateMachine {
           : this.indexes.limitOfKeys(number(memoryCapacitySetting)),
       memoryHeadroom: number(memoryHeadroomSetting),
     });
-    this.keyspace.keepPrefixes(this.keptPrefixes);
+    this.keyspace.protectPrefixes(this.protectedPrefixes);
     this.applyContext.defaultTtlMs = number('default-ttl') * 1000;
     this.applyContext.databaseCount = Number(this.settings.get('databases') ?? DATABASES_MAX);
     this.applyContext.maxTtlMs = number('max-ttl') * 1000;

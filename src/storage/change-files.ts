@@ -18,7 +18,7 @@ export interface ChangeFiles {
   remove(file: number): Promise<void>;
 }
 
-export class ChangeFolder implements ChangeFiles {
+export class ChangeDirectory implements ChangeFiles {
   private readonly folder: string;
 
   constructor(dataDir: string) {

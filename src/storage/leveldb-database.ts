@@ -6,7 +6,7 @@
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import { diskTrouble, readFailed, TgError, writeFailed } from '../errors.js';
+import { diskErrorKind, readFailed, TgError, writeFailed } from '../errors.js';
 import { exists, syncData, syncDirectory } from './files.js';
 import { checkTables, hasData, manifestName, type OnChecked } from './leveldb-tables.js';
 import { createTrial, removeOtherTrials, removeTrial } from './leveldb-trial.js';
@@ -433,7 +433,7 @@ export async function isLocked(path: string): Promise<boolean> {
   if (isOpenHere(path)) return true;
   if (!(await exists(join(path, 'LOCK')))) return false;
   const refusal = openError(path, await openBinding(path, 'lock').catch((error: unknown) => error));
-  if (diskTrouble(refusal) !== null) throw refusal;
+  if (diskErrorKind(refusal) !== null) throw refusal;
   return refusal.code === 'DIRECTORY_LOCKED';
 }
 
@@ -446,7 +446,7 @@ function openError(path: string, error: unknown): TgError {
   const locked = cause instanceof Error && 'code' in cause && cause.code === 'LEVEL_LOCKED';
   if (!locked) return readFailed(path, error);
   // The binding has one code for every failure to lock. POSIX allows EACCES for a held lock.
-  const trouble = diskTrouble(cause);
+  const trouble = diskErrorKind(cause);
   if (trouble === null || trouble === 'no-rights') return usedByAnother(path);
   return new TgError('STORAGE_FAILED', `${path} cannot be locked: ${cause.message}`, { cause });
 }

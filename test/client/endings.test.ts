@@ -47,7 +47,7 @@ it.each(['+@all', '+@read +@write'])(
     for (let nth = 0; nth < 150; nth++) await node.command('SET', Math.floor(nth / 3), 1);
     expect(await outcomeOf(jobs.acquire('job', { wait: 0 }))).toBe('LOCKED');
     await lock.release();
-    expect(node.machine.keyspace.keptKeys).toBe(0);
+    expect(node.machine.keyspace.protectedKeys).toBe(0);
   },
 );
 
@@ -61,7 +61,7 @@ it('a lock does not end the way back from an upgrade, and is protected after it'
   expect(node.group.level).toBe(9);
   await node.command('TGCACHE', 'RAISE-LEVEL');
   await pass(1100);
-  expect([node.machine.keyspace.keptKeys, await lock.release()]).toEqual([1, true]);
+  expect([node.machine.keyspace.protectedKeys, await lock.release()]).toEqual([1, true]);
 });
 
 it.each(['crash', 'pause'] as const)(

@@ -52,7 +52,7 @@ it.each([
     }
     await fill(cluster, 'later', 30);
     await cluster.equalDigest();
-    expect(cluster.node('n3').machine.keyspace.outlook.probationShare).toBe(share);
+    expect(cluster.node('n3').machine.keyspace.evictionPreview.probationShare).toBe(share);
   },
 );
 

@@ -61,9 +61,9 @@ it('a position is for one shard and epoch, and a guard for one shard', async () 
   expect(await fill(a.leader, await miss(a.leader))).toBe('OK');
   expect(await fill(a.leader, position, 'stays', 'GUARD', '{k}lock', '1')).toBe('OK');
   // The key has kept its kind of protection in both moves.
-  expect(a.leader.machine.keyspace.keptKeys).toBe(1);
+  expect(a.leader.machine.keyspace.protectedKeys).toBe(1);
   await a.leader.command('PERSIST', '{k}lock');
-  expect(a.leader.machine.keyspace.keptKeys).toBe(0);
+  expect(a.leader.machine.keyspace.protectedKeys).toBe(0);
 });
 
 it('users must be allowed to read a guard, and to write the prefix of a fence', async () => {

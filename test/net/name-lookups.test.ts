@@ -29,7 +29,7 @@ it('attempts that are shorter than a look-up share it, and then use its answer',
   for (let nth = 0; nth < 5; nth++) expect(await attempt(1000)).toContain('DNS lookup for n1');
   await vi.advanceTimersByTimeAsync(3000);
   expect(server.asked).toBe(1);
-  expect(await attempt(netLimits.lookupPatienceMs)).toBe('10.0.0.1');
+  expect(await attempt(netLimits.lookupTimeoutMs)).toBe('10.0.0.1');
 });
 
 it('a quick answer always counts, also that a name is gone', async () => {

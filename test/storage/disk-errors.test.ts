@@ -1,6 +1,6 @@
 /** Errors that keep a node from its data are distinguished from damage. */
 import { describe, expect, it } from 'vitest';
-import { diskTrouble, readFailed } from '../../src/errors.js';
+import { diskErrorKind, readFailed } from '../../src/errors.js';
 
 describe('errors of the operating system', () => {
   const level = (text: string) =>
@@ -26,7 +26,7 @@ describe('errors of the operating system', () => {
     [null, level('No such file or directory')],
     [null, new Error('Corruption: bad entry in block')],
   ])('%s: %s', (trouble, error) => {
-    expect(diskTrouble(error)).toBe(trouble);
+    expect(diskErrorKind(error)).toBe(trouble);
     const syscall = 'code' in error ? Object.assign(error, { syscall: 'open' }) : error;
     expect(readFailed('/d', syscall).code).toBe(trouble === null ? 'CORRUPT' : 'STORAGE_FAILED');
   });

@@ -15,7 +15,7 @@ import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { hasDataToLose, nodeIn, openSurvivor } from '../../src/admin/restore/data-directories.js';
 import { writeNewCluster } from '../../src/admin/restore/new-cluster.js';
-import { diskTrouble } from '../../src/errors.js';
+import { diskErrorKind } from '../../src/errors.js';
 import { Loading } from '../../src/node/consensus/loading.js';
 import { recover } from '../../src/node/snapshots/recovery.js';
 import type { NodeConfig } from '../../src/settings/node-config.js';
@@ -228,7 +228,7 @@ it('a file system without locks is not taken for another process', async () => {
   const error = await start().catch((refusal: unknown) => refusal);
   open.mockRestore();
   expect(error).toMatchObject({ code: 'STORAGE_FAILED', message: expect.stringContaining(text) });
-  expect(diskTrouble(error)).toBe('no-locks');
+  expect(diskErrorKind(error)).toBe('no-locks');
 });
 
 it('without symbolic links a recovery notices a start before its confirmation', async () => {

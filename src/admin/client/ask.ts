@@ -17,7 +17,7 @@ export interface AskOptions extends Login {
   /** For connecting and all answers together, without the login. */
   readonly timeoutMs: number;
   /** How much longer a node may take for its answers if it has answered a PING before them. */
-  readonly patienceMs?: number;
+  readonly extraTimeMs?: number;
   /** Also waits, within the time limit, until the node has closed its end of the connection. */
   readonly awaitsClose?: boolean;
 }
@@ -47,8 +47,8 @@ export interface Conversation {
 export async function converse(options: AskOptions): Promise<Conversation> {
   const { address, timeoutMs, tls = null } = options;
   const auth = authentication(options);
-  const { patienceMs = auth.length === 0 ? 0 : loginMs } = options;
-  const before = patienceMs === 0 ? [] : [['PING'], ...auth];
+  const { extraTimeMs = auth.length === 0 ? 0 : loginMs } = options;
+  const before = extraTimeMs === 0 ? [] : [['PING'], ...auth];
   const commands = [...before, ...options.commands];
   const session = new RespSession(address, tls);
   const sent = commands.map((command) => session.send(encodeCommand(command), 1));
@@ -61,7 +61,7 @@ export async function converse(options: AskOptions): Promise<Conversation> {
       replies.push(...(await answer).map(asTextReply));
       if (replies.length > 1 || before.length === 0) continue;
       cancel();
-      cancel = session.closeAfter(timeoutMs + patienceMs);
+      cancel = session.closeAfter(timeoutMs + extraTimeMs);
     }
     if (options.awaitsClose) await session.leave();
     return { replies: answersIn(replies, before.length), requiresPassword: isLocked(replies[0]) };

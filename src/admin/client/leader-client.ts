@@ -17,7 +17,7 @@ export interface LeaderRequest extends Nodes {
   /** No retry starts after this time. */
   readonly withinMs: number;
   /** How much longer a node may take for the answer if it works. */
-  readonly patienceMs?: number;
+  readonly extraTimeMs?: number;
 }
 
 /**

@@ -22,7 +22,7 @@ export async function verifyCluster(
     address: address!,
     commands,
     timeoutMs: 5000,
-    patienceMs: checkMsMax,
+    extraTimeMs: checkMsMax,
   };
   const [reply] = await ask(request).catch((error: Error) => [error]);
   if (reply instanceof Error)

@@ -67,7 +67,7 @@ const pauseMs = 200;
  * Time for commands that ask the other cluster: ten seconds to reach it, and ten for its answer. A
  * comparison reads all keys.
  */
-const patience: ReadonlyMap<string, number> = new Map([
+const extraTimes: ReadonlyMap<string, number> = new Map([
   ...['ADD', 'HOME', 'REMOVE'].map((word) => [word, 20_000] as const),
   ['COMPARE', 24 * 3_600_000],
 ]);
@@ -142,9 +142,9 @@ export async function compareLink(
 }
 
 async function ask(nodes: NodeFinder, words: readonly string[]): Promise<string> {
-  const patienceMs = patience.get(words[0]!);
+  const extraTimeMs = extraTimes.get(words[0]!);
   const asked = leaderRequest(nodes, ['LINK', ...words]);
-  const reply = await askLeader(patienceMs === undefined ? asked : { ...asked, patienceMs });
+  const reply = await askLeader(extraTimeMs === undefined ? asked : { ...asked, extraTimeMs });
   if (!(reply instanceof Error)) return String(reply);
   throw failure(reply instanceof Unreachable ? reply : new Error(asTyped(reply.message)), nodes);
 }

@@ -8,7 +8,7 @@ import { progress } from '../backup/read-cluster.js';
 import { CommandError } from '../command-error.js';
 import type { Operator, Output } from '../operator.js';
 import { checkEntry, type Manifest, manifestName, parseManifest } from './manifest.js';
-import type { OutputFolder } from './take-shard-backup.js';
+import type { OutputDirectory } from './take-shard-backup.js';
 
 export function isFolder(name: string): boolean {
   return name !== '-' && existsSync(name) && statSync(name).isDirectory();
@@ -37,7 +37,7 @@ export async function prepareFolder(dir: string): Promise<boolean> {
   );
 }
 
-export function outputFolder(dir: string, outputOf: (file: string) => Output): OutputFolder {
+export function outputDirectory(dir: string, outputOf: (file: string) => Output): OutputDirectory {
   return {
     whileClaimed: (write) => whileClaimed(dir, write),
     output: (file) => outputOf(path.join(dir, file)),

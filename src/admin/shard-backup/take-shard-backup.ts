@@ -6,7 +6,7 @@ import { type Manifest, manifestName, type ShardEntry } from './manifest.js';
 import { type FixedShard, type Moment, readShards } from './read-shards.js';
 
 /** The directory that gets the files. */
-export interface OutputFolder {
+export interface OutputDirectory {
   /** Runs `write` while no other command can, and only if the directory is still empty. */
   whileClaimed<Result>(write: () => Promise<Result>): Promise<Result>;
   output(file: string): Output;
@@ -20,7 +20,7 @@ export interface ShardBackup extends Manifest {
 /** If this fails, it leaves no file behind. */
 export async function takeShardBackup(
   nodes: NodeFinder,
-  folder: OutputFolder,
+  folder: OutputDirectory,
   operator: Operator,
 ): Promise<ShardBackup> {
   let result!: ShardBackup;
@@ -42,7 +42,7 @@ export async function takeShardBackup(
 
 async function writeAll(
   { atMs, shards }: Moment,
-  folder: OutputFolder,
+  folder: OutputDirectory,
   { say }: Operator,
 ): Promise<Manifest> {
   const files = shards.map((shard) => fileOf(shard, shards));

@@ -66,14 +66,14 @@ export interface ShardsReport {
 }
 
 /** Some commands read the names of all keys, or wait for shards that do not answer. */
-const patienceMs = 120_000;
+const extraTimeMs = 120_000;
 /** Maximum time for an election, and for news to reach all shards. */
 export const settleMs = 15_000;
 export const pollMs = 100;
 
 /** Sends a command that may run twice to one of these nodes. Throws CommandError if it fails. */
 export async function order(nodes: NodeFinder, ...command: readonly string[]): Promise<string> {
-  const reply = await askLeader({ ...leaderRequest(nodes, []), command, patienceMs });
+  const reply = await askLeader({ ...leaderRequest(nodes, []), command, extraTimeMs });
   if (reply instanceof Error) throw failure(reply, nodes);
   return String(reply);
 }

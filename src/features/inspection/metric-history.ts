@@ -109,7 +109,7 @@ export class MetricHistory {
       misses,
       expired,
       evicted,
-      returned: group.keyspace().outlook.returned,
+      returned: group.keyspace().evictionPreview.returned,
       reads: calls('read'),
       writes: calls('write'),
       entries: report.raftNumbers().commitIndex,

@@ -7,7 +7,7 @@
 import { limits } from '../../limits.js';
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { ABSENT, isImposed, Kept, type StreamedView } from '../../statemachine/api/keys.js';
+import { ABSENT, isImposed, Protection, type StreamedView } from '../../statemachine/api/keys.js';
 import { Form, formText, Mark } from '../../statemachine/api/links.js';
 import { isTree, replyRange, typeOfValue } from '../../statemachine/api/values.js';
 import { moveReplies } from '../changes/feed-entries.js';
@@ -120,7 +120,7 @@ export class KeyBatch {
 
 /** Returns the marks of a key, each after a space. */
 function marksOf(keyspace: StreamedView, slot: number): string {
-  const kept = keyspace.kept(slot) === Kept.waitedFor ? ` ${Mark.kept}` : '';
+  const kept = keyspace.protection(slot) === Protection.waitedFor ? ` ${Mark.kept}` : '';
   return isImposed(keyspace.deadline(slot)) ? `${kept} ${Mark.imposed}` : kept;
 }
 

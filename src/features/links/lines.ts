@@ -6,7 +6,7 @@
 import type { Home } from '../../statemachine/api/links.js';
 
 /** What a cluster knows about one prefix. */
-export interface Standing {
+export interface PrefixState {
   readonly own: string;
   /** Null if the prefix is not linked. */
   readonly home: Home | null;
@@ -46,18 +46,18 @@ export const isPending = (home: Home | null): boolean =>
 const writerOf = (home: Home | null) => home?.link ?? home?.via.at(-1);
 
 /** Returns whether the position of a link counts: nothing else has written the keys since. */
-export const continues = ({ home }: Standing, link: string): boolean => writerOf(home) === link;
+export const continues = ({ home }: PrefixState, link: string): boolean => writerOf(home) === link;
 
 /** Returns the link that brings the keys: that from the home, or else the first one by name. */
-export function bringerOf({ own, home, links }: Standing): string | undefined {
+export function sourceLinkOf({ own, home, links }: PrefixState): string | undefined {
   if (home === null || home.home === own) return undefined;
   return links.includes(home.home) ? home.home : links[0];
 }
 
 /** Returns what a connection of a link relies on. Its batches count only while that stays. */
-export function basisOf(standing: Standing, link: string): string {
-  const { home, links } = standing;
-  const roles = [links.includes(link), bringerOf(standing) === link, continues(standing, link)];
+export function basisOf(state: PrefixState, link: string): string {
+  const { home, links } = state;
+  const roles = [links.includes(link), sourceLinkOf(state) === link, continues(state, link)];
   return [home?.line, home?.epoch, home?.home, ...roles].join();
 }
 
@@ -70,24 +70,24 @@ export function conflictOf(one: Home, other: Home): Reason | null {
 // What operators do
 
 /** Makes the home fit the links and readers, after these have changed. */
-export function settled(standing: Standing): Standing {
-  const { home, links, readers } = standing;
-  if (links.length === 0) return readers.length === 0 ? left(standing) : standing;
-  if (home !== null && (home.epoch > 0 || links.includes(home.home))) return standing;
-  return { ...standing, home: { ...home, home: links[0]!, epoch: 0, via: [] } };
+export function settled(state: PrefixState): PrefixState {
+  const { home, links, readers } = state;
+  if (links.length === 0) return readers.length === 0 ? left(state) : state;
+  if (home !== null && (home.epoch > 0 || links.includes(home.home))) return state;
+  return { ...state, home: { ...home, home: links[0]!, epoch: 0, via: [] } };
 }
 
-function left(standing: Standing): Standing {
-  const { own, home, past } = standing;
-  if (home === null) return standing;
+function left(state: PrefixState): PrefixState {
+  const { own, home, past } = state;
+  if (home === null) return state;
   const { line, epoch } = home;
-  const last = Math.max(epoch, lastEpochOf(standing));
+  const last = Math.max(epoch, lastEpochOf(state));
   const epochs = line === undefined ? past.epochs : { ...past.epochs, [line]: last };
   const role = home.home === own ? { home: own, epoch, via: [], line } : past.home;
-  return { ...standing, home: null, readers: [], origins: undefined, past: { home: role, epochs } };
+  return { ...state, home: null, readers: [], origins: undefined, past: { home: role, epochs } };
 }
 
-function lastEpochOf({ home, past }: Standing): number {
+function lastEpochOf({ home, past }: PrefixState): number {
   return Object.entries(past.epochs ?? {}).find(([line]) => line === home?.line)?.[1] ?? 0;
 }
 
@@ -97,19 +97,19 @@ function lastEpochOf({ home, past }: Standing): number {
  * is certainly not in it. Returns the name of a third cluster if that one keeps it in its line.
  */
 export function added(
-  standing: Standing,
+  state: PrefixState,
   source: string,
   theirs: Home | null | undefined,
   replaces: boolean,
-): Standing | string {
-  const { own, home, readers } = standing;
-  const links = [...new Set([...standing.links, source])].sort();
+): PrefixState | string {
+  const { own, home, readers } = state;
+  const links = [...new Set([...state.links, source])].sort();
   if (home === null || isPending(home)) {
-    const next = settled({ ...standing, links });
+    const next = settled({ ...state, links });
     const keepsKeys = !replaces && (home === null || home.keepsKeys) ? true : undefined;
     return { ...next, home: { ...next.home!, keepsKeys } };
   }
-  const stays = { ...standing, links };
+  const stays = { ...state, links };
   if (!replaces || theirs === undefined) return stays;
   const third = [...links, ...readers].find((name) => name !== source);
   // A source without a home may be about to join this line, so no home gives way to it.
@@ -119,9 +119,9 @@ export function added(
 }
 
 /** Lets a pending link go on, after no key was found that it would replace without REPLACE. */
-export function foundEmpty(standing: Standing): Standing {
-  const { home } = standing;
-  return { ...standing, home: home && { ...home, keepsKeys: undefined } };
+export function foundEmpty(state: PrefixState): PrefixState {
+  const { home } = state;
+  return { ...state, home: home && { ...home, keepsKeys: undefined } };
 }
 
 /**
@@ -129,40 +129,44 @@ export function foundEmpty(standing: Standing): Standing {
  * with copies that nothing keeps current.
  */
 export function removed(
-  standing: Standing,
+  state: PrefixState,
   link: string | null,
   reader: string | null,
-): Standing | string {
-  const links = standing.links.filter((name) => name !== link);
-  const readers = standing.readers.filter((name) => name !== reader);
-  const isCutOff = links.length === 0 && bringerOf(standing) !== undefined;
-  return isCutOff && readers.length > 0 ? readers[0]! : settled({ ...standing, links, readers });
+): PrefixState | string {
+  const links = state.links.filter((name) => name !== link);
+  const readers = state.readers.filter((name) => name !== reader);
+  const isCutOff = links.length === 0 && sourceLinkOf(state) !== undefined;
+  return isCutOff && readers.length > 0 ? readers[0]! : settled({ ...state, links, readers });
 }
 
 /** Moves the home from this cluster to another one. */
-export function given(standing: Standing, to: string): Standing {
-  const { epoch, line } = standing.home!;
-  return { ...standing, home: { home: to, epoch: epoch + 1, via: [], isLast: true, line } };
+export function given(state: PrefixState, to: string): PrefixState {
+  const { epoch, line } = state.home!;
+  return { ...state, home: { home: to, epoch: epoch + 1, via: [], isLast: true, line } };
 }
 
 /** The time is far ahead of any count of moves, so the last force wins, as far as clocks agree. */
-export function forced(standing: Standing, nowMs: number, newLine: string | undefined): Standing {
-  const known = (standing.home ?? standing.past.home)!;
-  const epoch = Math.max(nowMs, known.epoch + 1, lastEpochOf(standing) + 1);
-  const line = isPending(known) ? (standing.past.home?.line ?? newLine) : known.line;
-  return settled(entered(standing, { home: standing.own, epoch, via: [], line }));
+export function forced(
+  state: PrefixState,
+  nowMs: number,
+  newLine: string | undefined,
+): PrefixState {
+  const known = (state.home ?? state.past.home)!;
+  const epoch = Math.max(nowMs, known.epoch + 1, lastEpochOf(state) + 1);
+  const line = isPending(known) ? (state.past.home?.line ?? newLine) : known.line;
+  return settled(entered(state, { home: state.own, epoch, via: [], line }));
 }
 
-function entered(standing: Standing, home: Home): Standing {
-  return { ...standing, home, past: { epochs: standing.past.epochs } };
+function entered(state: PrefixState, home: Home): PrefixState {
+  return { ...state, home, past: { epochs: state.past.epochs } };
 }
 
 /** News can take the role of the home away, but never grants it. */
-function heard(standing: Standing, { home, epoch }: Home): Standing {
-  const { own } = standing;
-  const known = standing.home!;
-  if (epoch <= known.epoch || (home === own && known.home !== own)) return standing;
-  return { ...standing, home: { home, epoch, via: [], line: known.line, link: writerOf(known) } };
+function heard(state: PrefixState, { home, epoch }: Home): PrefixState {
+  const { own } = state;
+  const known = state.home!;
+  if (epoch <= known.epoch || (home === own && known.home !== own)) return state;
+  return { ...state, home: { home, epoch, via: [], line: known.line, link: writerOf(known) } };
 }
 
 // What the source of a link does
@@ -176,9 +180,9 @@ export interface Caller {
   readonly wantsKeys: boolean;
 }
 
-export function refusalOf(standing: Standing, caller: Caller): Reason | null {
-  const { own, links, readers, past } = standing;
-  const [home, theirs] = [standing.home ?? past.home, caller.home];
+export function refusalOf(state: PrefixState, caller: Caller): Reason | null {
+  const { own, links, readers, past } = state;
+  const [home, theirs] = [state.home ?? past.home, caller.home];
   if (home === undefined) return theirs === null && caller.wantsKeys ? null : 'unlinked';
   if (isPending(home)) return 'pending';
   if (theirs === null) return null;
@@ -193,13 +197,17 @@ export function refusalOf(standing: Standing, caller: Caller): Reason | null {
 }
 
 /** Registers a reader, unless it is refused. The first reader of a prefix begins its line. */
-export function called(standing: Standing, caller: Caller, newLine: string | undefined): Standing {
-  const { own, past } = standing;
-  const others = standing.readers.filter((name) => name !== caller.name);
-  if (refusalOf(standing, caller) !== null) return settled({ ...standing, readers: others });
+export function called(
+  state: PrefixState,
+  caller: Caller,
+  newLine: string | undefined,
+): PrefixState {
+  const { own, past } = state;
+  const others = state.readers.filter((name) => name !== caller.name);
+  if (refusalOf(state, caller) !== null) return settled({ ...state, readers: others });
   const line = past.home?.line ?? (caller.home === null ? newLine : undefined);
-  const home = standing.home ?? { home: own, epoch: past.home?.epoch ?? 1, via: [], line };
-  const next = entered({ ...standing, readers: [...others, caller.name].sort() }, home);
+  const home = state.home ?? { home: own, epoch: past.home?.epoch ?? 1, via: [], line };
+  const next = entered({ ...state, readers: [...others, caller.name].sort() }, home);
   return caller.home === null ? next : heard(next, caller.home);
 }
 
@@ -208,9 +216,9 @@ export function called(standing: Standing, caller: Caller, newLine: string | und
  * would come. `via` is empty if it gets no keys: they are not complete, came through that reader,
  * or are from an earlier epoch than it knows.
  */
-export function offerTo(standing: Standing, caller: Caller): Home {
-  const { own } = standing;
-  const { home, epoch, via, isLast, line } = standing.home!;
+export function offerTo(state: PrefixState, caller: Caller): Home {
+  const { own } = state;
+  const { home, epoch, via, isLast, line } = state.home!;
   const path = home === own || isLast ? [own] : via.length === 0 ? [] : [...via, own];
   const isFit = !path.includes(caller.name) && epoch >= (caller.home?.epoch ?? 0);
   return { home, epoch, via: isFit ? path : [], line };
@@ -219,15 +227,15 @@ export function offerTo(standing: Standing, caller: Caller): Home {
 // What the reader of a link does
 
 /** Takes the news of a source. A pending cluster joins its line. */
-export function told(standing: Standing, link: string, theirs: Home): Standing {
-  const { own, home, past } = standing;
-  if (!isPending(home)) return heard(standing, theirs);
+export function told(state: PrefixState, link: string, theirs: Home): PrefixState {
+  const { own, home, past } = state;
+  if (!isPending(home)) return heard(state, theirs);
   const { line } = theirs;
   const hasLines = line !== undefined && past.home?.line !== undefined;
   const role = (hasLines ? past.home?.line === line : theirs.home === own) ? past.home : undefined;
-  const writer = continues(standing, link) ? link : undefined;
+  const writer = continues(state, link) ? link : undefined;
   const joined = role ?? { home: link, epoch: 0, via: [], line, link: writer };
-  return heard(entered(standing, joined), theirs);
+  return heard(entered(state, joined), theirs);
 }
 
 /**
@@ -235,14 +243,14 @@ export function told(standing: Standing, link: string, theirs: Home): Standing {
  * home only later. A link that continues gets the news together with the keys that belong to it.
  */
 export function answered(
-  standing: Standing,
+  state: PrefixState,
   link: string,
   theirs: Home | undefined,
   isServed: boolean,
-): Standing {
-  if (isServed && continues(standing, link) && !isPending(standing.home)) return standing;
-  const next = theirs === undefined ? standing : told(standing, link, theirs);
-  if (!isServed || bringerOf(next) !== link) return next;
+): PrefixState {
+  if (isServed && continues(state, link) && !isPending(state.home)) return state;
+  const next = theirs === undefined ? state : told(state, link, theirs);
+  if (!isServed || sourceLinkOf(next) !== link) return next;
   return entered(next, { ...next.home!, via: [], link });
 }
 
@@ -250,12 +258,12 @@ export function answered(
  * Takes a home that has come with all its keys. Only this grants the role of the home, and never
  * for an epoch that this cluster has known before, as it may have passed that one on.
  */
-export function copied(standing: Standing, sent: Home): Standing {
+export function copied(state: PrefixState, sent: Home): PrefixState {
   const { home, epoch, via } = sent;
-  const known = standing.home!;
-  const isOwn = home === standing.own;
-  const lowest = isOwn ? Math.max(known.epoch, lastEpochOf(standing)) + 1 : known.epoch;
-  if (epoch < lowest) return standing;
+  const known = state.home!;
+  const isOwn = home === state.own;
+  const lowest = isOwn ? Math.max(known.epoch, lastEpochOf(state)) + 1 : known.epoch;
+  if (epoch < lowest) return state;
   const line = known.line ?? sent.line;
-  return { ...standing, home: { home, epoch, via: isOwn ? [] : via, line } };
+  return { ...state, home: { home, epoch, via: isOwn ? [] : via, line } };
 }

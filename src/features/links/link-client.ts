@@ -38,7 +38,7 @@ import { batchHeadIn, type Opened, openedIn, originsIn } from './link-messages.j
 import { homesIn, type LinkDefinition, ownName, positionOf } from './link-settings.js';
 import { nestingError } from './nesting.js';
 import { hasKeys, visitPrefixes } from './prefix-scan.js';
-import { allStandings, standingsIn, stored } from './standings.js';
+import { allPrefixStates, prefixStatesIn, stored } from './prefix-states.js';
 
 export interface LinkClientParts extends LinkConnectionParts, LinkHomesParts {
   readonly report: Pick<GroupReport, 'clusterId'>;
@@ -54,7 +54,7 @@ export interface LinkClientParts extends LinkConnectionParts, LinkHomesParts {
 const pauseMsMin = 100;
 const pauseMsMax = 5000;
 /** A batch may wait for this time while this cluster is overloaded. */
-const patienceMs = 10_000;
+const replyTimeoutMs = 10_000;
 /** Interval in which the position is stored although no key has changed. */
 const storedEveryMs = 60_000;
 /** A link that is behind for longer is reported in the log. Checked in this interval. */
@@ -142,7 +142,7 @@ export class LinkClient {
   private get nestingError(): string | null {
     const { session } = this;
     if (session === null) return null;
-    const all = allStandings(this.parts.sharedSettings);
+    const all = allPrefixStates(this.parts.sharedSettings);
     const errorOf = (prefix: string) => nestingError(all, prefix, originsIn(session, prefix));
     return this.definition.prefixes.map(errorOf).find((error) => error !== null) ?? null;
   }
@@ -278,8 +278,8 @@ export class LinkClient {
     }
     const error = await linkChanges.change(() => {
       if (this.isStopped) return [];
-      const standingOf = standingsIn(sharedSettings);
-      return pending.flatMap((prefix) => stored(prefix, foundEmpty(standingOf(prefix))));
+      const prefixStateOf = prefixStatesIn(sharedSettings);
+      return pending.flatMap((prefix) => stored(prefix, foundEmpty(prefixStateOf(prefix))));
     });
     if (error !== null) throw new Error(`this cluster has not stored the homes: ${error}`);
   }
@@ -468,7 +468,7 @@ export class LinkClient {
         hasHomes ? JSON.stringify(homes) : '',
         ...words.map((word) => (Array.isArray(word) ? packed(word) : (word as Buffer))),
       ],
-      patienceMs,
+      replyTimeoutMs,
     );
     if ('refusal' in outcome && outcome.refusal === 'out-of-memory') return false;
     if ('refusal' in outcome) throw new Error(`this cluster refused a batch: ${outcome.refusal}`);

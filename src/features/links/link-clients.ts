@@ -112,7 +112,7 @@ export class RunningLinks implements LinkClients {
       const connection = await Promise.any(servers.map(connect));
       const reply = await (signal === undefined
         ? connection.ask(...words)
-        : connection.askPatiently(words, signal));
+        : connection.askWithoutTimeout(words, signal));
       const isLost = reply instanceof Error && connection.isClosed;
       return isLost ? new NoAnswer(reply.message, true) : reply;
     } catch (error) {

@@ -81,7 +81,7 @@ export class LinkConnection {
   }
 
   /** Like ask(), for a command that may take long. `signal` closes the connection. */
-  async askPatiently(words: readonly Word[], signal: AbortSignal): Promise<Reply> {
+  async askWithoutTimeout(words: readonly Word[], signal: AbortSignal): Promise<Reply> {
     const close = () => this.close();
     if (signal.aborted) close();
     signal.addEventListener('abort', close, { once: true });

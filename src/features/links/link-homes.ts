@@ -14,13 +14,13 @@ import {
   continues,
   copied,
   isPending,
-  type Standing,
+  type PrefixState,
   told,
 } from './lines.js';
 import type { LinkChanges } from './link-changes.js';
 import { type Opened, originsIn, type SentHome } from './link-messages.js';
 import { withOrigins } from './nesting.js';
-import { prefixesOf, standingsIn, stored } from './standings.js';
+import { prefixesOf, prefixStatesIn, stored } from './prefix-states.js';
 
 export interface LinkHomesParts {
   readonly group: Group;
@@ -52,14 +52,14 @@ export class LinkHomes {
     linked: readonly string[],
     private readonly parts: LinkHomesParts,
   ) {
-    const standingOf = standingsIn(parts.sharedSettings);
+    const prefixStateOf = prefixStatesIn(parts.sharedSettings);
     this.asked = prefixesOf(parts.sharedSettings, link);
     for (const prefix of linked) {
-      const standing = standingOf(prefix);
-      const { home } = standing;
-      this.bases.set(prefix, basisOf(standing, link));
+      const state = prefixStateOf(prefix);
+      const { home } = state;
+      this.bases.set(prefix, basisOf(state, link));
       if (home !== null && !isPending(home)) this.known.set(prefix, home);
-      if (continues(standing, link)) this.continued.add(prefix);
+      if (continues(state, link)) this.continued.add(prefix);
     }
   }
 
@@ -75,10 +75,12 @@ export class LinkHomes {
 
   private compare(): void {
     const { sharedSettings } = this.parts;
-    const standingOf = standingsIn(sharedSettings);
+    const prefixStateOf = prefixStatesIn(sharedSettings);
     this.isEnded ||=
       prefixesOf(sharedSettings, this.link).join() !== this.asked.join() ||
-      [...this.bases].some(([prefix, basis]) => basisOf(standingOf(prefix), this.link) !== basis);
+      [...this.bases].some(
+        ([prefix, basis]) => basisOf(prefixStateOf(prefix), this.link) !== basis,
+      );
   }
 
   /**
@@ -98,9 +100,9 @@ export class LinkHomes {
   open(opened: Opened): Promise<void> {
     const { link } = this;
     const found = this.usable(opened.homes ?? opened.moved);
-    return this.store([...this.bases.keys()], (standing, prefix) => {
+    return this.store([...this.bases.keys()], (state, prefix) => {
       const theirs = found.get(prefix);
-      const next = answered(standing, link, theirs, opened.served.includes(prefix));
+      const next = answered(state, link, theirs, opened.served.includes(prefix));
       return theirs ? withOrigins(next, link, theirs.home, originsIn(opened, prefix)) : next;
     });
   }
@@ -109,10 +111,10 @@ export class LinkHomes {
   async hear(homes: SentHomes, served: readonly string[]): Promise<void> {
     const found = this.usable(homes);
     for (const [prefix, home] of found) if (served.includes(prefix)) this.offered.set(prefix, home);
-    await this.store([...found.keys()], (standing, prefix) =>
-      served.includes(prefix) && !isPending(standing.home)
-        ? standing
-        : told(standing, this.link, found.get(prefix)!),
+    await this.store([...found.keys()], (state, prefix) =>
+      served.includes(prefix) && !isPending(state.home)
+        ? state
+        : told(state, this.link, found.get(prefix)!),
     );
   }
 
@@ -123,10 +125,10 @@ export class LinkHomes {
   /** Returns the homes that move here. They are logged together with the last keys. */
   grants(): SentHomes {
     if (!this.hasOffers) return {};
-    const standingOf = standingsIn(this.parts.sharedSettings);
+    const prefixStateOf = prefixStatesIn(this.parts.sharedSettings);
     return Object.fromEntries(
       [...this.offered].flatMap(([prefix, sent]) => {
-        const { own, home } = copied(standingOf(prefix), sent);
+        const { own, home } = copied(prefixStateOf(prefix), sent);
         return home?.home === own ? [[prefix, { ...sent, ...home }]] : [];
       }),
     );
@@ -136,7 +138,7 @@ export class LinkHomes {
   async complete(): Promise<void> {
     const grants = this.grants();
     const others = [...this.offered.keys()].filter((prefix) => !Object.hasOwn(grants, prefix));
-    await this.store(others, (standing, prefix) => copied(standing, this.offered.get(prefix)!));
+    await this.store(others, (state, prefix) => copied(state, this.offered.get(prefix)!));
     for (const prefix of others) this.offered.delete(prefix);
   }
 
@@ -146,10 +148,10 @@ export class LinkHomes {
     const found = new Map<string, SentHome>();
     if (Object.keys(homes).length === 0) return found;
     this.version();
-    const standingOf = standingsIn(sharedSettings);
+    const prefixStateOf = prefixStatesIn(sharedSettings);
     for (const [prefix, sent] of Object.entries(homes)) {
       if (!this.bases.has(prefix) || isPending(sent)) continue;
-      const { own, home } = standingOf(prefix);
+      const { own, home } = prefixStateOf(prefix);
       const reason = home && conflictOf(home, sent);
       if (reason !== null) throw new Error(reasonText(reason, prefix, this.link, own));
       found.set(prefix, group.level < Level.homeLineages ? { ...sent, line: undefined } : sent);
@@ -159,21 +161,21 @@ export class LinkHomes {
 
   private async store(
     prefixes: readonly string[],
-    rule: (standing: Standing, prefix: string) => Standing,
+    rule: (state: PrefixState, prefix: string) => PrefixState,
   ): Promise<void> {
     if (prefixes.length === 0) return;
     const { sharedSettings, linkChanges } = this.parts;
-    let next: readonly (readonly [string, Standing])[] = [];
+    let next: readonly (readonly [string, PrefixState])[] = [];
     this.isStoring = true;
     const error = await linkChanges.change(() => {
       this.compare();
-      const standingOf = standingsIn(sharedSettings);
-      next = this.isEnded ? [] : prefixes.map((each) => [each, rule(standingOf(each), each)]);
-      return next.flatMap(([prefix, standing]) => stored(prefix, standing));
+      const prefixStateOf = prefixStatesIn(sharedSettings);
+      next = this.isEnded ? [] : prefixes.map((each) => [each, rule(prefixStateOf(each), each)]);
+      return next.flatMap(([prefix, state]) => stored(prefix, state));
     });
     this.isStoring = false;
     if (error !== null) throw new Error(`this cluster has not stored the homes: ${error}`);
-    for (const [prefix, standing] of next) this.bases.set(prefix, basisOf(standing, this.link));
+    for (const [prefix, state] of next) this.bases.set(prefix, basisOf(state, this.link));
     if (this.isOutdated()) throw new Outdated();
   }
 }

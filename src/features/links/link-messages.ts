@@ -9,7 +9,7 @@ import {
   isName,
   isPrefixText,
   jsonIn,
-  type KeptAtHome,
+  type ProtectedAtHome,
 } from '../../statemachine/api/links.js';
 import { linkLimits } from './limits.js';
 import { type Origin, type Reason, reasons } from './lines.js';
@@ -62,7 +62,7 @@ export interface BatchHead {
 
 export interface SentHome extends Home {
   /** Only for the new home, and not from 0.4.0. The state machine checks it when it uses it. */
-  readonly kept?: KeptAtHome;
+  readonly kept?: ProtectedAtHome;
 }
 
 interface WithOrigins {

@@ -4,7 +4,7 @@ import type { Finding, LinkStatus, Notice } from '../../group/node-reports.js';
 import type { InfoFields } from '../../server/extension.js';
 import { counter, gauge, type Metric, type Sample, secondsOf } from '../http/metric.js';
 import type { Settings } from './link-settings.js';
-import { allStandings } from './standings.js';
+import { allPrefixStates } from './prefix-states.js';
 
 export function linkInfo(statuses: readonly LinkStatus[]): InfoFields {
   const seconds = (ms: number | null) => (ms === null ? -1 : Math.floor(ms / 1000));
@@ -28,7 +28,7 @@ export function linkFindings({ name, state, behindMs, server }: LinkStatus): Fin
 
 /** Names the prefixes whose home another cluster has taken, while no link brings their keys. */
 export function linkNotices(settings: Settings): Notice[] {
-  return [...allStandings(settings)].flatMap(([prefix, { own, home, links }]) => {
+  return [...allPrefixStates(settings)].flatMap(([prefix, { own, home, links }]) => {
     if (home === null || home.home === own || links.length > 0) return [];
     return {
       check: 'missing-link',

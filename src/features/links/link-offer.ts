@@ -6,7 +6,7 @@ import { offerTo, type Reason, refusalOf } from './lines.js';
 import { type LinkRequest, type Opened, originsIn } from './link-messages.js';
 import type { Settings } from './link-settings.js';
 import { originsFor, ringIn } from './nesting.js';
-import { allStandings, callerOf, standingsIn } from './standings.js';
+import { allPrefixStates, callerOf, prefixStatesIn } from './prefix-states.js';
 
 export type Offer = Required<Pick<Opened, 'served' | 'moved' | 'homes' | 'refused' | 'origins'>>;
 
@@ -15,7 +15,7 @@ export function originsOf(
   prefixes: readonly string[],
   reader: string,
 ): Offer['origins'] {
-  const all = allStandings(settings);
+  const all = allPrefixStates(settings);
   const found = prefixes.map(
     (prefix) =>
       [prefix, originsFor(all, prefix, reader).slice(0, linkLimits.linkPrefixesMax)] as const,
@@ -24,17 +24,16 @@ export function originsOf(
 }
 
 export function offerOf(settings: Settings, asked: LinkRequest): Offer {
-  const standingOf = standingsIn(settings);
+  const prefixStateOf = prefixStatesIn(settings);
   const [homes, moved] = [new Map<string, Home>(), new Map<string, Home>()];
   const refused = new Map<string, Reason>();
   const origins = originsOf(settings, asked.linked, asked.reader);
   for (const prefix of asked.linked) {
-    const [standing, caller] = [standingOf(prefix), callerOf(asked, prefix)];
-    const reason = refusalOf(standing, caller);
+    const [state, caller] = [prefixStateOf(prefix), callerOf(asked, prefix)];
+    const reason = refusalOf(state, caller);
     if (reason !== null) refused.set(prefix, reason);
-    if (reason !== null || standing.home === null || !standing.readers.includes(caller.name))
-      continue;
-    const home = offerTo(standing, caller);
+    if (reason !== null || state.home === null || !state.readers.includes(caller.name)) continue;
+    const home = offerTo(state, caller);
     const isRing = ringIn(originsIn({ origins }, prefix), prefix, caller.name) !== undefined;
     homes.set(prefix, isRing ? { ...home, via: [] } : home);
     const isLost = caller.home?.home === caller.name && home.epoch > caller.home.epoch;

@@ -13,7 +13,12 @@ import type { Group, SharedSettings } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { StreamedView } from '../../statemachine/api/keys.js';
-import { decodePrefix, type Home, keptUnder, startsWith } from '../../statemachine/api/links.js';
+import {
+  decodePrefix,
+  type Home,
+  protectedUnder,
+  startsWith,
+} from '../../statemachine/api/links.js';
 import { isAfter, type Position, positionIn, positionText } from '../changes/change.js';
 import type { ChangeRecorder } from './change-recorder.js';
 import { KeyBatch, nameOf } from './key-batch.js';
@@ -406,7 +411,7 @@ export class LinkReader {
     return Object.fromEntries(
       homes.map(({ prefix, home }) => [
         prefix,
-        home.home === this.asked.reader ? { ...home, kept: keptUnder(prefix, names) } : home,
+        home.home === this.asked.reader ? { ...home, kept: protectedUnder(prefix, names) } : home,
       ]),
     );
   }

@@ -16,7 +16,7 @@ import type { LinkChanges, SettingChange } from './link-changes.js';
 import type { LinkRequest } from './link-messages.js';
 import { LinkReader, type LinkReaderParts } from './link-reader.js';
 import { ownName, readerPrefix, readersIn } from './link-settings.js';
-import { callerOf, standingsIn, stored } from './standings.js';
+import { callerOf, prefixStatesIn, stored } from './prefix-states.js';
 
 /** What a node reports about a cluster that copies keys from it. */
 export interface ReaderReport {
@@ -102,25 +102,25 @@ export class LinkReaders {
     if (known === undefined && readers.length >= linkLimits.linkReadersMax) {
       return 'ERR too many clusters copy keys from here: remove one with TGCACHE LINK REMOVE';
     }
-    const standingOf = standingsIn(sharedSettings, asked.source);
+    const prefixStateOf = prefixStatesIn(sharedSettings, asked.source);
     const line = linkChanges.newLine();
     const all = new Set([...asked.linked, ...Object.keys(known?.prefixes ?? {})]);
     const next = [...all].map((prefix) => {
-      const standing = standingOf(prefix);
-      const others = standing.readers.filter((name) => name !== asked.reader);
+      const state = prefixStateOf(prefix);
+      const others = state.readers.filter((name) => name !== asked.reader);
       return asked.linked.includes(prefix)
-        ? { prefix, standing: called(standing, callerOf(asked, prefix), line) }
-        : { prefix, standing: settled({ ...standing, readers: others }) };
+        ? { prefix, state: called(state, callerOf(asked, prefix), line) }
+        : { prefix, state: settled({ ...state, readers: others }) };
     });
     const since = group.appliedIndex;
     // A move may have set an index that no position reaches, so that all keys are copied again.
     const prefixes = next
-      .filter(({ standing }) => standing.readers.includes(asked.reader))
+      .filter(({ state }) => state.readers.includes(asked.reader))
       .map(({ prefix }) => [prefix, Math.min(known?.prefixes[prefix] ?? since, since)]);
     return [
       [ownNameSetting, asked.source],
       [readerPrefix + asked.reader, jsonText(Object.fromEntries(prefixes))],
-      ...next.flatMap(({ prefix, standing }) => stored(prefix, standing)),
+      ...next.flatMap(({ prefix, state }) => stored(prefix, state)),
     ];
   }
 

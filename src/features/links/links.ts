@@ -42,7 +42,7 @@ import { type LinkClients, NoAnswer } from './link-status.js';
 import { addRefusal, forceRefusal, isHomeAround, moveRefusal } from './nesting.js';
 import { digestOf, type PrefixDigest } from './prefix-digest.js';
 import { hasKeys, type PrefixScanParts } from './prefix-scan.js';
-import { allStandings, prefixesOf, standingsIn, stored } from './standings.js';
+import { allPrefixStates, prefixesOf, prefixStatesIn, stored } from './prefix-states.js';
 
 export interface LinksParts extends PrefixScanParts {
   readonly group: Group;
@@ -105,7 +105,7 @@ export class Links {
       );
     }
     const { sharedSettings, linkChanges, clock } = this.parts;
-    const all = allStandings(sharedSettings);
+    const all = allPrefixStates(sharedSettings);
     const shared = link.prefixes.filter(
       (prefix) => (link.replaces && all.has(prefix)) || isHomeAround(all, prefix),
     );
@@ -134,16 +134,16 @@ export class Links {
   }
 
   private async replacesKeys(link: NewLink): Promise<boolean> {
-    const standingOf = standingsIn(this.parts.sharedSettings);
+    const prefixStateOf = prefixStatesIn(this.parts.sharedSettings);
     // A link back to a cluster that copies from here replaces no keys whose home is here.
     const prefixes = link.prefixes.filter((prefix) => {
-      const { own, home, links, readers } = standingOf(prefix);
+      const { own, home, links, readers } = prefixStateOf(prefix);
       return !links.includes(link.name) && !(home?.home === own && readers.includes(link.name));
     });
     if (!(await hasKeys(this.parts, prefixes))) return false;
     // Keys that no link brings may have been written here, even if the home is elsewhere now.
     const shared = prefixes.filter((prefix) => {
-      const { own, home, links } = standingOf(prefix);
+      const { own, home, links } = prefixStateOf(prefix);
       return home?.home === own || (links.length > 0 && !isPending(home));
     });
     const theirs = await this.askHomes(link, shared);
@@ -151,7 +151,7 @@ export class Links {
     const isCopy = (prefix: string) => {
       const home = theirs.get(prefix)?.home;
       if (home === undefined) return false;
-      return home === null || home.epoch === 0 || home.home === standingOf(prefix).home?.home;
+      return home === null || home.epoch === 0 || home.home === prefixStateOf(prefix).home?.home;
     };
     return hasKeys(
       this.parts,
@@ -179,9 +179,9 @@ export class Links {
   async homesOf(prefixes: readonly string[]): Promise<KnownHomes | string> {
     const outdated = await this.parts.linkChanges.catchUp();
     if (outdated !== null) return outdated;
-    const standingOf = standingsIn(this.parts.sharedSettings);
+    const prefixStateOf = prefixStatesIn(this.parts.sharedSettings);
     const homes = prefixes.flatMap((prefix) => {
-      const { home, past } = standingOf(prefix);
+      const { home, past } = prefixStateOf(prefix);
       const known = home ?? past.home;
       return known === undefined ? [] : [[prefix, known] as const];
     });
@@ -212,7 +212,7 @@ export class Links {
     const fresh = prefixes.filter((prefix) => !present?.prefixes.includes(prefix));
     const circle = overlapIn([...new Set([...this.copiedBy(name), ...fresh])]);
     if (circle !== null) return `${circle}: a link back needs the same prefix as that in '${name}'`;
-    const all = allStandings(sharedSettings);
+    const all = allPrefixStates(sharedSettings);
     for (const prefix of fresh) {
       const nested = addRefusal(all, own, prefix, theirs.get(prefix)?.origins ?? []);
       if (nested !== null) return nested;
@@ -246,12 +246,12 @@ export class Links {
     theirs: SourceHomes,
   ): readonly SettingChange[] | string {
     const { sharedSettings } = this.parts;
-    const standingOf = standingsIn(sharedSettings, own);
+    const prefixStateOf = prefixStatesIn(sharedSettings, own);
     const reader = readersIn(sharedSettings).find((each) => each.name === name);
     const read = new Map(Object.entries(reader?.prefixes ?? {}));
     const changes: SettingChange[] = [];
     for (const prefix of prefixes) {
-      const next = added(standingOf(prefix), name, theirs.get(prefix)?.home, replaces);
+      const next = added(prefixStateOf(prefix), name, theirs.get(prefix)?.home, replaces);
       if (typeof next === 'string') {
         return (
           `ERR the cluster '${name}' has '${prefix}' in another lineage than this one, which ` +
@@ -268,9 +268,11 @@ export class Links {
     for (const [setting] of sharedSettings.clusterSettings(pastPrefix)) {
       const former = setting.slice(pastPrefix.length);
       if (!prefixes.some((each) => each !== former && overlapIn([each, former]) !== null)) continue;
-      const standing = standingOf(former);
-      if (standing.home !== null) continue;
-      changes.push(...stored(former, { ...standing, past: { epochs: standing.past.epochs } }));
+      const prefixState = prefixStateOf(former);
+      if (prefixState.home !== null) continue;
+      changes.push(
+        ...stored(former, { ...prefixState, past: { epochs: prefixState.past.epochs } }),
+      );
     }
     return changes;
   }
@@ -336,10 +338,10 @@ export class Links {
     reader: string | null,
   ): readonly SettingChange[] | string {
     const { sharedSettings } = this.parts;
-    const [standingOf, moves] = [standingsIn(sharedSettings), movesIn(sharedSettings)];
+    const [prefixStateOf, moves] = [prefixStatesIn(sharedSettings), movesIn(sharedSettings)];
     const changes: SettingChange[] = [];
     for (const prefix of prefixes) {
-      const next = removed(standingOf(prefix), link, reader);
+      const next = removed(prefixStateOf(prefix), link, reader);
       if (typeof next === 'string') {
         return (
           `ERR the cluster '${next}' copies '${prefix}' from here, and no other link would bring ` +
@@ -508,7 +510,7 @@ export class Links {
     if (home !== own) {
       return `ERR the home has just moved to the cluster '${home}': send this again`;
     }
-    const nested = moveRefusal(allStandings(sharedSettings), prefix);
+    const nested = moveRefusal(allPrefixStates(sharedSettings), prefix);
     if (nested !== null) return nested;
     const copies = readersIn(sharedSettings).some(
       ({ name, prefixes }) => name === to && prefix in prefixes,
@@ -523,7 +525,7 @@ export class Links {
         'new home: first add or resume one there'
       );
     }
-    const next = given(standingsIn(sharedSettings)(prefix), to);
+    const next = given(prefixStatesIn(sharedSettings)(prefix), to);
     return [...stored(prefix, next), [movePrefix + prefix, '']];
   }
 
@@ -546,12 +548,12 @@ export class Links {
       );
     }
     return linkChanges.change(() => {
-      const standing = standingsIn(sharedSettings)(prefix);
-      if (standing.home === null && standing.past.home === undefined) return noPrefix(prefix);
-      const nested = forceRefusal(allStandings(sharedSettings), prefix);
+      const prefixState = prefixStatesIn(sharedSettings)(prefix);
+      if (prefixState.home === null && prefixState.past.home === undefined) return noPrefix(prefix);
+      const nested = forceRefusal(allPrefixStates(sharedSettings), prefix);
       if (nested !== null) return nested;
       const nowMs = Math.floor(this.parts.clock.wallMs());
-      return stored(prefix, forced(standing, nowMs, linkChanges.newLine()));
+      return stored(prefix, forced(prefixState, nowMs, linkChanges.newLine()));
     });
   }
 

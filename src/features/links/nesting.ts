@@ -3,22 +3,22 @@
  * of its own in lines.ts, but that cluster may itself get the keys under the other prefix. The
  * rules are pure, and test/features/links/explorer/nesting.ts runs them in every order.
  */
-import { bringerOf, type Origin, type Standing } from './lines.js';
+import { type Origin, type PrefixState, sourceLinkOf } from './lines.js';
 
 /** What a cluster knows about each of its linked prefixes. */
-export type Standings = ReadonlyMap<string, Standing>;
+export type PrefixStates = ReadonlyMap<string, PrefixState>;
 
 const overlap = (one: string, other: string) => one.startsWith(other) || other.startsWith(one);
-const isHomeOf = (standing?: Standing) => !!standing && standing.home?.home === standing.own;
+const isHomeOf = (state?: PrefixState) => !!state && state.home?.home === state.own;
 
 /** Returns the origins that the source has named. They count only while the home stays. */
-function heardIn(standing?: Standing): readonly Origin[] {
-  const heard = isHomeOf(standing) ? undefined : standing?.origins;
-  return heard !== undefined && heard.of === standing?.home?.home ? heard.all : [];
+function heardIn(state?: PrefixState): readonly Origin[] {
+  const heard = isHomeOf(state) ? undefined : state?.origins;
+  return heard !== undefined && heard.of === state?.home?.home ? heard.all : [];
 }
 
 /** Returns the other prefixes that overlap this one, and whose home is another cluster. */
-function foreignAround(all: Standings, prefix: string): readonly Origin[] {
+function foreignAround(all: PrefixStates, prefix: string): readonly Origin[] {
   return [...all].flatMap(([other, { own, home }]) =>
     other !== prefix && overlap(other, prefix) && home !== null && home.home !== own
       ? [{ prefix: other, home: home.home, keys: other }]
@@ -27,15 +27,15 @@ function foreignAround(all: Standings, prefix: string): readonly Origin[] {
 }
 
 /** Returns whether this cluster is the home of another prefix that overlaps this one. */
-export const isHomeAround = (all: Standings, prefix: string): boolean =>
+export const isHomeAround = (all: PrefixStates, prefix: string): boolean =>
   [...all].some(([other, each]) => other !== prefix && overlap(other, prefix) && isHomeOf(each));
 
 /** Returns the origins that a reader of the prefix learns from this cluster. */
-export function originsFor(all: Standings, prefix: string, reader: string): readonly Origin[] {
-  const standing = all.get(prefix);
+export function originsFor(all: PrefixStates, prefix: string, reader: string): readonly Origin[] {
+  const state = all.get(prefix);
   const found = [
     // The home itself knows better than what it once said.
-    ...(standing?.home?.home === reader ? [] : heardIn(standing)),
+    ...(state?.home?.home === reader ? [] : heardIn(state)),
     ...foreignAround(all, prefix).flatMap((each) => [each, ...heardIn(all.get(each.prefix))]),
   ]
     .filter(({ keys }) => overlap(keys, prefix))
@@ -45,13 +45,13 @@ export function originsFor(all: Standings, prefix: string, reader: string): read
 
 /** Keeps the origins that the link of the keys has named, for the time when it is down. */
 export function withOrigins(
-  standing: Standing,
+  state: PrefixState,
   link: string,
   home: string,
   all: readonly Origin[],
-): Standing {
-  if (bringerOf(standing) !== link) return standing;
-  return { ...standing, origins: all.length === 0 ? undefined : { of: home, all } };
+): PrefixState {
+  if (sourceLinkOf(state) !== link) return state;
+  return { ...state, origins: all.length === 0 ? undefined : { of: home, all } };
 }
 
 /** Returns the origin by which a reader would get its own keys back. It gets none then. */
@@ -67,7 +67,7 @@ const ringText = ({ keys, prefix }: Origin) =>
 
 /** Returns why a prefix gets no new link, or null. `origins` are those that its source names. */
 export function addRefusal(
-  all: Standings,
+  all: PrefixStates,
   own: string,
   prefix: string,
   origins: readonly Origin[],
@@ -80,7 +80,7 @@ export function addRefusal(
 }
 
 /** Returns why this cluster must not give the home of a prefix to another one, or null. */
-export function moveRefusal(all: Standings, prefix: string): string | null {
+export function moveRefusal(all: PrefixStates, prefix: string): string | null {
   const [origin] = foreignAround(all, prefix);
   if (origin === undefined) return null;
   return (
@@ -90,7 +90,7 @@ export function moveRefusal(all: Standings, prefix: string): string | null {
 }
 
 /** Returns why this cluster must not take the home of a prefix by force, or null. */
-export function forceRefusal(all: Standings, prefix: string): string | null {
+export function forceRefusal(all: PrefixStates, prefix: string): string | null {
   const origin = heardIn(all.get(prefix)).at(-1);
   if (origin === undefined) return null;
   return (
@@ -104,14 +104,14 @@ export function forceRefusal(all: Standings, prefix: string): string | null {
  * know of each other can lead there, and so could those of releases up to 0.6.0.
  */
 export function nestingError(
-  all: Standings,
+  all: PrefixStates,
   prefix: string,
   origins: readonly Origin[],
 ): string | null {
-  const standing = all.get(prefix);
-  if (standing === undefined) return null;
-  const { own } = standing;
-  if (!isHomeOf(standing)) {
+  const state = all.get(prefix);
+  if (state === undefined) return null;
+  const { own } = state;
+  if (!isHomeOf(state)) {
     const ring = ringIn(origins, prefix, own);
     return ring === undefined ? null : `remove this link, which closes a ring: ${ringText(ring)}`;
   }

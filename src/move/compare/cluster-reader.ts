@@ -11,13 +11,13 @@ export class ClusterReader {
     readonly shards: readonly SourceReader[],
   ) {}
 
-  static async open(destination: Destination, onTrouble: (message: string) => void) {
+  static async open(destination: Destination, onWarning: (message: string) => void) {
     const shards = destination.shards.map(async ({ nodes }) => {
       const { addresses, ...login } = nodes.find();
       const [address] = await rankedNodes(addresses, login, (node, leader) =>
         node === leader ? 0 : 1,
       );
-      return new SourceReader({ address: address!, login, name: 'the cluster' }, onTrouble);
+      return new SourceReader({ address: address!, login, name: 'the cluster' }, onWarning);
     });
     return new ClusterReader(destination, await Promise.all(shards));
   }

@@ -3,7 +3,7 @@
 import { Choice } from '../import/choice.js';
 import { Destination } from '../import/destination.js';
 import type { ImportOrder } from '../import/import-order.js';
-import { findSources, openWriter, troubleLog } from '../source/both-sides.js';
+import { findSources, openWriter, warningLog } from '../source/both-sides.js';
 import { databasesOutside, scopeOf } from '../source/databases.js';
 import { librariesOf } from '../source/libraries.js';
 import type { Source } from '../source/source.js';
@@ -14,12 +14,12 @@ import { Comparison } from './comparison.js';
 
 /** Prints each difference, and then throws CommandError. Otherwise it says that all is equal. */
 export async function compareKeys(given: Source, order: ImportOrder): Promise<void> {
-  const onTrouble = troubleLog(order.operator);
-  const { sources, server } = await findSources(given, order, 'compare', onTrouble);
+  const onWarning = warningLog(order.operator);
+  const { sources, server } = await findSources(given, order, 'compare', onWarning);
   const destination = await Destination.find(order.nodes);
-  const writer = await openWriter(destination, onTrouble);
-  const cluster = await ClusterReader.open(destination, onTrouble);
-  const readers = sources.map((source) => new SourceReader(source, onTrouble));
+  const writer = await openWriter(destination, onWarning);
+  const cluster = await ClusterReader.open(destination, onWarning);
+  const readers = sources.map((source) => new SourceReader(source, onWarning));
   for (const reader of readers) reader.isInCluster = server.isCluster;
   const verdict = new Verdict(order.operator.print);
   const loseDatabases = (databases: readonly number[], side: string) => {

@@ -76,7 +76,7 @@ export interface FollowerOptions {
   readonly hasOthers: boolean;
   /** The losses of this source. */
   readonly verdict: Verdict;
-  readonly onTrouble: (message: string) => void;
+  readonly onWarning: (message: string) => void;
 }
 
 interface FullCopy {
@@ -224,7 +224,7 @@ export class Follower {
   }
 
   private async receive(): Promise<never> {
-    const { onTrouble, source } = this.options;
+    const { onWarning, source } = this.options;
     for (;;) {
       try {
         await this.follow();
@@ -244,7 +244,7 @@ export class Follower {
               `${message}. Check its log, or use --no-psync to read the keys one by one`,
           );
         }
-        onTrouble(`lost the connection to ${source.name}: ${message}`);
+        onWarning(`lost the connection to ${source.name}: ${message}`);
       }
       this.isStreaming = false;
       this.link?.close();
@@ -355,7 +355,7 @@ export class Follower {
       this.save();
     } catch (error) {
       // An older position only means that more is copied after a restart.
-      this.options.onTrouble((error as Error).message);
+      this.options.onWarning((error as Error).message);
     }
   }
 

@@ -43,7 +43,7 @@ export interface CopierOptions {
   /** Learns which keys the cluster refuses, and when they are deleted or copied after all. */
   readonly verdict: Verdict;
   readonly copyFunctions: () => Promise<void>;
-  readonly onTrouble: (message: string) => void;
+  readonly onWarning: (message: string) => void;
 }
 
 export class KeyCopier {
@@ -147,7 +147,7 @@ export class KeyCopier {
   }
 
   private async writeKey(database: number, name: string, state: FoundState): Promise<void> {
-    const { large, onTrouble, verdict, writer } = this.options;
+    const { large, onWarning, verdict, writer } = this.options;
     large.forget(database, name);
     if (state === 'elsewhere') return;
     const key = Buffer.from(name, 'latin1');
@@ -167,7 +167,7 @@ export class KeyCopier {
         await writer.write(['DEL', key]);
         return;
       }
-      onTrouble(`the cluster refuses keys: ${reply.message}`);
+      onWarning(`the cluster refuses keys: ${reply.message}`);
       await sleep(pauseMs);
     }
   }

@@ -14,7 +14,7 @@ import type { ImportOrder } from '../import/import-order.js';
 import { changesBySettings } from '../import/import-settings.js';
 import type { RdbContent } from '../import/rdb-content.js';
 import { shownKey } from '../rdb/shown-key.js';
-import { findSources, openWriter, troubleLog } from '../source/both-sides.js';
+import { findSources, openWriter, warningLog } from '../source/both-sides.js';
 import type { Scope } from '../source/changes.js';
 import { hasAny, scopeOf } from '../source/databases.js';
 import { enableEvents } from '../source/events-setting.js';
@@ -60,10 +60,10 @@ export async function importLive(
   options: LiveImportOrder,
   untilStopped: () => Promise<undefined>,
 ): Promise<void> {
-  const onTrouble = troubleLog(options.operator);
-  const { sources, server } = await findSources(source, options, 'import', onTrouble);
+  const onWarning = warningLog(options.operator);
+  const { sources, server } = await findSources(source, options, 'import', onWarning);
   const destination = await Destination.find(options.nodes);
-  await new LiveImport(sources, server, destination, options, onTrouble).run(untilStopped);
+  await new LiveImport(sources, server, destination, options, onWarning).run(untilStopped);
 }
 
 class LiveImport {
@@ -91,13 +91,13 @@ class LiveImport {
     private readonly server: SourceServer,
     private readonly destination: Destination,
     private readonly options: LiveImportOrder,
-    private readonly onTrouble: (message: string) => void,
+    private readonly onWarning: (message: string) => void,
   ) {
     const names = sources.map(({ name }) => name);
     this.say = options.operator.say;
     this.name = names.join(', ');
     this.verdict = new Verdict(options.operator.print);
-    this.readers = sources.map((source) => new SourceReader(source, onTrouble));
+    this.readers = sources.map((source) => new SourceReader(source, onWarning));
     for (const reader of this.readers) reader.isInCluster = server.isCluster;
     this.only = new OnlyImport(
       destination.shards[0]!.nodes,
@@ -145,10 +145,10 @@ class LiveImport {
 
   /** Prepares the import. Throws CommandError before anything is written. */
   private async begin(): Promise<void> {
-    const { destination, onTrouble, options, readers, server, sources, verdict } = this;
+    const { destination, onWarning, options, readers, server, sources, verdict } = this;
     const { match = null, db, state } = options;
     const isOnlySource = sources.length === 1 && !this.server.isCluster;
-    const cluster = await openWriter(destination, onTrouble);
+    const cluster = await openWriter(destination, onWarning);
     this.cluster = cluster;
     const scope = await scopeOf(cluster, readers[0]!, options);
     const audit = new Audit({
@@ -162,13 +162,13 @@ class LiveImport {
     });
     this.audit = audit;
     await audit.begin();
-    const watcher = await openWriter(destination, onTrouble);
+    const watcher = await openWriter(destination, onWarning);
     this.foreign = new AllForeignChanges(watcher, scope);
     await this.only.begin(watcher.shards[0]!);
     let answer: Promise<boolean> | null = null;
     for (const [at, source] of sources.entries()) {
-      const writer = await openWriter(destination, onTrouble);
-      const common = { source, writer, scope, match, db, state, isOnlySource, onTrouble };
+      const writer = await openWriter(destination, onWarning);
+      const common = { source, writer, scope, match, db, state, isOnlySource, onWarning };
       this.parts.push(
         new SourceImport({
           ...common,
@@ -242,7 +242,7 @@ class LiveImport {
     try {
       for (const { progress } of this.parts) progress.seen(this.foreign!.since);
     } catch (error) {
-      this.onTrouble((error as Error).message);
+      this.onWarning((error as Error).message);
     }
   }
 
@@ -266,7 +266,7 @@ class LiveImport {
 
   /** Returns whether the cluster has any keys where those of the source go. */
   private async hasKeys({ databaseOf, databases }: Scope): Promise<boolean> {
-    const writer = await openWriter(this.destination, this.onTrouble);
+    const writer = await openWriter(this.destination, this.onWarning);
     const { match } = this.options;
     try {
       for (const database of databases) {

@@ -34,7 +34,7 @@ export interface SourceImportOptions {
   /** The losses of this source. */
   readonly verdict: Verdict;
   readonly audit: Audit;
-  readonly onTrouble: (message: string) => void;
+  readonly onWarning: (message: string) => void;
 }
 
 type FollowingOptions = Pick<FollowerOptions, 'announce' | 'check' | 'hasOthers' | 'rate'>;
@@ -86,9 +86,9 @@ export class SourceImport {
 
   begin(keys: CommandKeys, options: FollowingOptions): Follower {
     const { cluster, position, progress, reader, source } = this;
-    const { audit, isOnlySource, match, onTrouble, scope, server, verdict, writer } = this.options;
+    const { audit, isOnlySource, match, onWarning, scope, server, verdict, writer } = this.options;
     const large = new LargeValues(reader, writer, server.isValkey, writer.destination.hashTagFor);
-    const common = { source, scope, onTrouble, verdict, large };
+    const common = { source, scope, onWarning, verdict, large };
     const copyFunctions = () => audit.copyFunctions(source.name, reader);
     const { canScanTypes } = server;
     const history = new SourceHistory(reader, source.name, progress);

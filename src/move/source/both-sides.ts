@@ -20,7 +20,7 @@ export async function findSources(
   source: Source,
   options: ChoiceOptions,
   purpose: 'import' | 'compare',
-  onTrouble: (message: string) => void,
+  onWarning: (message: string) => void,
 ): Promise<Sources> {
   if (new Set(options.db.map(([, to]) => to)).size < options.db.length) {
     throw new CommandError(
@@ -28,7 +28,7 @@ export async function findSources(
       2,
     );
   }
-  const reader = new SourceReader(source, onTrouble);
+  const reader = new SourceReader(source, onWarning);
   const server = await SourceServer.ask(reader);
   if (server.isTgcache && purpose === 'import') {
     throw new CommandError(
@@ -44,15 +44,15 @@ export async function findSources(
 }
 
 /** Opens a connection that waits as long as the cluster does not answer. */
-export function openWriter(destination: Destination, onTrouble: (message: string) => void) {
+export function openWriter(destination: Destination, onWarning: (message: string) => void) {
   return ClusterWriter.open(destination, {
     retryMsMax: Number.POSITIVE_INFINITY,
-    onRetry: (reason) => onTrouble(`couldn't reach the cluster: ${reason}`),
+    onRetry: (reason) => onWarning(`couldn't reach the cluster: ${reason}`),
   });
 }
 
 /** Returns a function that reports each trouble once, and again only if it lasts. */
-export function troubleLog({ say }: Operator): (message: string) => void {
+export function warningLog({ say }: Operator): (message: string) => void {
   const printedAtMs = new Map<string, number>();
   return (message) => {
     const nowMs = performance.now();

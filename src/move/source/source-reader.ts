@@ -44,7 +44,7 @@ export class SourceReader {
 
   constructor(
     private readonly source: Source,
-    private readonly onTrouble: (message: string) => void,
+    private readonly onWarning: (message: string) => void,
   ) {}
 
   /**
@@ -181,7 +181,7 @@ export class SourceReader {
         if (!this.hasAnswered) {
           throw new CommandError(`couldn't reach ${this.source.name}: ${message}`);
         }
-        this.onTrouble(`couldn't read from ${this.source.name}: ${message}`);
+        this.onWarning(`couldn't read from ${this.source.name}: ${message}`);
         if (this.session === connection) this.end();
         await sleep(pauseMs);
       }

@@ -49,7 +49,7 @@ export class Governor {
           keyspace().allocatedBytes + state.loadingProgress.restoredBytes + derivedBytes(),
         flushedBytes: () => keyspace().flushedBytes,
         uncollectedBytes: () =>
-          keyspace().untouchedBytes + (heap.countsResizableBuffers ? keyspace().copiesBytes : 0),
+          keyspace().untouchedBytes + (heap.countsResizableBuffers ? keyspace().cowBytesInUse : 0),
       });
     state.onKeysReleased = (bytes) => this.garbage?.keysReleased(bytes);
     const watchCommands = () => {

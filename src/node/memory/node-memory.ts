@@ -23,8 +23,8 @@ import {
   autoMaxmemory,
   capacityBytes,
   clientsBytesMin,
-  copiesBytesMax,
   countedBytes,
+  cowBytesMax,
   inputBytesMax,
   isAmple,
   limitBytesMin,
@@ -131,9 +131,9 @@ export class NodeMemory implements MemoryReport {
     return planMemory(this.limit, { maxmemory: this.maxmemory, clientsBytes });
   }
 
-  get copiesBytesMax(): number {
+  get cowBytesMax(): number {
     const { allocatedBytes } = this.options.state.machine.keyspace;
-    return copiesBytesMax(this.shares, allocatedBytes + Number(this.shared(indexBytesSetting)));
+    return cowBytesMax(this.shares, allocatedBytes + Number(this.shared(indexBytesSetting)));
   }
 
   get usedBytesMax(): number {

@@ -126,7 +126,7 @@ export function usefulBytes({ data, gaps, clients, snapshots }: MemoryShares): n
 }
 
 /** Returns what the view of a snapshot may copy: its share, and a part of the unused data share. */
-export function copiesBytesMax({ snapshots, data }: MemoryShares, dataBytes: number): number {
+export function cowBytesMax({ snapshots, data }: MemoryShares, dataBytes: number): number {
   return snapshots + Math.max(0, data - dataBytes - suddenDataBytes) / 2;
 }
 

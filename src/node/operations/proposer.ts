@@ -147,11 +147,11 @@ export class Proposer {
     this.queue.batchLogged(proposal.ok ? proposal : null, lostReplies.unlogged);
   }
 
-  /** `isPatient` is described at SentBatches.tick(). */
-  tick(isPatient: boolean): void {
+  /** `inGracePeriod` is explained at SentBatches.tick(). */
+  tick(inGracePeriod: boolean): void {
     this.reads.tick();
     if (this.queue.hasUnsent) this.scheduleIterationEnd();
-    this.sent.tick(isPatient);
+    this.sent.tick(inGracePeriod);
   }
 
   roleChanged({ role }: RoleChange): void {

@@ -70,7 +70,7 @@ export interface SentBatchesOptions {
   /** True on a new leader once it may log commands of clients. */
   readonly mayLog: () => boolean;
   /** Number of calls of tick() without progress after which the batches fail. */
-  readonly patienceTicks: number;
+  readonly timeoutTicks: number;
   /**
    * Notified when more batches may wait again, and when a new leader has none left, because its own
    * clients waited for them.
@@ -357,14 +357,14 @@ export class SentBatches {
   }
 
   /**
-   * Call it on every tick. `isPatient` is true while the leader may be busy with a long entry, or
+   * Call it on every tick. `inGracePeriod` is true while the leader may be busy with a long entry, or
    * while this node has not applied what the leader has logged. A snapshot may take much longer, so
    * clients do not wait for it.
    */
-  tick(isPatient: boolean): void {
+  tick(inGracePeriod: boolean): void {
     if (this.isEmpty) return;
-    if (!isPatient || this.options.state.receivedBytes !== null) this.waitedTicks++;
-    if (this.waitedTicks > this.options.patienceTicks) return this.giveUp();
+    if (!inGracePeriod || this.options.state.receivedBytes !== null) this.waitedTicks++;
+    if (this.waitedTicks > this.options.timeoutTicks) return this.giveUp();
     if (this.isInDoubt && this.hasSent) this.sendProbe();
     const sent = this.batches.filter(({ message }) => message > 0);
     if (sent.length > 0 && sent.every(({ isRefused }) => isRefused)) this.sendAgain(0);

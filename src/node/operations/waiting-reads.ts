@@ -37,7 +37,7 @@ export interface WaitingReadsOptions {
   /** Number of calls of tick() after which a working leader would have answered. */
   readonly silenceTicks: number;
   /** Number of calls of tick() after which an unconfirmed read fails on a follower. */
-  readonly patienceTicks: number;
+  readonly timeoutTicks: number;
 }
 
 /** Maximum number of tokens per ms. */
@@ -195,16 +195,16 @@ export class WaitingReads {
   /** On a leader the core repeats lost rounds, so this only checks followers. */
   tick(): void {
     this.ticks++;
-    const { queue, consensus, scheduleIterationEnd, silenceTicks, patienceTicks } = this.options;
+    const { queue, consensus, scheduleIterationEnd, silenceTicks, timeoutTicks } = this.options;
     const oldest = queue.oldestAskedTick;
     if (oldest === null) return;
     if (consensus.isLeader) {
       if (this.mustAskAgain) scheduleIterationEnd();
       return;
     }
-    if (this.ticks - oldest > patienceTicks) {
+    if (this.ticks - oldest > timeoutTicks) {
       this.givesUp = true;
-      queue.failReads(this.ticks - patienceTicks, failRead);
+      queue.failReads(this.ticks - timeoutTicks, failRead);
       this.givesUp = false;
     }
     if (this.ticks - Math.max(oldest, this.askedTick) > silenceTicks) this.mustAskAgain = true;

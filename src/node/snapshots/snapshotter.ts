@@ -37,10 +37,10 @@ export interface SnapshotterOptions {
   readonly stateBytes: () => number;
   readonly keyspace: () => Pick<
     Keyspace,
-    'snapshotBytes' | 'workOwed' | 'maxmemory' | 'allocatedBytes' | 'copiedBytes'
+    'snapshotBytes' | 'workOwed' | 'maxmemory' | 'allocatedBytes' | 'cowBytesTotal'
   >;
   /** Returns the memory that a view which is opened now may take. */
-  readonly copiesBytesMax: () => number;
+  readonly cowBytesMax: () => number;
   /** Returns the level at which the cluster works. */
   readonly level: () => number;
   /** Returns the number of changes, which never decreases. */
@@ -437,7 +437,7 @@ export class Snapshotter {
   /** Keeps a view that has just been opened within the memory plan. */
   boundView(view: StateView, openSpool: () => Promise<SnapshotSpool | null>): SpooledView {
     const { keyspace, clock } = this.options;
-    const { snapshotBytes, copiedBytes } = keyspace();
+    const { snapshotBytes, cowBytesTotal } = keyspace();
     const { appliedBytes } = this;
     return new SpooledView({
       view,
@@ -445,8 +445,8 @@ export class Snapshotter {
       openSpool,
       // The view keeps long values without a copy, so only the log shows that they are replaced.
       changedBytes: () =>
-        Math.max(keyspace().copiedBytes - copiedBytes, this.appliedBytes - appliedBytes),
-      changedBytesMax: Math.min(this.options.copiesBytesMax(), nodeLimits.viewChangedBytesMax),
+        Math.max(keyspace().cowBytesTotal - cowBytesTotal, this.appliedBytes - appliedBytes),
+      changedBytesMax: Math.min(this.options.cowBytesMax(), nodeLimits.viewChangedBytesMax),
       viewBytes: snapshotBytes,
     });
   }

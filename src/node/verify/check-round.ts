@@ -26,7 +26,7 @@ export interface CheckRoundOptions {
 }
 
 /** Number of election timeouts for which a node may be silent or behind. */
-export const patienceTimeouts = 10;
+export const graceTimeouts = 10;
 
 export class CheckRound {
   private readonly term: number;
@@ -68,7 +68,7 @@ export class CheckRound {
     const found = await this.repeat(async () => {
       if (!isConnected(id)) return 'it is not connected';
       const answer = await fetchDigest(id, index);
-      const isLate = clock.monotonicMs() - activeMs > patienceTimeouts * electionTimeoutMs;
+      const isLate = clock.monotonicMs() - activeMs > graceTimeouts * electionTimeoutMs;
       if (answer === undefined) return isLate ? 'it does not answer' : null;
       if (answer.version !== version) return `it runs ${answer.version}, and the leader ${version}`;
       if (answer.incarnation !== incarnation) return 'it has a new data directory';

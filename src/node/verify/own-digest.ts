@@ -13,7 +13,7 @@ import type { Digest } from './verdict.js';
 
 export interface OwnDigestOptions {
   readonly state: Pick<AppliedState, 'machine'>;
-  readonly memory: { readonly copiesBytesMax: number };
+  readonly memory: { readonly cowBytesMax: number };
   readonly snapshotter: Pick<Snapshotter, 'isSaving' | 'reservations' | 'boundView'>;
   readonly clock: Pick<Clock, 'after' | 'monotonicMs' | 'nextIteration'>;
 }
@@ -46,9 +46,7 @@ export class OwnDigest {
 
   private get hasMemory(): boolean {
     const { state, memory, snapshotter } = this.options;
-    return (
-      !snapshotter.isSaving || 2 * state.machine.keyspace.snapshotBytes <= memory.copiesBytesMax
-    );
+    return !snapshotter.isSaving || 2 * state.machine.keyspace.snapshotBytes <= memory.cowBytesMax;
   }
 
   /** Delays snapshots for this time, and returns whether a digest could begin now. */

@@ -2,7 +2,7 @@
  * Slowly reads the snapshot and the log of this node, so that damage is found while its memory
  * still has the data. A new snapshot then replaces both. A start would refuse them.
  */
-import { diskTrouble, isCorruption } from '../../errors.js';
+import { diskErrorKind, isCorruption } from '../../errors.js';
 import type { DamageReport } from '../../group/group.js';
 import type { Logger } from '../../log.js';
 import type { Clock, LogStore, SnapshotStore } from '../../ports.js';
@@ -85,7 +85,7 @@ export class Scrubber {
         this.damage = { ...this.damage, isRepaired: true };
     } catch (error) {
       if (driver.stopped || this.isRepairDue) return;
-      if (isCorruption(error) || diskTrouble(error) === 'device') this.found(error as Error);
+      if (isCorruption(error) || diskErrorKind(error) === 'device') this.found(error as Error);
       else logger.warn({ error: String(error) }, "failed to check this node's files");
     }
   }

@@ -26,7 +26,7 @@ import { nodeLimits } from '../limits.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import type { Snapshotter } from '../snapshots/snapshotter.js';
 import type { UndoKeeper } from '../snapshots/undo-keeper.js';
-import { CheckRound, type DigestAnswer, patienceTimeouts } from './check-round.js';
+import { CheckRound, type DigestAnswer, graceTimeouts } from './check-round.js';
 import { trackDispute } from './disputes.js';
 import { OwnDigest } from './own-digest.js';
 import { Repair, type RepairRequest } from './repair.js';
@@ -63,7 +63,7 @@ export interface VerifierOptions extends VerifierHost {
   readonly consensus: Consensus;
   readonly sharedSettings: Pick<ReplicatedSettings, 'onSettings' | 'propose'>;
   readonly health: Pick<Health, 'verdictChanged' | 'ailment'>;
-  readonly memory: { readonly copiesBytesMax: number };
+  readonly memory: { readonly cowBytesMax: number };
   readonly snapshotter: Snapshotter;
   readonly undo: Pick<UndoKeeper, 'keepReplaced' | 'disputeCleared'>;
 }
@@ -197,7 +197,7 @@ export class Verifier {
   /** A snapshot on a hung disk may never end, so the check of the others does not wait for it. */
   private prepare(): boolean {
     const { health, electionTimeoutMs } = this.options;
-    const isReady = this.digest.prepare(patienceTimeouts * electionTimeoutMs);
+    const isReady = this.digest.prepare(graceTimeouts * electionTimeoutMs);
     return isReady || health.ailment === 'hung-disk';
   }
 

@@ -20,7 +20,7 @@ export interface WaitOptions {
    * True if a reply before the time-out would be wrong, so that the client gets it late rather than
    * early when it leaves or should move to another node.
    */
-  readonly isPatient?: boolean;
+  readonly isUninterruptible?: boolean;
 }
 
 export class Wait {
@@ -33,7 +33,7 @@ export class Wait {
   private unblocked: 'timeout' | 'error' | null = null;
 
   constructor(
-    private readonly isPatient: boolean,
+    private readonly isUninterruptible: boolean,
     /** True if the wait ends after some time. */
     readonly isLimited: boolean,
   ) {}
@@ -56,7 +56,7 @@ export class Wait {
 
   /** Called when the client waits for this reply in order to leave. */
   hurry(): void {
-    if (this.isPatient || this.isOver) return;
+    if (this.isUninterruptible || this.isOver) return;
     this.isCutShort = true;
     this.end();
   }
@@ -108,12 +108,12 @@ export function replyNothing(client: WaitingClient, wait: Wait): void {
 /** Blocks the client during `run`, which replies to its command. */
 export async function whileWaiting(
   client: WaitingClient,
-  { clock, ms, isPatient = false }: WaitOptions,
+  { clock, ms, isUninterruptible = false }: WaitOptions,
   run: (wait: Wait) => Promise<void>,
 ): Promise<void> {
   const { session } = client;
   const isLimited = ms > 0 && ms <= timerMsMax;
-  const wait = new Wait(isPatient, isLimited);
+  const wait = new Wait(isUninterruptible, isLimited);
   session.blocked = wait;
   const cancel = isLimited ? clock.after(ms, () => wait.end()) : () => {};
   if (client.isEnding || client.hasLeft) wait.hurry();

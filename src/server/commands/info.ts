@@ -294,7 +294,8 @@ function scripting({ report }: InfoCommandParts): Fields {
  */
 function memory(parts: InfoCommandParts): Fields {
   const measured = memoryStats(parts);
-  const { usedBytes, unfreedBytes, allocatedBytes, keptBytes, keys } = parts.report.keyspaceInfo();
+  const { usedBytes, unfreedBytes, allocatedBytes, protectedBytes, keys } =
+    parts.report.keyspaceInfo();
   const used = usedBytes + unfreedBytes + parts.extensions.usedBytes;
   const setting = (name: string) =>
     sharedValue(parts.sharedSettings, name) ?? parts.settings.redisValue(name) ?? '';
@@ -315,7 +316,7 @@ function memory(parts: InfoCommandParts): Fields {
     ['used_memory_dataset', usedBytes - overhead],
     ['used_memory_dataset_perc', percent(usedBytes - overhead, used)],
     ['used_memory_unfreed', unfreedBytes],
-    ['used_memory_kept', keptBytes],
+    ['used_memory_kept', protectedBytes],
     ...sized('used_memory_allocated', allocatedBytes),
     ['allocator_allocated', measured.used],
     ['allocator_active', measured.reserved],

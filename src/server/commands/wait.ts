@@ -95,7 +95,7 @@ function answerWhenStored(
   const ms = Number(args.text(wantedAt + 1));
   const untilMs = ms === 0 ? Number.POSITIVE_INFINITY : parts.clock.monotonicMs() + ms;
   // A count from before the time-out could be too low.
-  const options = { clock: parts.clock, ms, isPatient: true };
+  const options = { clock: parts.clock, ms, isUninterruptible: true };
   return whileWaiting(client, options, async (wait) => {
     let isKnown = true;
     for (let nth = 0; isKnown && writes.replicas < wanted && !wait.isOver; nth++) {

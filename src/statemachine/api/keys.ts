@@ -12,5 +12,5 @@ export type {
   MemberListener,
   Removal,
 } from '../keyspace/records/key-listener.js';
-export { ABSENT, KEY_BYTES_MAX, Kept } from '../keyspace/records/record-table.js';
+export { ABSENT, KEY_BYTES_MAX, Protection } from '../keyspace/records/record-table.js';
 export { AHEAD_MAX } from '../keyspace/state/key-prefetcher.js';

@@ -13,7 +13,6 @@ export {
   ownNameSetting,
   versionSetting,
 } from '../parts/links/homes.js';
-export { type KeptAtHome, keptUnder } from '../parts/links/kept-at-home.js';
 export {
   changedError,
   type LinkPosition,
@@ -23,4 +22,8 @@ export {
 } from '../parts/links/link-commands.js';
 export { positionPrefix } from '../parts/links/link-state.js';
 export { packWords } from '../parts/links/packed-words.js';
+export {
+  type ProtectedAtHome,
+  protectedUnder,
+} from '../parts/links/protected-at-home.js';
 export { isName, isStorable, jsonIn, jsonText } from '../parts/links/stored-texts.js';

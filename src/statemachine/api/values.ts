@@ -8,7 +8,7 @@ export {
   valueTypes,
 } from '../commands/value-types.js';
 export { HeldValue } from '../keyspace/state/streamed-reads.js';
-export { isKeptIn, isTree } from '../keyspace/trees/collection.js';
+export { isProtectedIn, isTree } from '../keyspace/trees/collection.js';
 export { ListItems } from '../keyspace/trees/list-items.js';
 export type { StreamId } from '../keyspace/trees/stream-ids.js';
 export { StreamItems } from '../keyspace/trees/stream-items.js';

@@ -6,7 +6,7 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 import { copiedBytesPerStep } from '../bytes/budget.js';
 import { ByteRange, equalBytes } from '../bytes/byte-ranges.js';
 import { ABSENT, type KeyspaceView } from '../keyspace/keyspace-view.js';
-import { Kept } from '../keyspace/records/record-table.js';
+import { Protection } from '../keyspace/records/record-table.js';
 import { isTree } from '../keyspace/trees/collection.js';
 import { machineLimits } from '../limits.js';
 import { fullText } from '../specs/apply-write.js';
@@ -68,11 +68,12 @@ function hasSpaceForName(context: ApplyContext, args: Args, slot: number): boole
   const growth = args.length(2) - args.length(1);
   const { keyspace, level, isAdmitted } = context;
   if (isAdmitted || !nameNeedsSpace(level, args)) return true;
-  const { maxmemory, usedBytes, keptBytes } = keyspace;
+  const { maxmemory, usedBytes, protectedBytes } = keyspace;
   if (maxmemory === 0 || usedBytes + growth <= maxmemory) return true;
   // The key that is replaced frees more than its name.
   if (context.peek(args, 2) !== ABSENT) return true;
-  const staying = keptBytes + (keyspace.kept(slot) === Kept.no ? keyspace.charge(slot) : 0);
+  const staying =
+    protectedBytes + (keyspace.protection(slot) === Protection.none ? keyspace.charge(slot) : 0);
   return keyspace.canEvict() && staying + growth <= maxmemory;
 }
 
@@ -89,10 +90,10 @@ function rename(onlyIfAbsent: boolean): WriteSpec['apply'] {
     if (!same) {
       const entry = entryOf(keyspace, slot);
       // Its elements are still jobs, also while a worker has them under another name.
-      const staysKept = keyspace.kept(slot) === Kept.waitedFor;
+      const staysProtected = keyspace.protection(slot) === Protection.waitedFor;
       const uses = keyspace.usesToCarry(slot);
       keyspace.remove(slot);
-      keyspace.addCarriedUses(putAs(context, args, entry, context.database, staysKept), uses);
+      keyspace.addCarriedUses(putAs(context, args, entry, context.database, staysProtected), uses);
       context.notify('g', 'rename_from', args, 1);
       context.notify('g', 'rename_to', args, 2);
     }
@@ -182,7 +183,7 @@ function putAs(
   args: Args,
   { type, value, due, edited, wasExempt }: Entry,
   database: number,
-  staysKept = false,
+  staysProtected = false,
 ): number {
   const { keyspace } = context;
   const name = new ByteRange(args.bytes, args.start(2), args.end(2));
@@ -192,7 +193,7 @@ function putAs(
   }
   const slot = keyspace.put(name, new ByteRange(value), due, database, type);
   if (edited) keyspace.markEdited(slot);
-  if (staysKept) keyspace.keepKey(slot);
+  if (staysProtected) keyspace.protectKey(slot);
   if (!wasExempt || keyspace.isExempt(slot)) return slot;
   const limited = context.limited(due);
   if (limited !== due) keyspace.setDue(slot, limited);

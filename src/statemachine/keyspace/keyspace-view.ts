@@ -9,7 +9,7 @@ import type { Budget } from '../bytes/budget.js';
 import type { ByteRange } from '../bytes/byte-ranges.js';
 import type { MissObserver } from './eviction/eviction.js';
 import type { EvictionPreview } from './eviction/eviction-preview.js';
-import type { KeptNames } from './eviction/kept-names.js';
+import type { ProtectedNames } from './eviction/protected-names.js';
 import type { KeyListener } from './records/key-listener.js';
 import type { Capacity } from './state/capacity.js';
 import type { PolicyName } from './state/policy-numbers.js';
@@ -21,7 +21,7 @@ import type { HeldTree } from './trees/held-tree.js';
 import type { DropNodes, ItemTree } from './trees/item-tree.js';
 import type { Nodes } from './trees/nodes.js';
 
-export { ABSENT, Kept } from './records/record-table.js';
+export { ABSENT, Protection } from './records/record-table.js';
 
 export interface KeyspaceView {
   /** The level of the cluster (levels.ts). */
@@ -117,16 +117,16 @@ export interface StreamedView extends KeyspaceView {
   /** Returns true if a limit is set, and the policy has a key that it may evict. */
   canEvict(): boolean;
   /** A preview of the next evictions, valid until the next change. */
-  readonly outlook: EvictionPreview;
+  readonly evictionPreview: EvictionPreview;
   /** Null while misses do not matter for eviction. */
   readonly misses: MissObserver | null;
   /** Returns the hash by which `misses` knows the key in argument `index`. */
   hashOf(args: Args, index: number, database: number): number;
   /** The names of keys that are never evicted. */
-  readonly names: KeptNames;
+  readonly names: ProtectedNames;
   /** Keys that are never evicted, whatever the policy is: number, and sum of their charges. */
-  readonly keptKeys: number;
-  readonly keptBytes: number;
+  readonly protectedKeys: number;
+  readonly protectedBytes: number;
   /**
    * Number of evicted keys that had no TTL of their own, since clients first waited for a queue.
    * They may have been jobs.
@@ -134,8 +134,8 @@ export interface StreamedView extends KeyspaceView {
   readonly evictedWithoutTtl: number;
   /** Number of evicted keys under linked prefixes. Below level 6, all evicted keys count. */
   readonly evictedLinked: number;
-  /** Returns why the key is never evicted (Kept in record-table.ts), or Kept.no. */
-  kept(slot: number): number;
+  /** Returns why the key is never evicted (Protection in record-table.ts), or Protection.none. */
+  protection(slot: number): number;
   /** Returns the first slot in this range that may have a key of the database, or `end`. */
   nextSlotIn(database: number, from: number, end: number): number;
   /** Keeps the present value readable. Call release() on the result. */
@@ -167,15 +167,15 @@ export interface MutableTrees {
 }
 
 /** Changes of what is never evicted. */
-export interface KeepingKeyspace {
+export interface KeyProtection {
   /** Never evicts keys of this name any more, because clients have waited for them. */
-  keepWaitedFor(name: Uint8Array): void;
+  protectWaitedFor(name: Uint8Array): void;
   /** Does the same for a single key, as long as it exists. */
-  keepKey(slot: number): void;
+  protectKey(slot: number): void;
   /** Does not evict a key as long as it has a TTL of its own. */
-  keepUntilDue(slot: number): void;
+  protectUntilDue(slot: number): void;
   /** Applies a new value of `keep-prefixes`. */
-  keepPrefixes(text: string): void;
+  protectPrefixes(text: string): void;
   /** Returns true if `default-ttl` and `max-ttl` do not apply to the key, because it is kept. */
   isExempt(slot: number): boolean;
 }

@@ -12,7 +12,7 @@ import {
   type Shortage,
   shortageOf,
 } from './eviction/eviction.js';
-import type { KeptNames } from './eviction/kept-names.js';
+import type { ProtectedNames } from './eviction/protected-names.js';
 import { countedBytes, countedKeys, Int, Num, WALL_SHIFT_AT } from './memory/header.js';
 import type { NamedSlots } from './orders/own-keys.js';
 import { byWall, imposed } from './records/deadline.js';
@@ -39,7 +39,7 @@ export class SpaceReclaimer {
     private readonly state: KeyspaceState,
     private readonly entries: Entries,
     private readonly policy: EvictionPolicy,
-    private readonly names: KeptNames,
+    private readonly names: ProtectedNames,
   ) {
     this.nums = state.header.nums;
     this.ints = state.header.ints;
@@ -56,7 +56,7 @@ export class SpaceReclaimer {
     if (this.state.level >= Level.pacedReclaiming) this.free(agreedLimits.bytesFreedPerEntry);
     else {
       const more = entryBytes / agreedLimits.entryBytesPerFreedBlock;
-      this.state.graves.freeBlocks(agreedLimits.blocksFreedPerEntry + more);
+      this.state.lazyFree.freeBlocks(agreedLimits.blocksFreedPerEntry + more);
     }
     this.sweep();
     if (this.shortage(0, 0) !== null) this.make(0, 0, ABSENT);
@@ -104,8 +104,8 @@ export class SpaceReclaimer {
 
   /** Frees deleted values: this many bytes, and twice as many as were allocated. */
   private free(least: number): void {
-    const { blocks, graves } = this.state;
-    graves.freeBytes(least + 2 * (blocks.newBytes + blocks.newLongBytes));
+    const { blocks, lazyFree } = this.state;
+    lazyFree.freeBytes(least + 2 * (blocks.newBytes + blocks.newLongBytes));
     this.forgetNew();
   }
 
@@ -150,7 +150,7 @@ export class SpaceReclaimer {
   /** True if further entries, even empty ones, would have work to do. */
   get workOwed(): boolean {
     if (this.expiryOwed || this.ints[Int.sweepAt]! >= 0) return true;
-    if (this.ints[WALL_SHIFT_AT] !== 0 || !this.state.graves.isEmpty) return true;
+    if (this.ints[WALL_SHIFT_AT] !== 0 || !this.state.lazyFree.isEmpty) return true;
     return !this.state.flushed.isEmpty || this.areEvictionsOwed;
   }
 

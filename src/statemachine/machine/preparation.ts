@@ -56,7 +56,8 @@ export class Preparation {
   /** Works for a few ms. Returns true once the entry can be applied. */
   prepare(data: Uint8Array): boolean {
     if (this.entry !== data) {
-      if (data.length < machineLimits.preparedBytesMin && !this.keyspace.holdsLong) return true;
+      if (data.length < machineLimits.preparedBytesMin && !this.keyspace.hasLargeValues)
+        return true;
       this.entry = data;
       this.inspect(data);
     }

@@ -7,7 +7,7 @@ import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { ABSENT, type StreamedView } from '../keyspace/keyspace-view.js';
-import { Kept } from '../keyspace/records/record-table.js';
+import { Protection } from '../keyspace/records/record-table.js';
 import { CHARGE_OVERHEAD_BYTES, chargeFor } from '../keyspace/state/keyspace-state.js';
 import { isVolatile } from '../keyspace/state/policy-numbers.js';
 import { isTree } from '../keyspace/trees/collection.js';
@@ -23,13 +23,13 @@ const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'";
 export const largerThanMemory = `${outOfMemory}: it is larger by itself.`;
 /** Returns the error for a write that needs memory when no key may be evicted. */
 export function fullText(keyspace: StreamedView): string {
-  const { keptKeys, policy, level, capacity, budget } = keyspace;
+  const { protectedKeys, policy, level, capacity, budget } = keyspace;
   const refusal = level < Level.nodeCapacities ? null : capacity.refusal;
   if (refusal !== null) return budget.noteLimit(refusal);
-  if (keptKeys === 0 || policy === 'noeviction') return `${outOfMemory}.`;
+  if (protectedKeys === 0 || policy === 'noeviction') return `${outOfMemory}.`;
   const kept = level < Level.guardedFills ? 'queues' : 'queues, NOEVICT';
   return budget.noteLimit(
-    `${outOfMemory}: ${keptKeys} keys of ${kept} or keep-prefixes are never evicted.`,
+    `${outOfMemory}: ${protectedKeys} keys of ${kept} or keep-prefixes are never evicted.`,
   );
 }
 
@@ -66,7 +66,7 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   if (slot === ABSENT) return false;
   const { policy, maxmemory } = keyspace;
   if (policy === 'noeviction' || (isVolatile(policy) && keyspace.dueMs(slot) === 0)) return true;
-  if (keyspace.kept(slot) === Kept.waitedFor) return true;
+  if (keyspace.protection(slot) === Protection.waitedFor) return true;
   if (keyspace.names.hasPrefix(args.bytes, args.start(2), args.end(2))) return true;
   return isTree(keyspace.typeOf(slot)) && keyspace.charge(slot) > maxmemory;
 }
@@ -94,19 +94,21 @@ function movedTreeBytes(context: ReadContext, args: Args): number {
  * Returns false if the value would not fit even if everything was evicted that may be. Such a write
  * would empty the cache in vain.
  */
-export function fitsBesideKept(context: ApplyContext, spec: WriteSpec, args: Args): boolean {
+export function fitsBesideProtected(context: ApplyContext, spec: WriteSpec, args: Args): boolean {
   const { keyspace, database } = context;
-  const { maxmemory, keptBytes } = keyspace;
-  if (keptBytes === 0 || maxmemory === 0 || keyspace.policy === 'noeviction') return true;
+  const { maxmemory, protectedBytes } = keyspace;
+  if (protectedBytes === 0 || maxmemory === 0 || keyspace.policy === 'noeviction') return true;
   const needed = resultCharge(context, spec, args) ?? args.byteLength + CHARGE_OVERHEAD_BYTES;
-  const missing = needed - (maxmemory - keptBytes);
+  const missing = needed - (maxmemory - protectedBytes);
   if (missing <= 0) return true;
   // The writes of scripts are checked one by one.
   if (!spec.flags.includes('denyoom') || spec.flags.includes('noscript')) return true;
   const written = spec.movesValue ? [2] : keyPositions(spec, args);
   const replaced = written.map((key) => {
     const slot = keyspace.find(args.bytes, args.start(key), args.end(key), database);
-    return slot === ABSENT || keyspace.kept(slot) === Kept.no ? 0 : keyspace.charge(slot);
+    return slot === ABSENT || keyspace.protection(slot) === Protection.none
+      ? 0
+      : keyspace.charge(slot);
   });
   return missing <= replaced.reduce((sum, bytes) => sum + bytes, 0);
 }
@@ -131,7 +133,7 @@ export function applyWrite(
   if (!context.isAdmitted) {
     const fits = context.level < Level.refusalAboveMaxmemory || hasRoom(context, spec, args);
     if (!fits) return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
-    if (!context.returnsElements && !fitsBesideKept(context, spec, args)) {
+    if (!context.returnsElements && !fitsBesideProtected(context, spec, args)) {
       return reply.error(fullText(context.keyspace));
     }
   }

@@ -10,7 +10,7 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 import type {
   ExpiryCounts,
   Invalidations,
-  KeepingKeyspace,
+  KeyProtection,
   MutableKeyspace,
   MutableTrees,
   StreamedView,
@@ -327,7 +327,7 @@ export interface ApplyContext extends ReadContext {
   readonly keyspace: MutableKeyspace &
     UseCounting &
     MutableTrees &
-    KeepingKeyspace &
+    KeyProtection &
     ExpiryCounts &
     Invalidations &
     UndoableChanges &

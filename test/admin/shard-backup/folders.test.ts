@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { outputOf } from '../../../cmd/data-files.js';
 import { wipeShards } from '../../../src/admin/local-cluster/local-shards.js';
 import { writeShardsFile } from '../../../src/admin/local-cluster/shards-file.js';
-import { outputFolder } from '../../../src/admin/shard-backup/backup-folder.js';
+import { outputDirectory } from '../../../src/admin/shard-backup/backup-folder.js';
 
 function emptyFolder(): string {
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-test-'));
@@ -16,7 +16,7 @@ function emptyFolder(): string {
 
 it('only one of the commands that have found a folder empty writes to it', async () => {
   const dir = emptyFolder();
-  const { whileClaimed } = outputFolder(dir, outputOf);
+  const { whileClaimed } = outputDirectory(dir, outputOf);
   const write = (name: string) => async () => writeFileSync(path.join(dir, name), '');
   const fail = () => Promise.reject(new Error('the disk is full'));
   await expect(whileClaimed(fail)).rejects.toThrow('the disk is full');

@@ -35,10 +35,10 @@ const passedOn = [
 ];
 
 /** Lets a cluster take the home of any reader for one of its own history. */
-const trusting: Rules['called'] = (standing, caller, newLine) => {
-  const home = caller.home && { ...caller.home, line: standing.home?.line };
-  const readers = [...new Set([...standing.readers, caller.name])];
-  return lines.called({ ...standing, readers }, { ...caller, home }, newLine);
+const trusting: Rules['called'] = (state, caller, newLine) => {
+  const home = caller.home && { ...caller.home, line: state.home?.line };
+  const readers = [...new Set([...state.readers, caller.name])];
+  return lines.called({ ...state, readers }, { ...caller, home }, newLine);
 };
 
 /** Each begins near its fault, so that few states are needed. */
@@ -62,9 +62,9 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     only: /^home/,
     fault: /refused/,
     mistake: {
-      called(standing, caller, line) {
-        const home = lines.isPending(standing.home) ? null : standing.home;
-        return lines.called({ ...standing, home }, caller, line);
+      called(state, caller, line) {
+        const home = lines.isPending(state.home) ? null : state.home;
+        return lines.called({ ...state, home }, caller, line);
       },
     },
   },
@@ -72,13 +72,13 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     start: none,
     orders: 1,
     fault: /lost/,
-    mistake: { added: (standing, source, theirs) => lines.added(standing, source, theirs, true) },
+    mistake: { added: (state, source, theirs) => lines.added(state, source, theirs, true) },
   },
   'a cluster forgets the epoch of a line that it leaves': {
     start: passedOn,
     orders: 0,
     fault: /two homes/,
-    mistake: { copied: (standing, sent) => lines.copied({ ...standing, past: {} }, sent) },
+    mistake: { copied: (state, sent) => lines.copied({ ...state, past: {} }, sent) },
   },
   'a home without links forgets its role': {
     start: [...pair, 'remove a b'],
@@ -86,7 +86,7 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     only: /^home/,
     fault: /refused/,
     mistake: {
-      called: (standing, caller, line) => lines.called({ ...standing, past: {} }, caller, line),
+      called: (state, caller, line) => lines.called({ ...state, past: {} }, caller, line),
     },
   },
   'news grants the role of the home': {
@@ -95,8 +95,8 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     only: /^home/,
     fault: /lost/,
     mistake: {
-      called(standing, caller, line) {
-        const next = lines.called(standing, caller, line);
+      called(state, caller, line) {
+        const next = lines.called(state, caller, line);
         return caller.home?.home === next.own ? lines.copied(next, caller.home) : next;
       },
     },
@@ -106,7 +106,7 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     orders: 1,
     only: /^force c/,
     fault: /refused/,
-    mistake: { forced: (standing, _, line) => lines.forced(standing, 0, line) },
+    mistake: { forced: (state, _, line) => lines.forced(state, 0, line) },
   },
   'a position counts although others have written the keys': {
     start: [...pair, 'force b'],
@@ -129,10 +129,10 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     isUpgraded: true,
     fault: /refused/,
     mistake: {
-      called(standing, caller, line) {
-        const { own, home } = standing;
+      called(state, caller, line) {
+        const { own, home } = state;
         const named = home?.home === own ? { ...home, line: home.line ?? line } : home;
-        return lines.called({ ...standing, home: named }, caller, line);
+        return lines.called({ ...state, home: named }, caller, line);
       },
     },
   },

@@ -255,7 +255,7 @@ it('waits for a command that takes long, until it is ended', async () => {
   });
   expect(timers.size).toBe(1);
   const controller = new AbortController();
-  const reply = connection.askPatiently(['TGCACHE', 'LINK-READ', 'DIGEST'], controller.signal);
+  const reply = connection.askWithoutTimeout(['TGCACHE', 'LINK-READ', 'DIGEST'], controller.signal);
   expect(timers.size).toBe(0);
   controller.abort();
   expect(await reply).toBeInstanceOf(Error);

@@ -56,7 +56,7 @@ function copierFor(source: Set<string>, cluster: Set<string>, onNames = () => {}
     scope,
     match: null,
     isOnlySource: true,
-    onTrouble: () => {},
+    onWarning: () => {},
     verdict: new Verdict(),
     large: new LargeValues({ ask: async () => [] }, { write: async () => null }),
     copyFunctions: async () => {},

@@ -6,7 +6,7 @@ import { MiB } from '../../../src/limits.js';
 import {
   autoMaxmemory,
   capacityBytes,
-  copiesBytesMax,
+  cowBytesMax,
   headroomBytes,
   limitBytesMin,
   planMemory,
@@ -49,9 +49,9 @@ it('lends unused data memory to a snapshot, except what a few commands could fil
   const planOf = (maxmemory: number) =>
     planMemory(sized(16_384), { maxmemory: maxmemory * MiB, clientsBytes: 32 * MiB });
   const [small, large] = [planOf(128), planOf(4096)];
-  expect(copiesBytesMax(small, 20 * MiB)).toBe(small.snapshots);
-  expect(copiesBytesMax(large, large.data)).toBe(large.snapshots);
-  expect(copiesBytesMax(large, large.data - 1128 * MiB)).toBe(large.snapshots + 500 * MiB);
+  expect(cowBytesMax(small, 20 * MiB)).toBe(small.snapshots);
+  expect(cowBytesMax(large, large.data)).toBe(large.snapshots);
+  expect(cowBytesMax(large, large.data - 1128 * MiB)).toBe(large.snapshots + 500 * MiB);
 });
 
 it('has the sizes of the manual', () => {

@@ -21,7 +21,7 @@ import { argsOf, specOf } from '../../statemachine/words.js';
 import { FakeClock } from '../fake-clock.js';
 import { type PlainOrigin, plainOrigin } from '../plain-origin.js';
 
-const patienceTicks = 5;
+const timeoutTicks = 5;
 const stamp = 1_700_000_000_000;
 
 /** Logs what it receives, one entry for each call of propose(). */
@@ -120,7 +120,7 @@ class Follower {
       isConnected: () => this.isConnected,
       send: (_to, ...parts) => this.messages.push(Buffer.concat(parts)) > 0,
       mayLog: () => true,
-      patienceTicks,
+      timeoutTicks,
       signal: { changed: () => this.idle++ },
       lost: this.lost,
     });
@@ -320,7 +320,7 @@ describe('batches that a follower sends', () => {
   it('have certainly no effect if this node does not learn of the users in time', () => {
     leader.users.mark = 8;
     follower.write(origin, 'incr n');
-    for (let tick = 0; tick <= patienceTicks; tick++) {
+    for (let tick = 0; tick <= timeoutTicks; tick++) {
       deliver();
       follower.refusals(leader.answers);
       follower.ticks(1);
@@ -428,7 +428,7 @@ describe('batches that a follower sends', () => {
       deliver();
       leader.propose();
       if (cause.endsWith('found')) follower.sent.search(log[0]!);
-      if (cause === 'silence') follower.ticks(patienceTicks + 1);
+      if (cause === 'silence') follower.ticks(timeoutTicks + 1);
       else {
         follower.state.machine = new StateMachine(undefined, 1);
         follower.sent.stateReplaced();
@@ -444,7 +444,7 @@ describe('batches that a follower sends', () => {
     follower.sent.peerDown('n1');
     follower.leader = null;
     follower.write(origin, 'incr n');
-    follower.ticks(patienceTicks);
+    follower.ticks(timeoutTicks);
     expect(replies()).toBe('');
     follower.ticks(1);
     expect(replies()).toMatch(/^-UNCERTAIN [^\r]+\r\n-TRYAGAIN [^\r]+\r\n$/);
@@ -458,7 +458,7 @@ describe('batches that a follower sends', () => {
   it('do not wait for a snapshot that takes long', () => {
     follower.state.receivedBytes = 0;
     follower.write(origin, 'incr n');
-    for (let tick = 0; tick <= patienceTicks; tick++) follower.sent.tick(true);
+    for (let tick = 0; tick <= timeoutTicks; tick++) follower.sent.tick(true);
     expect(replies()).toMatch(/^-TRYAGAIN .* it was not executed\r\n$/);
   });
 

@@ -7,7 +7,7 @@ import { argsOf, specOf } from '../../statemachine/words.js';
 import { plainOrigin } from '../plain-origin.js';
 
 const silenceTicks = 3;
-const patienceTicks = 20;
+const timeoutTicks = 20;
 
 let queue: OperationQueue;
 let reads: WaitingReads;
@@ -64,7 +64,7 @@ function begun(startedMs: number): WaitingReads {
     startedMs,
     hasKeys: () => true,
     silenceTicks,
-    patienceTicks,
+    timeoutTicks,
   });
 }
 
@@ -98,7 +98,7 @@ describe('reads at a follower', () => {
     isLeaderKnown = false;
     reads.leaderChanged();
     reads.ready({ token: asked[0]!, index: -1 });
-    pass(patienceTicks - 5);
+    pass(timeoutTicks - 5);
     expect([asked.length, answers]).toEqual([1, []]);
     isLeaderKnown = true;
     reads.leaderChanged();
@@ -114,7 +114,7 @@ describe('reads at a follower', () => {
     reads.ready({ token: asked[0]!, index: 10 });
     expect(heard).toEqual([true]);
     catchUp();
-    pass(patienceTicks + 2);
+    pass(timeoutTicks + 2);
     expect(heard).toEqual([true, false]);
   });
 
@@ -129,7 +129,7 @@ describe('reads at a follower', () => {
     expect(answers).toEqual(['a']);
     reads.ready({ token: asked[2]!, index: 9 });
     expect(answers).toEqual(['a', 'b']);
-    pass(patienceTicks);
+    pass(timeoutTicks);
     expect(asked).toHaveLength(3);
   });
 
@@ -137,7 +137,7 @@ describe('reads at a follower', () => {
     isLeaderKnown = false;
     read('old');
     reads.endIteration();
-    pass(patienceTicks - 1);
+    pass(timeoutTicks - 1);
     read('young');
     reads.endIteration();
     pass(2);
@@ -177,7 +177,7 @@ describe('reads at a leader', () => {
     isLeaderKnown = true;
     pass(1);
     expect(asked).toHaveLength(2);
-    pass(patienceTicks + 1);
+    pass(timeoutTicks + 1);
     expect([asked.length, answers]).toEqual([2, []]);
     reads.ready({ token: asked[1]!, index: 10 });
     expect(answers).toEqual(['a']);

@@ -28,7 +28,7 @@ class World extends DriverWorld {
   stateBytes = 0;
   maxmemory = 0;
   snapshotBytes = 0;
-  copiesBytesMax = 64 * mib;
+  cowBytesMax = 64 * mib;
 
   /** `loadedBytes` is the size of the snapshot with which the node started. */
   constructor(private readonly loadedBytes = 0) {
@@ -61,9 +61,9 @@ class World extends DriverWorld {
         workOwed: false,
         maxmemory: this.maxmemory,
         allocatedBytes: 0,
-        copiedBytes: 0,
+        cowBytesTotal: 0,
       }),
-      copiesBytesMax: () => this.copiesBytesMax,
+      cowBytesMax: () => this.cowBytesMax,
       level: () => 1,
       changes: () => this.changes,
       thresholdBytes: () => 64 * mib,
@@ -240,7 +240,7 @@ describe('Snapshotter', () => {
   it('does not rest while that would lead to a temporary file', async () => {
     const world = new World();
     Object.assign(world, { chunks: 10, chunkBytes: mib, snapshotBytes: 10 * mib });
-    world.copiesBytesMax = 9 * mib;
+    world.cowBytesMax = 9 * mib;
     await world.grow(1, 64);
     expect(world.chunks).toBe(9);
     // This is just over half of what may change before the file is needed.

@@ -15,7 +15,7 @@ let openStore: () => void;
 
 beforeEach(async () => {
   node = await startNode({ maxmemory: '10mb' });
-  vi.spyOn(node.parts.memory, 'copiesBytesMax', 'get').mockReturnValue(4 * valueBytes);
+  vi.spyOn(node.parts.memory, 'cowBytesMax', 'get').mockReturnValue(4 * valueBytes);
   for (const key of keys) await node.command('SET', key, 'v'.repeat(valueBytes));
   const opened = new Promise<void>((resolve) => {
     openStore = resolve;
@@ -43,7 +43,7 @@ async function saveSlowly() {
   await pass(100);
   for (const key of keys) await node.command('APPEND', key, 'w'.repeat(valueBytes));
   for (const key of keys) await node.command('SET', `new:${key}`, 'n'.repeat(valueBytes));
-  const { copiedBytes } = node.machine.keyspace;
+  const { cowBytesTotal: copiedBytes } = node.machine.keyspace;
   openStore();
   return { reply: await saved, copiedBytes };
 }

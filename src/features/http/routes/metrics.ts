@@ -158,9 +158,9 @@ const families: readonly Family[] = [
   gauge(
     'memory_kept_bytes',
     'Memory of keys that are never evicted, such as queues.',
-    keyspace('keptBytes'),
+    keyspace('protectedBytes'),
   ),
-  gauge('kept_keys', 'Keys that are never evicted.', keyspace('keptKeys')),
+  gauge('kept_keys', 'Keys that are never evicted.', keyspace('protectedKeys')),
   gauge('memory_max_bytes', 'The maxmemory setting. 0 means no limit.', ({ sharedSettings }) =>
     Number(sharedSettings.clusterSetting('maxmemory')),
   ),

@@ -13,13 +13,13 @@ import type { KeyListeners } from '../../../server/pushes/key-listeners.js';
 import {
   ABSENT,
   type EventClass,
-  Kept,
+  Protection,
   type StreamedView,
 } from '../../../statemachine/api/keys.js';
 import { startsWith } from '../../../statemachine/api/links.js';
 import {
   type GroupProgress,
-  isKeptIn,
+  isProtectedIn,
   isTree,
   typeOfValue,
   type ValueType,
@@ -110,8 +110,8 @@ export class QueueWatch implements HandOutListener {
 
   /** False in a cluster that is only used as a cache. */
   get mayHaveQueues(): boolean {
-    const { keptKeys, names } = this.parts.group.keyspace();
-    return this.queues.size > 0 || keptKeys > 0 || names.size > 0;
+    const { protectedKeys, names } = this.parts.group.keyspace();
+    return this.queues.size > 0 || protectedKeys > 0 || names.size > 0;
   }
 
   /** Measures this key from now on, unless there are too many or its name is too long. */
@@ -169,7 +169,7 @@ export class QueueWatch implements HandOutListener {
   /** Looks for queues in the next slots. They are among the keys that are never evicted. */
   private search(): void {
     const keyspace = this.parts.group.keyspace();
-    if (keyspace.keptKeys === 0) return;
+    if (keyspace.protectedKeys === 0) return;
     if (this.slot >= keyspace.slotLimit) this.slot = 0;
     const end = Math.min(keyspace.slotLimit, this.slot + inspectionLimits.queueSearchSlots);
     for (let left: number = inspectionLimits.queueMeasureItems; left > 0 && this.slot < end; ) {
@@ -312,9 +312,10 @@ export class QueueWatch implements HandOutListener {
 }
 
 function isQueue(keyspace: StreamedView, slot: number): boolean {
-  const kept = keyspace.kept(slot);
-  if (kept === Kept.no || !keyspace.isLive(slot) || !isTree(keyspace.typeOf(slot))) return false;
+  const kept = keyspace.protection(slot);
+  if (kept === Protection.none || !keyspace.isLive(slot) || !isTree(keyspace.typeOf(slot)))
+    return false;
   if (keyspace.keyLength(slot) > agreedLimits.waitedNameBytesMax) return false;
-  if (kept === Kept.waitedFor) return typeOfValue(keyspace, slot).isQueue === true;
-  return isKeptIn(keyspace.valueBuffer(slot), keyspace.valueStart(slot));
+  if (kept === Protection.waitedFor) return typeOfValue(keyspace, slot).isQueue === true;
+  return isProtectedIn(keyspace.valueBuffer(slot), keyspace.valueStart(slot));
 }

@@ -116,26 +116,27 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
   const count = query.number('count') ?? 20;
   await server.group.untilKeys();
   const keyspace = server.group.keyspace();
-  const { outlook, maxkeys, policy, usedBytes, size, keptKeys, keptBytes } = keyspace;
-  const next = outlook.next(count);
+  const { evictionPreview, maxkeys, policy, usedBytes, size, protectedKeys, protectedBytes } =
+    keyspace;
+  const next = evictionPreview.next(count);
   const rows = rowsOf(exchange, next, database);
-  const { nextToLeave } = outlook;
+  const { nextToLeave } = evictionPreview;
   const shape: Omit<Eviction, 'next'> = {
     policy,
     maxmemory: Number(server.sharedSettings.clusterSetting('maxmemory')),
     maxkeys,
     usedBytes: usedBytes + server.extensions.usedBytes,
     keys: size,
-    queues: outlook.queues(),
+    queues: evictionPreview.queues(),
     kept: {
-      keys: keptKeys,
-      bytes: keptBytes,
+      keys: protectedKeys,
+      bytes: protectedBytes,
       prefixes: server.sharedSettings.clusterSetting('keep-prefixes') ?? '',
     },
     evictedWithoutTtlMsAgo: parts.evictedJobs.msAgo,
-    probationShare: outlook.probationShare,
+    probationShare: evictionPreview.probationShare,
     nextFrom: nextToLeave && (fromOf[nextToLeave.why] ?? null),
-    seesLoop: outlook.seesLoop,
+    seesLoop: evictionPreview.seesLoop,
     hidden: next.length - rows.length,
     lately: latelyOf(parts),
   };

@@ -1,7 +1,7 @@
 /** Describes a key apart from its value: when it was changed and how often it is read. */
 
 import type { RpcParams } from '../../../group/peer-rpc.js';
-import { ABSENT, Kept } from '../../../statemachine/api/keys.js';
+import { ABSENT, Protection } from '../../../statemachine/api/keys.js';
 import { ownShard } from '../../../statemachine/api/shards.js';
 import { collect } from '../../http/all-nodes.js';
 import { ask, askIfAllowed } from '../../http/ask.js';
@@ -26,10 +26,10 @@ interface Parts {
 const countIn = (answer: unknown) => (typeof answer === 'number' ? answer : null);
 
 const reasons: Readonly<Record<number, KeyFacts['kept']>> = {
-  [Kept.waitedFor]: 'waited-for',
-  [Kept.byPrefix]: 'prefix',
-  [Kept.byValue]: 'groups',
-  [Kept.untilDue]: 'noevict',
+  [Protection.waitedFor]: 'waited-for',
+  [Protection.byPrefix]: 'prefix',
+  [Protection.byValue]: 'groups',
+  [Protection.untilDue]: 'noevict',
 };
 
 /** Adds what all nodes count. Returns null if a node did not answer. */
@@ -57,7 +57,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   if (version === 0 || slot === ABSENT) throw noSuchKey();
   const rows = new KeyRows(exchange);
   rows.add(keyspace, slot);
-  const kept = reasons[keyspace.kept(slot)] ?? null;
+  const kept = reasons[keyspace.protection(slot)] ?? null;
   const uses = keyspace.useCount(slot);
   const name = key.toString('latin1');
   const [holders, waiting] = await Promise.all([

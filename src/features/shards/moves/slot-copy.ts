@@ -105,7 +105,7 @@ export class SlotCopy implements KeyListener, CopyTools {
     const end = Math.min(limit, this.nextRecord + shardLimits.moveRecordsAtOnce);
     while (this.nextRecord < end && !batch.isFull) {
       const record = this.nextRecord++;
-      const slot = keyspace.hashSlotAt(record);
+      const slot = keyspace.hashSlotOf(record);
       if (slot < 0 || this.isMoving[slot] === 0 || !keyspace.isLive(record)) continue;
       this.foundBytes += keyspace.charge(record);
       this.add(record, shardLimits.wholeValueBytesMax);

@@ -31,7 +31,7 @@ export async function measureSlots({
     const end = Math.min(keyspace.slotLimit, record + shardLimits.moveRecordsAtOnce);
     for (; record < end; record++) {
       if (!keyspace.isLive(record)) continue;
-      const slot = keyspace.hashSlotAt(record);
+      const slot = keyspace.hashSlotOf(record);
       keys[slot]!++;
       const charge = keyspace.charge(record);
       bytes[slot]! += charge;

@@ -73,10 +73,10 @@ export function growthRefusal(
 ): string | null {
   const bytes = layers.reduce((sum, layer) => sum + layer.bytes, sumOf(filter, 'bytes'));
   if (bytes > agreedLimits.bloomBytesMax) return keyspace.budget.noteLimit(tooLarge);
-  const { maxmemory, keptBytes, policy } = keyspace;
+  const { maxmemory, protectedBytes, policy } = keyspace;
   const more = layers.reduce((sum, layer) => sum + chargeOfLayer(layer), 0);
   if (maxmemory === 0 || more === 0) return null;
   if (filter.tree.charge + more > maxmemory) return keyspace.budget.noteLimit(largerThanMemory);
   // Evicting all other keys would be in vain.
-  return policy !== 'noeviction' && keptBytes + more > maxmemory ? fullText(keyspace) : null;
+  return policy !== 'noeviction' && protectedBytes + more > maxmemory ? fullText(keyspace) : null;
 }

@@ -7,7 +7,7 @@ import type { Args } from '../../../resp/args.js';
 import { databaseOf, opcodeOf } from '../../entries/batch-format.js';
 import { CHARGE_OVERHEAD_BYTES } from '../../keyspace/state/keyspace-state.js';
 
-import { fitsBesideKept } from '../../specs/apply-write.js';
+import { fitsBesideProtected } from '../../specs/apply-write.js';
 import { type ApplyContext, fullName, type KeyspaceSpec } from '../../specs/command-spec.js';
 import { admitsTogether, mayAdd, slotsOf } from '../../specs/within-capacity.js';
 import { nameNeedsSpace } from '../keys.js';
@@ -136,7 +136,7 @@ export class BoundedTail {
       if (spec.check(queued, context.level) !== null) continue;
       if (spec.movesValue && nameNeedsSpace(context.level, queued)) return false;
       context.database = databaseOf(code);
-      if (!fitsBesideKept(context, spec, queued)) return false;
+      if (!fitsBesideProtected(context, spec, queued)) return false;
       if (spec.group === 'string') continue;
       const slots = slotsOf(context, spec, queued).filter((slot) => !moved.has(slot));
       const grown = slots.reduce((sum, slot) => sum + keyspace.charge(slot), gained);

@@ -158,7 +158,7 @@ function storeSet(context: ApplyContext, args: Args, options: StringOptions, slo
   } else setPair(context, args, 1, 2, keepTtl && slot !== ABSENT ? keyspace.deadline(slot) : 0);
   if (options.positionAt !== 0 && slot === ABSENT) keyspace.listener?.filled?.();
   const stored = options.noEvict ? context.peek(args, 1) : ABSENT;
-  if (stored !== ABSENT) keyspace.keepUntilDue(stored);
+  if (stored !== ABSENT) keyspace.protectUntilDue(stored);
 }
 
 function setWithTtl(opcode: number, name: string, unit: ExpireUnit, word: string): WriteSpec {

@@ -42,10 +42,10 @@ export function usesInMain(state: KeyspaceState, uses: number, usesForSize: numb
 export function evictableCapacity({ header }: KeyspaceState, shortage: Shortage): number {
   const { nums, ints } = header;
   if (shortage === 'bytes') {
-    return nums[Num.maxmemory]! - nums[Num.keptBytes]! - nums[Num.persistentBytes]!;
+    return nums[Num.maxmemory]! - nums[Num.protectedBytes]! - nums[Num.persistentBytes]!;
   }
   const keys = shortage === 'keys' ? nums[Num.maxkeys]! : ints[Int.size]!;
-  return keys - nums[Num.keptKeys]! - nums[Num.persistentKeys]!;
+  return keys - nums[Num.protectedKeys]! - nums[Num.persistentKeys]!;
 }
 
 /** Rule 3: returns true if less than 1 % of the capacity was written after a key on probation. */

@@ -18,18 +18,18 @@ export const Num = {
   wallAhead: 7,
   /** By how much the last correction increased wallAhead, in ms. */
   wallShift: 8,
-  /** Address of the newest grave (trees/graves.ts) + 1, or 0 if there is none. */
-  firstGrave: 9,
+  /** Address of the newest entry of the lazy free list (trees/lazy-free-list.ts) + 1, or 0 if there is none. */
+  lazyFreeHead: 9,
   /** Number of expired fields of hashes that were removed. */
   expiredMembers: 10,
-  /** What the trees in the graves count, in KiB. */
+  /** What the trees in that list count, in KiB. */
   unfreedKiB: 11,
   /**
-   * Keys that are never evicted (keyspace/eviction/keeping-policy.ts): number, and sum of their
+   * Keys that are never evicted (keyspace/eviction/protecting-policy.ts): number, and sum of their
    * charges.
    */
-  keptKeys: 12,
-  keptBytes: 13,
+  protectedKeys: 12,
+  protectedBytes: 13,
   /** Evicted keys that had no TTL of their own, after clients had waited for a queue. */
   evictedWithoutTtl: 14,
   /** Evicted keys that were under no linked prefix. Like the one before, it counts from level 6. */
@@ -93,14 +93,14 @@ export const Num = {
   flushedKeysWithTtl: 48,
   flushedTimedValues: 49,
   flushedBytes: 50,
-  flushedKeptKeys: 51,
-  flushedKeptBytes: 52,
+  flushedProtectedKeys: 51,
+  flushedProtectedBytes: 52,
   /** The start of a table with the same six numbers for each of the 16 databases. */
   flushedByDatabase: 53,
   /** The starts of four tables with one number per database (records/databases.ts). */
   databaseBytes: 149,
-  databaseKeptKeys: 165,
-  databaseKeptBytes: 181,
+  databaseProtectedKeys: 165,
+  databaseProtectedBytes: 181,
   databaseGenerations: 197,
   /** Total size of the separate buffers that are in use. */
   longBytes: 213,

@@ -74,7 +74,7 @@ export class OpenViews {
   /** Incremented with each view. A granule marked with this number needs no further copy. */
   epoch = 0;
   /** Total number of bytes copied because they changed while a view was open. */
-  copiedBytes = 0;
+  cowBytesTotal = 0;
   /** The memory of states that were flushed while a view read them; 0 once all views are closed. */
   flushedBytes = 0;
   /** Number of open views. */
@@ -89,7 +89,7 @@ export class OpenViews {
   private readonly unused: ArrayBuffer[] = [];
 
   /** The present size of the buffers with copies. */
-  get copiesBytes(): number {
+  get cowBytesInUse(): number {
     const buffers = [...this.copies.values()].flatMap((copies) => copies.buffers);
     return [...buffers, ...this.unused].reduce((sum, { byteLength }) => sum + byteLength, 0);
   }
@@ -172,7 +172,7 @@ export class OpenViews {
       this.copies.set(region, copies);
     }
     const bytes = region.granule(page, granule);
-    this.copiedBytes += bytes.length;
+    this.cowBytesTotal += bytes.length;
     return copies.add(bytes);
   }
 }

@@ -26,8 +26,8 @@ export const Measure = {
   keysWithTtl: 1,
   timedValues: 2,
   bytes: 3,
-  keptKeys: 4,
-  keptBytes: 5,
+  protectedKeys: 4,
+  protectedBytes: 5,
 } as const;
 export type Measure = (typeof Measure)[keyof typeof Measure];
 
@@ -92,10 +92,10 @@ export class Databases {
     if (internal !== 0) this.nums[Num.databaseBytes + internal]! += bytes;
   }
 
-  countKept(internal: number, keys: number, bytes: number): void {
+  countProtected(internal: number, keys: number, bytes: number): void {
     if (internal === 0) return;
-    this.nums[Num.databaseKeptKeys + internal]! += keys;
-    this.nums[Num.databaseKeptBytes + internal]! += bytes;
+    this.nums[Num.databaseProtectedKeys + internal]! += keys;
+    this.nums[Num.databaseProtectedBytes + internal]! += bytes;
   }
 
   /** Returns a database's count, including flushed keys that haven't been freed yet. */
@@ -110,10 +110,10 @@ export class Databases {
         return this.header.timed[internal]!;
       case Measure.bytes:
         return countIn(nums, Num.databaseBytes, Num.usedBytes, internal);
-      case Measure.keptKeys:
-        return countIn(nums, Num.databaseKeptKeys, Num.keptKeys, internal);
-      case Measure.keptBytes:
-        return countIn(nums, Num.databaseKeptBytes, Num.keptBytes, internal);
+      case Measure.protectedKeys:
+        return countIn(nums, Num.databaseProtectedKeys, Num.protectedKeys, internal);
+      case Measure.protectedBytes:
+        return countIn(nums, Num.databaseProtectedBytes, Num.protectedBytes, internal);
     }
   }
 }

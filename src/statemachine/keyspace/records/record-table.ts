@@ -46,7 +46,7 @@ export const Field = {
   queuePrevious: 5,
   /**
    * Next record towards the tail of the queue. In the due heap: the use count at the last use. For
-   * a key that is never evicted: the reason (Kept).
+   * a key that is never evicted: the reason (Protection).
    */
   queueNext: 6,
   /**
@@ -66,12 +66,12 @@ export const Field = {
 export const Queue = { none: 0, probation: 1, main: 2, heap: 3 } as const;
 
 /** The value of Field.queuePrevious for a key that is never evicted, which is in no queue. */
-const KEPT = -2;
+const PROTECTED = -2;
 /** Its value for a key that a volatile policy leaves out of the queues, as it has no TTL. */
 const PERSISTENT = -3;
 
-/** Why a key is never evicted (keyspace/eviction/keeping-policy.ts). */
-export const Kept = { no: 0, waitedFor: 1, byPrefix: 2, byValue: 3, untilDue: 4 } as const;
+/** Why a key is never evicted (keyspace/eviction/protecting-policy.ts). */
+export const Protection = { none: 0, waitedFor: 1, byPrefix: 2, byValue: 3, untilDue: 4 } as const;
 
 const PAGE_SHIFT = RECORD_PAGE_SHIFT;
 const GRANULE_SHIFT = 6;
@@ -444,17 +444,18 @@ export class RecordTable {
     return (this.get(slot, Field.flags) >>> QUEUE_SHIFT) & 3;
   }
 
-  /** Returns why the key is never evicted, or Kept.no. */
-  kept(slot: number): number {
-    const isKept = this.get(slot, Field.queuePrevious) === KEPT && this.queue(slot) === Queue.none;
-    return isKept ? this.get(slot, Field.queueNext) : Kept.no;
+  /** Returns why the key is never evicted, or Protection.none. */
+  protection(slot: number): number {
+    const isProtected =
+      this.get(slot, Field.queuePrevious) === PROTECTED && this.queue(slot) === Queue.none;
+    return isProtected ? this.get(slot, Field.queueNext) : Protection.none;
   }
 
   /** The record must be in no queue. */
-  setKept(slot: number, reason: number): void {
+  setProtection(slot: number, reason: number): void {
     const words = this.forWrite(slot);
     const at = this.at(slot);
-    words[at + Field.queuePrevious] = reason === Kept.no ? 0 : KEPT;
+    words[at + Field.queuePrevious] = reason === Protection.none ? 0 : PROTECTED;
     words[at + Field.queueNext] = reason;
   }
 

@@ -8,8 +8,8 @@ import { agreedLimits } from '../../../agreed-limits.js';
 import { capacityText, noFreePage } from '../../bytes/capacity-error.js';
 import { countedKeys, type Header, Int, Num } from '../memory/header.js';
 import { type BlockStore, SLAB_PAGE_BYTES } from '../memory/slab.js';
-import type { Graves } from '../trees/graves.js';
 import { chargeOf } from '../trees/item-tree.js';
+import type { LazyFreeList } from '../trees/lazy-free-list.js';
 
 export const memoryCapacitySetting = 'memory-capacity';
 export const memoryHeadroomSetting = 'memory-headroom';
@@ -77,7 +77,7 @@ export class Capacity {
   constructor(
     private readonly header: Header,
     private readonly blocks: Pick<BlockStore, 'openPages' | 'liveBytes' | 'holeBytes'>,
-    private readonly graves: Pick<Graves, 'bytes'>,
+    private readonly lazyFree: Pick<LazyFreeList, 'bytes'>,
   ) {}
 
   /** Call at the start of each entry, as tests change the limits of a running node. */
@@ -117,7 +117,7 @@ export class Capacity {
    */
   private holdsMoreThan(bytes: number): boolean {
     const { liveBytes } = this.blocks;
-    return liveBytes > bytes && liveBytes - this.graves.bytes - this.flushedBytes > bytes;
+    return liveBytes > bytes && liveBytes - this.lazyFree.bytes - this.flushedBytes > bytes;
   }
 
   /** What the data may take; infinite unless the leader has logged it. */
@@ -130,7 +130,7 @@ export class Capacity {
    * next entries free, and which evicting a key would only increase.
    */
   get memoryBytes(): number {
-    return this.unfreedMemoryBytes - this.graves.bytes - this.flushedBytes;
+    return this.unfreedMemoryBytes - this.lazyFree.bytes - this.flushedBytes;
   }
 
   /** The memory of flushed keys, estimated by their charges, which count shared copies in full. */

@@ -17,9 +17,9 @@ import {
   Field,
   isLargeIn,
   KEY_BYTES_MAX,
-  Kept,
   keyLengthOf,
   keyWord,
+  Protection,
 } from '../records/record-table.js';
 import { type Collection, chargeIn, HANDLE_BYTES } from '../trees/collection.js';
 import { chargeFor, type KeyspaceState } from './keyspace-state.js';
@@ -216,8 +216,8 @@ export class Entries {
    * key in its home does, whether it is kept here or not.
    */
   isExempt(slot: number): boolean {
-    const kept = this.records.kept(slot);
-    if (kept === Kept.no || kept === Kept.untilDue) return false;
+    const kept = this.records.protection(slot);
+    if (kept === Protection.none || kept === Protection.untilDue) return false;
     const start = this.keyStart(slot);
     return !this.shared.isCopy(this.buffer(slot), start, start + this.records.keyLength(slot));
   }
@@ -298,7 +298,7 @@ export class Entries {
     const internal = records.database(slot);
     state.databases.countKey(internal, -1);
     state.databases.countBytes(internal, -charge);
-    state.buryTree(slot);
+    state.dropTreeOf(slot);
     blocks.free(records.get(slot, Field.address), records.isLarge(slot));
     records.release(slot);
     nums[Num.usedBytes] = nums[Num.usedBytes]! - charge;

@@ -10,7 +10,7 @@ import { type Header, Num } from '../memory/header.js';
 import type { BlockStore } from '../memory/slab.js';
 import { type Databases, Measure } from '../records/databases.js';
 import { hashKey } from '../records/key-hash.js';
-import { Field, Kept, type RecordTable } from '../records/record-table.js';
+import { Field, Protection, type RecordTable } from '../records/record-table.js';
 import type { MemberTimers } from './member-timers.js';
 
 interface FlushedState {
@@ -87,9 +87,9 @@ export class FlushedKeys {
     this.count(Measure.bytes, internal, -charge);
     if (records.hasDue(slot)) this.count(Measure.keysWithTtl, internal, -1);
     if (timers.has(slot)) this.count(Measure.timedValues, internal, -1);
-    if (records.kept(slot) === Kept.no) return;
-    this.count(Measure.keptKeys, internal, -1);
-    this.count(Measure.keptBytes, internal, -charge);
+    if (records.protection(slot) === Protection.none) return;
+    this.count(Measure.protectedKeys, internal, -1);
+    this.count(Measure.protectedBytes, internal, -charge);
   }
 
   private count(measure: Measure, internal: number, difference: number): void {

@@ -26,8 +26,8 @@ import {
   ABSENT,
   Field,
   isLargeIn,
-  Kept,
   keyLengthOf,
+  Protection,
   Queue,
   RECORD_GRANULE_BYTES,
   RECORD_PAGE_BYTES,
@@ -41,8 +41,8 @@ import {
   isTree,
   rootIn,
 } from '../trees/collection.js';
-import { Graves } from '../trees/graves.js';
 import { HashItems } from '../trees/hash-items.js';
+import { LazyFreeList } from '../trees/lazy-free-list.js';
 import { Nodes } from '../trees/nodes.js';
 import { Capacity } from './capacity.js';
 import { FlushedKeys } from './flushed-keys.js';
@@ -120,7 +120,7 @@ export class KeyspaceState {
   readonly databases: Databases;
   readonly flushed: FlushedKeys;
   readonly nodes: Nodes;
-  readonly graves: Graves;
+  readonly lazyFree: LazyFreeList;
   readonly capacity: Capacity;
   /** The results of collection(). */
   private readonly collections: { type: CollectionClass<Collection>; opened: Collection }[] = [];
@@ -182,8 +182,8 @@ export class KeyspaceState {
     this.ownKeys = new OwnKeys(this.records, header);
     this.databases = new Databases(header);
     this.flushed = new FlushedKeys(this);
-    this.graves = new Graves(this.nodes, header);
-    this.capacity = new Capacity(header, this.blocks, this.graves);
+    this.lazyFree = new LazyFreeList(this.nodes, header);
+    this.capacity = new Capacity(header, this.blocks, this.lazyFree);
     this.expiring = new HashItems(this.nodes, header);
   }
 
@@ -236,7 +236,7 @@ export class KeyspaceState {
   }
 
   /** Call before a value is removed or replaced. */
-  buryTree(slot: number): void {
+  dropTreeOf(slot: number): void {
     if (!isTree(this.records.typeOf(slot))) return;
     const { bytes, start } = this.valueAt(slot);
     const timer = this.timers.of(slot);
@@ -249,9 +249,9 @@ export class KeyspaceState {
    * are freed later.
    */
   dropTree(root: number, charge: number): void {
-    const { nodes, graves } = this;
+    const { nodes, lazyFree } = this;
     if (nodes.isShared(root) || nodes.level(root) === 0) nodes.dismiss(root);
-    else graves.add(root, this.level >= Level.pacedReclaiming ? charge : null);
+    else lazyFree.add(root, this.level >= Level.pacedReclaiming ? charge : null);
   }
 
   /** Returns where the value of the slot begins. */
@@ -281,23 +281,23 @@ export class KeyspaceState {
     size = this.header.ints[Int.size]!,
   ): number {
     const { nums } = this.header;
-    const keys = size - nums[Num.keptKeys]! - nums[Num.persistentKeys]!;
-    const bytes = usedBytes - nums[Num.keptBytes]! - nums[Num.persistentBytes]!;
+    const keys = size - nums[Num.protectedKeys]! - nums[Num.persistentKeys]!;
+    const bytes = usedBytes - nums[Num.protectedBytes]! - nums[Num.persistentBytes]!;
     return keys === 0 ? 0 : Math.floor(bytes / keys);
   }
 
-  /** Takes the key out of its queue and never evicts it, for this reason (Kept). */
-  keep(slot: number, reason: number): void {
+  /** Takes the key out of its queue and never evicts it, for this reason (Protection). */
+  protect(slot: number, reason: number): void {
     this.detach(slot);
-    this.records.setKept(slot, reason);
-    this.countKept(slot, 1, this.chargeOf(slot));
+    this.records.setProtection(slot, reason);
+    this.countProtected(slot, 1, this.chargeOf(slot));
   }
 
-  private countKept(slot: number, keys: number, bytes: number): void {
-    this.databases.countKept(this.records.database(slot), keys, bytes);
+  private countProtected(slot: number, keys: number, bytes: number): void {
+    this.databases.countProtected(this.records.database(slot), keys, bytes);
     const { nums } = this.header;
-    nums[Num.keptKeys] = nums[Num.keptKeys]! + keys;
-    nums[Num.keptBytes] = nums[Num.keptBytes]! + bytes;
+    nums[Num.protectedKeys] = nums[Num.protectedKeys]! + keys;
+    nums[Num.protectedBytes] = nums[Num.protectedBytes]! + bytes;
   }
 
   /** Takes a key without a TTL out of its queue, because the policy evicts only keys with one. */
@@ -330,9 +330,9 @@ export class KeyspaceState {
           this.countPersistent(-1, -this.chargeOf(slot));
           this.records.setPersistent(slot, false);
         }
-        if (this.records.kept(slot) === Kept.no) break;
-        this.countKept(slot, -1, -this.chargeOf(slot));
-        this.records.setKept(slot, Kept.no);
+        if (this.records.protection(slot) === Protection.none) break;
+        this.countProtected(slot, -1, -this.chargeOf(slot));
+        this.records.setProtection(slot, Protection.none);
         break;
       case Queue.probation: {
         const { nums } = this.header;
@@ -355,7 +355,8 @@ export class KeyspaceState {
     const internal = records.database(slot);
     const bytes = sign * this.chargeOf(slot);
     databases.countBytes(internal, bytes);
-    if (records.kept(slot) !== Kept.no) databases.countKept(internal, sign, bytes);
+    if (records.protection(slot) !== Protection.none)
+      databases.countProtected(internal, sign, bytes);
   }
 
   /** Adds `bytes` to the charge of an existing key. */
@@ -365,7 +366,8 @@ export class KeyspaceState {
     this.databases.countBytes(this.records.database(slot), bytes);
     if (this.records.queue(slot) === Queue.probation) {
       nums[Num.probationBytes] = nums[Num.probationBytes]! + bytes;
-    } else if (this.records.kept(slot) !== Kept.no) this.countKept(slot, 0, bytes);
+    } else if (this.records.protection(slot) !== Protection.none)
+      this.countProtected(slot, 0, bytes);
     else if (this.records.isPersistent(slot)) this.countPersistent(0, bytes);
   }
 }

@@ -170,7 +170,7 @@ function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | 
   applyWrite(context, spec, command, recorder);
   context.answerBytes = Number.POSITIVE_INFINITY;
   const keys = keyPositions(withKeysOfLevel(spec, context.level), command);
-  for (const key of keys) keyspace.keepWaitedFor(command.view(key));
+  for (const key of keys) keyspace.protectWaitedFor(command.view(key));
   return isNil(recorder.answer) ? null : recorder.answer;
 }
 
@@ -233,7 +233,7 @@ function putBack(context: ApplyContext, handed: Handed): void {
     if (recorder.answer.startsWith('-WRONGTYPE ')) continue;
     const slot = context.peek(args, 1);
     if (isNew && due !== 0 && slot !== ABSENT) context.keyspace.setDue(slot, due);
-    if (name !== key) context.keyspace.keepWaitedFor(args.view(1));
+    if (name !== key) context.keyspace.protectWaitedFor(args.view(1));
     listenerOf(context)?.returned?.(name, database, count);
     break;
   }

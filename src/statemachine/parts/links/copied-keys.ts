@@ -66,7 +66,7 @@ export function applyCopied(context: ApplyContext, args: Args, at: number): bool
   else restoreCopy(context, args, key, due);
   if (marks.includes(Mark.kept)) {
     const slot = keyspace.find(args.bytes, args.start(key), args.end(key), number);
-    if (slot !== ABSENT) keyspace.keepKey(slot);
+    if (slot !== ABSENT) keyspace.protectKey(slot);
   }
   return true;
 }

@@ -30,8 +30,8 @@ import {
   ownNameSetting,
   versionSetting,
 } from './homes.js';
-import { keepAsLastHome } from './kept-at-home.js';
 import { LinkState, positionPrefix } from './link-state.js';
+import { keepAsLastHome } from './protected-at-home.js';
 import { isStorable, jsonIn, jsonText } from './stored-texts.js';
 
 /** The error of both commands if a setting has another value by now. */

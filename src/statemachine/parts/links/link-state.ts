@@ -19,7 +19,7 @@ export class LinkState {
 
   constructor(
     private readonly settings: SharedSettingsMap,
-    private readonly keyspace: Pick<Keyspace, 'shared' | 'exemptKeptKeys'>,
+    private readonly keyspace: Pick<Keyspace, 'shared' | 'exemptProtectedKeys'>,
   ) {
     this.readHomes();
   }
@@ -36,7 +36,7 @@ export class LinkState {
     this.version++;
     const copied = this.homes.elsewhere.length;
     this.readHomes();
-    if (this.homes.elsewhere.length < copied) this.keyspace.exemptKeptKeys();
+    if (this.homes.elsewhere.length < copied) this.keyspace.exemptProtectedKeys();
   }
 
   private readHomes(): void {

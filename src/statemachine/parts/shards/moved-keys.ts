@@ -19,7 +19,7 @@ import { Level } from '../../../levels.js';
 import { copyBytes } from '../../bytes/byte-ranges.js';
 import { typeOfCode } from '../../commands/value-types.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
-import { Kept } from '../../keyspace/keyspace-view.js';
+import { Protection } from '../../keyspace/keyspace-view.js';
 import { isVolatile } from '../../keyspace/state/policy-numbers.js';
 import { HANDLE_BYTES, isTree, rootIn } from '../../keyspace/trees/collection.js';
 import { chargeOf } from '../../keyspace/trees/item-tree.js';
@@ -44,7 +44,7 @@ export const KeyMark = {
   counted: 16,
   proven: 32,
 } as const;
-/** No bit is left for Kept.untilDue, so it has two that otherwise exclude each other. */
+/** No bit is left for Protection.untilDue, so it has two that otherwise exclude each other. */
 export const untilDueMarks = KeyMark.kept | KeyMark.evictable;
 export const USES_SHIFT = 6;
 
@@ -126,8 +126,8 @@ export class MovedKeys {
     if (!this.mayEvict) return 0;
     if (keyspace.isEvictable(record)) return isVolatile(keyspace.policy) ? KeyMark.due : 0;
     // The target knows the prefixes and the policy, but no other reason to protect the key.
-    const reason = keyspace.kept(record);
-    return reason === Kept.waitedFor || reason === Kept.byValue ? KeyMark.kept : 0;
+    const reason = keyspace.protection(record);
+    return reason === Protection.waitedFor || reason === Protection.byValue ? KeyMark.kept : 0;
   }
 
   open(record: number): void {
@@ -186,8 +186,8 @@ export class MovedKeys {
     const deadline = keyspace.deadline(record);
     this.bytes[this.length++] =
       (deadline === 0 ? 0 : KeyMark.due) |
-      (keyspace.kept(record) === Kept.waitedFor ? KeyMark.kept : 0) |
-      (keyspace.kept(record) === Kept.untilDue ? untilDueMarks : 0) |
+      (keyspace.protection(record) === Protection.waitedFor ? KeyMark.kept : 0) |
+      (keyspace.protection(record) === Protection.untilDue ? untilDueMarks : 0) |
       (keyspace.isEdited(record) ? KeyMark.edited : 0) |
       (keyspace.level < Level.evictingMoves ? 0 : this.evictionMarks(record));
     if (deadline !== 0) {

@@ -83,7 +83,7 @@ function applyRule(shards: Shards, state: ShardState, args: Args, { parts }: App
   if (answer !== Answer.taken || next === state) return answer;
   for (const [index, text] of JSON.parse(args.text(3)) as [string, string][])
     indexes.replace(index, '', text);
-  for (let key = 4; key < args.count; key++) shards.keyspace.keepWaitedFor(args.view(key));
+  for (let key = 4; key < args.count; key++) shards.keyspace.protectWaitedFor(args.view(key));
   return answer;
 }
 
@@ -122,7 +122,7 @@ function sweep(shards: Shards, state: ShardState): string {
   const last = Math.min(keyspace.slotLimit, from + agreedLimits.shardSweepRecordsMax);
   let at = from;
   for (let removed = 0; at < last && removed < agreedLimits.shardSweepKeysMax; at++) {
-    const slot = keyspace.hashSlotAt(at);
+    const slot = keyspace.hashSlotOf(at);
     if (slot < 0 || isSwept[slot] === 0) continue;
     keyspace.remove(at);
     removed++;

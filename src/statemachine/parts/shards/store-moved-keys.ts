@@ -25,10 +25,10 @@ export function storeMovedKeys(keyspace: Keyspace, bytes: Uint8Array, mayEvict =
   const reader = new BatchReader(keyspace, bytes, mayEvict);
   while (reader.at < bytes.length) if (!reader.storeNext()) return false;
   if (!mayEvict) return true;
-  const { maxmemory, maxkeys, keptBytes, keptKeys, usedBytes, size } = keyspace;
+  const { maxmemory, maxkeys, protectedBytes, protectedKeys, usedBytes, size } = keyspace;
   const fits = (charge: number, keys: number) =>
     (maxmemory === 0 || charge <= maxmemory) && (maxkeys === 0 || keys <= maxkeys);
-  return keyspace.canMakeRoom() ? fits(keptBytes, keptKeys) : fits(usedBytes, size);
+  return keyspace.canMakeRoom() ? fits(protectedBytes, protectedKeys) : fits(usedBytes, size);
 }
 
 class BatchReader {
@@ -206,8 +206,8 @@ class BatchReader {
   }
 
   private mark(record: number): void {
-    if ((this.marks & untilDueMarks) === untilDueMarks) this.keyspace.keepUntilDue(record);
-    else if (this.marks & KeyMark.kept) this.keyspace.keepKey(record);
+    if ((this.marks & untilDueMarks) === untilDueMarks) this.keyspace.protectUntilDue(record);
+    else if (this.marks & KeyMark.kept) this.keyspace.protectKey(record);
     if (this.marks & KeyMark.edited) this.keyspace.markEdited(record);
     if (this.marks & KeyMark.counted && this.keyspace.level >= Level.evictingMoves) {
       this.keyspace.setUses(record, this.marks >>> USES_SHIFT, (this.marks & KeyMark.proven) !== 0);

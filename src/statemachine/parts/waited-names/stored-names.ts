@@ -4,14 +4,14 @@
  */
 
 import { latin1Bytes } from '../../bytes/latin1.js';
-import type { KeptNames } from '../../keyspace/eviction/kept-names.js';
+import type { ProtectedNames } from '../../keyspace/eviction/protected-names.js';
 import { corrupt } from '../../keyspace/snapshots/snapshot-format.js';
 import type { PartHost, StoredPart } from '../part.js';
 import { ChunkedText, tableView } from '../text-chunks.js';
 
 const chunkKind = 102;
 
-export const storedNames: StoredPart<KeptNames> = {
+export const storedNames: StoredPart<ProtectedNames> = {
   name: 'waited-for',
   chunkKind,
   openView: ({ allWaitedFor }) => {
@@ -26,7 +26,7 @@ class NamesRestorer extends ChunkedText {
     super(chunkKind);
   }
 
-  finish(count: string | null, { keyspace }: PartHost): KeptNames {
+  finish(count: string | null, { keyspace }: PartHost): ProtectedNames {
     const { text } = this;
     const { names } = keyspace;
     for (let at = 0; at < text.length; ) {

@@ -4,7 +4,7 @@
  */
 
 import { Level } from '../../../levels.js';
-import type { KeptNames } from '../../keyspace/eviction/kept-names.js';
+import type { ProtectedNames } from '../../keyspace/eviction/protected-names.js';
 import type { WriteSpec } from '../../specs/command-spec.js';
 import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
 import type { Part } from '../part.js';
@@ -25,7 +25,7 @@ export const keepSpec: WriteSpec = {
     },
     noCheck,
     ({ keyspace }, args, reply) => {
-      for (let key = 1; key < args.count; key++) keyspace.keepWaitedFor(args.view(key));
+      for (let key = 1; key < args.count; key++) keyspace.protectWaitedFor(args.view(key));
       reply.ok();
     },
   ),
@@ -33,7 +33,7 @@ export const keepSpec: WriteSpec = {
   isQuick: () => true,
 };
 
-export const waitedNamesPart: Part<KeptNames> = {
+export const waitedNamesPart: Part<ProtectedNames> = {
   commands: [keepSpec],
   create: ({ keyspace }) => keyspace.names,
   stored: storedNames,

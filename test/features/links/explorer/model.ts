@@ -52,8 +52,8 @@ const events = [
 
 export function exploreHomes({ start, orders, only, isUpgraded, mistake }: Bounds): Explored {
   const rules = { ...lines, ...mistake };
-  const called: Rules['called'] = (standing, caller, line) =>
-    lines.called(standing, caller, standing.own === 'a' ? undefined : line);
+  const called: Rules['called'] = (prefixState, caller, line) =>
+    lines.called(prefixState, caller, prefixState.own === 'a' ? undefined : line);
   const first = new World(isUpgraded ? { ...rules, called } : rules, emptyState());
   for (const label of start) if (!first.run(label)) throw new Error(`'${label}' is refused`);
   const allowed = commands.filter((label) => only?.test(label) ?? true);
@@ -87,23 +87,24 @@ function faultOf(world: World): string | null {
 }
 
 const linksIn = (world: World) =>
-  pairs.filter(([own, source]) => world.at(own).standing.links.includes(source));
+  pairs.filter(([own, source]) => world.at(own).prefixState.links.includes(source));
 
 /** Returns whether the link reports no error. */
 const works = (world: World, own: string, source: string) =>
-  !world.at(own).standing.home?.keepsKeys &&
-  world.rules.refusalOf(world.at(source).standing, world.callerOf(own, source)) === null;
+  !world.at(own).prefixState.home?.keepsKeys &&
+  world.rules.refusalOf(world.at(source).prefixState, world.callerOf(own, source)) === null;
 
 function linkFault(world: World, mayRefuse: boolean): string | null {
   for (const [own, source] of linksIn(world)) {
     const [here, there, caller] = [world.at(own), world.at(source), world.callerOf(own, source)];
     if (!works(world, own, source)) {
-      const line = here.standing.home?.line;
-      const isOneLine = line !== undefined && line === there.standing.home?.line;
+      const line = here.prefixState.home?.line;
+      const isOneLine = line !== undefined && line === there.prefixState.home?.line;
       if (isOneLine || !mayRefuse) return 'a link between clusters of one history is refused';
       continue;
     }
-    const isServed = caller.wantsKeys && world.rules.offerTo(there.standing, caller).via.length > 0;
+    const isServed =
+      caller.wantsKeys && world.rules.offerTo(there.prefixState, caller).via.length > 0;
     if (isServed && here.hasKey !== there.hasKey) return 'a link follows, but the keys differ';
     if (caller.wantsKeys && !isServed && world.isWritable(source)) return 'a home sends no keys';
   }

@@ -51,8 +51,8 @@ class NestedWorld {
     return this.worlds.map(({ state }) => state);
   }
 
-  private standingsOf(own: string): nesting.Standings {
-    return new Map(prefixes.map((prefix, nth) => [prefix, this.worlds[nth]!.at(own).standing]));
+  private standingsOf(own: string): nesting.PrefixStates {
+    return new Map(prefixes.map((prefix, nth) => [prefix, this.worlds[nth]!.at(own).prefixState]));
   }
 
   private originsOf(prefix: string, own: string, source: string) {
@@ -65,18 +65,20 @@ class NestedWorld {
     if (this.isRefused(prefix, what, own, other)) return false;
     if (!world.run(label.slice(prefix.length + 1))) return false;
     if (what === 'add') this.endFormerRole(this.worlds.find((each) => each !== world)!, own);
-    const there = what === 'sync' ? world.at(other).standing : null;
+    const there = what === 'sync' ? world.at(other).prefixState : null;
     if (!there?.readers.includes(own)) return true;
     const origins = this.originsOf(prefix, own, other);
-    world.store(this.rules.withOrigins(world.at(own).standing, other, there.home!.home, origins));
+    world.store(
+      this.rules.withOrigins(world.at(own).prefixState, other, there.home!.home, origins),
+    );
     return true;
   }
 
   /** A new link ends a former role as the home of an overlapping prefix. */
   private endFormerRole(world: World, own: string): void {
-    const { standing } = world.at(own);
-    if (standing.home === null)
-      world.store({ ...standing, past: { epochs: standing.past.epochs } });
+    const { prefixState } = world.at(own);
+    if (prefixState.home === null)
+      world.store({ ...prefixState, past: { epochs: prefixState.past.epochs } });
   }
 
   private isRefused(prefix: string, what: string, own: string, other: string): boolean {
@@ -98,7 +100,7 @@ class NestedWorld {
       names.flatMap((own) =>
         world
           .at(own)
-          .standing.links.filter((source) => world.at(source).standing.readers.includes(own))
+          .prefixState.links.filter((source) => world.at(source).prefixState.readers.includes(own))
           .map((source) => ({ world, prefix: prefixes[nth]!, own, source })),
       ),
     );
@@ -114,7 +116,7 @@ class NestedWorld {
   private get copying() {
     return this.links.filter(({ world, own, source }) => {
       const caller = world.callerOf(own, source);
-      return caller.wantsKeys && lines.offerTo(world.at(source).standing, caller).via.length > 0;
+      return caller.wantsKeys && lines.offerTo(world.at(source).prefixState, caller).via.length > 0;
     });
   }
 

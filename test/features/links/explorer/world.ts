@@ -3,14 +3,14 @@
  * of the product (lines.ts). This file stands for the rest: logs, connections and keys.
  */
 import type * as lines from '../../../../src/features/links/lines.js';
-import type { Caller, Standing } from '../../../../src/features/links/lines.js';
+import type { Caller, PrefixState } from '../../../../src/features/links/lines.js';
 import type { Home } from '../../../../src/statemachine/parts/links/homes.js';
 
 export type Rules = typeof lines;
 export const names = ['a', 'b', 'c'] as const;
 
 export interface Cluster {
-  readonly standing: Standing;
+  readonly prefixState: PrefixState;
   readonly hasKey: boolean;
   /** The sources at which its position is after the last change of the key. */
   readonly current: readonly string[];
@@ -46,7 +46,7 @@ export interface State {
 
 export function emptyState(): State {
   const clusterOf = (own: string): Cluster => ({
-    standing: { own, home: null, links: [], readers: [], past: {} },
+    prefixState: { own, home: null, links: [], readers: [], past: {} },
     hasKey: false,
     current: [],
     returning: [],
@@ -78,12 +78,12 @@ export class World {
 
   /** Returns the home that a cluster knows, which may be its role from removed links. */
   homeOf(name: string): Home | null {
-    const { home, past } = this.at(name).standing;
+    const { home, past } = this.at(name).prefixState;
     return home ?? past.home ?? null;
   }
 
   isWritable(name: string): boolean {
-    return (this.at(name).standing.home?.home ?? name) === name;
+    return (this.at(name).prefixState.home?.home ?? name) === name;
   }
 
   /** Returns whether a FORCE in another cluster has given up the keys of this one. */
@@ -95,9 +95,9 @@ export class World {
   }
 
   callerOf(name: string, source: string): Caller {
-    const { standing } = this.at(name);
-    const home = this.rules.isPending(standing.home) ? null : standing.home;
-    return { name, home, wantsKeys: this.rules.bringerOf(standing) === source };
+    const { prefixState } = this.at(name);
+    const home = this.rules.isPending(prefixState.home) ? null : prefixState.home;
+    return { name, home, wantsKeys: this.rules.sourceLinkOf(prefixState) === source };
   }
 
   /** Runs a step such as `add b a`, by which b adds a link from a. Returns false if refused. */
@@ -121,21 +121,21 @@ export class World {
     return `line${this.state.lines + 1}`;
   }
 
-  store(standing: Standing): void {
+  store(prefixState: PrefixState): void {
     const { state, rules } = this;
-    const { own, home, links, readers } = standing;
+    const { own, home, links, readers } = prefixState;
     const before = this.at(own);
     if (home?.line === this.newLine) state.lines++;
-    const isSame = home?.epoch === before.standing.home?.epoch;
+    const isSame = home?.epoch === before.prefixState.home?.epoch;
     this.change(own, {
-      standing,
+      prefixState,
       current: before.current.filter((name) => links.includes(name)),
       returning: before.returning.filter((name) => isSame && readers.includes(name)),
     });
-    for (const name of before.standing.readers)
+    for (const name of before.prefixState.readers)
       if (!readers.includes(name)) this.outdate(name, own);
     const { late } = state;
-    if (late?.to === own && rules.basisOf(standing, late.from) !== late.basis) state.late = null;
+    if (late?.to === own && rules.basisOf(prefixState, late.from) !== late.basis) state.late = null;
   }
 
   /** The next batch of this link mentions the key. */
@@ -162,7 +162,7 @@ export class World {
   /** The command also looks for keys, but a write may come after that, so that is left out. */
   private add(own: string, source: string, replaces: boolean, isUnheard: boolean): boolean {
     const theirs = isUnheard ? undefined : this.homeOf(source);
-    const next = this.rules.added(this.at(own).standing, source, theirs, replaces);
+    const next = this.rules.added(this.at(own).prefixState, source, theirs, replaces);
     if (typeof next === 'string') return false;
     this.store(next);
     if (replaces && this.rules.isPending(next.home) && this.state.keeper === own) {
@@ -172,26 +172,26 @@ export class World {
   }
 
   private remove(own: string, other: string, isUnheard: boolean): boolean {
-    const { standing } = this.at(own);
-    const hasLink = standing.links.includes(other);
-    if (!hasLink && !standing.readers.includes(other)) return false;
-    const next = this.rules.removed(standing, other, other);
+    const { prefixState } = this.at(own);
+    const hasLink = prefixState.links.includes(other);
+    if (!hasLink && !prefixState.readers.includes(other)) return false;
+    const next = this.rules.removed(prefixState, other, other);
     if (typeof next === 'string') return false;
     this.store(next);
     if (!hasLink || isUnheard) return true;
-    this.store(this.rules.removed(this.at(other).standing, null, own) as Standing);
+    this.store(this.rules.removed(this.at(other).prefixState, null, own) as PrefixState);
     return true;
   }
 
   /** The home waits until the link of the other cluster has reported. */
   private give(own: string, to: string, writes: boolean): boolean {
-    if (this.at(own).standing.home?.home !== own || !this.connect(to, own, 'sync')) return false;
-    const { standing } = this.at(own);
-    const { home, links, readers } = standing;
+    if (this.at(own).prefixState.home?.home !== own || !this.connect(to, own, 'sync')) return false;
+    const { prefixState } = this.at(own);
+    const { home, links, readers } = prefixState;
     if (home?.home !== own || links.length === 0 || !readers.includes(to)) return false;
     // Clients write until the move is logged.
     if (writes && !this.write(own)) return false;
-    this.store(this.rules.given(standing, to));
+    this.store(this.rules.given(prefixState, to));
     return true;
   }
 
@@ -199,7 +199,7 @@ export class World {
     const { state } = this;
     if (this.homeOf(own) === null) return false;
     const branch = state.forces.length + 1;
-    this.store(this.rules.forced(this.at(own).standing, 100 * branch, this.newLine));
+    this.store(this.rules.forced(this.at(own).prefixState, 100 * branch, this.newLine));
     this.change(own, { branch });
     state.forces = [...state.forces, this.homeOf(own)!.line ?? ''];
     if (state.keeper && this.isOvertaken(state.keeper)) state.keeper = '';
@@ -210,35 +210,35 @@ export class World {
   private connect(own: string, source: string, stage: Stage): boolean {
     const { rules, state } = this;
     const before = this.at(own);
-    if (!before.standing.links.includes(source)) return false;
-    if (before.standing.home?.keepsKeys) {
+    if (!before.prefixState.links.includes(source)) return false;
+    if (before.prefixState.home?.keepsKeys) {
       if (before.hasKey) return false;
-      this.store(rules.foundEmpty(before.standing));
+      this.store(rules.foundEmpty(before.prefixState));
     }
     if (state.late?.to === own && state.late.from === source) state.late = null;
     const caller = this.callerOf(own, source);
-    this.store(rules.called(this.at(source).standing, caller, this.newLine));
+    this.store(rules.called(this.at(source).prefixState, caller, this.newLine));
     const there = this.at(source);
-    if (stage === 'call' || !there.standing.readers.includes(own)) return true;
-    const home = rules.offerTo(there.standing, caller);
+    if (stage === 'call' || !there.prefixState.readers.includes(own)) return true;
+    const home = rules.offerTo(there.prefixState, caller);
     const isServed = caller.wantsKeys && home.via.length > 0;
-    if (!rules.continues(before.standing, source)) this.outdate(own, source);
-    this.store(rules.answered(this.at(own).standing, source, home, isServed));
-    const { standing, current } = this.at(own);
-    if (stage === 'open' || !isServed || rules.bringerOf(standing) !== source) return true;
+    if (!rules.continues(before.prefixState, source)) this.outdate(own, source);
+    this.store(rules.answered(this.at(own).prefixState, source, home, isServed));
+    const { prefixState, current } = this.at(own);
+    if (stage === 'open' || !isServed || rules.sourceLinkOf(prefixState) !== source) return true;
     const returns = caller.home?.isLast && caller.home.epoch === home.epoch;
     const isKnown = current.includes(source) || (returns && there.returning.includes(own));
     const batch: Batch = {
       to: own,
       from: source,
-      basis: rules.basisOf(standing, source),
+      basis: rules.basisOf(prefixState, source),
       home,
       hasKey: isKnown ? null : there.hasKey,
       branch: there.branch,
       isCurrent: true,
     };
     if (stage !== 'send') this.apply(batch, stage === 'sync');
-    else if (!isKnown || home.epoch !== standing.home?.epoch) state.late = batch;
+    else if (!isKnown || home.epoch !== prefixState.home?.epoch) state.late = batch;
     return true;
   }
 
@@ -253,13 +253,13 @@ export class World {
   private apply({ to, from, home, hasKey, branch, isCurrent }: Batch, isComplete: boolean): void {
     const { state } = this;
     if (hasKey !== null) this.setKey(to, hasKey);
-    const { standing, current } = this.at(to);
+    const { prefixState, current } = this.at(to);
     if (isCurrent) this.change(to, { current: [...without(current, from), from].sort() });
-    if (!isComplete || standing.home === null) return;
-    this.store(this.rules.copied(standing, home));
+    if (!isComplete || prefixState.home === null) return;
+    this.store(this.rules.copied(prefixState, home));
     this.change(to, { branch });
     if (!this.isWritable(to)) return;
-    this.change(to, { returning: standing.readers });
+    this.change(to, { returning: prefixState.readers });
     // A cluster that has left the line meanwhile remains responsible for its keys.
     const giver = state.keeper ? this.homeOf(state.keeper) : null;
     const isGiven = giver?.home === to && giver.epoch === home.epoch && giver.line === home.line;

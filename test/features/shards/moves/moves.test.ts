@@ -156,7 +156,7 @@ it('sends waiting clients, subscribers and caches to the new owner', async () =>
   expect(await Promise.all(waits)).toEqual(waits.map(() => movedTo(b)));
   expect(listener.received).toMatch(/invalidate\r\n_\r\n.*sunsubscribe\r\n\$1\r\nk\r\n:0/s);
   await b.leader.command('RPUSH', 'k', 'job');
-  expect(b.leader.machine.keyspace.keptKeys).toBe(2);
+  expect(b.leader.machine.keyspace.protectedKeys).toBe(2);
 });
 
 it('fails a transaction whose watched slot has left, also if it has come back', async () => {

@@ -86,7 +86,8 @@ function contentOf(machine: CommandMachine): Record<string, string> {
     const [key, database] = [Buffer.from(name).toString('latin1'), keyspace.databaseOf(record)];
     const replies = ['PEXPIRETIME', 'DUMP'].map((read) => machine.runIn(database, read, key));
     const digest = hash('md5', replies.join());
-    found[`${database} ${key}`] = `${keyspace.charge(record)} ${keyspace.kept(record)} ${digest}`;
+    found[`${database} ${key}`] =
+      `${keyspace.charge(record)} ${keyspace.protection(record)} ${digest}`;
   }
   return found;
 }

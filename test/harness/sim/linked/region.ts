@@ -2,7 +2,7 @@
 import * as features from '../../../../src/features/features.js';
 import { isPending } from '../../../../src/features/links/lines.js';
 import { digestOf, type PrefixDigest } from '../../../../src/features/links/prefix-digest.js';
-import { standingsIn } from '../../../../src/features/links/standings.js';
+import { prefixStatesIn } from '../../../../src/features/links/prefix-states.js';
 import { decodePrefix } from '../../../../src/statemachine/bytes/prefixes.js';
 import { type Home, versionSetting } from '../../../../src/statemachine/parts/links/homes.js';
 import type { StateMachine } from '../../../../src/statemachine/state-machine.js';
@@ -109,7 +109,7 @@ export class Region {
     this.homes.clear();
     this.pending.clear();
     for (const [prefix] of this.options.profile.prefixes) {
-      const { home, past } = standingsIn(machine)(prefix);
+      const { home, past } = prefixStatesIn(machine)(prefix);
       const known = home === null || isPending(home) ? past.home : home;
       if (known !== undefined) this.homes.set(prefix, known);
       if (isPending(home)) this.pending.add(prefix);

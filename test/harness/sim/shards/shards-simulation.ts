@@ -261,7 +261,7 @@ class ShardsSimulation implements World {
     const { keyspace } = shard.nemesis.leader!.parts!.state.machine;
     shard.checkDigests();
     for (let record = 0; record < keyspace.slotLimit; record++) {
-      const slot = keyspace.hashSlotAt(record);
+      const slot = keyspace.hashSlotOf(record);
       if (slot < 0 || runOf(owners, slot)[3] === id) continue;
       throw new SimFailure('old keys', `${shard.name} still has a key of the slot ${slot}`);
     }

@@ -264,7 +264,7 @@ describe('NOEVICT', () => {
       for (const name of names(30)) run(node, `SET ${name} 1 EX 900`);
       expect([node.run('TTL', 'k'), node.run('GET', 'plain')]).toEqual([':100\r\n', nil]);
       run(node, 'WAIT 100000; GET k');
-      expect(node.machine.keyspace.keptKeys).toBe(0);
+      expect(node.machine.keyspace.protectedKeys).toBe(0);
     },
   );
 
@@ -272,7 +272,7 @@ describe('NOEVICT', () => {
     for (const ttl of ['0', '5', '60']) {
       const node = start({ 'default-ttl': ttl });
       run(node, `SET k 1 EX 5 NOEVICT; WAIT 1; ${lines}`);
-      expect(node.machine.keyspace).toMatchObject({ keptKeys: 0, keptBytes: 0 });
+      expect(node.machine.keyspace).toMatchObject({ protectedKeys: 0, protectedBytes: 0 });
     }
   });
 });

@@ -101,7 +101,7 @@ it.each(['GET', 'HGETALL', 'TOUCH', 'EXISTS', 'TYPE', 'TTL'])(
 
       for (let page = 0; page < 50; page++) run(`${name} page${page}`);
       addPages(40);
-      expect(keyspace.outlook.probationShare > 0.1).toBe(isReported || level === 11);
+      expect(keyspace.evictionPreview.probationShare > 0.1).toBe(isReported || level === 11);
     }
   },
 );

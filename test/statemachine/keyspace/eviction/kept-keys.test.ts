@@ -60,7 +60,7 @@ describe.each(policies)('%s never evicts', (policy) => {
     expect(machine.runIn(3, 'exists', 'later')).toBe(':1\r\n');
     machine.nowMs += 11_000;
     expect(has(machine, 'jobs')).toBe(false);
-    expect(machine.machine.keyspace.keptKeys).toBe(0);
+    expect(machine.machine.keyspace.protectedKeys).toBe(0);
   });
 
   it('a queue that gets another name', () => {
@@ -73,7 +73,7 @@ describe.each(policies)('%s never evicts', (policy) => {
     squeeze(machine);
     expect(['taken', 'copy'].map((key) => has(machine, key))).toEqual([true, false]);
     machine.run('renamenx', 'taken', 'jobs');
-    expect([machine.machine.keyspace.keptKeys, has(machine, 'jobs')]).toEqual([1, true]);
+    expect([machine.machine.keyspace.protectedKeys, has(machine, 'jobs')]).toEqual([1, true]);
   });
 
   it('anything for a value that fits beside nothing but the kept keys', () => {
@@ -129,10 +129,10 @@ describe.each(policies)('%s never evicts', (policy) => {
     set(machine, 'keep-prefixes', 'bull: a%20b:');
     machine.run('set', 'bull:1', 'x', 'ex', '5000');
     fill(machine);
-    expect(machine.machine.keyspace.keptKeys).toBe(51);
+    expect(machine.machine.keyspace.protectedKeys).toBe(51);
     set(machine, 'keep-prefixes', 'bull:');
     squeeze(machine);
-    expect(machine.machine.keyspace.keptKeys).toBe(1);
+    expect(machine.machine.keyspace.protectedKeys).toBe(1);
     expect([has(machine, 'bull:1'), has(machine, 'a b:1')]).toEqual([true, false]);
   });
 
@@ -203,11 +203,11 @@ it('under random writes no kept key is evicted, and memory stays bounded', () =>
     expect(wrong).toEqual([]);
     const counted = { keys: 0, bytes: 0 };
     for (let slot = 0; slot < keyspace.slotLimit; slot++) {
-      if (keyspace.kept(slot) === 0) continue;
+      if (keyspace.protection(slot) === 0) continue;
       counted.keys++;
       counted.bytes += keyspace.charge(slot);
     }
-    expect(counted).toEqual({ keys: keyspace.keptKeys, bytes: keyspace.keptBytes });
+    expect(counted).toEqual({ keys: keyspace.protectedKeys, bytes: keyspace.protectedBytes });
     // A node that starts from a snapshot continues equally.
     const copy = restored(machine);
     for (const each of [machine, copy]) {
@@ -223,8 +223,8 @@ describe('the names that clients have waited for', () => {
     const machine = machineWith({ maxkeys: '10' });
     machine.run('rpush', 'first', 'a');
     waitFor(machine, 'first', 'second');
-    const { names, keptKeys } = machine.machine.keyspace;
-    expect(keptKeys).toBe(1);
+    const { names, protectedKeys } = machine.machine.keyspace;
+    expect(protectedKeys).toBe(1);
     const others = Array.from({ length: agreedLimits.waitedNamesMax - 1 }, (_, at) => `n${at}`);
     waitFor(machine, 'second', ...others);
     expect(names.allWaitedFor).toEqual(['second', ...others]);
@@ -255,7 +255,7 @@ describe('the names that clients have waited for', () => {
 it('the setting has no effect until all members know it, and then at once', () => {
   const machine = machineWith({ level: '4', maxkeys: '10', 'keep-prefixes': 'q' });
   machine.run('set', 'q1', 'x');
-  expect(machine.machine.keyspace.keptKeys).toBe(0);
+  expect(machine.machine.keyspace.protectedKeys).toBe(0);
   fill(machine);
   expect(has(machine, 'q1')).toBe(false);
   machine.run('set', 'q1', 'x');
@@ -267,10 +267,10 @@ it('the setting has no effect until all members know it, and then at once', () =
 it('a script that is undone leaves the kept keys as they were', () => {
   const machine = machineWith({ maxkeys: '10', 'keep-prefixes': 'q' });
   machine.run('set', 'q1', 'x');
-  const before = machine.machine.keyspace.keptBytes;
+  const before = machine.machine.keyspace.protectedBytes;
   const endless = "redis.call('flushall') redis.call('set', 'q2', 'x') while true do end";
   expect(machine.run('eval', endless, '0')).toMatch(/^-/);
   expect(has(machine, 'q1')).toBe(true);
-  expect(machine.machine.keyspace).toMatchObject({ keptKeys: 1, keptBytes: before });
+  expect(machine.machine.keyspace).toMatchObject({ protectedKeys: 1, protectedBytes: before });
   expect(machine.machine.keyspace.find(Buffer.from('q2'), 0, 2)).toBe(ABSENT);
 });

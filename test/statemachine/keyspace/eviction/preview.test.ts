@@ -67,7 +67,7 @@ const newNames = Array.from({ length: 1000 }, (_, at) => `n${at + 100}`).filter(
 });
 
 function leaving(keyspace: Keyspace): PreviewedKey[] {
-  return keyspace.outlook
+  return keyspace.evictionPreview
     .next(inspectionLimits.previewKeysMax)
     .filter(({ leaves }) => leaves)
     .map((key) => {
@@ -89,7 +89,7 @@ describe.each(byTier({ quick: 1 }, cases))('under %s with %s', (policy, limit) =
       const keyspace = filled(seed, policy, limit);
       const held = limit === 'maxkeys' ? keyspace.size : keyspace.usedBytes;
       configure(keyspace, policy, limit, Math.ceil((held * tenths) / 10));
-      const rows = keyspace.outlook.next(inspectionLimits.previewKeysMax);
+      const rows = keyspace.evictionPreview.next(inspectionLimits.previewKeysMax);
       const predicted = leaving(keyspace).map(({ name }) => name);
       const evicted = listen(keyspace);
       while (keyspace.workOwed) keyspace.advance(0);
@@ -127,8 +127,8 @@ describe('the preview', () => {
   it('changes nothing, and gives a reason for each key', () => {
     const keyspace = filled(3, 'allkeys-tlru', 'maxkeys');
     const before = snapshot(keyspace);
-    const rows = keyspace.outlook.next(inspectionLimits.previewKeysMax);
-    keyspace.outlook.queues();
+    const rows = keyspace.evictionPreview.next(inspectionLimits.previewKeysMax);
+    keyspace.evictionPreview.queues();
     expect(Buffer.concat(snapshot(keyspace)).equals(Buffer.concat(before))).toBe(true);
     for (const { leaves, why, uses } of rows) {
       if (why === 'unproven') expect([leaves, uses! < 2]).toEqual([true, true]);
@@ -141,7 +141,7 @@ describe('the preview', () => {
     configure(keyspace, 'allkeys-tlru', 'maxkeys', 1000);
     for (let at = 0; at < 1000; at++) keyspace.touch(put(keyspace, `k${at}`));
     for (let at = 0; at < 1000; at++) keyspace.touch(find(keyspace, `k${at}`));
-    const rows = keyspace.outlook.next(5);
+    const rows = keyspace.evictionPreview.next(5);
     expect(rows.map(({ leaves, why }) => [leaves, why])).toEqual([
       [false, 'proven'],
       [false, 'proven'],
@@ -155,9 +155,9 @@ describe('the preview', () => {
   it('is empty if no key can be evicted', () => {
     const keyspace = new Keyspace();
     put(keyspace, 'a');
-    expect(keyspace.outlook.next(9)).toEqual([]);
+    expect(keyspace.evictionPreview.next(9)).toEqual([]);
     configure(keyspace, 'noeviction', 'maxkeys', 1);
-    expect(keyspace.outlook.next(9)).toEqual([]);
+    expect(keyspace.evictionPreview.next(9)).toEqual([]);
   });
 
   it('reports the uses of the keys in each queue, also for many keys', () => {
@@ -166,7 +166,7 @@ describe('the preview', () => {
       const slot = put(keyspace, `k${at}`, new Uint8Array(100));
       if (at % 4 === 0) keyspace.touch(slot);
     }
-    const { probation, main } = keyspace.outlook.queues();
+    const { probation, main } = keyspace.evictionPreview.queues();
     expect(probation.keys + main.keys).toBe(10_000);
     expect(probation.bytes / keyspace.usedBytes).toBeCloseTo(probation.keys / 10_000, 2);
     const [none, once] = probation.uses as [number, number];

@@ -74,12 +74,12 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'allkeys-lru', 'volatile-lru'] a
 
     it('does not begin with a key that has just lost its protection', () => {
       const keyspace = limited({ maxkeys: 1000, policy });
-      keyspace.keepPrefixes('new');
+      keyspace.protectPrefixes('new');
       for (const key of names('old', 999)) keyspace.setUses(put(keyspace, key, 'v', FAR), 0, true);
       write(keyspace, ['new']);
-      keyspace.keepPrefixes('');
+      keyspace.protectPrefixes('');
       keyspace.advance(1);
-      expect(keyspace.keptKeys).toBe(0);
+      expect(keyspace.protectedKeys).toBe(0);
       write(keyspace, names('later', 8));
       expect(has(keyspace, 'new')).toBe(true);
     });
@@ -118,7 +118,7 @@ it('an eviction without steps left takes an unused key of the other queue', () =
   const keyspace = limited({ maxkeys: sessions.length + 1000 });
   for (const key of sessions) keyspace.setUses(put(keyspace, key), 3, true);
   write(keyspace, names('page', 1000));
-  expect(keyspace.outlook.nextToLeave?.slot).toBe(find(keyspace, 'page0'));
+  expect(keyspace.evictionPreview.nextToLeave?.slot).toBe(find(keyspace, 'page0'));
   write(keyspace, names('more', 20));
   expect(lost(keyspace, [...sessions, ...names('page', 1000)])).toEqual(names('page', 20));
 });
@@ -138,14 +138,14 @@ it.each([10, 11])(
       write(keyspace, names(`page${round}:`, 30));
     }
     expect(has(keyspace, 'session')).toBe(true);
-    expect(keyspace.outlook.probationShare).toBeCloseTo(0.005, 3);
+    expect(keyspace.evictionPreview.probationShare).toBeCloseTo(0.005, 3);
 
     keyspace.resizeValue(find(keyspace, 'fixed0'), 10);
     keyspace.remove(find(keyspace, 'fixed1'));
     keyspace.setDue(find(keyspace, 'fixed2'), FAR);
     keyspace.configure({ maxmemory: 1_000_000, maxkeys: 0, policy: 'allkeys-tlru' });
     keyspace.advance(2);
-    expect(keyspace.outlook.probationShare).toBe(0.1);
+    expect(keyspace.evictionPreview.probationShare).toBe(0.1);
   },
 );
 
@@ -165,7 +165,7 @@ describe('the share of probation', () => {
       },
       shareAfter(writes = 100) {
         write(keyspace, names(`new${rounds++}:`, writes));
-        return keyspace.outlook.probationShare;
+        return keyspace.evictionPreview.probationShare;
       },
     };
   }

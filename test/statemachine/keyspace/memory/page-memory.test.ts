@@ -110,7 +110,7 @@ describe('PageMemory', () => {
     expect(kept.map((bytes) => [bytes[0], bytes.at(-1)])).toEqual(
       kept.map((_, page) => [page + 1, page + 1]),
     );
-    expect([kept.length, views.copiedBytes]).toEqual([copies, copies * pageBytes]);
+    expect([kept.length, views.cowBytesTotal]).toEqual([copies, copies * pageBytes]);
     const buffers = new Set(kept.map(({ buffer }) => buffer));
     const held = () => [...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0);
     expect([buffers.size, held()]).toEqual([4, copies * pageBytes]);

@@ -127,7 +127,7 @@ describe('snapshot view', () => {
       for (let at = 0; at < 100; at++) put(keyspace, `${size}:${at}`, new Uint8Array(size).fill(2));
     }
     // The new values have 300,000 bytes. What is copied are the first granules and the tables.
-    expect(keyspace.copiedBytes).toBeLessThan(100_000);
+    expect(keyspace.cowBytesTotal).toBeLessThan(100_000);
     expect(sameBytes(readAll(view), expected)).toBe(true);
   });
 

@@ -44,7 +44,8 @@ function drain(commands: CommandMachine): void {
 }
 
 function countsOf({ machine: { keyspace } }: CommandMachine): string {
-  const { size, usedBytes, keysWithTtl, keptKeys, keptBytes, expired, expiredMembers } = keyspace;
+  const { size, usedBytes, keysWithTtl, protectedKeys, protectedBytes, expired, expiredMembers } =
+    keyspace;
   const databases = [0, 1, 2].map((at) => [
     keyspace.sizeOf(at),
     keyspace.keysWithTtlOf(at),
@@ -54,8 +55,8 @@ function countsOf({ machine: { keyspace } }: CommandMachine): string {
     size,
     usedBytes,
     keysWithTtl,
-    keptKeys,
-    keptBytes,
+    protectedKeys,
+    protectedBytes,
     expired,
     expiredMembers,
     databases,
@@ -139,17 +140,17 @@ it.each(seeds)('seed %i: counts stay exact during evictions and changes of setti
     if (below(50) === 0) keyspace.correctWall(below(20));
     commands.runIn(below(3), ...line().split(' '));
     const live = [...Array(keyspace.slotLimit).keys()].filter((slot) => keyspace.isLive(slot));
-    const kept = live.filter((slot) => keyspace.kept(slot) !== 0);
+    const kept = live.filter((slot) => keyspace.protection(slot) !== 0);
     const bytesOf = (slots: number[]) =>
       slots.reduce((sum, slot) => sum + keyspace.charge(slot), 0);
-    const { size, usedBytes, keptKeys, keptBytes } = keyspace;
-    expect([size, usedBytes, keptKeys, keptBytes]).toEqual([
+    const { size, usedBytes, protectedKeys, protectedBytes } = keyspace;
+    expect([size, usedBytes, protectedKeys, protectedBytes]).toEqual([
       live.length,
       bytesOf(live),
       kept.length,
       bytesOf(kept),
     ]);
-    expect(keyspace.outlook.next(9).every(({ slot }) => keyspace.isLive(slot))).toBe(true);
+    expect(keyspace.evictionPreview.next(9).every(({ slot }) => keyspace.isLive(slot))).toBe(true);
   }
   drain(commands);
 });

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { OpenViews } from '../../../../src/statemachine/keyspace/memory/paged-region.js';
 import { newKeyspaceState } from '../../../../src/statemachine/keyspace/state/keyspace-state.js';
-import { Graves } from '../../../../src/statemachine/keyspace/trees/graves.js';
 import { ItemTree } from '../../../../src/statemachine/keyspace/trees/item-tree.js';
+import { LazyFreeList } from '../../../../src/statemachine/keyspace/trees/lazy-free-list.js';
 import { Nodes } from '../../../../src/statemachine/keyspace/trees/nodes.js';
 import { TreeBuilder } from '../../../../src/statemachine/keyspace/trees/tree-builder.js';
 import { byTier } from '../../../harness/tiers/by-tier.js';
@@ -175,7 +175,7 @@ test('a tree ordered by position is a list', () => {
 test('deleted trees are freed a few blocks at a time', () => {
   const { blocks, header } = newKeyspaceState(new OpenViews());
   const nodes = new Nodes(blocks, 128);
-  const graves = new Graves(nodes, header);
+  const lazyFree = new LazyFreeList(nodes, header);
   const tree = new ItemTree(nodes, true);
   for (const size of [0, 1, 50, 3000]) {
     tree.create();
@@ -184,10 +184,10 @@ test('deleted trees are freed a few blocks at a time', () => {
       tree.seek(key, 0, key.length);
       tree.insert(key, 0, key.length);
     }
-    graves.add(tree.root, null);
+    lazyFree.add(tree.root, null);
   }
-  for (let before = blocksUsed(nodes); !graves.isEmpty; before = blocksUsed(nodes)) {
-    graves.freeBlocks(10);
+  for (let before = blocksUsed(nodes); !lazyFree.isEmpty; before = blocksUsed(nodes)) {
+    lazyFree.freeBlocks(10);
     // A leaf is freed as a whole, with its long items.
     expect(before - blocksUsed(nodes)).toBeLessThan(40);
   }

@@ -8,7 +8,7 @@ import { latin1Text } from '../../bytes/latin1.js';
 import { decodePrefix, startsWith } from '../../bytes/prefixes.js';
 import { hashBytes } from '../records/key-hash.js';
 
-export class KeptNames {
+export class ProtectedNames {
   /** The value of `keep-prefixes`: texts for decodePrefix(), separated by spaces. */
   text = '';
   prefixes: readonly Uint8Array[] = [];

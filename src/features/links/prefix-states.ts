@@ -1,7 +1,7 @@
 /** Reads what the rules of homes need (lines.ts) from the shared settings, and writes it back. */
 
 import { homePrefix, homeText, jsonIn, jsonText } from '../../statemachine/api/links.js';
-import { bringerOf, type Caller, isPending, type Standing, settled } from './lines.js';
+import { type Caller, isPending, type PrefixState, settled, sourceLinkOf } from './lines.js';
 import type { SettingChange } from './link-changes.js';
 import type { LinkRequest } from './link-messages.js';
 import {
@@ -13,13 +13,13 @@ import {
   readersIn,
   type Settings,
 } from './link-settings.js';
-import type { Standings } from './nesting.js';
+import type { PrefixStates } from './nesting.js';
 
-/** Returns a function that gives the standing of any prefix. `own` is the name of this cluster. */
-export function standingsIn(
+/** Returns a function that gives the state of any prefix. `own` is the name of this cluster. */
+export function prefixStatesIn(
   settings: Settings,
   own = ownName(settings) ?? '',
-): (prefix: string) => Standing {
+): (prefix: string) => PrefixState {
   const [homes, links, readers] = [homesIn(settings), [...linksIn(settings)], readersIn(settings)];
   // Releases up to 0.5.0 store links without a home. Such a link is pending.
   return (prefix) =>
@@ -32,19 +32,19 @@ export function standingsIn(
       ),
       past: jsonIn(settings.clusterSetting(pastPrefix + prefix) ?? '') ?? {},
       origins: (jsonIn(settings.clusterSetting(originsPrefix + prefix) ?? '') ??
-        undefined) as Standing['origins'],
+        undefined) as PrefixState['origins'],
     });
 }
 
-export function allStandings(settings: Settings): Standings {
-  const standingOf = standingsIn(settings);
-  return new Map([...homesIn(settings).keys()].map((prefix) => [prefix, standingOf(prefix)]));
+export function allPrefixStates(settings: Settings): PrefixStates {
+  const prefixStateOf = prefixStatesIn(settings);
+  return new Map([...homesIn(settings).keys()].map((prefix) => [prefix, prefixStateOf(prefix)]));
 }
 
-/** Returns the settings of a standing. Links and readers have their own. */
+/** Returns the settings of a prefix state. Links and readers have their own. */
 export function stored(
   prefix: string,
-  { home, past, origins }: Standing,
+  { home, past, origins }: PrefixState,
 ): readonly SettingChange[] {
   const pastText = jsonText(past);
   return [
@@ -56,9 +56,9 @@ export function stored(
 
 /** Returns the prefixes that this link brings now. */
 export function prefixesOf(settings: Settings, link: string): readonly string[] {
-  const standingOf = standingsIn(settings);
+  const prefixStateOf = prefixStatesIn(settings);
   const linked = linksIn(settings).get(link)?.prefixes ?? [];
-  return linked.filter((prefix) => bringerOf(standingOf(prefix)) === link);
+  return linked.filter((prefix) => sourceLinkOf(prefixStateOf(prefix)) === link);
 }
 
 export function callerOf({ reader, homes, prefixes }: LinkRequest, prefix: string): Caller {

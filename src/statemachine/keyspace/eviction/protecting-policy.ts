@@ -1,22 +1,22 @@
 /**
- * Keeps some keys out of the queues of any other policy, so that they are never evicted: queues of
- * jobs, keys of SET ... NOEVICT, and what the setting `keep-prefixes` names. Eviction never visits
- * them, however many there are. The record of a key says why it is kept (Kept).
+ * Wraps an eviction policy to keep protected keys out of its queues: job queues, keys written with
+ * SET ... NOEVICT, and keys under `keep-prefixes`. Eviction never visits them, however many there
+ * are. Each key's record says why it is protected (`Protection`).
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Int, Num } from '../memory/header.js';
 import { hashOfName } from '../records/key-hash.js';
-import { ABSENT, Field, Kept } from '../records/record-table.js';
+import { ABSENT, Field, Protection } from '../records/record-table.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
-import { isKeptIn, isTree } from '../trees/collection.js';
+import { isProtectedIn, isTree } from '../trees/collection.js';
 import type { EvictionPolicy, MissObserver, Previewed, Shortage } from './eviction.js';
-import type { KeptNames } from './kept-names.js';
+import type { ProtectedNames } from './protected-names.js';
 
-export class KeepingPolicy implements EvictionPolicy {
+export class ProtectingPolicy implements EvictionPolicy {
   constructor(
     private readonly policy: EvictionPolicy,
     private readonly state: KeyspaceState,
-    private readonly names: KeptNames,
+    private readonly names: ProtectedNames,
   ) {}
 
   get misses(): MissObserver | null {
@@ -25,8 +25,8 @@ export class KeepingPolicy implements EvictionPolicy {
 
   inserted(slot: number): void {
     const reason = this.reasonFor(slot);
-    if (reason === Kept.no) this.policy.inserted(slot);
-    else this.state.keep(slot, reason);
+    if (reason === Protection.none) this.policy.inserted(slot);
+    else this.state.protect(slot, reason);
   }
 
   touched(slot: number): void {
@@ -34,28 +34,29 @@ export class KeepingPolicy implements EvictionPolicy {
   }
 
   dueChanged(slot: number, had: boolean): void {
-    const kept = this.state.records.kept(slot);
-    if (kept === Kept.no) this.policy.dueChanged(slot, had);
-    else if (kept === Kept.untilDue) this.adopt(slot);
+    const protection = this.state.records.protection(slot);
+    if (protection === Protection.none) this.policy.dueChanged(slot, had);
+    else if (protection === Protection.untilDue) this.adopt(slot);
   }
 
   leaving(slot: number): void {
-    if (!this.isKept(slot)) this.policy.leaving(slot);
+    if (!this.isProtected(slot)) this.policy.leaving(slot);
   }
 
   /** Also called when the reason to keep the key may have changed. */
   adopt(slot: number): void {
     const { state } = this;
-    const before = state.records.kept(slot);
+    const before = state.records.protection(slot);
     // What clients have waited for is kept as long as it exists.
-    if (before === Kept.waitedFor) return;
+    if (before === Protection.waitedFor) return;
     const reason = this.reasonFor(slot);
-    if (reason === Kept.no) {
+    if (reason === Protection.none) {
       const { records } = state;
-      if (before === Kept.untilDue && records.hasDue(slot) && !records.isDueImposed(slot)) return;
-      if (before !== Kept.no) state.detach(slot);
+      if (before === Protection.untilDue && records.hasDue(slot) && !records.isDueImposed(slot))
+        return;
+      if (before !== Protection.none) state.detach(slot);
       this.policy.adopt(slot);
-    } else if (reason !== before) state.keep(slot, reason);
+    } else if (reason !== before) state.protect(slot, reason);
   }
 
   victim(protectedSlot: number, shortage: Shortage): number {
@@ -63,8 +64,8 @@ export class KeepingPolicy implements EvictionPolicy {
       const slot = this.policy.victim(protectedSlot, shortage);
       if (slot === ABSENT || !this.isSweeping || this.state.flushed.has(slot)) return slot;
       const reason = this.reasonFor(slot);
-      if (reason === Kept.no) return slot;
-      this.state.keep(slot, reason);
+      if (reason === Protection.none) return slot;
+      this.state.protect(slot, reason);
     }
     return ABSENT;
   }
@@ -75,7 +76,7 @@ export class KeepingPolicy implements EvictionPolicy {
 
   *preview(): Generator<Previewed> {
     for (const key of this.policy.preview()) {
-      if (!this.isSweeping || this.reasonFor(key.slot) === Kept.no) yield key;
+      if (!this.isSweeping || this.reasonFor(key.slot) === Protection.none) yield key;
     }
   }
 
@@ -86,12 +87,12 @@ export class KeepingPolicy implements EvictionPolicy {
   canEvict(): boolean {
     const { header, probation, main, heap } = this.state;
     if (!this.policy.canEvict()) return false;
-    if (header.nums[Num.keptKeys] === 0 || this.isSweeping) return true;
+    if (header.nums[Num.protectedKeys] === 0 || this.isSweeping) return true;
     return probation.count + main.count + heap.count > 0;
   }
 
   wantsTouch(slot: number): boolean {
-    return !this.isKept(slot) && this.policy.wantsTouch(slot);
+    return !this.isProtected(slot) && this.policy.wantsTouch(slot);
   }
 
   /** True while keys may be in other queues than they should, after a setting has changed. */
@@ -99,8 +100,8 @@ export class KeepingPolicy implements EvictionPolicy {
     return this.state.header.ints[Int.sweepAt]! >= 0;
   }
 
-  private isKept(slot: number): boolean {
-    return this.state.records.kept(slot) !== Kept.no;
+  private isProtected(slot: number): boolean {
+    return this.state.records.protection(slot) !== Protection.none;
   }
 
   private reasonFor(slot: number): number {
@@ -111,11 +112,11 @@ export class KeepingPolicy implements EvictionPolicy {
       const from = start - records.keyLength(slot);
       const seed = state.databases.seed(records.database(slot));
       const hash = hashOfName(records.get(slot, Field.hash), seed);
-      if (names.isWaitedFor(bytes, from, start, hash)) return Kept.waitedFor;
-      if (names.hasPrefix(bytes, from, start)) return Kept.byPrefix;
+      if (names.isWaitedFor(bytes, from, start, hash)) return Protection.waitedFor;
+      if (names.hasPrefix(bytes, from, start)) return Protection.byPrefix;
     }
-    if (!isTree(records.typeOf(slot))) return Kept.no;
+    if (!isTree(records.typeOf(slot))) return Protection.none;
     const { bytes, start } = state.valueAt(slot);
-    return isKeptIn(bytes, start) ? Kept.byValue : Kept.no;
+    return isProtectedIn(bytes, start) ? Protection.byValue : Protection.none;
   }
 }

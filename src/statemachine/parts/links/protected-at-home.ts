@@ -7,11 +7,11 @@
 import { agreedLimits } from '../../../agreed-limits.js';
 import { latin1Bytes } from '../../bytes/latin1.js';
 import { decodePrefix, encodePrefix, isPrefixText } from '../../bytes/prefixes.js';
-import type { KeptNames } from '../../keyspace/eviction/kept-names.js';
+import type { ProtectedNames } from '../../keyspace/eviction/protected-names.js';
 import type { ApplyContext } from '../../specs/command-spec.js';
 import { LinkState } from './link-state.js';
 
-export interface KeptAtHome {
+export interface ProtectedAtHome {
   readonly names: readonly string[];
   readonly prefixes: readonly string[];
 }
@@ -19,7 +19,7 @@ export interface KeptAtHome {
 const setting = 'keep-prefixes';
 
 /** Returns what this cluster keeps under a linked prefix. */
-export function keptUnder(prefix: string, kept: KeptNames): KeptAtHome {
+export function protectedUnder(prefix: string, kept: ProtectedNames): ProtectedAtHome {
   const isUnder = (text: string) => text.startsWith(prefix);
   const names = kept.allWaitedFor.map((name) => encodePrefix(latin1Bytes(name)));
   const prefixes = kept.prefixes.map(encodePrefix);
@@ -37,13 +37,13 @@ export function keepAsLastHome(
   prefix: string,
   sent: unknown,
 ): void {
-  const { names, prefixes } = Object(sent) as Record<keyof KeptAtHome, unknown>;
+  const { names, prefixes } = Object(sent) as Record<keyof ProtectedAtHome, unknown>;
   const under = (found: unknown): string[] =>
     (Array.isArray(found) ? found : [])
       .filter(isPrefixText)
       .filter((text) => text !== '' && text.startsWith(prefix));
   for (const name of under(names).slice(-agreedLimits.waitedNamesMax)) {
-    keyspace.keepWaitedFor(decodePrefix(name));
+    keyspace.protectWaitedFor(decodePrefix(name));
   }
   const added = under(prefixes).filter((text) => {
     const bytes = decodePrefix(text);
@@ -56,5 +56,5 @@ export function keepAsLastHome(
   const isTooMany = own.length + added.length > agreedLimits.keepPrefixesMax && prefix !== '';
   const text = [...own, ...(isTooMany ? [prefix] : added)].join(' ');
   links.set(setting, text);
-  keyspace.keepPrefixes(text);
+  keyspace.protectPrefixes(text);
 }
