@@ -17,7 +17,7 @@ export function describeState(machine: StateMachine): [name: string, value: stri
     ...own.map(({ name }): [string, string] => ['shard', `only ${name}`]),
     ['newest write', time],
     ['keys', keys.length === 0 ? 'none' : keys.join(', ')],
-    ['keys with TTL', String(keyspace.keysWithTtl)],
+    ['keys with TTL', String(keyspace.stats.keysWithTtl)],
     ['users', users.length === 0 ? 'only the default user' : users.sort().join(', ')],
     ['level', String(machine.level)],
   ];

@@ -154,20 +154,20 @@ export class StateReport implements GroupReport {
     const { keyspace } = machine;
     return {
       keys: keyspace.size,
-      keysWithTtl: keyspace.keysWithTtl,
+      keysWithTtl: keyspace.stats.keysWithTtl,
       databases: databasesOf(keyspace),
       usedBytes: keyspace.usedBytes,
-      unfreedBytes: keyspace.unfreedBytes,
-      allocatedBytes: keyspace.allocatedBytes,
-      untouchedBytes: keyspace.untouchedBytes,
+      unfreedBytes: keyspace.stats.unfreedBytes,
+      allocatedBytes: keyspace.stats.allocatedBytes,
+      untouchedBytes: keyspace.stats.untouchedBytes,
       protectedKeys: keyspace.protectedKeys,
       protectedBytes: keyspace.protectedBytes,
-      expired: keyspace.expired,
-      expiredMembers: keyspace.expiredMembers,
-      activelyExpired: keyspace.activelyExpired,
-      activelyExpiredMembers: keyspace.activelyExpiredMembers,
-      evicted: keyspace.evicted,
-      evictedWithoutTtl: keyspace.evictedWithoutTtl,
+      expired: keyspace.stats.expired,
+      expiredMembers: keyspace.stats.expiredMembers,
+      activelyExpired: keyspace.stats.activelyExpired,
+      activelyExpiredMembers: keyspace.stats.activelyExpiredMembers,
+      evicted: keyspace.stats.evicted,
+      evictedWithoutTtl: keyspace.stats.evictedWithoutTtl,
       hits: machine.hits,
       misses: machine.misses,
     };
@@ -294,8 +294,8 @@ function databasesOf(keyspace: Keyspace): DatabaseInfo[] {
     found.push({
       database,
       keys,
-      keysWithTtl: keyspace.keysWithTtlOf(database),
-      timedValues: keyspace.timedValuesOf(database),
+      keysWithTtl: keyspace.stats.keysWithTtlOf(database),
+      timedValues: keyspace.stats.timedValuesOf(database),
     });
   }
   return found;

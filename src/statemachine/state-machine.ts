@@ -152,14 +152,15 @@ export class StateMachine {
    * only grows.
    */
   get maintenanceWork(): number {
-    const { expired, expiredMembers, evicted, cowBytesTotal, compactionSteps } = this.keyspace;
+    const { expired, expiredMembers, evicted, cowBytesTotal, compactionSteps } =
+      this.keyspace.stats;
     const compacted = compactionSteps / Steps.move;
     return (
       expired +
       expiredMembers +
       evicted +
       compacted +
-      this.keyspace.freeingEntries * machineLimits.applyCommandsPerFreeingEntry +
+      this.keyspace.stats.freeingEntries * machineLimits.applyCommandsPerFreeingEntry +
       cowBytesTotal / machineLimits.applyCopiedPieceBytes
     );
   }

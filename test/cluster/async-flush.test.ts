@@ -9,7 +9,7 @@ import { backupOf } from '../harness/sim/backups.js';
 const { flushedBytesPerEntry } = agreedLimits;
 afterEach(() => void Object.assign(agreedLimits, { flushedBytesPerEntry }));
 
-const isFreeing = (node: ScenarioNode) => node.machine.keyspace.unfreedBytes > 0;
+const isFreeing = (node: ScenarioNode) => node.machine.keyspace.stats.unfreedBytes > 0;
 
 /** Starts a cluster with pages in one database and a session in the other. */
 async function start(nodes: number, database = 1, count = 100) {
@@ -53,7 +53,7 @@ it('a restored backup lacks the flushed keys, and frees their memory', async () 
   await pages.call('SET', 'page1', 'new');
   expect(await pages.call('INFO', 'memory')).toMatch(/lazyfree_pending_objects:[1-9]/);
   const backup = backupOf(cluster.leader.sim);
-  expect(backup.keyspace.unfreedBytes).toBeGreaterThan(0);
+  expect(backup.keyspace.stats.unfreedBytes).toBeGreaterThan(0);
   await restart(cluster, backup);
   expect(await cluster.leader.command('KEYS', '*')).toEqual(['page1']);
   await until(() => !isFreeing(cluster.leader));

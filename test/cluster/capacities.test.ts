@@ -123,7 +123,7 @@ it.each(cases)(
       await expect(node.command(...write(999))).rejects.toThrow(refusal + cause);
       expect(await node.command('EXISTS', 'k0', 'k999')).toBe(1);
     }
-    expect(cluster.leader.machine.keyspace.evicted).toBe(0);
+    expect(cluster.leader.machine.keyspace.stats.evicted).toBe(0);
     expect(await client.call('DEL', ...numbered(12).map((nth) => `k${nth}`))).toBeGreaterThan(0);
     expect(errorsIn([await client.reply(...write(999))])).toEqual([]);
     await cluster.equalDigest();
@@ -147,7 +147,7 @@ describe('with a policy that evicts, and maxmemory above the capacity', () => {
         expect(await client.call('STRLEN', 'k0')).toBeGreaterThan(0);
         await pass(1000);
       }
-      expect([keyspace().size, keyspace().evicted]).toEqual([21, 39]);
+      expect([keyspace().size, keyspace().stats.evicted]).toEqual([21, 39]);
       await restartAll();
     },
   );

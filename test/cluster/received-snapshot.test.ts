@@ -61,7 +61,7 @@ it('releases the old keys before it loads the new ones, and clients wait for tho
   const blocked = follower.command('XREAD', 'BLOCK', 0, 'STREAMS', 'stream', '1-0');
   await pass(100);
   await beginLoad();
-  expect(follower.machine.keyspace.allocatedBytes).toBe(0);
+  expect(follower.machine.keyspace.stats.allocatedBytes).toBe(0);
   const lines = ['GET key', 'DBSIZE', 'SORT list', 'SORT list BY no GET #', 'SETRANGE filler 0 y'];
   const replies = [...lines, 'CLUSTER COUNTKEYSINSLOT 12539'].map((line) =>
     follower.command(...line.split(' ')),
@@ -155,7 +155,7 @@ it('keeps the old keys for local reads until the new ones are loaded', {
   disks.mayLoad = true;
   await cluster.equalDigest();
   expect(await follower.command('GET', 'key')).toBe('new');
-  expect(keyspace.allocatedBytes).toBe(0);
+  expect(keyspace.stats.allocatedBytes).toBe(0);
 });
 
 it.each<[string, (chunks: Uint8Array[]) => Uint8Array[]]>(

@@ -173,7 +173,7 @@ export class LogMaker {
   }
 
   private change(pairs: readonly (readonly [string, string])[]): void {
-    this.evicted.push(this.machine.machine.keyspace.evicted);
+    this.evicted.push(this.machine.machine.keyspace.stats.evicted);
     this.machine.replay(encodeSettings(this.machine.nowMs, this.seed(), pairs));
   }
 

@@ -145,7 +145,7 @@ describe('a replica restored from snapshots', () => {
         replicas.step();
         if (step % 60 === 0) replicas.copy = restored(replicas.copy);
       }
-      expect(replicas.whole.keyspace.expired).toBeGreaterThan(0);
+      expect(replicas.whole.keyspace.stats.expired).toBeGreaterThan(0);
       expect(digest(replicas.copy)).toBe(digest(replicas.whole));
     },
   );

@@ -361,7 +361,7 @@ export class LinkClient {
     const coming: NextBatch[] = [];
     const request = (index: number) => {
       const lacking = this.lacking.ask(linkLimits.linkBatchKeysMax);
-      const { evictedLinked } = this.parts.group.keyspace();
+      const { evictedLinked } = this.parts.group.keyspace().stats;
       const evicted = session.takesEvicted ? ['EVICTED', String(evictedLinked)] : [];
       const words = [...evicted, ...lacking.flatMap(({ words }) => words)];
       const reply = connection.ask('TGCACHE', 'LINK-READ', 'NEXT', String(index), ...words);

@@ -467,7 +467,7 @@ export class Links {
     const { group, sharedSettings, linkChanges } = this.parts;
     const prepared = movesIn(sharedSettings).get(prefix);
     if (prepared?.to === to) return this.checkEvictions(prefix, to, evicted - prepared.evicted);
-    if (evicted === 0 && group.keyspace().evictedLinked === 0) return null;
+    if (evicted === 0 && group.keyspace().stats.evictedLinked === 0) return null;
     const error = await linkChanges.change(() => {
       const changes = this.givenHome(prefix, to);
       if (typeof changes === 'string' || changes.length === 0) return changes;

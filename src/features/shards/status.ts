@@ -53,7 +53,7 @@ export async function ownReport(parts: StatusParts): Promise<ShardMethods['repor
     usedBytes,
     maxmemory,
     maxkeys,
-    evicted,
+    stats: { evicted },
     policy,
   } = group.state.shards.keyspace;
   const isHalfFull =

@@ -91,7 +91,7 @@ export class AppliedState {
   /** Lets go of the keys. They cannot be read until replace() is called. */
   releaseKeys(): void {
     const { keyspace } = this.machine;
-    const bytes = keyspace.allocatedBytes;
+    const bytes = keyspace.stats.allocatedBytes;
     keyspace.releaseKeys();
     this.onKeysReleased?.(bytes);
   }

@@ -126,7 +126,7 @@ export class LogWatch implements LogReport {
     else if (this.untimed > 0) this.timeMilestones();
     const { keyspace } = this.options.state.machine;
     if (keyspace.wallAheadMs !== this.shifts[0]?.aheadMs) this.shift(keyspace.wallAheadMs);
-    this.notes?.applied(entry.index, cameMs, keyspace);
+    this.notes?.applied(entry.index, cameMs, keyspace.stats);
   }
 
   /**
@@ -235,7 +235,7 @@ export class LogWatch implements LogReport {
   }
 
   watch(): void {
-    this.notes ??= new NotesRing(this.options.state.machine.keyspace);
+    this.notes ??= new NotesRing(this.options.state.machine.keyspace.stats);
     this.endWatch();
     this.endWatch = this.options.clock.after(logWatchMs, () => {
       this.notes = null;

@@ -48,7 +48,7 @@ export class Restorer {
     const goesOn = () => !isStopped() && isWanted();
     const isStored = await writeState(snapshotStore, meta, machine, goesOn);
     // This node loads the snapshot like all others, and has no memory for a second copy.
-    const { allocatedBytes } = machine.keyspace;
+    const { allocatedBytes } = machine.keyspace.stats;
     machine.keyspace.releaseKeys();
     state.loadingProgress.restoredBytes = 0;
     state.onKeysReleased?.(allocatedBytes);

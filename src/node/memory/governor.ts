@@ -46,10 +46,11 @@ export class Governor {
         shares: () => this.shares,
         isLoading: () => state.loading,
         heldBytes: () =>
-          keyspace().allocatedBytes + state.loadingProgress.restoredBytes + derivedBytes(),
-        flushedBytes: () => keyspace().flushedBytes,
+          keyspace().stats.allocatedBytes + state.loadingProgress.restoredBytes + derivedBytes(),
+        flushedBytes: () => keyspace().stats.flushedBytes,
         uncollectedBytes: () =>
-          keyspace().untouchedBytes + (heap.countsResizableBuffers ? keyspace().cowBytesInUse : 0),
+          keyspace().stats.untouchedBytes +
+          (heap.countsResizableBuffers ? keyspace().stats.cowBytesInUse : 0),
       });
     state.onKeysReleased = (bytes) => this.garbage?.keysReleased(bytes);
     const watchCommands = () => {

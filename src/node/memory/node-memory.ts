@@ -132,7 +132,7 @@ export class NodeMemory implements MemoryReport {
   }
 
   get cowBytesMax(): number {
-    const { allocatedBytes } = this.options.state.machine.keyspace;
+    const { allocatedBytes } = this.options.state.machine.keyspace.stats;
     return cowBytesMax(this.shares, allocatedBytes + Number(this.shared(indexBytesSetting)));
   }
 

@@ -18,7 +18,9 @@ const returnedBytesPerMs = 128 * 1024;
 /** Maximum number of steps without a pause while the keyspace grows faster than that. */
 const hurriedStepsMax = 32;
 
-type Memory = Pick<Keyspace, 'hasSurplusMemory' | 'returnMemory' | 'allocatedBytes'>;
+interface Memory extends Pick<Keyspace, 'hasSurplusMemory' | 'returnMemory'> {
+  readonly stats: Pick<Keyspace['stats'], 'allocatedBytes'>;
+}
 
 export class SurplusMemory {
   private cancel: () => void;
@@ -46,7 +48,7 @@ export class SurplusMemory {
   check(): void {
     const keyspace = this.keyspace();
     const most = this.allocatedBytesMax();
-    const bytes = keyspace.allocatedBytes;
+    const bytes = keyspace.stats.allocatedBytes;
     this.allowedBytes = Math.max(most, Math.min(this.allowedBytes, bytes));
     if (this.isStopped || this.isHurried || bytes <= most || !keyspace.hasSurplusMemory) return;
     this.isHurried = bytes > this.allowedBytes;
@@ -68,13 +70,13 @@ export class SurplusMemory {
     this.isWaiting = false;
     this.isHurried = false;
     const keyspace = this.keyspace();
-    const before = keyspace.allocatedBytes;
+    const before = keyspace.stats.allocatedBytes;
     let hasMore = keyspace.returnMemory();
     for (let steps = 1; hasMore && steps < hurriedStepsMax; steps++) {
-      if (keyspace.allocatedBytes <= this.allowedBytes) break;
+      if (keyspace.stats.allocatedBytes <= this.allowedBytes) break;
       hasMore = keyspace.returnMemory();
     }
-    const waitMs = Math.max(pauseMs, (before - keyspace.allocatedBytes) / returnedBytesPerMs);
+    const waitMs = Math.max(pauseMs, (before - keyspace.stats.allocatedBytes) / returnedBytesPerMs);
     this.cancel = hasMore ? this.clock.after(waitMs, () => this.step()) : this.wait(false);
   }
 }

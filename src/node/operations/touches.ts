@@ -36,7 +36,7 @@ export class TouchWindow {
   private evictedBefore = 0;
 
   /** Call it on every tick. Returns true at the end of a window. */
-  tick({ evicted, size }: { readonly evicted: number; readonly size: number }): boolean {
+  tick(evicted: number, size: number): boolean {
     this.ticks++;
     const evictedNow = evicted - this.evictedBefore;
     if (this.ticks < windowTicksMax && evictedNow < Math.max(1, size * evictedShare)) return false;
@@ -103,8 +103,10 @@ export class Touches {
   tick(): void {
     const { keyspace } = this.options.state.machine;
     if (keyspace.isReleased) return;
-    this.missChecks.tick(keyspace.evicted);
-    if (this.window.tick(keyspace) || this.collector.isFull || this.misses.isFull) this.endWindow();
+    const { evicted } = keyspace.stats;
+    this.missChecks.tick(evicted);
+    const isOver = this.window.tick(evicted, keyspace.size);
+    if (isOver || this.collector.isFull || this.misses.isFull) this.endWindow();
   }
 
   /** Logs the touches on the leader, or sends them to it. */

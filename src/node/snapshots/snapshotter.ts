@@ -35,10 +35,9 @@ export interface SnapshotterOptions {
   readonly openView: () => StateView;
   /** Returns the approximate size of such a view. */
   readonly stateBytes: () => number;
-  readonly keyspace: () => Pick<
-    Keyspace,
-    'snapshotBytes' | 'workOwed' | 'maxmemory' | 'allocatedBytes' | 'cowBytesTotal'
-  >;
+  readonly keyspace: () => Pick<Keyspace, 'workOwed' | 'maxmemory'> & {
+    readonly stats: Pick<Keyspace['stats'], 'snapshotBytes' | 'allocatedBytes' | 'cowBytesTotal'>;
+  };
   /** Returns the memory that a view which is opened now may take. */
   readonly cowBytesMax: () => number;
   /** Returns the level at which the cluster works. */
@@ -250,7 +249,10 @@ export class Snapshotter {
   /** True if the last snapshot is far larger than a new one would be. */
   private get hasShrunk(): boolean {
     if (this.options.driver.core.lastApplied < this.receivedIndex) return false;
-    const { snapshotBytes, workOwed } = this.options.keyspace();
+    const {
+      stats: { snapshotBytes },
+      workOwed,
+    } = this.options.keyspace();
     const savedBytes = this.lastKeyspaceBytes - snapshotBytes;
     return !workOwed && savedBytes > Math.max(snapshotBytes / 2, nodeLimits.shrunkSnapshotBytesMin);
   }
@@ -390,7 +392,7 @@ export class Snapshotter {
     const view = this.openView();
     this.view = view;
     const changes = this.options.changes();
-    const keyspaceBytes = this.options.keyspace().snapshotBytes;
+    const keyspaceBytes = this.options.keyspace().stats.snapshotBytes;
     try {
       const { stateBytes, level } = this.options;
       const writer = await undo.stage(meta, stateBytes(), level());
@@ -425,7 +427,7 @@ export class Snapshotter {
 
   private openView(): SpooledView {
     const { keyspace, snapshotStore, openView, onError } = this.options;
-    const { allocatedBytes } = keyspace();
+    const { allocatedBytes } = keyspace().stats;
     return this.boundView(openView(), () =>
       snapshotStore.openSpool(allocatedBytes).catch((error: unknown) => {
         onError("can't use a temporary file for the snapshot, so it will use more memory", error);
@@ -437,7 +439,7 @@ export class Snapshotter {
   /** Keeps a view that has just been opened within the memory plan. */
   boundView(view: StateView, openSpool: () => Promise<SnapshotSpool | null>): SpooledView {
     const { keyspace, clock } = this.options;
-    const { snapshotBytes, cowBytesTotal } = keyspace();
+    const { snapshotBytes, cowBytesTotal } = keyspace().stats;
     const { appliedBytes } = this;
     return new SpooledView({
       view,
@@ -445,7 +447,7 @@ export class Snapshotter {
       openSpool,
       // The view keeps long values without a copy, so only the log shows that they are replaced.
       changedBytes: () =>
-        Math.max(keyspace().cowBytesTotal - cowBytesTotal, this.appliedBytes - appliedBytes),
+        Math.max(keyspace().stats.cowBytesTotal - cowBytesTotal, this.appliedBytes - appliedBytes),
       changedBytesMax: Math.min(this.options.cowBytesMax(), nodeLimits.viewChangedBytesMax),
       viewBytes: snapshotBytes,
     });

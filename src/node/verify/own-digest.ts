@@ -46,7 +46,9 @@ export class OwnDigest {
 
   private get hasMemory(): boolean {
     const { state, memory, snapshotter } = this.options;
-    return !snapshotter.isSaving || 2 * state.machine.keyspace.snapshotBytes <= memory.cowBytesMax;
+    return (
+      !snapshotter.isSaving || 2 * state.machine.keyspace.stats.snapshotBytes <= memory.cowBytesMax
+    );
   }
 
   /** Delays snapshots for this time, and returns whether a digest could begin now. */

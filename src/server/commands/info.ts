@@ -346,7 +346,7 @@ function memory(parts: InfoCommandParts): Fields {
     ['mem_aof_buffer', 0],
     ['mem_allocator', 'v8'],
     ['active_defrag_running', 0],
-    ['lazyfree_pending_objects', parts.group.keyspace().unfreedKeys],
+    ['lazyfree_pending_objects', parts.group.keyspace().stats.unfreedKeys],
     ['lazyfreed_objects', 0],
     ['heap_and_external_memory', measured.used],
     ['heap_and_external_memory_peak', measured.peak],

@@ -12,8 +12,10 @@ import type { EvictionPreview } from './eviction/eviction-preview.js';
 import type { ProtectedNames } from './eviction/protected-names.js';
 import type { KeyListener } from './records/key-listener.js';
 import type { Capacity } from './state/capacity.js';
+import type { KeyspaceStats } from './state/keyspace-stats.js';
 import type { PolicyName } from './state/policy-numbers.js';
 import type { RemovalHistory } from './state/removal-history.js';
+import type { Savepoints } from './state/savepoints.js';
 import type { ServedSlots } from './state/served-slots.js';
 import type { HeldValue, KeyWalk, VisitKey } from './state/streamed-reads.js';
 import type { Collection, CollectionClass } from './trees/collection.js';
@@ -82,8 +84,7 @@ export interface KeyspaceView {
 export interface StreamedView extends KeyspaceView {
   /** True once a snapshot replaces the keys. Reading a key then throws, but the counters stay. */
   readonly isReleased: boolean;
-  /** Number of flushed keys that haven't been freed yet. `size` doesn't include them. */
-  readonly unfreedKeys: number;
+  readonly stats: Readonly<KeyspaceStats>;
   /** The hash slots that this cluster serves. */
   readonly slots: ServedSlots;
   /** Length of a string, or what the items of a tree count towards maxmemory. */
@@ -110,8 +111,7 @@ export interface StreamedView extends KeyspaceView {
   readonly maxkeys: number;
   readonly policy: PolicyName;
   readonly capacity: Capacity;
-  /** The memory for data that neither data nor undo uses. It is 0 without a memory limit. */
-  readonly spareBytes: number;
+  readonly savepoints: Pick<Savepoints, 'spareBytes'>;
   /** What the running command may still take. */
   readonly budget: Budget;
   /** Returns true if a limit is set, and the policy has a key that it may evict. */
@@ -127,13 +127,6 @@ export interface StreamedView extends KeyspaceView {
   /** Keys that are never evicted, whatever the policy is: number, and sum of their charges. */
   readonly protectedKeys: number;
   readonly protectedBytes: number;
-  /**
-   * Number of evicted keys that had no TTL of their own, since clients first waited for a queue.
-   * They may have been jobs.
-   */
-  readonly evictedWithoutTtl: number;
-  /** Number of evicted keys under linked prefixes. Below level 6, all evicted keys count. */
-  readonly evictedLinked: number;
   /** Returns why the key is never evicted (Protection in record-table.ts), or Protection.none. */
   protection(slot: number): number;
   /** Returns the first slot in this range that may have a key of the database, or `end`. */
@@ -182,16 +175,7 @@ export interface KeyProtection {
 
 /** Changes that belong together, so that either all of them remain or none. */
 export interface UndoableChanges {
-  /** Sets a savepoint, which keepChanges() or undoChanges() ends. Savepoints nest. */
-  beginUndoable(): void;
-  /** True while there is a savepoint. */
-  readonly isUndoable: boolean;
-  /** Total size, in bytes, of what was kept. It is equal on all nodes. */
-  readonly undoBytes: number;
-  /** What that, flushed keys and the growth of the data take beyond the memory for the data. */
-  readonly undoExcessBytes: number;
-  keepChanges(): void;
-  undoChanges(): void;
+  readonly savepoints: Savepoints;
 }
 
 /** Refuses older guarded fills without a change of a key. */

@@ -286,7 +286,7 @@ export function callCommand(
   }
   if (run.host.isWatched) show(run, fullName(spec), args);
   if (!effects.hasWritten && writes.level >= Level.scriptUndo) {
-    writes.keyspace.beginUndoable();
+    writes.keyspace.savepoints.beginUndoable();
     writes.parts.beginUndoable();
   }
   effects.hasWritten = true;

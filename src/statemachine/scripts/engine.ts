@@ -227,7 +227,7 @@ export class Engine {
     if (running === null) return;
     const { writes, effects, host, outbox } = running;
     if (effects.hasWritten && this.level >= Level.scriptUndo) {
-      writes!.keyspace.keepChanges();
+      writes!.keyspace.savepoints.keepChanges();
       writes!.parts.keepChanges();
     }
     for (const message of effects.messages) {
@@ -239,7 +239,7 @@ export class Engine {
 
   private undo(running: ScriptRun | null): void {
     if (!running?.effects.hasWritten) return;
-    running.writes!.keyspace.undoChanges();
+    running.writes!.keyspace.savepoints.undoChanges();
     running.writes!.parts.undoChanges();
   }
 

@@ -319,12 +319,15 @@ function lengthOf(words: readonly string[]): number {
 
 /** Returns the memory of the effects that are held back until the script has ended. */
 function undoMemoryOf({ writes, effects }: ScriptRun): number {
-  return effects.heldBytes + (writes?.keyspace.isUndoable ? writes.keyspace.undoExcessBytes : 0);
+  return (
+    effects.heldBytes +
+    (writes?.keyspace.savepoints.isUndoable ? writes.keyspace.savepoints.undoExcessBytes : 0)
+  );
 }
 
 /** @throws ScriptEnd if the script has changed so much that undoing it needs too much memory. */
 function checkChanges({ writes }: ScriptRun): void {
-  if (writes!.keyspace.undoBytes <= agreedLimits.scriptUndoBytesMax) return;
+  if (writes!.keyspace.savepoints.undoBytes <= agreedLimits.scriptUndoBytesMax) return;
   throw new ScriptEnd('the script changes too much data');
 }
 

@@ -15,10 +15,14 @@ import { cancelUses } from './key-uses.js';
 type PerArgument = 'streamedValueBytesMin' | 'streamedPieceBytes';
 
 /** Returns what a reply may take of the unused memory for data, beyond the limit of a command. */
-export function borrowedBytes({ budget, spareBytes }: StreamedView): number {
+export function borrowedBytes({ budget, savepoints }: StreamedView): number {
   return Math.max(
     0,
-    Math.min(spareBytes, budget.bytesMax, agreedLimits.borrowingBytesMax - budget.bytesMax),
+    Math.min(
+      savepoints.spareBytes,
+      budget.bytesMax,
+      agreedLimits.borrowingBytesMax - budget.bytesMax,
+    ),
   );
 }
 
@@ -80,17 +84,17 @@ export function applyOnTrial(
   apply: () => void,
 ): void {
   const { keyspace } = context;
-  keyspace.beginUndoable();
+  keyspace.savepoints.beginUndoable();
   try {
     apply();
     if (held.isTooLarge) throw new CapacityError(keyspace.budget.refuseMemory());
   } catch (error) {
     const refusal = refusalIn(error);
     held.close();
-    keyspace.undoChanges();
+    keyspace.savepoints.undoChanges();
     cancelUses(context);
     return reply.error(refusal);
   }
-  keyspace.keepChanges();
+  keyspace.savepoints.keepChanges();
   held.sendTo(reply);
 }

@@ -152,7 +152,8 @@ function checkAndApply(context: ApplyContext, spec: WriteSpec, args: Args, reply
   const addressable = needsMemory(spec, args) ? pagesToGrow : capacity.pagesToRemove;
   const pages = Math.min(addressable, inMemory ?? addressable);
   // A script or a transaction is undone as a whole.
-  if (context.keyspace.isUndoable) return applyWithPages(pages, context, spec, args, reply);
+  if (context.keyspace.savepoints.isUndoable)
+    return applyWithPages(pages, context, spec, args, reply);
   const held = new HeldReply({ streamedBytesMin: agreedLimits.streamedPieceBytes + 1 });
   applyOnTrial(context, held, reply, () => applyWithPages(pages, context, spec, args, held));
 }

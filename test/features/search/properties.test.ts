@@ -110,6 +110,6 @@ it.each(seeds)('seed %i', { timeout: 60_000 }, async (seed) => {
     }
   }
   expect(overlaps).toBeGreaterThan(5);
-  expect(follower.machine.keyspace.evicted).toBeGreaterThan(0);
+  expect(follower.machine.keyspace.stats.evicted).toBeGreaterThan(0);
   await cluster.equalDigest();
 });

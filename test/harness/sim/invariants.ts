@@ -153,8 +153,8 @@ export class Invariants {
   /** What is deleted and not freed never takes more memory than the keys did. */
   private checkDeleted(id: NodeId, { keyspace }: StateMachine): void {
     this.mostBytes = Math.max(this.mostBytes, keyspace.usedBytes);
-    if (keyspace.unfreedBytes <= this.mostBytes) return;
-    const what = `${id} has not freed ${keyspace.unfreedBytes} bytes of deleted values`;
+    if (keyspace.stats.unfreedBytes <= this.mostBytes) return;
+    const what = `${id} has not freed ${keyspace.stats.unfreedBytes} bytes of deleted values`;
     throw new SimFailure('deleted values', what);
   }
 

@@ -309,7 +309,7 @@ export class Simulation implements Recovered {
     // Operations in flight may still become writes whose whole TTL lies ahead.
     await scheduler.run(Math.max(scheduler.now, links.quietAt) + longestTtlMs * 1.1);
     // This does not read keys, as reads would log the time.
-    const keysLeft = () => this.nemesis.leader?.parts?.state.machine.keyspace.keysWithTtl;
+    const keysLeft = () => this.nemesis.leader?.parts?.state.machine.keyspace.stats.keysWithTtl;
     await this.reach('end of the keys that are due', progressMs, () => keysLeft() === 0);
     await this.readAll(survivors, true);
   }

@@ -7,11 +7,11 @@ import { machineLimits } from '../../../src/statemachine/limits.js';
 it('pauses briefly after a page that was moved, and for long after an arena', () => {
   const releasedBySteps = [0, machineLimits.pageArenaBytes, 0, machineLimits.pageArenaBytes];
   const keyspace = {
-    allocatedBytes: 10 * machineLimits.pageArenaBytes,
+    stats: { allocatedBytes: 10 * machineLimits.pageArenaBytes },
     hasSurplusMemory: true,
     returnMemory(): boolean {
       const bytes = releasedBySteps.shift();
-      this.allocatedBytes -= bytes ?? 0;
+      this.stats.allocatedBytes -= bytes ?? 0;
       return bytes !== undefined;
     },
   };
@@ -37,7 +37,7 @@ it.each([
   [99, [3]],
 ])('ends its wait only above its share: 100 bytes of %i', (share, expected) => {
   const keyspace = {
-    allocatedBytes: 100,
+    stats: { allocatedBytes: 100 },
     hasSurplusMemory: true,
     returnMemory: () => true,
   };
@@ -58,9 +58,9 @@ it.each([
 
 it('keeps pace with writers that replace the values by those of another size', () => {
   const keyspace = {
-    allocatedBytes: 100,
+    stats: { allocatedBytes: 100 },
     hasSurplusMemory: true,
-    returnMemory: () => --keyspace.allocatedBytes > 0,
+    returnMemory: () => --keyspace.stats.allocatedBytes > 0,
   };
   const due: (() => void)[] = [];
   const after = (delayMs: number, run: () => void) => {
@@ -74,11 +74,11 @@ it('keeps pace with writers that replace the values by those of another size', (
     () => share,
   );
   const grow = (bytes: number) => {
-    keyspace.allocatedBytes += bytes;
+    keyspace.stats.allocatedBytes += bytes;
     surplus.check();
     surplus.check();
     for (const run of due.splice(0)) run();
-    return keyspace.allocatedBytes;
+    return keyspace.stats.allocatedBytes;
   };
   expect([20, 20, 20, 50, 0].map(grow)).toEqual([120, 125, 125, 143, 125]);
   share = 12;

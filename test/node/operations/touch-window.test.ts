@@ -8,7 +8,7 @@ import { MissChecks, TouchWindow } from '../../../src/node/operations/touches.js
 function ticksUntilOver(window: TouchWindow, evictedPerTick: number, evictedBefore = 0): number {
   for (let ticks = 1; ; ticks++) {
     const evicted = evictedBefore + ticks * evictedPerTick;
-    if (window.tick({ evicted, size: 1000 })) return ticks;
+    if (window.tick(evicted, 1000)) return ticks;
   }
 }
 

@@ -23,7 +23,7 @@ it('DEBUG RELOAD builds the same state again for all its users', async () => {
   });
   const ofOld = digestOf(state, clock);
   report.reload();
-  expect(commands.machine.keyspace.allocatedBytes).toBe(0);
+  expect(commands.machine.keyspace.stats.allocatedBytes).toBe(0);
   expect(state.machine).not.toBe(commands.machine);
   const digests = [digestOf(state, clock), ofOld];
   const turns = setInterval(() => clock.turn(), 0);

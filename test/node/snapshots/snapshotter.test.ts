@@ -57,11 +57,9 @@ class World extends DriverWorld {
       openView: () => this.openView(),
       stateBytes: () => this.stateBytes,
       keyspace: () => ({
-        snapshotBytes: this.snapshotBytes,
         workOwed: false,
         maxmemory: this.maxmemory,
-        allocatedBytes: 0,
-        cowBytesTotal: 0,
+        stats: { snapshotBytes: this.snapshotBytes, allocatedBytes: 0, cowBytesTotal: 0 },
       }),
       cowBytesMax: () => this.cowBytesMax,
       level: () => 1,

@@ -43,7 +43,7 @@ async function saveSlowly() {
   await pass(100);
   for (const key of keys) await node.command('APPEND', key, 'w'.repeat(valueBytes));
   for (const key of keys) await node.command('SET', `new:${key}`, 'n'.repeat(valueBytes));
-  const { cowBytesTotal: copiedBytes } = node.machine.keyspace;
+  const { cowBytesTotal: copiedBytes } = node.machine.keyspace.stats;
   openStore();
   return { reply: await saved, copiedBytes };
 }

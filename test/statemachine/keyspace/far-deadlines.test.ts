@@ -76,8 +76,8 @@ it.each(['allkeys-tlru', 'tlru-due'])(
     expect(left.length).toBeGreaterThan(10);
     expect(machine.run('DBSIZE')).toBe(`:${left.length}\r\n`);
     const far = left.filter(Number.isFinite).length;
-    expect(machine.machine.keyspace.keysWithTtl).toBe(far);
+    expect(machine.machine.keyspace.stats.keysWithTtl).toBe(far);
     machine.run('FLUSHALL');
-    expect(machine.machine.keyspace.keysWithTtl).toBe(0);
+    expect(machine.machine.keyspace.stats.keysWithTtl).toBe(0);
   },
 );

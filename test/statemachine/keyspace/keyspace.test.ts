@@ -209,7 +209,11 @@ describe('Keyspace', () => {
     expect(keyspace.expiryOwed).toBe(true);
     keyspace.advance(1000);
     keyspace.advance(1000);
-    expect([keyspace.size, keyspace.keysWithTtl, keyspace.expired]).toEqual([0, 0, count]);
+    expect([keyspace.size, keyspace.stats.keysWithTtl, keyspace.stats.expired]).toEqual([
+      0,
+      0,
+      count,
+    ]);
     expect(keyspace.expiryOwed).toBe(false);
   });
 
@@ -222,7 +226,7 @@ describe('Keyspace', () => {
     expect(owed).toBe(10);
     for (let at = 0; at < count; at++) put(keyspace, `k${at}`, 'new');
     expect(keyspace.size).toBe(count);
-    expect(keyspace.expired).toBe(count);
+    expect(keyspace.stats.expired).toBe(count);
   });
 
   it('never sets its time back', () => {
@@ -241,7 +245,7 @@ describe('Keyspace', () => {
     keyspace.flush();
     expect([keyspace.size, keyspace.usedBytes, keyspace.nextDueMs()]).toEqual([0, 0, 0]);
     expect([keyspace.maxmemory, keyspace.maxkeys, keyspace.policy]).toEqual([1000, 3, 'tlru-due']);
-    expect([keyspace.nowMs, keyspace.evicted]).toEqual([700, 2]);
+    expect([keyspace.nowMs, keyspace.stats.evicted]).toEqual([700, 2]);
     expect(keyspace.version(put(keyspace, 'k4'))).toBeGreaterThan(version);
   });
 
@@ -257,9 +261,9 @@ describe('Keyspace', () => {
     // The view reads only the first of these states.
     expect([reuses(), reuses()]).toEqual([false, true]);
     view.close();
-    keyspace.beginUndoable();
+    keyspace.savepoints.beginUndoable();
     expect(reuses()).toBe(false);
-    keyspace.undoChanges();
+    keyspace.savepoints.undoChanges();
     expect(has(keyspace, 'after!')).toBe(true);
   });
 
@@ -267,18 +271,18 @@ describe('Keyspace', () => {
     const keyspace = new Keyspace();
     const flush = (valueBytes: number) => {
       put(keyspace, 'key', new Uint8Array(valueBytes));
-      const { allocatedBytes } = keyspace;
+      const { allocatedBytes } = keyspace.stats;
       keyspace.flush();
       return allocatedBytes;
     };
     flush(1);
-    expect(keyspace.flushedBytes).toBe(0);
+    expect(keyspace.stats.flushedBytes).toBe(0);
     const view = keyspace.openView();
     const viewedBytes = flush(9_000_000);
     flush(1);
-    expect(keyspace.flushedBytes).toBe(viewedBytes);
+    expect(keyspace.stats.flushedBytes).toBe(viewedBytes);
     view.close();
-    expect(keyspace.flushedBytes).toBe(0);
+    expect(keyspace.stats.flushedBytes).toBe(0);
   });
 });
 

@@ -124,7 +124,7 @@ describe('a write that needs more pages than are left', () => {
     machine.nowMs += 200;
     for (let entry = 0; entry < 20; entry++) machine.run('DBSIZE');
     const { keyspace } = machine.machine;
-    expect([keyspace.expired, keyspace.expiredMembers]).toEqual([1, 0]);
+    expect([keyspace.stats.expired, keyspace.stats.expiredMembers]).toEqual([1, 0]);
     expect(machine.run('HEXISTS', 'copy0', expiring[0]!)).toBe(':0\r\n');
     expect(mayUseLease(machine)).toBe(false);
     use({ slabPagesMax: 1000 });
@@ -133,7 +133,7 @@ describe('a write that needs more pages than are left', () => {
     expect(mayUseLease(restored(machine))).toBe(false);
     machine.nowMs += agreedLimits.expiryRetryMs;
     for (let entry = 0; entry < 20; entry++) machine.run('DBSIZE');
-    expect(keyspace.expiredMembers).toBe(11 * expiring.length);
+    expect(keyspace.stats.expiredMembers).toBe(11 * expiring.length);
     expect(mayUseLease(machine)).toBe(true);
     expect(mayUseLease(restored(machine))).toBe(true);
     machine.run('SET', 'long', 'v', 'EX', '3600');
@@ -275,7 +275,7 @@ describe('RESTORE of a stream', () => {
     const machine = new CommandMachine(newest);
     for (const value of members(500)) machine.run('XADD', 's', '*', 'f', value);
     const payload = bulkIn(machine.run('DUMP', 's'));
-    const trial = vi.spyOn(machine.machine.keyspace, 'beginUndoable');
+    const trial = vi.spyOn(machine.machine.keyspace.savepoints, 'beginUndoable');
     expect(machine.run('RESTORE', 'to', '0', payload)).toBe('+OK\r\n');
     expect(trial).not.toHaveBeenCalled();
   });

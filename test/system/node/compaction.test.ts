@@ -14,7 +14,8 @@ async function fragment({ leader, nodes }: Cluster): Promise<void> {
   await leader.command('EVAL', deleteMost, '0');
 }
 
-const allocated = ({ nodes }: Cluster) => nodes.map((node) => node.machine.keyspace.allocatedBytes);
+const allocated = ({ nodes }: Cluster) =>
+  nodes.map((node) => node.machine.keyspace.stats.allocatedBytes);
 
 it('an idle cluster shrinks its memory and its snapshots, and then rests', async () => {
   const cluster = await startCluster({ nodes: 3 });
@@ -31,7 +32,7 @@ it('an idle cluster shrinks its memory and its snapshots, and then rests', async
   await until(() => follower!.machine.keyspace.size > 0);
   // From the first snapshot it would begin with all keys.
   expect(follower!.machine.keyspace.size).toBe(120);
-  expect(follower!.machine.keyspace.compactionSteps).toBe(0);
+  expect(follower!.machine.keyspace.stats.compactionSteps).toBe(0);
   await cluster.equalDigest();
   expect(await follower!.command('GETRANGE', 'k2400', '10000', '-1')).toBe('2400');
 });
@@ -42,7 +43,7 @@ it('a paused follower does not hold up compaction, and then reaches the same sta
   const [paused] = cluster.followers;
   paused!.pause();
   await until(() => allocated(cluster).filter((bytes) => bytes < 12 * MiB).length === 2);
-  expect(paused!.machine.keyspace.allocatedBytes).toBeGreaterThan(24 * MiB);
+  expect(paused!.machine.keyspace.stats.allocatedBytes).toBeGreaterThan(24 * MiB);
   paused!.resume();
   await until(() => Math.max(...allocated(cluster)) < 12 * MiB);
   await cluster.equalDigest();

@@ -79,10 +79,10 @@ it('deleted values count as used until they are freed, and evict no other key', 
   const before = keyspace.usedBytes;
   machine.run('DEL', 'list', 'set', 'others', 'sorted', 'places');
   const deleted = before - keyspace.usedBytes;
-  expect(Math.abs(keyspace.unfreedBytes - deleted)).toBeLessThan(6 * KiB);
+  expect(Math.abs(keyspace.stats.unfreedBytes - deleted)).toBeLessThan(6 * KiB);
   machine.run('SET', 'key', 'value');
-  expect(keyspace.unfreedBytes).toBeLessThan(deleted);
-  expect(keyspace.unfreedBytes).toBeGreaterThan(0);
+  expect(keyspace.stats.unfreedBytes).toBeLessThan(deleted);
+  expect(keyspace.stats.unfreedBytes).toBeGreaterThan(0);
   while (keyspace.workOwed) machine.run('DBSIZE');
-  expect(keyspace.unfreedBytes).toBe(0);
+  expect(keyspace.stats.unfreedBytes).toBe(0);
 });

@@ -45,7 +45,7 @@ export class EvictedJobs {
   /** Called periodically. Only the leader warns, as all nodes evict the same keys. */
   tick(): void {
     const { group, report, clock, onJobsEvicted } = this.parts;
-    const count = group.keyspace().evictedWithoutTtl;
+    const count = group.keyspace().stats.evictedWithoutTtl;
     const keys = count - (this.seen ?? count);
     // Entries that a node reads from its disk at the start are not current activity.
     this.seen = report.loadingInfo() === null ? count : null;

@@ -88,7 +88,8 @@ export class TransactionRun {
       of: writes === null ? 'read' : 'write',
       isUnread: reply === nullSink,
     });
-    const undoable = writes === null ? [] : [writes.keyspace, writes.parts, scriptsOf(writes)];
+    const undoable =
+      writes === null ? [] : [writes.keyspace.savepoints, writes.parts, scriptsOf(writes)];
     for (const each of undoable) each.beginUndoable();
     held.array(this.args.count - 2);
     let refusal: string | null;
@@ -108,7 +109,7 @@ export class TransactionRun {
   private refusalBeforeNext(tail: BoundedTail, held: HeldReply): string | null {
     const { keyspace } = this.context;
     const { budget } = keyspace;
-    const changes = this.writes?.keyspace;
+    const changes = this.writes?.keyspace.savepoints;
     if (budget.isTransactionExhausted && this.next < tail.start)
       return budget.refuseWork('transaction');
     const { scriptUndoBytesMax } = agreedLimits;

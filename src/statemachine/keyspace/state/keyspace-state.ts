@@ -19,7 +19,7 @@ import { OwnKeys } from '../orders/own-keys.js';
 import { ProbationShare } from '../orders/probation-share.js';
 import { RecencyQueue } from '../orders/recency-queue.js';
 import { ThrashDuel } from '../orders/thrash-duel.js';
-import { Databases } from '../records/databases.js';
+import { Databases, type Measure } from '../records/databases.js';
 import { HashIndex } from '../records/hash-index.js';
 import { RECORD_BYTES } from '../records/record-pages.js';
 import {
@@ -217,6 +217,11 @@ export class KeyspaceState {
       this.header,
     );
     return this.undo;
+  }
+
+  /** Returns one of a database's counts, without its flushed keys. */
+  countIn(database: number, measure: Measure): number {
+    return this.flushed.remaining(measure, this.databases.internal(database));
   }
 
   chargeOf(slot: number): number {

@@ -41,7 +41,8 @@ export class Shards {
   constructor(readonly keyspace: Keyspace) {}
 
   get facts(): RuleFacts {
-    const { unixMs, evicted, wallAheadMs, level, policy, names } = this.keyspace;
+    const { unixMs, wallAheadMs, level, policy, names } = this.keyspace;
+    const { evicted } = this.keyspace.stats;
     return {
       unixMs: Math.floor(unixMs),
       evicted,

@@ -113,7 +113,7 @@ export class SimShard {
     }
     if (machine.appliedIndex <= this.newestIndex) return;
     this.newestIndex = machine.appliedIndex;
-    this.evicted = machine.keyspace.evicted;
+    this.evicted = machine.keyspace.stats.evicted;
     const before = this.state;
     this.state = machine.shards.state;
     const isNew = machine !== this.machine || machine.settingsVersion !== this.settingsVersion;

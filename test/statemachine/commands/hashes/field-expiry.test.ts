@@ -268,7 +268,7 @@ it('reports the events of Redis', () => {
   expect(machine.takeEvents()).toBe('hexpired h');
   machine.pass(1);
   expect(machine.takeEvents()).toBe('hexpired h, del h');
-  expect(machine.machine.keyspace.expiredMembers).toBeGreaterThan(1);
+  expect(machine.machine.keyspace.stats.expiredMembers).toBeGreaterThan(1);
   expect(machine.say('EXISTS h')).toBe('0');
 });
 

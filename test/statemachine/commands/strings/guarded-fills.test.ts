@@ -250,7 +250,7 @@ it('no load of a second is refused beside 5,000 deletions and 5,000 evictions a 
     if (ms >= 1000 && node.run('SET', `row${ms}`, '1', 'IFUNCHANGED', positions[ms - 1000]!) !== ok)
       refused++;
   }
-  expect(node.machine.keyspace.evicted).toBeGreaterThan(55_000);
+  expect(node.machine.keyspace.stats.evicted).toBeGreaterThan(55_000);
   expect(refused).toBe(0);
 });
 

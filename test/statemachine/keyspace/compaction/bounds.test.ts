@@ -48,7 +48,7 @@ function sizesOf(machine: CommandMachine) {
   const { keyspace } = machine.machine;
   settle(machine);
   while (keyspace.returnMemory());
-  return { snapshot: machine.state().length, memory: keyspace.allocatedBytes };
+  return { snapshot: machine.state().length, memory: keyspace.stats.allocatedBytes };
 }
 
 /** The tables keep their first pages, and each size class has one that is not full. */
@@ -282,7 +282,7 @@ describe('long values', { tags: 'release' }, () => {
 it('nothing is done while there is little to gain', () => {
   const machine = filled('strings');
   each(machine, ['DEL'], numbers(150), (number) => [`k${40 * number}`]);
-  expect([settle(machine), machine.machine.keyspace.compactionSteps]).toEqual([0, 0]);
+  expect([settle(machine), machine.machine.keyspace.stats.compactionSteps]).toEqual([0, 0]);
 });
 
 it('the work of an entry is bounded, also within a leaf of long members', {
@@ -295,10 +295,10 @@ it('the work of an entry is bounded, also within a leaf of long members', {
   machine.run('DEL', 'doomed');
   let most = 0;
   while (keyspace.workOwed) {
-    const before = keyspace.compactionSteps;
+    const before = keyspace.stats.compactionSteps;
     machine.nowMs += 1000;
     pulse(machine);
-    most = Math.max(most, keyspace.compactionSteps - before);
+    most = Math.max(most, keyspace.stats.compactionSteps - before);
   }
   expect(most).toBeGreaterThan(0);
   expect(most).toBeLessThan(agreedLimits.compactionStepsMax + 2 * Steps.page);

@@ -77,7 +77,7 @@ describe.each(['default-ttl', 'max-ttl'])('%s', (setting) => {
     expect(ttls(machine, ...keys.map((key) => `${key}:own`))).toEqual([100, 100, 100]);
     machine.nowMs += 101_000;
     expect(machine.run('dbsize')).toBe(':3\r\n');
-    expect(machine.machine.keyspace.keysWithTtl).toBe(0);
+    expect(machine.machine.keyspace.stats.keysWithTtl).toBe(0);
   });
 
   it('still lets keys expire that are not kept', () => {
@@ -87,7 +87,10 @@ describe.each(['default-ttl', 'max-ttl'])('%s', (setting) => {
     expect(machine.run('pttl', 'jobs')).toBe(':1\r\n');
     machine.nowMs += 1;
     waitFor(machine, 'jobs');
-    expect([machine.run('llen', 'jobs'), machine.machine.keyspace.expired]).toEqual([':0\r\n', 1]);
+    expect([machine.run('llen', 'jobs'), machine.machine.keyspace.stats.expired]).toEqual([
+      ':0\r\n',
+      1,
+    ]);
   });
 
   it('reports that a TTL was taken back, and nothing for a new key', () => {
@@ -159,9 +162,9 @@ describe.each(['default-ttl', 'max-ttl'])('%s', (setting) => {
     const machine = start({ maxkeys: '1' });
     const { keyspace } = machine.machine;
     for (const key of ['a', 'b']) machine.run('set', key, 'x');
-    expect([keyspace.evicted, keyspace.evictedWithoutTtl]).toEqual([1, 0]);
+    expect([keyspace.stats.evicted, keyspace.stats.evictedWithoutTtl]).toEqual([1, 0]);
     waitFor(machine, 'jobs');
     for (const key of ['c', 'd']) machine.run('set', key, 'x', 'ex', '50');
-    expect([keyspace.evicted, keyspace.evictedWithoutTtl]).toEqual([3, 1]);
+    expect([keyspace.stats.evicted, keyspace.stats.evictedWithoutTtl]).toEqual([3, 1]);
   });
 });

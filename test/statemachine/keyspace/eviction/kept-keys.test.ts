@@ -34,8 +34,8 @@ const has = (machine: CommandMachine, key: string) => machine.run('exists', key)
 /** Writes keys that may be evicted until others had to leave. */
 function fill(machine: CommandMachine, prefix = 'cache:'): void {
   const { keyspace } = machine.machine;
-  const evicted = keyspace.evicted + 50;
-  for (let at = 0; keyspace.evicted < evicted; at++)
+  const evicted = keyspace.stats.evicted + 50;
+  for (let at = 0; keyspace.stats.evicted < evicted; at++)
     machine.run('set', prefix + at, 'x', 'ex', '9999');
 }
 
@@ -90,7 +90,7 @@ describe.each(policies)('%s never evicts', (policy) => {
     expect(machine.run('setrange', 'large', '50000', 'x')).toMatch(oom);
     expect(machine.run('copy', 'bull:1', 'large')).toMatch(oom);
     expect(machine.run('del', 'large', large)).toBe(':0\r\n');
-    expect([keyspace.evicted, keyspace.size]).toEqual([0, size]);
+    expect([keyspace.stats.evicted, keyspace.size]).toEqual([0, size]);
     expect(machine.run('set', 'bull:1', large, 'ex', '5000')).toBe('+OK\r\n');
     expect(machine.run('set', 'large', 'x'.repeat(40_000), 'ex', '5000')).toBe('+OK\r\n');
   });
@@ -142,7 +142,7 @@ describe.each(policies)('%s never evicts', (policy) => {
     for (let at = 0; at < kept; at++) machine.run('set', `q${at}`, 'x', 'ex', '5000');
     for (const key of ['a', 'b', 'c']) machine.run('set', key, 'x', 'ex', '9999');
     const { keyspace } = machine.machine;
-    expect([keyspace.evicted, keyspace.size, has(machine, 'c')]).toEqual([2, kept + 1, true]);
+    expect([keyspace.stats.evicted, keyspace.size, has(machine, 'c')]).toEqual([2, kept + 1, true]);
     machine.run('set', `q${kept}`, 'x');
     expect(keyspace.canMakeRoom()).toBe(false);
     const script = "return redis.call('set', 'd', 'x')";

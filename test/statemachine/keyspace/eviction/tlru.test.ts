@@ -52,7 +52,7 @@ describe('TLRU', () => {
     keyspace.advance(1000);
     put(keyspace, 'another');
     expect(present(keyspace, live)).toEqual(live);
-    expect([keyspace.expired, keyspace.evicted]).toEqual([1, 0]);
+    expect([keyspace.stats.expired, keyspace.stats.evicted]).toEqual([1, 0]);
   });
 
   it('rule 1: a used key that expired returns to the main queue with one use', () => {
@@ -210,7 +210,7 @@ describe('TLRU', () => {
       expect(keyspace.usedBytes).toBeLessThanOrEqual(200_000);
       expect(has(keyspace, name)).toBe(true);
     }
-    expect(keyspace.evicted).toBeGreaterThan(1000);
+    expect(keyspace.stats.evicted).toBeGreaterThan(1000);
   });
 
   it('evicts down to a lowered limit in limited steps with the next entries', () => {
@@ -230,7 +230,7 @@ describe('TLRU', () => {
     for (let at = 0; at < 20_000; at++)
       touch(keyspace, keyText(keyspace, put(keyspace, `k${at}`)), 3);
     put(keyspace, 'more');
-    expect([keyspace.size, keyspace.evicted]).toEqual([20_000, 1]);
+    expect([keyspace.size, keyspace.stats.evicted]).toEqual([20_000, 1]);
   });
 
   it('records no touches while usage is far below the limits', () => {
@@ -308,7 +308,7 @@ describe('other policies', () => {
     for (let at = 0; at < 5; at++) put(keyspace, `k${at}`);
     expect(keyspace.canMakeRoom()).toBe(false);
     put(keyspace, 'beyond');
-    expect([keyspace.size, keyspace.evicted, keyspace.workOwed]).toEqual([6, 0, false]);
+    expect([keyspace.size, keyspace.stats.evicted, keyspace.workOwed]).toEqual([6, 0, false]);
     keyspace.remove(find(keyspace, 'beyond'));
     keyspace.remove(find(keyspace, 'k0'));
     expect(keyspace.canMakeRoom()).toBe(true);

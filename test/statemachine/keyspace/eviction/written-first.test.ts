@@ -58,7 +58,7 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'allkeys-lru', 'volatile-lru'] a
             3,
           );
       }
-      expect(keyspace.evicted).toBeGreaterThan(500);
+      expect(keyspace.stats.evicted).toBeGreaterThan(500);
     });
 
     it('keeps a new key while all others are used, also the other new ones', () => {

@@ -90,7 +90,7 @@ describe('timing wheel', () => {
       if (next(10) === 0) keyspace.advance(keyspace.nowMs + next(3000));
       for (const [key, dueMs] of due) if (dueMs !== 0 && dueMs <= keyspace.nowMs) due.delete(key);
       expect(keyspace.size).toBe(due.size);
-      expect(keyspace.keysWithTtl).toBe([...due.values()].filter((ms) => ms !== 0).length);
+      expect(keyspace.stats.keysWithTtl).toBe([...due.values()].filter((ms) => ms !== 0).length);
     }
   });
 

@@ -127,7 +127,7 @@ describe('snapshot view', () => {
       for (let at = 0; at < 100; at++) put(keyspace, `${size}:${at}`, new Uint8Array(size).fill(2));
     }
     // The new values have 300,000 bytes. What is copied are the first granules and the tables.
-    expect(keyspace.cowBytesTotal).toBeLessThan(100_000);
+    expect(keyspace.stats.cowBytesTotal).toBeLessThan(100_000);
     expect(sameBytes(readAll(view), expected)).toBe(true);
   });
 
@@ -159,7 +159,7 @@ describe('restore', () => {
         }
         expect(sameBytes(snapshot(copy), snapshot(original))).toBe(true);
       }
-      expect(original.evicted > 0).toBe(policy !== 'noeviction');
+      expect(original.stats.evicted > 0).toBe(policy !== 'noeviction');
     },
   );
 

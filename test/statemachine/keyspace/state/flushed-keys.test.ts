@@ -40,16 +40,16 @@ function drain(commands: CommandMachine): void {
   const { keyspace } = commands.machine;
   for (let left = 10_000; left > 0 && keyspace.workOwed; left--)
     commands.replay(encodePulse(commands.nowMs, 0));
-  expect([keyspace.workOwed, keyspace.unfreedBytes]).toEqual([false, 0]);
+  expect([keyspace.workOwed, keyspace.stats.unfreedBytes]).toEqual([false, 0]);
 }
 
 function countsOf({ machine: { keyspace } }: CommandMachine): string {
-  const { size, usedBytes, keysWithTtl, protectedKeys, protectedBytes, expired, expiredMembers } =
-    keyspace;
+  const { keysWithTtl, expired, expiredMembers } = keyspace.stats;
+  const { size, usedBytes, protectedKeys, protectedBytes } = keyspace;
   const databases = [0, 1, 2].map((at) => [
     keyspace.sizeOf(at),
-    keyspace.keysWithTtlOf(at),
-    keyspace.timedValuesOf(at),
+    keyspace.stats.keysWithTtlOf(at),
+    keyspace.stats.timedValuesOf(at),
   ]);
   return JSON.stringify({
     size,
@@ -115,7 +115,7 @@ it.each(seeds)(
       });
       expect(got, text).toBe(expected);
       replica.replay(lazy.entries.at(-1)!);
-      if (lazy.machine.keyspace.unfreedBytes > 0) pendingSteps++;
+      if (lazy.machine.keyspace.stats.unfreedBytes > 0) pendingSteps++;
       if (step % 100 !== 0) continue;
       expect(replica.state().equals(lazy.state())).toBe(true);
       replica = restored(lazy);
@@ -174,11 +174,13 @@ it.each(['maxmemory', 'maxkeys', 'memory-capacity'])(
         expect(keyspace.canMakeRoom()).toBe(true);
         fill(commands, 1, prefix, 100);
       }
-      expect([keyspace.size, keyspace.evicted]).toEqual([420, 0]);
-      expect(keyspace.unfreedBytes).toBeGreaterThan(500 * 56);
+      expect([keyspace.size, keyspace.stats.evicted]).toEqual([420, 0]);
+      expect(keyspace.stats.unfreedBytes).toBeGreaterThan(500 * 56);
       // The limit still applies to the other keys.
       fill(commands, 1, 'more', 200);
-      expect(policy === 'noeviction' ? !keyspace.canMakeRoom() : keyspace.evicted > 0).toBe(true);
+      expect(policy === 'noeviction' ? !keyspace.canMakeRoom() : keyspace.stats.evicted > 0).toBe(
+        true,
+      );
     }
   },
 );
@@ -193,8 +195,8 @@ it('an entry frees a bounded number of keys, yet repeated flushes do not pile up
     const { usedBytes } = keyspace;
     commands.runIn(1, 'FLUSHDB', 'ASYNC');
     expect(commands.runIn(1, 'RANDOMKEY')).toBe('$-1\r\n');
-    expect(keyspace.unfreedBytes).toBeGreaterThan(usedBytes - flushedBytesPerEntry);
-    expect(keyspace.unfreedBytes).toBeLessThan(usedBytes);
+    expect(keyspace.stats.unfreedBytes).toBeGreaterThan(usedBytes - flushedBytesPerEntry);
+    expect(keyspace.stats.unfreedBytes).toBeLessThan(usedBytes);
   }
 });
 
@@ -240,7 +242,7 @@ it.each(seeds)(
     for (let step = 0; step < 300; step++) {
       commands.nowMs++;
       commands.runIn(below(3), ...line().split(' '));
-      expect(commands.machine.keyspace.unfreedBytes).toBe(0);
+      expect(commands.machine.keyspace.stats.unfreedBytes).toBe(0);
     }
     const replica = restored(commands);
     for (const each of [commands, replica]) each.replay(encodeLevel(commands.nowMs, 0, 12));

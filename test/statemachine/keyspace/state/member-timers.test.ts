@@ -85,5 +85,5 @@ it.each(
     machine.run(...nextCommand(below, machine.nowMs + keyspace.wallAheadMs));
     if (step % 50 === 0) checkTimers(keyspace);
   }
-  expect(keyspace.evicted).toBeGreaterThan(0);
+  expect(keyspace.stats.evicted).toBeGreaterThan(0);
 });

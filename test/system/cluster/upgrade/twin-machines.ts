@@ -1,6 +1,8 @@
 /** Applies the same entries to this build's state machine and to the last release's. */
+
 import { pathToFileURL } from 'node:url';
 import { expect } from 'vitest';
+import type { Savepoints } from '../../../../src/statemachine/keyspace/state/savepoints.js';
 import { compiled } from '../../../harness/processes/shared/compiled.js';
 import { digestOf, machineOf } from './released-machine.js';
 import { releaseFolder, releases } from './releases.js';
@@ -20,9 +22,11 @@ async function observe(directory: string) {
     counts.push([luaSteps, stepsLeft, bytesLeft, bytes, allocatedBytes]);
     endScript(luaSteps);
   };
-  const keepChanges = keyspace.keepChanges.bind(keyspace);
-  keyspace.keepChanges = () => {
-    counts.push([keyspace.undoBytes]);
+  // Up to 0.11.0, the keyspace itself has these members, and `savepoints` is a private array.
+  const savepoints = ('keepChanges' in keyspace ? keyspace : keyspace.savepoints) as Savepoints;
+  const keepChanges = savepoints.keepChanges.bind(savepoints);
+  savepoints.keepChanges = () => {
+    counts.push([savepoints.undoBytes]);
     keepChanges();
   };
   const apply = (entry: Uint8Array | null) => {

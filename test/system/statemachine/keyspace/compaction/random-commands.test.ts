@@ -115,7 +115,7 @@ it.each(seeds)('seed %i', (seed) => {
   setLimits({ scriptCallStepsMax: 3000, streamedPieceBytes: 2000 });
   const plain = newMachine();
   const expected = repliesOf(seed, plain);
-  expect(plain.machine.keyspace.compactionSteps).toBe(0);
+  expect(plain.machine.keyspace.stats.compactionSteps).toBe(0);
 
   const steps = [30, 300, 3000, 100_000][seed % 4]!;
   setLimits(tinyPages, { compactionStepsPerEntry: steps });
@@ -141,7 +141,7 @@ it.each(seeds)('seed %i', (seed) => {
   check();
   expect(replies.findIndex((reply, at) => reply !== expected[at])).toBe(-1);
   const { keyspace } = machine.machine;
-  expect(keyspace.compactionSteps).toBeGreaterThan(100_000);
+  expect(keyspace.stats.compactionSteps).toBeGreaterThan(100_000);
   settle(machine);
   audit(keyspace);
 

@@ -69,7 +69,7 @@ test('trees are charged and freed when they are evicted, expired, overwritten or
     const restorer = new KeyspaceRestorer();
     for (const chunk of snapshot(keyspace)) restorer.chunk(chunk);
     keyspace = restorer.finish();
-    expect(keyspace.evicted).toBeGreaterThan(0);
+    expect(keyspace.stats.evicted).toBeGreaterThan(0);
     keyspace.advance(step + 600);
     twin.advance(step + 600);
     expect(chargeOfAll(keyspace)).toBe(keyspace.usedBytes);
