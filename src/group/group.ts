@@ -32,7 +32,10 @@ export interface Origin {
   readonly reply: ReplySink;
   /** Number of operations that were submitted and not answered yet. The group maintains it. */
   pending: number;
-  /** Maintained by the group: the newest log position that holds a write of this origin. */
+  /**
+   * The number of the batch that holds this origin's newest write. The group maintains it, and
+   * makes the origin's later reads wait for that batch.
+   */
   lastWrite: number;
   /** The newest log index whose effects the client has seen at another node, or 0. */
   seenIndex: number;

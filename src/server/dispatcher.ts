@@ -1,7 +1,10 @@
 /**
- * Checks one command of a client and runs it, or passes it to the group. Returns a stall when the
- * command has to wait; the same command is then dispatched again later. Replies keep the order of
- * the commands: a reply that is made here while commands are pending is queued after theirs.
+ * Validates a client's command, and then either runs it locally or passes it to the group. If the
+ * command has to wait, the dispatcher returns a stall and is called again later with the same
+ * command, so every check must be safe to repeat.
+ *
+ * Replies stay in command order. One that is produced here while earlier commands are pending is
+ * queued behind theirs.
  */
 
 import { TgError } from '../errors.js';
@@ -123,7 +126,7 @@ export class Dispatcher {
 
   constructor(private readonly parts: DispatcherParts) {}
 
-  /** Called when the table has its commands. */
+  /** Call this once the command table is complete. */
   commandsAdded(): void {
     this.once = this.parts.table.named('tgcache|once');
   }
@@ -179,6 +182,7 @@ export class Dispatcher {
       this.parts.clientScheduler.park(client);
       return 'wait';
     }
+    // Backpressure: a client that isn't reading its replies can't make the node buffer more.
     if (client.isBehind && !hasShortReply(client, spec, args)) return 'unread';
     return this.execute(client, spec, args);
   }
@@ -253,7 +257,8 @@ export class Dispatcher {
       const blocks = waiting !== undefined && waiting.reads?.timeoutMs(args) !== null;
       const writes = blocks ? this.parts.extensions.blockingWrites : null;
       if (writes !== null) return this.runBlocking(writes, client, spec, args);
-      // MONITOR shows the command after it was accepted, so its bytes must still be available.
+      // A large command's buffer can become the log entry. MONITOR reads the command afterward, so
+      // it needs the batch to copy the bytes instead.
       if (this.parts.monitors.any) args.owner = null;
       const read =
         attempt === null ? spec.readFor?.(args, group.keyspace(), client.database) : undefined;
@@ -281,7 +286,8 @@ export class Dispatcher {
     const sent =
       spec.group === 'scripting' ? withRights(this.parts.nodeId, client, spec, args) : null;
     const refusal = sent === null ? client.submit(spec, args) : client.submit(sent.spec, sent.args);
-    // Commands that were sent together share the time for which nothing can be decided.
+    // Pipelined commands share one deadline while the cluster is unavailable. Otherwise, each of
+    // them would wait for the full timeout in turn.
     if (refusal === null || !isTransient(refusal)) client.parkedUntilMs = 0;
     if (refusal === null) {
       if (this.parts.monitors.any) this.parts.monitors.notify(client, spec, args);
@@ -327,8 +333,9 @@ export class Dispatcher {
   }
 
   /**
-   * Returns whether the command may wait. If so, it is dispatched again when the state has changed.
-   * With `hasNoTimeout`, it may wait indefinitely.
+   * Parks the client if the refusal is likely to clear up soon, so that a short election looks like
+   * a delay instead of an error. The command is dispatched again when the node's status changes.
+   * Returns false if it must be refused now. With `hasNoTimeout`, it may wait indefinitely.
    */
   mayWait(client: Client, refusal: Refusal, hasNoTimeout = false): boolean {
     if (!isTransient(refusal) || sendsAway(refusal) || client.hasLeft) return false;

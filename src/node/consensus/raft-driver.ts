@@ -1,10 +1,11 @@
 /**
- * Runs one RaftCore: executes its effects and reports their results back. It sends messages to
- * peers, writes to the log and has committed entries applied, in order and once, a limited number
- * per event loop iteration.
+ * Connects the pure Raft core to the outside world. The driver executes the core's effects and
+ * reports their results back: it sends messages, writes the log, and has committed entries applied
+ * once, in order, with a limit on the work per event loop iteration.
  *
- * Invariants: messages that depend on a log write are sent after that write and all earlier ones. A
- * storage error stops the node and is never retried.
+ * A message that depends on a log write is only sent after that write and all earlier ones have
+ * completed. A storage error stops the node, because after a failed sync we can't know what the
+ * disk holds.
  */
 
 import { isCorruption, storageFault, TgError } from '../../errors.js';
@@ -79,8 +80,9 @@ export interface RaftDriverOptions {
 }
 
 /**
- * A follower that got an entry at once should have written it after this many times the usual time
- * of a commit. Otherwise the entry is sent to the other followers too, as it is with each tick.
+ * A leader sends each entry immediately to just enough followers for a majority. If the entry takes
+ * this many times longer than usual to commit, the other followers get it too, without waiting for
+ * the next tick.
  */
 const stallFactor = 2;
 const stallMsMin = 2;
@@ -95,8 +97,9 @@ export class RaftDriver {
   private next = 0;
   /** Answers to requestRead(). The applier gets them before the next entries. */
   private reads: ReadReady[] = [];
+  /** True while applyCommitted() is scheduled or running, so that only one run is ever pending. */
   private willApply = false;
-  /** Commit index that this leader has sent to all followers, which apply the same entries. */
+  /** The commit index that announcesFirst() last sent, so that it doesn't delay an entry twice. */
   private announcedThrough: LogIndex = 0;
   /** Whether a leadership transfer was in progress when this node last acted as the leader. */
   wasTransferring = false;
@@ -104,6 +107,10 @@ export class RaftDriver {
   private watchesCommit = false;
   private failed = false;
   private lastAppliedTerm: Term = 0;
+  /**
+   * The configuration as of the last applied entry. A snapshot must record this one, because the
+   * core's may come from a later entry that could still be truncated.
+   */
   private configurationAtApplied: Configuration;
   private readonly pumpNow = () => this.pump();
   private readonly applyNow = () => this.applyCommitted();
@@ -127,7 +134,10 @@ export class RaftDriver {
     return this.failed;
   }
 
-  /** True on a leader that has applied all entries of earlier leaders. */
+  /**
+   * True once an entry from the current term has been applied. Until then, a new leader's state may
+   * lack writes that its predecessor acknowledged.
+   */
   get hasAppliedOwn(): boolean {
     return this.lastAppliedTerm === this.core.term;
   }
@@ -143,7 +153,6 @@ export class RaftDriver {
     };
   }
 
-  /** Counts missed ticks. */
   wake(): void {
     this.options.wake();
   }
@@ -154,7 +163,7 @@ export class RaftDriver {
     if (this.failed) return { ok: false, reason: 'not-leader' };
     this.options.wake();
     const proposal = this.core.propose(data, room);
-    // With spare time, a timer would wake the process once more for each entry.
+    // Only a busy node uses the timer. On an idle one, it would cost an extra wake-up per entry.
     if (this.options.clock.isBusy) this.watchCommit();
     else if (this.times.commitWaitMs > this.stallMs) this.core.replicateNow();
     if (proposal.ok) this.times.proposed(proposal.index);
@@ -306,7 +315,6 @@ export class RaftDriver {
     this.guard(() => this.executeEffects());
   }
 
-  /** Executes effects until the core has no more. */
   private executeEffects(): void {
     while (!this.failed && this.core.hasEffects()) this.executeSome(this.core.takeEffects());
   }
@@ -368,7 +376,8 @@ export class RaftDriver {
     if (this.willApply) return;
     this.willApply = true;
     const { clock } = this.options;
-    // A quick write may have ended already, and its acknowledgement should not wait for much work.
+    // A busy follower applies one iteration later. Its log write may already have finished, and the
+    // leader is waiting for that acknowledgement.
     const answersFirst = write !== null && write.afterwards.length > 0 && reads.length === 0;
     if (answersFirst && clock.isBusy) clock.nextIteration(this.applyNow);
     else clock.endOfIteration(this.applyNow, 'apply');
@@ -433,8 +442,10 @@ export class RaftDriver {
   }
 
   /**
-   * Returns true if this leader has just sent the commit index to the followers, because the entry
-   * may take long. The entry is then applied in the next iteration.
+   * A leader can't send heartbeats while it applies a slow entry, so its followers might start an
+   * election. To prevent that, it first tells them the commit index and warns them of the delay.
+   * Returns true if it has just done so, in which case the entry waits for the next iteration.
+   * Entries from earlier terms are assumed to be slow, because this leader hasn't examined them.
    */
   private announcesFirst(entry: Entry): boolean {
     const { core } = this;

@@ -1,6 +1,6 @@
 /**
- * Decides whether a leader whose status allows writes accepts this one. A refusal is sent before
- * anything was done, so clients can safely retry.
+ * Decides whether a leader that is able to write accepts a particular command. A refusal comes
+ * before anything is logged, so the client can safely retry.
  */
 
 import type { Refusal } from '../../group/group.js';
@@ -42,21 +42,26 @@ export class Admission {
     return this.memory(spec, args, database);
   }
 
-  /** Checks a batch of a follower, whose commands are not read here. */
+  /**
+   * Checks a follower's batch. Its commands aren't decoded, so any active gate holds all of them.
+   */
   batch(): Refusal | null {
     const isGated = this.options.hooks.gates.some(({ mayHold }) => mayHold);
     return isGated ? 'held-write' : null;
   }
 
-  /** Checks memory before the command is logged. Apply refuses only what cannot be stored. */
+  /**
+   * Checks memory before the command is logged. Applying it only fails if it can't be stored at
+   * all.
+   */
   memory(spec: SpecBase, args: Args, database: number): Refusal | null {
     const { keyspace, sessions } = this.options.state.machine;
     if (keyspace.capacity.isTooLarge(args.byteLength)) {
       // An earlier attempt of this very write may have taken the space. Its answer is repeated.
       if (args.attempt === null || sessions.isOpen(args.attempt)) return 'too-large';
     }
-    // The write may already have been done and then needs no memory. This is known only when it is
-    // applied.
+    // A TGCACHE ONCE write may be a retry of one that succeeded, and refusing it would wrongly
+    // report that nothing happened. Only applying it can tell.
     if (args.attempt !== null) return null;
     const isFull =
       !keyspace.canMakeRoom() ||

@@ -1,8 +1,8 @@
 /**
- * Applies committed entries to the state of this node, one at a time when the driver asks for it.
- * The OperationQueue says which commands are of this node's clients, and these are answered when
- * they are applied (requirements 27, 29). Then the parts that follow the log are notified: shared
- * settings, the log clock, snapshots, and whatever waited for this index.
+ * Applies committed entries to this node's state, one at a time, when the driver asks it to. The
+ * OperationQueue knows which commands came from this node's clients, and those are answered as they
+ * are applied (requirements 27, 29). Afterward, the applier notifies everything that follows the
+ * log: the shared settings, the log clock, snapshots, and whoever is waiting for the index.
  */
 
 import { assert } from '../../errors.js';
@@ -55,16 +55,21 @@ export interface ApplierOptions {
   readonly onApplied: (index: LogIndex, bytes: number, hasLongValues: boolean) => void;
   /** Called directly after the entry of a check, unless it is from before this start. */
   readonly onCheck: () => void;
-  /** Entries up to this index were on this node's disk at its start. */
+  /**
+   * The last entry that was on disk when this node started. Entries up to here are replayed, so
+   * their timestamps don't show the current time, and their consistency checks are over.
+   */
   readonly replayThrough: LogIndex;
-  /** Index at which the state from before this node's start is restored. */
+  /** The node reports that it is loading until it has applied this index. */
   readonly loadedThrough: LogIndex;
 }
 
 export class Applier implements EntryApplier {
   constructor(private readonly options: ApplierOptions) {}
 
-  /** Commands that were collected in the meantime are proposed before the entries are applied. */
+  /**
+   * A commit frees a place for another batch, which is proposed before these entries are applied.
+   */
   committed(entries: readonly Entry[]): void {
     const { logWatch, queue, proposer } = this.options;
     logWatch.committed(entries);
@@ -96,7 +101,8 @@ export class Applier implements EntryApplier {
     if (work === null) return null;
     if (state.loading) state.loadingProgress.took(bytes);
     this.observeTime(entry);
-    // Documents and the payloads of RESTORE are long too, but take far more time than a copy.
+    // Size alone isn't enough. JSON documents and RESTORE payloads are large too, but they take far
+    // longer to apply than a plain copy.
     const hasLongValues =
       bytes >= longValueBytesMin * Math.max(1, work) &&
       bytes >= longValueBytesPerMsMin * (clock.monotonicMs() - begunMs);
@@ -120,7 +126,7 @@ export class Applier implements EntryApplier {
     }
   }
 
-  /** Returns the amount of work. */
+  /** Returns the number of commands plus the maintenance work, such as expiry, that they caused. */
   private applyCommands({ index, term, data }: Entry): number {
     const { state, queue, sharedSettings } = this.options;
     const { machine } = state;
@@ -128,8 +134,8 @@ export class Applier implements EntryApplier {
     let batch = queue.takeBatch(index, term);
     const commands = machine.beginEntry(index, data);
     let at = 0;
-    // An entry may have several batches that this node sent to the leader, between commands of
-    // others.
+    // One entry may contain several batches that this node forwarded, with other nodes' commands
+    // before, between and after them.
     for (; batch !== null; batch = queue.takeBatch(index, term)) {
       assert(at <= batch.first, 'two batches overlap in their entry');
       assert(batch.first + batch.commands <= commands, 'a batch has more commands than its entry');

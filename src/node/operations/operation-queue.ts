@@ -1,20 +1,20 @@
 /**
- * Client operations between arrival and answer. They are in one ordered queue of segments: the
- * reads of an iteration, and batches of writes with the operations that arrived after the previous
- * batch. The last batch is still forming, on a leader for more than one iteration while others are
- * in flight (wantsToEndBatch). The leader logs its own batches, and those that followers sent to it
- * (sent-batches.ts). Either way each node answers its own clients.
+ * Holds client operations between their arrival and their reply, and is the only code that decides
+ * their order.
  *
- * - A batch is applied when its entry (index and term) is committed. Each command is answered when
- *   it is applied (requirements 27, 29).
- * - Reads run when their ReadIndex round is confirmed, at the latest just before the next batch is
- *   applied. The entry of that batch was proposed after the reads arrived and was committed in the
- *   same term, which proves that this node was still the leader. So the operations of a connection
- *   take effect in order.
- * - A read after a write of the same connection in the forming batch is part of that batch, between
- *   its commands.
+ * Writes wait for the log and reads wait for a ReadIndex round, yet a connection that pipelines
+ * both must see them take effect in order. So both share one queue of segments. A segment is either
+ * the reads of one event loop iteration, or a batch of writes. The newest batch is still forming:
+ * it accepts writes until wantsToEndBatch. A follower's batches are logged by the leader
+ * (sent-batches.ts), but every node replies to its own clients.
  *
- * This class alone decides the order. Other parts report what has happened to a batch.
+ * - A batch is applied when its entry is committed, and each command is answered as it is applied
+ *   (requirements 27, 29).
+ * - Reads run when their round is confirmed, or at the latest just before the next batch is
+ *   applied. That batch was proposed after the reads arrived and committed in the same term, which
+ *   proves leadership just as well as a round does.
+ * - A read that follows its connection's write in the forming batch joins that batch, and runs
+ *   between the batch's commands. Otherwise, `SET k 1`, `GET k`, `SET k 2` would return 2.
  */
 import type { EntryMemory } from '../../codec/entry-memory.js';
 import { assert } from '../../errors.js';
@@ -30,8 +30,13 @@ import { DeferredOps, type Prefetch } from './deferred-ops.js';
 /** Runs one waiting operation and writes its reply. */
 export type Execute = (ops: DeferredOps, at: number, args: Args) => void;
 
+/**
+ * A batch has one mark per operation. This one stands for a write from a client of this node.
+ *
+ * A mark of 0 or more is the position of a read or reply in the batch's `ops`. A mark below this
+ * one stands for a run of commands from another node, so that a forwarded batch needs only one.
+ */
 export const commandMark = -1;
-/** Returns the number of commands that a mark below commandMark stands for. */
 const commandsOfOthers = (mark: number) => commandMark - mark;
 /** Maximum number of emptied read buffers that are kept for reuse. */
 const sparesMax = 4;
@@ -39,41 +44,56 @@ const sparesMax = 4;
 export interface ReadSegment {
   readonly kind: 'reads';
   readonly ops: DeferredOps;
-  /** Token of the ReadIndex round, or 0 if none is assigned yet. */
+  /** Identifies the ReadIndex round for these reads. It is 0 until their iteration ends. */
   token: number;
-  /** Tick of WaitingReads at which the token was assigned. */
+  /** When the token was assigned, in WaitingReads ticks. A follower's read timeout starts here. */
   askedTick: number;
   confirmed: boolean;
-  /** True if any of the reads needs proof that this node, or another one, is still the leader. */
+  /** False if the segment only has local reads and queued replies, which don't need the leader. */
   needsRound: boolean;
 }
 
 interface BatchSegment {
   readonly kind: 'batch';
+  /**
+   * Numbers this node's batches consecutively. `Origin.lastWrite` holds such a number rather than a
+   * log index, because a read must refer to its connection's last write before that write has an
+   * index.
+   */
   readonly number: number;
   /**
-   * Origins of all operations in order. marks[i] is commandMark or a position in `ops`, or lower
-   * than commandMark for several commands of another node, whose origin is null.
+   * The sender of each operation, in parallel with `marks`. It is null for another node's commands.
    */
   readonly origins: (Origin | null)[];
   readonly marks: number[];
   readonly ops: DeferredOps;
-  /** Commands of other nodes in this batch. */
+  /** The batches that followers forwarded into this one, and their total size. */
   readonly received: ReceivedCommands[];
-  /** Their size. */
   receivedBytes: number;
-  /** Number of commands in the batch, also those of other nodes. */
+  /** The number of commands, including those from other nodes. It is set when the batch ends. */
   commands: number;
-  /** True if the batch is sent to the leader, which logs it. */
+  /** True if the leader will log this batch on behalf of this node. */
   isForwarded: boolean;
-  /** True if it has ended and was passed on to be sent. */
+  /**
+   * True once a forwarded batch has been handed to SentBatches. From then on it may take effect,
+   * even though its `index` is still 0.
+   */
   isSent: boolean;
-  /** Number of commands of other batches that precede it in its entry. */
+  /**
+   * Where the batch starts within its entry, since the leader merges batches from several nodes.
+   */
   first: number;
-  /** The replies if the batch is not applied here. It then waits only for the ones before it. */
+  /**
+   * Set if this node will never apply the batch. Its errors are still held until earlier batches
+   * have settled, so that they don't overtake earlier replies on the same connection.
+   */
   failure: BatchFailure | null;
-  /** True if applying the batch may take longer than other nodes tolerate silence. */
+  /** True if applying the batch could keep the leader silent long enough to cause an election. */
   mayTakeLong: boolean;
+  /**
+   * The batch's log entry, or 0 while it is unknown. Both fields must match before the batch is
+   * taken, because a new leader may put a different entry at the same index.
+   */
   index: LogIndex;
   term: Term;
 }
@@ -124,20 +144,28 @@ export interface LostReplies {
 export class OperationQueue {
   private segments: (ReadSegment | BatchSegment)[] = [];
   private forming: BatchSegment;
+  /**
+   * The segment that new reads join. It is closed when it gets a token, because a round only covers
+   * reads that arrived before it began. It is also closed when a batch ends, so that later reads
+   * queue behind that batch.
+   */
   private formingReads: ReadSegment | null = null;
+  /** The read segments that don't have a token yet. */
   private unconfirmed: ReadSegment[] = [];
-  /** Number of the newest batch that was applied or failed. All earlier ones are settled too. */
+  /**
+   * The number of the newest batch that has been applied or has failed. Batches settle in order,
+   * and a read may only run once its connection's last write has settled.
+   */
   private settled = 0;
-  /** Batches up to this index are committed. Later ones may be committed too. */
+  /** A lower bound on the commit index. Committed batches no longer count as being in flight. */
   private committedIndex: LogIndex = 0;
-  /** Number of waiting reads and deferred replies. */
+  /** The number and total size of queued reads and replies, which `isFull` limits. */
   waiting = 0;
-  /** Total size of their arguments. */
   waitingBytes = 0;
   private readonly args = new Args();
   private readonly executeLoaded: (ops: DeferredOps, at: number) => void;
   private readonly spares: DeferredOps[] = [];
-  /** True if more reads are confirmed than one iteration runs. */
+  /** True while the rest of a long run of confirmed reads is scheduled for a later iteration. */
   private continues = false;
 
   constructor(
@@ -207,11 +235,11 @@ export class OperationQueue {
   }
 
   /**
-   * Returns true if the forming batch should be logged, or sent to the leader.
+   * Whether the forming batch should be logged, or sent to the leader, now.
    *
-   * Group commit: one entry with many commands costs about as much as one with a few. So while
-   * batches are in flight, the next one grows until it has as many commands as each of them. If the
-   * maximum number is in flight, it grows until one of them is committed.
+   * This is group commit: an entry with many commands costs about as much as one with a few. So
+   * while batches are in flight, the next one keeps growing until it is as large as each of them.
+   * If the maximum number are in flight, it grows until one of them commits.
    */
   get wantsToEndBatch(): boolean {
     if (this.writer.isEmpty) return false;
@@ -415,8 +443,9 @@ export class OperationQueue {
   }
 
   /**
-   * Call it for a batch that may take effect without being applied here in its turn. Earlier reads
-   * of its connections could then see its writes, so they get this reply instead.
+   * Call this for a batch that may take effect without being applied here in its turn, for example
+   * through a snapshot. An earlier read on the same connection could then see a write that was sent
+   * after it, so such reads fail with `reply`.
    */
   outcomeUnknown(batch: Batch, reply: Uint8Array): void {
     const writers = batch.origins.filter((_, at) => batch.marks[at] === commandMark);
@@ -646,13 +675,13 @@ export class OperationQueue {
   }
 
   /**
-   * Called when this node is no longer the leader. Writes that were not proposed certainly had no
-   * effect, and those that were logged have an unknown outcome; both are answered so.
+   * Called when this node stops being the leader. Writes that were never proposed certainly had no
+   * effect, whereas logged ones may still be committed by the next leader. Each gets the matching
+   * error, and `onUnknown` is called for the logged ones.
    *
-   * Reads wait until the next leader confirms them, and later operations of the same connection
-   * wait with them. `onWait` is called for each. But a read before a logged write of the same
-   * connection could see the effect of that write, so it fails. `onUnknown` is called for each
-   * write with an unknown outcome.
+   * Reads wait for the next leader to confirm them, and later operations on the same connection
+   * wait behind them; `onWait` is called for each. The exception is a read that precedes a logged
+   * write on its connection. It could end up seeing that write, so it fails.
    */
   failWrites(
     replies: LostReplies,
@@ -735,8 +764,8 @@ export class OperationQueue {
   }
 
   /**
-   * Runs confirmed reads in order. A reply that waits for nothing, or a read whose round was
-   * faster, may follow an earlier read of the same connection.
+   * Runs confirmed reads in order, and stops at the first unconfirmed segment. A later segment may
+   * already be confirmed, but it could overtake a read on the same connection.
    */
   private runConfirmed(): void {
     let finished = false;

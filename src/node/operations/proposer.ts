@@ -1,7 +1,7 @@
 /**
- * Takes accepted writes to the log. It adds them to the forming batch of the OperationQueue, and at
- * the end of the event loop iteration proposes that as one entry, or has it sent to the leader
- * (SentBatches). The reads of the iteration get their round after that.
+ * Takes accepted writes to the log. Each write joins the OperationQueue's forming batch. At the end
+ * of the event loop iteration, the batch is proposed as one entry or forwarded to the leader
+ * (SentBatches), and then the iteration's reads get their ReadIndex round.
  */
 import type { EntryMemory } from '../../codec/entry-memory.js';
 import type { Origin } from '../../group/group.js';
@@ -40,7 +40,10 @@ export class Proposer {
   private readonly reads: WaitingReads;
   private readonly sent: SentBatches;
   private readonly delay: BatchDelay;
-  /** The users with which the first unsent write was checked. */
+  /**
+   * The version of the users against which the forming batch's first write was authorized. It is
+   * forwarded with the batch, so that a follower that lags behind can't use revoked permissions.
+   */
   private unsentUsers: CheckedUsers = { mark: 0, index: 0 };
   private iterationWillEnd = false;
   private readonly endIterationNow = () => this.endIteration();
@@ -52,7 +55,10 @@ export class Proposer {
     this.delay = new BatchDelay({ clock: options.clock, onEnd: () => this.scheduleIterationEnd() });
   }
 
-  /** Returns false if the write has filled its entry, whose bytes may be those of `args`. */
+  /**
+   * Returns false if the write filled its batch, which has therefore been proposed. The caller must
+   * not read `args` afterward, because the entry may have taken over its buffer.
+   */
   write(origin: Origin, spec: KeyspaceSpec, args: Args): boolean {
     const { scripts } = this.options.state.machine;
     this.queue.pushWrite(origin, spec, args, mayTakeLong(spec, args, scripts));
@@ -79,8 +85,9 @@ export class Proposer {
   }
 
   /**
-   * Adds a write that the leader logs for this follower. The reply comes from this node, when it
-   * applies the entry. With `raisesLevel` it gets a batch of its own, as the leader may refuse it.
+   * Adds a write for the leader to log on this follower's behalf. This node replies when it applies
+   * the entry. A write that raises the level gets a batch to itself, because the leader may refuse
+   * it and can only refuse whole batches.
    */
   sendWrite(origin: Origin, spec: KeyspaceSpec, args: Args, raisesLevel: boolean): void {
     if (raisesLevel && this.queue.hasUnsent) this.sendBatch();
@@ -91,8 +98,8 @@ export class Proposer {
   }
 
   /**
-   * True if sendWrite() may be called. After a loss of leadership, writes of this node that were
-   * logged must be answered first.
+   * Whether sendWrite() may be called. A former leader must first answer the writes that it logged
+   * itself.
    */
   get maySend(): boolean {
     return this.queue.hasUnsent || (!this.queue.hasOwnWrites && !this.sent.isFull);
@@ -103,7 +110,9 @@ export class Proposer {
     return this.queue.hasUnsent || !this.sent.isEmpty;
   }
 
-  /** Proposes the collected writes, so that they precede the next proposal. */
+  /**
+   * Proposes the forming batch now, so that its writes precede the entry that the caller logs next.
+   */
   proposeGathered(): void {
     if (!this.queue.hasUnlogged) return;
     this.proposeBatch();
@@ -128,18 +137,19 @@ export class Proposer {
     reads.endIteration();
   }
 
-  /** Sends the collected writes to the leader. */
   private sendBatch(raisesLevel = false): void {
+    // The timestamp and seed are placeholders. The leader chooses them for the whole entry.
     const payload = this.queue.finishBatch(0, 0);
     this.sent.add(this.queue.batchSent(), payload, this.unsentUsers, raisesLevel);
   }
 
   private proposeBatch(): void {
     const { consensus, randomU32, readTime, entryMemory } = this.options;
-    // Waiting reads may run right before this batch, so the time that they need is logged first.
+    // Queued reads may run just before this batch. If a key has expired since the last entry, the
+    // time must be logged ahead of the batch, or they would still see that key.
     if (this.queue.hasReadsToConfirm) readTime.floor();
     const stamp = consensus.stamp();
-    // A missed tick may have proposed the batch in the meantime.
+    // Taking the timestamp catches up on missed ticks, which may already have proposed the batch.
     if (!this.queue.hasUnlogged) return;
     const data = this.queue.finishBatch(stamp, randomU32(), entryMemory);
     const proposal = consensus.propose(data, stamp, batchRoomBytes);

@@ -1,4 +1,6 @@
-/** Runs the reads of clients on the state of this node, and measures them. */
+/**
+ * Runs clients' reads against this node's applied state, and records their statistics.
+ */
 
 import { assert } from '../../errors.js';
 import type { Origin, SessionReadSpec } from '../../group/group.js';
@@ -43,7 +45,8 @@ export class ReadExecutor {
   };
 
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): void {
-    // A read that was confirmed for the old state may have waited for other operations until now.
+    // The read may have been queued for a while since it was confirmed. In the meantime, the state
+    // may have failed a consistency check or been released for a snapshot.
     const { keyspace } = this.options.state.machine;
     if (this.options.state.isWrong) return origin.reply.error(wrongDataError);
     const refusal = keyspace.isReleased ? readText : slotRefusal(keyspace, spec, args);
@@ -67,7 +70,9 @@ export class ReadExecutor {
       try {
         spec.read(context, args, origin.reply);
       } catch (error) {
-        // Scripts share their interpreter with those in the log, so its state must be certain.
+        // A bug in a plain read only closes its connection. But read-only scripts share an
+        // interpreter with logged ones, so a bug there could make this replica diverge, and must
+        // stop the node.
         const mayRunScripts = spec.group === 'scripting' || spec.group === 'transactions';
         if (mayRunScripts || origin.fail === undefined) throw error;
         origin.fail(`the command ${fullName(spec)}`, error);
@@ -88,9 +93,9 @@ export class ReadExecutor {
   }
 
   /**
-   * Returns the time for reads, which is the same in one iteration, as in Redis. To read the clocks
-   * costs as much as a lookup. Not used for entries, whose timestamps must not lag behind the
-   * clocks.
+   * Returns the time for reads. Reading the clocks costs as much as looking up a key, so all reads
+   * in an iteration share one value. Log entries don't use it, because their timestamps must not
+   * lag behind the clocks.
    */
   private readTime(): number {
     if (Number.isNaN(this.iterationMs)) {

@@ -13,7 +13,7 @@ export interface ReadFacts {
   readonly status: Pick<NodeStatus, 'reads' | 'localReads'>;
   readonly isLeader: boolean;
   readonly consistency: ReadConsistency;
-  /** True if a lease allows this read. Asking renews it, and counts the read. */
+  /** True if a lease covers this read. Reading this field renews the lease and counts the read. */
   readonly hasLease: boolean;
   /** True if the client accepts old data from a follower: `replica-reads local` after READONLY. */
   readonly takesOld: boolean;
@@ -64,8 +64,9 @@ export function chooseReadPath(read: ReadFacts): ReadPath {
   const isNext = (isLocal || usesLease) && read.hasWhatClientSaw && !read.isBehindOthers;
   if (isNext && (isLocal || read.hasLease)) return 'now';
   if (read.isFull) return 'overloaded';
-  // What a lease allows now stays right, because the state only gets newer. With a round of its
-  // own, each read of a busy connection would make the next one wait, for ever.
+  // If the lease allows the read now, running it later is safe too, because the state only gets
+  // newer. Giving it a round instead would make the connection's next read queue behind it, and a
+  // busy connection would never get back to using the lease.
   const needsNoRound = isLocal || (usesLease && !isNext && read.hasLease);
   return needsNoRound ? 'when-applied' : 'when-confirmed';
 }

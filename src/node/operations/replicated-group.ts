@@ -1,7 +1,6 @@
 /**
- * The Group that the servers for clients use. Decides whether an operation is accepted, and whether
- * this node or the leader logs it. A refusal means that the command did not and will not take
- * effect.
+ * Implements the server's Group. It decides whether an operation is accepted, and whether this node
+ * or the leader logs it. A refusal guarantees that the command hasn't taken effect and never will.
  */
 
 import type {
@@ -71,7 +70,7 @@ export class ReplicatedGroup implements Group {
   private readonly facts: CurrentReadFacts;
   private readonly afterPause: PauseGuard;
   private readonly memoryRefusals: MemoryRefusals;
-  /** After this time without contact, another node may have replaced this one. */
+  /** After this long without contact, another node may have become the leader. */
   private readonly pauseMsMax: number;
   private readonly followerWrites: () => string;
   private readonly readConsistency: () => ReadConsistency;
@@ -134,6 +133,7 @@ export class ReplicatedGroup implements Group {
 
   /** Returns null if this node can add the write to its log now. */
   private admit(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
+    // Reads that were held back for prefetching arrived before this write, so they go first.
     this.options.reads.readBatch.run();
     const refusal =
       this.currentStatus.get().writes ?? this.admission.write(spec, args, origin.database);
@@ -202,8 +202,8 @@ export class ReplicatedGroup implements Group {
   }
 
   /**
-   * Has the write logged by the leader, which copies it. This node makes the checks, and answers
-   * the client when it applies the entry (SentBatches).
+   * Forwards a write to the leader. The leader copies batches into the log without repeating the
+   * checks, so this node makes them, and replies when it applies the entry (SentBatches).
    */
   private forward(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
     const { level, view, consensus, proposer } = this.options;
@@ -280,11 +280,12 @@ export class ReplicatedGroup implements Group {
     return this.wasHeld || (this.isLeader && this.afterPause.isUnsure);
   }
 
-  /** The same without a new check for a pause. */
+  /** Like `isHeld`, but doesn't read the clock to look for a new pause. */
   get wasHeld(): boolean {
     const { holds, proposer } = this.options;
     if (holds.isActive) return true;
-    // Writes that were sent to the last leader come first.
+    // A new leader may still have writes that it forwarded to its predecessor. They must settle
+    // first, or a connection's later writes could overtake them.
     return this.isLeader && (this.afterPause.wasUnsure || proposer.hasSent);
   }
 

@@ -1,13 +1,14 @@
 /**
- * Reads between their arrival and their answer, on the leader and on followers. Reads that the
- * applied state can answer run together before the event loop iteration ends. The others keep their
- * order among the writes in the OperationQueue until a ReadIndex round confirms all reads of the
- * iteration. For this a token is sent to the core and returns with the index that must be applied
- * here before they run.
+ * Holds reads until it is safe to answer them, on both leaders and followers.
  *
- * A token confirms all reads that arrived before it was requested. So if a leader or a message is
- * lost, another token is requested from the new leader and the reads wait a little longer. Clients
- * do not notice a short failover.
+ * A read that the applied state can answer runs before the event loop iteration ends. Any other
+ * read waits in the OperationQueue for a ReadIndex round. Each iteration gives the Raft core one
+ * token for all of its reads. The token comes back with an index, and the reads run once that index
+ * has been applied here.
+ *
+ * A token confirms every read that arrived before it was requested, whichever node is the leader by
+ * then. So if a message or the leader is lost, we just request another token, and clients only
+ * notice a pause.
  */
 
 import type { Origin, SessionReadSpec } from '../../group/group.js';
@@ -32,11 +33,11 @@ export interface WaitingReadsOptions {
   readonly consensus: Pick<Consensus, 'isLeader' | 'leader' | 'requestRead'>;
   /** Calls endIteration() at the end of this iteration. */
   readonly scheduleIterationEnd: () => void;
-  /** Wall clock time at which this process started. */
+  /** The wall clock time at which this process started, which determines its first token. */
   readonly startedMs: number;
-  /** Number of calls of tick() after which a working leader would have answered. */
+  /** After this many ticks without a response, a follower requests another token. */
   readonly silenceTicks: number;
-  /** Number of calls of tick() after which an unconfirmed read fails on a follower. */
+  /** After this many ticks, a follower fails a read that is still unconfirmed. */
   readonly timeoutTicks: number;
 }
 
@@ -48,23 +49,29 @@ export class WaitingReads {
   /** Reads that run before this iteration ends. */
   readonly readBatch: ReadBatch;
   /**
-   * Starts at a number that earlier processes did not use, because a leader may still answer their
-   * requests.
+   * Starts above any token that an earlier process on this node used. A late response to such a
+   * token could otherwise confirm new reads with an old index, and they would return stale data.
    */
   private nextToken: number;
-  /** Confirmed reads that wait until their index is applied here. */
+  /** Tokens that the leader has confirmed, but whose index hasn't been applied here yet. */
   private confirmed: ReadReady[] = [];
-  /** The same for operations that need no confirmation: local reads and the replies after them. */
+  /**
+   * Tokens for local reads, which only wait until this node has applied what their clients have
+   * seen. They are kept apart from `confirmed` because they prove nothing about earlier tokens.
+   */
   private local: ReadReady[] = [];
-  /** Index that must be applied before the local reads of this iteration may run. */
+  /** The highest index that any client in this iteration has seen on another node. */
   private neededIndex = 0;
-  /** Newest token that was sent to the core, and the tick of the request. */
+  /** The newest token given to the core, and the tick at which that happened. */
   private asked = 0;
   private askedTick = 0;
   /** True if the newest token will not be confirmed and the waiting reads need another one. */
   private mustAskAgain = false;
   private ticks = 0;
-  /** True while unconfirmed reads are being failed. */
+  /**
+   * True while timed-out reads are being failed. That is how pushCatchUp() tells failure from
+   * success, since its pseudo-client has no reply to look at.
+   */
   private givesUp = false;
 
   constructor(private readonly options: WaitingReadsOptions) {
@@ -98,8 +105,8 @@ export class WaitingReads {
   }
 
   /**
-   * Calls `answered` when a read would be answered. `isSure` is true if everything that was
-   * acknowledged before is applied here.
+   * Queues an empty operation that waits as a linearizable read would. `isSure` is true if every
+   * write that was acknowledged before the call has been applied here.
    */
   pushCatchUp(answered: (isSure: boolean) => void): void {
     const origin: Origin = {

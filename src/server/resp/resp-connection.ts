@@ -70,12 +70,14 @@ export class RespConnection implements ClientLink {
   /** Contains the pieces of streamed replies until they are sent. */
   private piece: ReplyPiece | null = null;
   private readonly parser = new RequestParser();
-  /** Input that was read and not parsed yet. */
+  /** Input that arrived while the client was stalled, and that the parser hasn't seen yet. */
   private readonly held = new HeldInput();
   private inputPaused = false;
   /** True if the parser has no further complete command. */
   private needsInput = true;
-  /** The value of `client.commands` when other connections could last run. */
+  /**
+   * The value of `client.commands` when this connection last yielded to the others (see rest()).
+   */
   private commandsAtRest = 0;
   /**
    * Monotonic time in milliseconds since which the soft output limit is exceeded; 0 if it is not
@@ -122,7 +124,10 @@ export class RespConnection implements ClientLink {
 
   // Input
 
-  /** Called with received bytes. The buffer is reused when this returns. */
+  /**
+   * Parses and runs commands directly from the read buffer. That buffer is reused when this
+   * returns, so anything left over must be copied, by either `parser.keep()` or `hold()`.
+   */
   receive(bytes: Buffer): void {
     const { client } = this;
     const { stats } = this.server;
