@@ -1,8 +1,8 @@
 /**
  * The keys for which clients of this node wait. It reports which clients do, and has the log
- * remember the keys, so that they are never evicted (statemachine/keyspace/eviction/protected-names.ts).
- * A key is logged once, when the first wait for it ends; commands that serve waiting clients name
- * their keys themselves.
+ * remember the keys, so that they are never evicted
+ * (statemachine/keyspace/eviction/protected-names.ts). A key is logged once, when the first wait
+ * for it ends; commands that serve waiting clients name their keys themselves.
  */
 
 import { agreedLimits } from '../../agreed-limits.js';

@@ -357,9 +357,9 @@ export class SentBatches {
   }
 
   /**
-   * Call it on every tick. `inGracePeriod` is true while the leader may be busy with a long entry, or
-   * while this node has not applied what the leader has logged. A snapshot may take much longer, so
-   * clients do not wait for it.
+   * Call it on every tick. `inGracePeriod` is true while the leader may be busy with a long entry,
+   * or while this node has not applied what the leader has logged. A snapshot may take much longer,
+   * so clients do not wait for it.
    */
   tick(inGracePeriod: boolean): void {
     if (this.isEmpty) return;

@@ -19,7 +19,7 @@ export interface CheckRoundOptions {
   readonly consensus: Consensus;
   readonly clock: Pick<Clock, 'after' | 'monotonicMs'>;
   readonly electionTimeoutMs: number;
-  /** These two also accept this node's own ID. They resolve to undefined if there is no response. */
+  /** These two also accept this node's own ID. Undefined means that there was no response. */
   readonly prepare: (to: NodeId) => Promise<boolean | undefined>;
   readonly fetchDigest: (to: NodeId, index: LogIndex) => Promise<DigestAnswer | undefined>;
   readonly isConnected: (to: NodeId) => boolean;

@@ -18,7 +18,7 @@ export const Num = {
   wallAhead: 7,
   /** By how much the last correction increased wallAhead, in ms. */
   wallShift: 8,
-  /** Address of the newest entry of the lazy free list (trees/lazy-free-list.ts) + 1, or 0 if there is none. */
+  /** The address of the newest entry in trees/lazy-free-list.ts + 1, or 0 if there is none. */
   lazyFreeHead: 9,
   /** Number of expired fields of hashes that were removed. */
   expiredMembers: 10,

@@ -1,7 +1,7 @@
 /**
  * Lets a script or transaction that hits a limit be rolled back. While a savepoint is open, each
- * unit of the state is copied before its first change (memory/undo-log.ts). Savepoints nest, because
- * a transaction may contain scripts.
+ * unit of the state is copied before its first change (memory/undo-log.ts). Savepoints nest,
+ * because a transaction may contain scripts.
  */
 import type { KeyListener } from '../records/key-listener.js';
 import type { KeyspaceState } from './keyspace-state.js';
