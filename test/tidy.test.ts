@@ -658,7 +658,7 @@ describe('limits', () => {
 describe('pure folders', () => {
   const pure = inFolder('src/raft', 'src/statemachine');
 
-  it('are joined by server/ and features/ in taking their clock and randomness as arguments', () => {
+  it('are joined by server/ and features/ in being given a clock and randomness', () => {
     const ofProcess = /^(Date\.now|Math\.random|performance\.now|process\.hrtime|new Date\(\))$/;
     const functions = /^(set(Timeout|Interval|Immediate)|random(Bytes|Fill|Int|UUID))$/;
     const find = (node: ts.Node): string | null => {
@@ -765,15 +765,18 @@ describe('documents', () => {
     expect(parts.filter((part) => !program.includes(part))).toEqual([]);
   });
 
-  it('src/ARCHITECTURE.md names each folder', () => {
-    const { text } = readText('src/ARCHITECTURE.md');
+  it("each directory is listed in src/ARCHITECTURE.md, or in its parent's README", () => {
     const src = path.join(root, 'src');
-    const hasOwnList = /^(features|admin|move)/;
-    const folders = readdirSync(src, { recursive: true, withFileTypes: true })
+    const isListed = (directory: string) => {
+      const [top, inner] = directory.split(path.sep);
+      const { text } = readText(inner ? `src/${top}/README.md` : 'src/ARCHITECTURE.md');
+      return new RegExp(`^\\|.*\`${inner ?? top}/`, 'm').test(text);
+    };
+    const directories = readdirSync(src, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isDirectory())
       .map(({ parentPath, name }) => path.relative(src, path.join(parentPath, name)))
-      .filter((folder) => folder.split(path.sep).length <= (hasOwnList.test(folder) ? 1 : 2));
-    expect(folders.filter((folder) => !text.includes(`| \`${folder}/\` |`))).toEqual([]);
+      .filter((directory) => directory.split(path.sep).length <= 2);
+    expect(directories.filter((directory) => !isListed(directory))).toEqual([]);
   });
 
   it('show only JavaScript that Node 20 knows', () => {
