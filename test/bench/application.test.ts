@@ -10,6 +10,8 @@ import {
   applicationParts,
   type Comparison,
   ratioTable,
+  type WayName,
+  wayTitles,
 } from '../../bench/published/application/results.js';
 import { generateTrace, readTrace } from '../../bench/published/application/trace.js';
 
@@ -48,15 +50,30 @@ it('writes medians into both pages, hides no stale read, and keeps their other f
   const parts = applicationParts(comparison);
   expect(parts['README.md']!.application).toContain('SET | 20 | 1 | 4 | 0.5 |');
   expect(parts['docs/reference/benchmarks.md']!.application).toContain(
-    '| 23,456 | 20 | 0 | 4 | 8 |',
+    '| 23,000 | 20 | 0 | 4 | 8 |',
   );
   for (const [name, own] of Object.entries(parts)) {
     const page = readFileSync(new URL(`../../${name}`, import.meta.url), 'utf8');
     const text = withParts(page, own);
     expect(text).toContain('| 0 (up to 2) |');
-    expect(text).toContain('The database is simulated');
+    expect(text.includes('The database is simulated')).toBe(name !== 'README.md');
     expect(withParts(text, { application: '' })).toBe(withParts(page, { application: '' }));
   }
+});
+
+it("keeps the README's table to three rows, however many strategies were measured", () => {
+  const ways = Object.keys(wayTitles) as WayName[];
+  const all = {
+    ...comparison,
+    results: new Map(ways.map((way) => [way, comparison.results.get('redis')!])),
+    firstMinutes: new Map(ways.map((way) => [way, comparison.firstMinutes.get('redis')!])),
+  };
+  const rows = applicationParts(all)['README.md']!.application!.split('\n').slice(2);
+  expect(rows.map((row) => row.split(' | ')[0])).toEqual([
+    '| Redis, GET and SET',
+    '| tgcache, GET and SET',
+    '| tgcache, `getOrLoad`',
+  ]);
 });
 
 it('compares the CPU time for each request', () => {

@@ -57,12 +57,14 @@ function written(name: string): string {
 
 it('replaces the results on the benchmarks page', () => {
   const page = written('docs/reference/benchmarks.md');
-  expect(page).toContain('| SET, 50 clients | 0.5 | 0.1 | 12 |');
   expect(page).toContain('| tgcache | 0.025 | 1 | 2.3 | 1.8 | 2.3 |');
-  expect(page).toContain('| SET, 50 clients | 12 | 25 | 120 | 1 |');
-  expect(page).toContain('| SET, 50 clients | 9.9–15 | 25–25 | 120–120 | 1–1 |');
-  expect(page).toContain('| cut off: median failover (s) | 0.20 | 1.50 | - |');
-  expect(page).toContain('| cut off: longest failover (s) | 0.30 | 2.00 | - |');
+  expect(page).toContain(
+    '| SET, 50 clients | 12 (9.9–15) | 25 (25–25) | 120 (120–120) | 1 (1–1) |',
+  );
+  expect(page).toContain('| SET, 50 clients | 2.3 | 2.3 | 2.3 | 2.3 |');
+  expect(page.match(/^\| SET, 50 clients \|/gm)).toHaveLength(2);
+  expect(page).toContain('| cut off: median failover (s) | 0.2 | 1.5 | - |');
+  expect(page).toContain('| cut off: longest failover (s) | 0.3 | 2 | - |');
   expect(page).toContain('| cut off: median writes lost | 0 | 7 | - |');
   expect(page).toContain('| cut off: most writes lost | 0 | 20 | - |');
   expect(() => withParts('text', { rates: '' })).toThrow('lacks <!-- headline rates -->');

@@ -56,18 +56,22 @@ export function roundLine(way: WayName, round: Round): string {
   return `${way}: ${figures.join('; ')}`;
 }
 
-function figureTable({ results, firstMinutes }: Comparison, figures: readonly Figure[]): string {
+/** The rounds are too noisy to justify more than two significant digits. */
+const published = (value: number) => (Number.isNaN(value) ? '-' : digits(value, 2));
+
+function figureTable(
+  { results, firstMinutes }: Comparison,
+  figures: readonly Figure[],
+  ways: readonly WayName[] = [...results.keys()],
+): string {
   const cell = (way: WayName, figure: Figure) => {
-    if (figure === 'firstMeanMs') return format(firstMinutes.get(way)!.meanMs);
+    if (figure === 'firstMeanMs') return published(firstMinutes.get(way)!.meanMs);
     const values = results.get(way)!.map((round) => round[figure]);
     const [middle, most] = [median(values), Math.max(...values)];
     // A median of 0 must not hide a round with stale reads or errors.
-    return middle === 0 && most > 0 ? `0 (up to ${format(most)})` : format(middle);
+    return middle === 0 && most > 0 ? `0 (up to ${published(most)})` : published(middle);
   };
-  const rows = [...results.keys()].map((way) => [
-    wayTitles[way],
-    ...figures.map((figure) => cell(way, figure)),
-  ]);
+  const rows = ways.map((way) => [wayTitles[way], ...figures.map((figure) => cell(way, figure))]);
   return table(['', ...figures.map((figure) => heads[figure])], rows);
 }
 
@@ -107,16 +111,18 @@ function caption({ instances, requests, trace, rate, rounds, measuredOn }: Compa
   ].join('\n');
 }
 
+const readmeWays: readonly WayName[] = ['redis', 'tgcache', 'library'];
+
 export function applicationParts(comparison: Comparison): Parts {
-  const part = (...tables: Figure[][]) => {
-    const texts = tables.map((figures) => figureTable(comparison, figures));
-    return { application: [...texts, caption(comparison)].join('\n\n') };
-  };
+  const ways = readmeWays.filter((way) => comparison.results.has(way));
+  const summary = figureTable(comparison, ['stale', 'medianMs', 'meanMs', 'serverCores'], ways);
+  const tables: Figure[][] = [
+    ['rows', 'loads', 'stale', 'errors', 'meanMs', 'firstMeanMs', 'medianMs', 'rate'],
+    ['serverCores', 'applicationCores', 'commands', 'logEntries', 'wakeUps'],
+  ];
+  const details = tables.map((figures) => figureTable(comparison, figures));
   return {
-    'README.md': part(['stale', 'medianMs', 'meanMs', 'serverCores']),
-    [benchmarksPage]: part(
-      ['rows', 'loads', 'stale', 'errors', 'meanMs', 'firstMeanMs', 'medianMs', 'rate'],
-      ['serverCores', 'applicationCores', 'commands', 'logEntries', 'wakeUps'],
-    ),
+    'README.md': { application: summary },
+    [benchmarksPage]: { application: [...details, caption(comparison)].join('\n\n') },
   };
 }

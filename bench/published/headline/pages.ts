@@ -9,7 +9,6 @@ import {
   type Run,
   table,
 } from '../../lib/results/manual.js';
-import { pairedRatio } from '../../lib/results/ratio.js';
 import {
   type Everyday,
   type Failover,
@@ -37,19 +36,13 @@ function clientsOf({ connections, pipeline }: RateRow): string {
 
 const loadName = (row: RateRow) => `${row.command}, ${clientsOf(row)}`;
 
-const ratesOf = (rounds: readonly LoadResult[]) => rounds.map(({ opsPerSecond }) => opsPerSecond);
-
-function shareOf({ results }: RateRow, other: Server): string {
-  const theirs = results[other];
-  if (theirs === undefined) return none;
-  return digits(pairedRatio(ratesOf(results.tgcache!), ratesOf(theirs)).value, 2);
-}
-
 const thousands = (rate: number) => digits(rate / 1000, 2);
 
-function rangeOf(rounds: readonly LoadResult[]): string {
-  const rates = ratesOf(rounds);
-  return `${thousands(Math.min(...rates))}–${thousands(Math.max(...rates))}`;
+/** Returns the median rate, followed by the slowest and fastest rounds. */
+function rateCell(rounds: readonly LoadResult[]): string {
+  const rates = rounds.map(({ opsPerSecond }) => opsPerSecond);
+  const range = `${thousands(Math.min(...rates))}–${thousands(Math.max(...rates))}`;
+  return `${thousands(median(rates))} (${range})`;
 }
 
 function resultTable(
@@ -61,21 +54,6 @@ function resultTable(
     ...servers.map((server) => row.results[server]).map((each) => (each ? cell(each) : none)),
   ]);
   return table(['', ...Object.values(serverNames)], rows);
-}
-
-const comparedLoads = [
-  'GET, 50 clients',
-  'GET with `lease-all`, 50 clients',
-  'SET, 1 client',
-  'SET, 50 clients',
-];
-
-function ratioTable(rates: readonly RateRow[]): string {
-  const others = servers.slice(1);
-  const rows = rates
-    .filter((row) => comparedLoads.includes(loadName(row)))
-    .map((row) => [loadName(row), ...others.map((other) => shareOf(row, other))]);
-  return table(['', ...others.map((server) => serverNames[server])], rows);
 }
 
 /** Returns the medians of the GETs, and those of the SETs. */
@@ -102,13 +80,13 @@ export function everydayParts(everyday: Everyday, run: Run): Parts {
 }
 
 function failoverTable({ failovers }: Headline): string {
-  const seconds = (ms: number) => (ms / 1000).toFixed(2);
+  const seconds = (ms: number) => digits(ms / 1000, 2);
   const times = (runs: readonly Failover[]) => runs.map(({ tookMs }) => tookMs);
   const measures: Record<string, (runs: readonly Failover[]) => string> = {
     'median failover (s)': (runs) => seconds(median(times(runs))),
     'longest failover (s)': (runs) => seconds(Math.max(...times(runs))),
-    'median writes lost': (runs) => median(runs.map(lostIn)).toLocaleString('en'),
-    'most writes lost': (runs) => Math.max(...runs.map(lostIn)).toLocaleString('en'),
+    'median writes lost': (runs) => digits(median(runs.map(lostIn)), 2),
+    'most writes lost': (runs) => digits(Math.max(...runs.map(lostIn)), 2),
   };
   const faults = { killed: failovers.kill, 'cut off': failovers.cut };
   const rows = Object.entries(faults).flatMap(([fault, runs]) =>
@@ -127,9 +105,7 @@ export function partsOfPages(headline: Headline): Parts {
   return {
     [benchmarksPage]: {
       run: `${run}\n${turns} The load average at the start was ${load}.`,
-      ratios: ratioTable(rates),
-      rates: resultTable(rates, (turns) => thousands(median(ratesOf(turns)))),
-      ranges: resultTable(rates, rangeOf),
+      rates: resultTable(rates, rateCell),
       latencies: resultTable(rates, (turns) => digits(median(turns.map(({ p99Ms }) => p99Ms)), 2)),
       failovers: failoverTable(headline),
     },
