@@ -28,8 +28,9 @@ export type RpcMethod = keyof RpcMethods;
 export type RpcParams<Method extends RpcMethod> = RpcMethods[Method]['params'];
 
 /**
- * Undefined means that there was no response: the peer is disconnected, too slow, doesn't know the
- * method or declined to answer. The call may still have taken effect.
+ * Undefined means that there was no result: the peer is disconnected, too slow, doesn't know the
+ * method or declined to answer, or the call exceeded a limit in node/limits.ts. The call may still
+ * have taken effect.
  */
 export type RpcResult<Method extends RpcMethod> = RpcMethods[Method]['result'] | undefined;
 

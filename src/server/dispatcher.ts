@@ -182,7 +182,8 @@ export class Dispatcher {
       this.parts.clientScheduler.park(client);
       return 'wait';
     }
-    // Backpressure: a client that isn't reading its replies can't make the node buffer more.
+    // Backpressure: a client that isn't reading its replies must catch up before it gets more long
+    // ones, unless its input buffer is full too (see RespConnection).
     if (client.isBehind && !hasShortReply(client, spec, args)) return 'unread';
     return this.execute(client, spec, args);
   }

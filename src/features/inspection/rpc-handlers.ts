@@ -39,7 +39,7 @@ declare module '../../group/peer-rpc.js' {
     'stop-job': { params: string; result: boolean };
     /** Takes the name of the user who will see the list. */
     'near-caches': { params: string; result: readonly NearCache[] };
-    /** Counts the clients that cache a key, which is given as Latin-1 text. */
+    /** Counts the clients that may have cached a key, which is given as Latin-1 text. */
     'holders-of-key': { params: string; result: number };
     'key-history': { params: HistoryRequest; result: PastChanges };
     /** Reports which of the node's clients made the changes after a log index. */

@@ -5,7 +5,7 @@ const MiB = 1024 * KiB;
 export const shardLimits = {
   /** A leader exchanges news with each other shard after each change, and at this interval. */
   newsIntervalMs: 1000,
-  /** Maximum time for the login at a node of another shard, and for the answer to a question. */
+  /** Maximum time for the login at a node of another shard, and for the response to a request. */
   shardAnswerMs: 1500,
   /** Maximum time for a write in the log of another shard, and what each MiB adds to it. */
   shardWriteMs: 5000,

@@ -4,8 +4,8 @@
  * once, in order, with a limit on the work per event loop iteration.
  *
  * A message that depends on a log write is only sent after that write and all earlier ones have
- * completed. A storage error stops the node, because after a failed sync we can't know what the
- * disk holds.
+ * completed. A storage error stops the node and is never retried, because after a failed sync we
+ * can't know what the disk holds.
  */
 
 import { isCorruption, storageFault, TgError } from '../../errors.js';
@@ -443,9 +443,12 @@ export class RaftDriver {
 
   /**
    * A leader can't send heartbeats while it applies a slow entry, so its followers might start an
-   * election. To prevent that, it first tells them the commit index and warns them of the delay.
-   * Returns true if it has just done so, in which case the entry waits for the next iteration.
-   * Entries from earlier terms are assumed to be slow, because this leader hasn't examined them.
+   * election. To prevent that, it first sends them the commit index. They then apply the entry at
+   * the same time, and allow for the delay (RaftCore.applyTook).
+   *
+   * Returns true if it has just sent the index, in which case the entry waits for the next
+   * iteration. Entries from earlier terms are assumed to be slow, because this leader hasn't
+   * examined them.
    */
   private announcesFirst(entry: Entry): boolean {
     const { core } = this;

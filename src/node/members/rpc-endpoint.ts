@@ -22,7 +22,7 @@ export interface RpcEndpointOptions {
   readonly leader: () => NodeId | null;
   /** Returns false if the message was certainly not sent. */
   readonly send: (to: NodeId, payload: Uint8Array) => boolean;
-  /** Runs a method on this node. If it rejects, the caller gets an empty response. */
+  /** Runs a method on this node. If it rejects, a remote caller gets an empty response. */
   readonly handle: (method: string, params: unknown) => Promise<unknown>;
 }
 

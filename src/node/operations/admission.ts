@@ -42,17 +42,15 @@ export class Admission {
     return this.memory(spec, args, database);
   }
 
-  /**
-   * Checks a follower's batch. Its commands aren't decoded, so any active gate holds all of them.
-   */
+  /** Checks a follower's batch without decoding it, so any active gate holds all its commands. */
   batch(): Refusal | null {
     const isGated = this.options.hooks.gates.some(({ mayHold }) => mayHold);
     return isGated ? 'held-write' : null;
   }
 
   /**
-   * Checks memory before the command is logged. Applying it only fails if it can't be stored at
-   * all.
+   * Checks memory before the command is logged. Once logged, it is only refused for lack of memory
+   * if it can't be stored at all.
    */
   memory(spec: SpecBase, args: Args, database: number): Refusal | null {
     const { keyspace, sessions } = this.options.state.machine;
@@ -60,8 +58,8 @@ export class Admission {
       // An earlier attempt of this very write may have taken the space. Its answer is repeated.
       if (args.attempt === null || sessions.isOpen(args.attempt)) return 'too-large';
     }
-    // A TGCACHE ONCE write may be a retry of one that succeeded, and refusing it would wrongly
-    // report that nothing happened. Only applying it can tell.
+    // A TGCACHE ONCE write may be a retry of one that succeeded. It then needs no memory, and
+    // refusing it would wrongly report that nothing happened. Only applying it can tell.
     if (args.attempt !== null) return null;
     const isFull =
       !keyspace.canMakeRoom() ||

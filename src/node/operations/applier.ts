@@ -126,7 +126,7 @@ export class Applier implements EntryApplier {
     }
   }
 
-  /** Returns the number of commands plus the maintenance work, such as expiry, that they caused. */
+  /** Returns the number of commands plus the entry's maintenance work, such as expiry. */
   private applyCommands({ index, term, data }: Entry): number {
     const { state, queue, sharedSettings } = this.options;
     const { machine } = state;

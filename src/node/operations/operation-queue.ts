@@ -49,7 +49,7 @@ export interface ReadSegment {
   /** When the token was assigned, in WaitingReads ticks. A follower's read timeout starts here. */
   askedTick: number;
   confirmed: boolean;
-  /** False if the segment only has local reads and queued replies, which don't need the leader. */
+  /** False if none of the segment's operations needs proof of who the leader is. */
   needsRound: boolean;
 }
 
@@ -84,8 +84,9 @@ interface BatchSegment {
    */
   first: number;
   /**
-   * Set if this node will never apply the batch. Its errors are still held until earlier batches
-   * have settled, so that they don't overtake earlier replies on the same connection.
+   * Set if the batch's replies won't come from applying it, because it wasn't logged or its outcome
+   * is unknown. These errors are held until earlier batches have settled, so that they don't
+   * overtake earlier replies on the same connection.
    */
   failure: BatchFailure | null;
   /** True if applying the batch could keep the leader silent long enough to cause an election. */

@@ -56,8 +56,8 @@ export class Proposer {
   }
 
   /**
-   * Returns false if the write filled its batch, which has therefore been proposed. The caller must
-   * not read `args` afterward, because the entry may have taken over its buffer.
+   * Returns false if the write filled its batch, which has therefore been proposed. In that case,
+   * `args` may no longer be readable, because the entry can take over a buffer that has an `owner`.
    */
   write(origin: Origin, spec: KeyspaceSpec, args: Args): boolean {
     const { scripts } = this.options.state.machine;

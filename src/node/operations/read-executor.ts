@@ -1,6 +1,4 @@
-/**
- * Runs clients' reads against this node's applied state, and records their statistics.
- */
+/** Runs clients' reads against this node's applied state, and records their statistics. */
 
 import { assert } from '../../errors.js';
 import type { Origin, SessionReadSpec } from '../../group/group.js';
@@ -94,8 +92,8 @@ export class ReadExecutor {
 
   /**
    * Returns the time for reads. Reading the clocks costs as much as looking up a key, so all reads
-   * in an iteration share one value. Log entries don't use it, because their timestamps must not
-   * lag behind the clocks.
+   * in an iteration share one value, as in Redis. Log entries don't use it, because their
+   * timestamps must not lag behind the clocks.
    */
   private readTime(): number {
     if (Number.isNaN(this.iterationMs)) {

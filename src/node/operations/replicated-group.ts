@@ -202,8 +202,8 @@ export class ReplicatedGroup implements Group {
   }
 
   /**
-   * Forwards a write to the leader. The leader copies batches into the log without repeating the
-   * checks, so this node makes them, and replies when it applies the entry (SentBatches).
+   * Forwards a write to the leader. The leader copies batches into the log without repeating most
+   * of the checks, so this node makes them, and replies when it applies the entry (SentBatches).
    */
   private forward(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
     const { level, view, consensus, proposer } = this.options;

@@ -2,13 +2,13 @@
  * Holds reads until it is safe to answer them, on both leaders and followers.
  *
  * A read that the applied state can answer runs before the event loop iteration ends. Any other
- * read waits in the OperationQueue for a ReadIndex round. Each iteration gives the Raft core one
- * token for all of its reads. The token comes back with an index, and the reads run once that index
- * has been applied here.
+ * read waits in the OperationQueue, usually for a ReadIndex round. Each iteration gives the Raft
+ * core one token for all of its reads. The token comes back with an index, and the reads run once
+ * that index has been applied here.
  *
  * A token confirms every read that arrived before it was requested, whichever node is the leader by
  * then. So if a message or the leader is lost, we just request another token, and clients only
- * notice a pause.
+ * notice a short failover as a pause. After `timeoutTicks`, a follower fails the reads instead.
  */
 
 import type { Origin, SessionReadSpec } from '../../group/group.js';
@@ -60,7 +60,7 @@ export class WaitingReads {
    * seen. They are kept apart from `confirmed` because they prove nothing about earlier tokens.
    */
   private local: ReadReady[] = [];
-  /** The highest index that any client in this iteration has seen on another node. */
+  /** The highest index that the clients of this iteration's queued reads have seen elsewhere. */
   private neededIndex = 0;
   /** The newest token given to the core, and the tick at which that happened. */
   private asked = 0;

@@ -41,11 +41,11 @@ interface Reading {
 /** A node waits for clocks that would settle a disagreement for this many election timeouts. */
 const waitTimeouts = 10;
 const askEveryMsMax = 200;
-/** A longer time between two rounds of questions means that this node has stalled. */
+/** A longer time between two rounds of requests means that this node has stalled. */
 const roundMsMax = 500;
 
 export class ClockStarter {
-  /** Connected peers, and whether their release answers questions for its clocks. */
+  /** Connected peers, and whether their release answers clock requests. */
   private readonly peers = new Map<NodeId, boolean>();
   /** An answer stays valid when its node goes down. */
   private readonly answers = new Map<NodeId, Reading & { readonly askingMs: number }>();

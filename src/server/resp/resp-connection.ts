@@ -70,7 +70,7 @@ export class RespConnection implements ClientLink {
   /** Contains the pieces of streamed replies until they are sent. */
   private piece: ReplyPiece | null = null;
   private readonly parser = new RequestParser();
-  /** Input that arrived while the client was stalled, and that the parser hasn't seen yet. */
+  /** Input that the parser hasn't seen yet, usually because it arrived during a stall. */
   private readonly held = new HeldInput();
   private inputPaused = false;
   /** True if the parser has no further complete command. */

@@ -169,7 +169,7 @@ export interface KeyProtection {
   protectUntilDue(slot: number): void;
   /** Applies a new value of `keep-prefixes`. */
   protectPrefixes(text: string): void;
-  /** Returns true if `default-ttl` and `max-ttl` do not apply to the key, because it is kept. */
+  /** Returns true if `default-ttl` and `max-ttl` don't apply, because the key is protected. */
   isExempt(slot: number): boolean;
 }
 

@@ -363,7 +363,7 @@ export interface ApplyContext extends ReadContext {
    * Sends a keyspace notification about the key in argument `index`, with the event name of Redis.
    */
   notify(kind: EventClass, event: string, args: Args, index: number, database?: number): void;
-  /** Sets the due time as keyspace.setDue does, limited by max-ttl unless the key is kept. */
+  /** Sets the due time as keyspace.setDue does, limited by max-ttl unless the key is protected. */
   setDue(slot: number, dueMs: number): void;
   /** Returns the deadline after default-ttl and max-ttl, as for a key that is not kept. */
   limited(dueMs: number): number;

@@ -37,7 +37,7 @@ interface PeerParts {
 /** A node runs and may belong to the shard, but it is loading or cannot reach a leader. */
 export class NotReady extends ShardError {}
 
-/** Returns whether a question has failed because the other node runs an older release. */
+/** Returns whether a request has failed because the other node runs an older release. */
 export function isUnknownMethod(error: unknown): boolean {
   return expected(error).message.endsWith('does not know the request');
 }

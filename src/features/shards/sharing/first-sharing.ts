@@ -91,7 +91,7 @@ function checkLevel(where: string, { olderNodes }: Unshared): void {
   throw levelError(where, `has an older version on ${olderNodes.join(', ')}`);
 }
 
-/** Returns the handler for the error of a shard that may not know the questions about sharing. */
+/** Returns the handler for the error of a shard that may not know the methods for sharing. */
 export function explainOlder(name: string): (error: unknown) => never {
   return (error) => {
     if (!isUnknownMethod(error)) throw error;

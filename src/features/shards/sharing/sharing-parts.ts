@@ -1,4 +1,4 @@
-/** Puts the parts of sharing together, and answers the questions of other shards about it. */
+/** Puts the parts of sharing together, and handles other shards' requests about it. */
 
 import { Level } from '../../../levels.js';
 import type { Server } from '../../../server/server.js';

@@ -41,7 +41,7 @@ export const Field = {
   key: 4,
   /**
    * Next record towards the head of the queue. In the due heap: the position. For a key that is
-   * never evicted: KEPT or PERSISTENT.
+   * never evicted: PROTECTED or PERSISTENT.
    */
   queuePrevious: 5,
   /**

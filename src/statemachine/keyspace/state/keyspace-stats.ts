@@ -71,7 +71,7 @@ export class KeyspaceStats {
     return this.state().lazyFree.bytes + this.num(Num.flushedBytes);
   }
 
-  /** The approximate size of a snapshot. */
+  /** Local: the approximate size of a snapshot. */
   get snapshotBytes(): number {
     const { liveBytes, holeBytes, pages } = this.state().blocks;
     return this.total('usedBytes') - pages.total('usedBytes') + liveBytes + holeBytes;
@@ -87,7 +87,9 @@ export class KeyspaceStats {
     return this.total('untouchedBytes');
   }
 
-  /** Local: how many bytes have ever been copied because they changed under an open view. */
+  /**
+   * Local: the bytes copied because they changed under an open view, since the state was loaded.
+   */
   get cowBytesTotal(): number {
     return this.state().views.cowBytesTotal;
   }

@@ -1,7 +1,7 @@
 /**
- * Lets a script or transaction that hits a limit be rolled back. While a savepoint is open, each
- * unit of the state is copied before its first change (memory/undo-log.ts). Savepoints nest,
- * because a transaction may contain scripts.
+ * Lets a script, transaction or single write that hits a limit be rolled back. While a savepoint is
+ * open, each unit of the state is copied before its first change (memory/undo-log.ts). Savepoints
+ * nest, because a transaction may contain scripts.
  */
 import type { KeyListener } from '../records/key-listener.js';
 import type { KeyspaceState } from './keyspace-state.js';
@@ -18,7 +18,7 @@ export interface SavepointsOptions {
 interface Savepoint {
   /** A flush replaces the whole state, so undoing it means going back to this object. */
   readonly state: KeyspaceState;
-  /** These BlockStore counters pace lazy freeing, and the undo log doesn't cover them. */
+  /** These BlockStore counters pace expiry and lazy freeing. The undo log doesn't cover them. */
   readonly newBytes: number;
   readonly newLongBytes: number;
 }
