@@ -206,8 +206,8 @@ it('a refused repair of a copy writes nothing, and the copy works by itself', {
   const { shards } = b.leader.machine;
   shards.use(rules.expect(stateOf(b), step, shards.facts)[0]);
   const before = [a, b, copy].map(stateOf);
-  await expect(repair(copy, ...via(b))).rejects.toThrow('a is still running in another cluster');
-  await expect(repair(b, ...via(copy))).rejects.toThrow('a is still running in another cluster');
+  await expect(repair(copy, ...via(b))).rejects.toThrow('a still runs in another cluster');
+  await expect(repair(b, ...via(copy))).rejects.toThrow('a still runs in another cluster');
   expect([a, b, copy].map(stateOf)).toEqual(before);
   await shard(copy, 'DISABLE');
   expect(await copy.leader.command('GETSET', 'b', 'test')).toBe('live');
@@ -253,7 +253,7 @@ it('a restore at the address of one node does not hide that the others run', {
   await node.start();
   await pass(5000);
   const repairNode = () => node.command('TGCACHE', 'SHARD', 'REPAIR');
-  await expect(repairNode()).rejects.toThrow('a is still running in another cluster');
+  await expect(repairNode()).rejects.toThrow('a still runs in another cluster');
   for (const each of a.nodes) if (each !== node) each.crash();
   expect(await repairNode()).toContain('"waitsFor":null');
 });
