@@ -285,7 +285,9 @@ describe('an I/O process that ends', () => {
     await waitFor('a lost connection', () => clients.some(({ closed }) => closed) || null);
     bound.mockRestore();
     await waitFor('its end', () => !pids().includes(hanging) || null);
-    expect(warnings()).toEqual([expect.stringMatching(/did not respond.* 1 clients; another one/)]);
+    expect(warnings()).toEqual([
+      expect.stringMatching(/did not respond.* 1 clients; starting a new one/),
+    ]);
     expect(pids()).toContain(other);
     for (const client of clients) client.close();
   });
