@@ -5,7 +5,7 @@ import { startLocal } from 'tgcache/testing';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import * as library from '../../../src/client/index.js';
 import { blocksOf, TypedPage } from '../../docs/typed-page.js';
-import { compiledUrl } from '../../harness/processes/shared/compiled.js';
+import { compiled } from '../../harness/processes/shared/compiled.js';
 import { ClientProject } from './client-project.js';
 import { complaintsAbout, loaded } from './installed.js';
 
@@ -104,7 +104,7 @@ export async function main() {${typed.replace(imports, '')}}`;
 it('shares clients and errors with the package tgcache in one process', async () => {
   const code = `
 import small from 'tgcache-client';
-import whole from ${JSON.stringify(compiledUrl('src/client/index.js'))};
+import whole from ${JSON.stringify(compiled('src/client/index.js'))};
 for (const [one, other] of [[small, whole], [whole, small]]) {
   const client = await one.connect({ servers: ['${cluster.url}'] });
   const cache = other.nearCache(client, { prefix: 'p:' });
@@ -119,7 +119,7 @@ for (const [one, other] of [[small, whole], [whole, small]]) {
 it('makes no traces while it is idle, and its stats become metrics', async () => {
   const packages = ['api@1', 'sdk-trace-node@2', 'sdk-metrics@2', 'instrumentation-redis@0.71'];
   await project.install(...packages.map((name) => `@opentelemetry/${name}`));
-  const [, tracing, metrics] = codeOf('frameworks');
+  const [tracing, metrics] = codeOf('frameworks').slice(-2);
   const code = `
 import api from '@opentelemetry/api';
 import sdk from '@opentelemetry/sdk-trace-node';
