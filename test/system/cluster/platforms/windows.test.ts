@@ -7,6 +7,7 @@ import { freeBasePort } from '../../../../src/testing/ports.js';
 import { version } from '../../../../src/version.js';
 import { PlainClient } from '../../../harness/processes/plain-client.js';
 import { compiled } from '../../../harness/processes/shared/compiled.js';
+import { waitFor } from '../../../harness/processes/shared/wait-for.js';
 import { missingAt } from '../../../harness/processes/writers.js';
 import { applicationTest } from './application.js';
 import { Wine } from './wine.js';
@@ -48,7 +49,12 @@ it('npm start installs, builds and starts a cluster', { timeout: installMsMax },
     }
   };
   await write(1);
-  expect(await ask('SAVE')).toBe('OK');
+  // These writes also start automatic snapshots, and SAVE is refused while one is running.
+  const saved = await waitFor('a free snapshot writer', async () => {
+    const reply = await ask('SAVE');
+    return String(reply).includes('already in progress') ? null : reply;
+  });
+  expect(saved).toBe('OK');
   const paused = await wine.type(clone, 'npm run cluster pause n1');
   expect([paused.status, paused.output]).toEqual([1, expect.stringContaining("can't pause")]);
   expect(await wine.run(clone, 'npm run cluster kill leader')).toContain(
