@@ -81,6 +81,12 @@ export class Ledger {
     return this.writers.reduce((sum, writer) => sum + writer.acknowledged.length, 0);
   }
 
+  /** The number of writes that had been acknowledged by a moment. */
+  countUntil(until: number): number {
+    const all = this.writers.flatMap((writer) => writer.acknowledged);
+    return all.filter(({ at }) => at <= until).length;
+  }
+
   /** Keeps writing until the action has finished. */
   async during<T>(action: () => Promise<T>): Promise<T> {
     this.isWriting = true;

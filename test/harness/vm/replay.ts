@@ -45,12 +45,22 @@ function extractFiles(image: string, dataDir: string): void {
 async function findFailure(dataDir: string, ledger: Ledger, until: number): Promise<string | null> {
   const flags = Object.entries(singleNode).map(([name, value]) => `--${name}=${value}`);
   const args = ['start', ...flags, `--data-dir=${dataDir}`, '--client-listen=127.0.0.1:7004'];
-  const node = spawn(process.execPath, [program, ...args], { stdio: ['ignore', 'ignore', 'pipe'] });
-  const [closed, errors] = [once(node, 'close'), node.stderr.toArray()];
+  const node = spawn(process.execPath, [program, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const closed = once(node, 'close');
+  let output = '';
+  for (const stream of [node.stdout, node.stderr]) {
+    stream.on('data', (chunk) => {
+      output += chunk;
+    });
+  }
+  // A node that has lost its whole log still knows its cluster, so it waits for a leader forever.
+  const acknowledged = ledger.countUntil(until);
+  const hasLostLog = () => acknowledged > 0 && output.includes('with an empty data directory');
   try {
     const read = () => withServer(server, (redis) => redis.exists('anything'));
-    await waitFor('the node', () => node.exitCode ?? read(), 5 * 60_000);
-    if (node.exitCode !== null) return `the node exited: ${(await errors).join('')}`;
+    await waitFor('the node', () => node.exitCode ?? (hasLostLog() || read()), 5 * 60_000);
+    if (node.exitCode !== null) return `the node exited: ${await closed.then(() => output)}`;
+    if (hasLostLog()) return `the log is empty after ${acknowledged} acknowledged writes`;
     const damage = await ledger.check(server, until);
     return isDeepStrictEqual(damage, noDamage) ? null : JSON.stringify(damage);
   } finally {

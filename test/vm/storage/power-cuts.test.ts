@@ -132,7 +132,7 @@ it("reports lost writes if the journal's sync is removed", async () => {
   const cuts = new Set(sample(between(firstWrite, disk.position), 30));
   const { failures, dir } = await replayCuts(disk, epochs, cuts, ledger);
   rmSync(dir, { recursive: true, force: true });
-  console.log(`${failures.length} of ${cuts.size} cuts failed without the sync`);
+  console.log(`${failures.length} of ${cuts.size} cuts failed without the sync:`, failures);
   expect(failures).toContainEqual(expect.stringMatching(/"lost":[1-9]/));
 });
 
