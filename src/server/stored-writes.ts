@@ -88,7 +88,7 @@ class AtFollower implements StoredWrites {
     if (pauseMs > 0) await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
     const msMax = Math.min(limits.rpcTimeoutMs, Math.max(0, untilMs - clock.monotonicMs()));
     const count = await peerRpc.callLeader('replicas-with', this.index, msMax);
-    if (count !== undefined) this.replicas = Math.max(this.replicas, count);
+    if (Number.isSafeInteger(count)) this.replicas = Math.max(this.replicas, Number(count));
     return true;
   }
 }

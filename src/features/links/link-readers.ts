@@ -145,7 +145,7 @@ export class LinkReaders {
       const leftMs = Math.max(askOthersMs, untilMs - clock.monotonicMs());
       const answerMs = Math.min(limits.rpcTimeoutMs, leftMs);
       const answers = await peerRpc.callAll('link-readers', index, answerMs);
-      const there = [...answers.values()].flatMap((reports) => reports ?? []).find(hasAll);
+      const there = [...answers.values()].filter(Array.isArray).flat().find(hasAll);
       if (there !== undefined) return there;
       if (isOver() || clock.monotonicMs() >= untilMs) return null;
       await sleep(clock, Math.min(askOthersMs, untilMs - clock.monotonicMs()));

@@ -587,7 +587,8 @@ export class Links {
 
   /** Returns what the leader knows. */
   private async statuses(): Promise<readonly LinkStatus[]> {
-    return (await this.parts.peerRpc.callLeader('link-statuses', null)) ?? [];
+    const statuses = await this.parts.peerRpc.callLeader('link-statuses', null);
+    return Array.isArray(statuses) ? statuses : [];
   }
 
   /** Returns null if `signal` has ended it. */
