@@ -769,8 +769,11 @@ describe('documents', () => {
     const src = path.join(root, 'src');
     const isListed = (directory: string) => {
       const [top, inner] = directory.split(path.sep);
-      const { text } = readText(inner ? `src/${top}/README.md` : 'src/ARCHITECTURE.md');
-      return new RegExp(`^\\|.*\`${inner ?? top}/`, 'm').test(text);
+      if (inner === undefined) {
+        return readText('src/ARCHITECTURE.md').text.includes(`| \`${top}/\` |`);
+      }
+      const { text } = readText(`src/${top}/README.md`);
+      return new RegExp(`\\| \\[?\`${inner}/`).test(text);
     };
     const directories = readdirSync(src, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isDirectory())
