@@ -3,6 +3,7 @@
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Outcome } from '../deployment/sandbox.js';
@@ -111,8 +112,19 @@ export class Guest {
       throw new Error(text.slice(-1000));
     });
     if (qemu.exitCode !== null) throw new Error(`QEMU exited with code ${qemu.exitCode}`);
-    this.spawn('ssh', ['-M', '-N', ...this.sshOptions]);
-    await eventually('the SSH connection', () => fs.existsSync(`${this.dir}/ssh`) || null);
+    await this.connectSsh();
+  }
+
+  private async connectSsh(): Promise<void> {
+    // sshd can start before the guest has an address, and the SSH client only tries once.
+    await eventually("the guest's network", () => {
+      const socket = connect(22, guestAddresses[0]);
+      return once(socket, 'connect').finally(() => socket.destroy());
+    });
+    const ssh = this.spawn('ssh', ['-M', '-N', ...this.sshOptions]);
+    const isSettled = () => ssh.exitCode !== null || fs.existsSync(`${this.dir}/ssh`);
+    await eventually('the SSH connection', () => isSettled() || null);
+    if (ssh.exitCode !== null) throw new Error(`SSH exited with code ${ssh.exitCode}`);
   }
 
   private spawn(program: string, args: readonly string[]): ChildProcess {
