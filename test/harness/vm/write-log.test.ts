@@ -35,3 +35,13 @@ it('tears a write at sector boundaries, and leaves the surviving sectors in plac
   expect(kept).toEqual([{ offset: 4608, bytes: Buffer.alloc(512, 2) }]);
   expect(bytesIn(kept)).toBe(512);
 });
+
+it("keeps or drops ext4's superblock as a whole, and still tears the sectors around it", () => {
+  const keptOffsets = (...fates: number[]) => {
+    const draws = [0, 0.3, ...fates];
+    const kept = survivors([{ offset: 0, bytes: Buffer.alloc(2560) }], () => draws.shift()!);
+    return kept.map(({ offset }) => offset);
+  };
+  expect(keptOffsets(0.1, 0.9, 0.1, 0.9)).toEqual([0, 1024, 1536]);
+  expect(keptOffsets(0.9, 0.1, 0.9, 0.1)).toEqual([512, 2048]);
+});

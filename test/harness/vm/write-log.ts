@@ -5,6 +5,11 @@
 
 export const sectorBytes = 512;
 const flushFlag = 1n;
+/**
+ * The offset of the second sector of ext4's superblock. One checksum covers both sectors, and ext4
+ * needs the superblock to find its journal, so a tear here takes a manual repair.
+ */
+const superblockMiddle = 1536;
 
 export interface Write {
   /** The position on the disk, in bytes. */
@@ -60,9 +65,10 @@ export function survivors(writes: readonly Write[], random: () => number): Write
   const [unit, share] = [pick(sectorBytes, 4096), pick(0, 0.5, 0.5, 0.9, 0.99)];
   const kept: Write[] = [];
   for (const { offset, bytes } of writes) {
+    let survives = false;
     for (let at = 0; at < bytes.length; at += unit) {
-      if (random() < share)
-        kept.push({ offset: offset + at, bytes: bytes.subarray(at, at + unit) });
+      if (at === 0 || offset + at !== superblockMiddle) survives = random() < share;
+      if (survives) kept.push({ offset: offset + at, bytes: bytes.subarray(at, at + unit) });
     }
   }
   return kept;
