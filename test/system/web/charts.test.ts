@@ -107,13 +107,15 @@ describe('charts and clients', () => {
     // Only these commands count as slow, or others would soon displace them.
     for (const id of nodes.cluster.ids) {
       await nodes.run(id, ['CONFIG', 'SET', 'slowlog-log-slower-than', '1000000']);
+      await nodes.run(id, ['SLOWLOG', 'RESET']);
     }
     const [quiet] = await nodes.cluster.followers();
     const doomed = await connect(quiet!, 'doomed');
-    await doomed.ask(`CONFIG SET slowlog-log-slower-than 0\r\n${encode('ECHO', 'ok')}`, 13);
     const turning = Buffer.from('<i>"x"\u202e').toString('latin1');
-    await doomed.ask(encode('ECHO', turning), 15);
-    await doomed.ask('CONFIG SET slowlog-log-slower-than 1000000\r\n', 5);
+    const threshold = (us: string) => encode('CONFIG', 'SET', 'slowlog-log-slower-than', us);
+    // The page lists five commands. One pipeline leaves the busy client no time to add newer ones.
+    const echoes = encode('ECHO', 'ok') + encode('ECHO', turning);
+    await doomed.ask(threshold('0') + echoes + threshold('1000000'), 33);
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), 'clients');
     await page.getByText(tagged, { exact: true }).waitFor();
     await page.getByText('ECHO <i>"x"\\u202e').first().waitFor();
