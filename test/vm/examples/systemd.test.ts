@@ -91,6 +91,8 @@ it('uploads a backup through the backup unit, and enables its timer', async () =
     for (const step of ['bin/', '.service', '.timer', '/backup']) await guest.run(page.take(step));
     const endpoint = `s|https://s3.example|http://${hostAddress}:9000|`;
     await guest.run(`sed -i '${endpoint}; /^RCLONE/s/change-this/test/' /etc/tgcache/backup`);
+    // An emulated guest's clock falls behind, and S3 only tolerates a difference of 15 minutes.
+    await guest.run(`date --set ${new Date().toISOString()}`);
     for (const step of ['daemon-reload', 'start', 'enable']) await guest.run(page.take(step));
     expect(await guest.run('systemctl is-active tgcache-backup.timer')).toBe('active');
 
