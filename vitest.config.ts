@@ -184,8 +184,10 @@ export default defineConfig({
       fromBuild({ ...quick('quick-simulations', simulations), ...shared }),
       fromBuild(quick('quick-apart', apart)),
       fromSource(quick('quick-mocking', mocking)),
+      // Vitest starts projects in alphabetical order. The longest files should come first, or else
+      // one of them would run last while the other core is idle.
       fromBuild({ name: 'system-computing', include: computing, ...inVirtualTime }),
-      fromBuild({ name: 'system-simulations', include: systemSimulations, ...inVirtualTime }),
+      fromBuild({ name: 'system-computing-sim', include: systemSimulations, ...inVirtualTime }),
       // Their harnesses find programs and pages beside their source.
       fromSource({ name: 'system-patient', include: patient, ...inPairs }),
       fromSource({ name: 'system', include: system, exclude: paired, ...alone }),
