@@ -22,8 +22,6 @@ import { program, TestCluster, waitFor } from '../../harness/processes/clusters.
 import { VersionedCluster } from '../../system/cluster/upgrade/versions.js';
 
 const [keys, atOnce] = [1_000_000, 5000];
-/** A restarted node loads all these keys while it competes with the clients for CPU time. */
-const restartMsMax = 120_000;
 const writes = [
   'SET # PXAT 4000000000000',
   'HSET f #',
@@ -144,7 +142,7 @@ it('stock clients see no error while shards come and go, and lose no write', asy
   onTestFinished(() => fleet.close());
 
   await fleet.through(async (progress) => {
-    for (const id of a.ids) await old.replace(id, 'this', restartMsMax);
+    for (const id of a.ids) await old.replace(id, 'this');
     await progress('upgrade');
     // Some clients report the end of a connection when their node restarts.
     const errorsBefore = [...fleet.errors, ...workerErrors];
@@ -161,7 +159,7 @@ it('stock clients see no error while shards come and go, and lose no write', asy
     onTestFinished(() => d.destroy());
     await shard('add', `d=${addressesOf(d)}`);
     await Promise.all([shard('rebalance'), killLeaders([a, d])]);
-    await Promise.all([a, d].map((cluster) => cluster.ready(restartMsMax)));
+    await Promise.all([a, d].map((cluster) => cluster.ready(120_000)));
     await Promise.all([shard('remove', 'b'), killLeaders([b, d])]);
     await progress('the same with killed leaders');
   });

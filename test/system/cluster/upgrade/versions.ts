@@ -51,9 +51,9 @@ export class VersionedCluster {
     this.nodes.restart(id);
   }
 
-  async replace(id: string, version: Version, timeoutMs = withinMs): Promise<void> {
+  async replace(id: string, version: Version): Promise<void> {
     await this.restart(id, version);
-    await this.nodes.ready(timeoutMs);
+    await this.nodes.ready(withinMs);
   }
 
   /** All nodes stop, and continue with their data as another version. */
