@@ -197,6 +197,9 @@ const table = {
   scanSkipsOtherDatabases: 12,
   /** `volatile-ttl` evicts by TTL, instead of being another name for `volatile-tlru`. */
   ttlPolicy: 12,
+
+  /** The steps for sorting the targets of a JSON write don't depend on the comparisons. */
+  fixedJsonSortCost: 13,
 };
 
 /** The level of the cluster from which each feature or behaviour is on. */

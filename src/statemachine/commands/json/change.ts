@@ -66,6 +66,10 @@ export class Change {
     this.editor = new Editor(document, call.work, drop, this.paths);
   }
 
+  get level(): number {
+    return this.call.context.level;
+  }
+
   /** What the key will count towards maxmemory, or 0 if the document has not grown. */
   get grownCharge(): number {
     const { charge } = this.document.tree;

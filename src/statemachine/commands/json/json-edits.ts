@@ -67,7 +67,7 @@ function editAll<Result>(call: WriteCall, wanted: Edit<Result>): Edited<Result> 
   };
   change.run(event, () => {
     if (moves && places.length > 1) {
-      const targets = innermostFirst(change.editor, places);
+      const targets = innermostFirst(change.editor, places, change.level);
       positions = targets.map(({ nth }) => positions[nth]!);
       change.forEachAt(
         targets.map(({ steps }) => steps),

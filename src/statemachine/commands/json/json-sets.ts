@@ -72,7 +72,7 @@ function setAll(change: Change, { places, name }: Setting, value: Uint8Array): t
 
 function forEachOutermost(change: Change, places: readonly Place[], edit: (place: Place) => void) {
   if (places.length === 1) return change.forEach(places, edit);
-  const targets = outermost(change.editor, places).map(({ steps }) => steps);
+  const targets = outermost(change.editor, places, change.level).map(({ steps }) => steps);
   change.forEachAt(targets, edit);
 }
 
@@ -134,7 +134,8 @@ function tripleAt(call: WriteCall, key: number): Triple {
   const value = call.value(key + 2);
   if (opened === null) return { key, targets: [[]], name: null, value };
   const { places, name } = settingFor(opened, path, value, null);
-  return { key, targets: outermost(opened.reader, places).map(({ steps }) => steps), name, value };
+  const targets = outermost(opened.reader, places, call.context.level).map(({ steps }) => steps);
+  return { key, targets, name, value };
 }
 
 function draftOf(call: WriteCall, key: number): Change {

@@ -1,5 +1,7 @@
 /** Orders the selected values, so that no change moves one that is still to come. */
+import { Level } from '../../../levels.js';
 import { compare } from '../../keyspace/trees/nodes.js';
+import { sortAsNode24 } from './legacy-sort.js';
 import type { Place } from './pages.js';
 import type { Reader, Step } from './reader.js';
 
@@ -26,18 +28,29 @@ function compareCommon(one: Target, other: Target): number {
 }
 
 /** A value comes before the one that contains it. */
-export function innermostFirst(reader: Reader, places: readonly Place[]): Target[] {
+function compareTargets(one: Target, other: Target): number {
+  return compareCommon(one, other) || other.steps.length - one.steps.length;
+}
+
+export function innermostFirst(reader: Reader, places: readonly Place[], level: number): Target[] {
+  const { work } = reader;
   const targets = places.map((place, nth) => ({ steps: reader.stepsTo(place), nth }));
-  return targets.sort((one, other) => {
-    reader.work.add(one.steps.length);
-    return compareCommon(one, other) || other.steps.length - one.steps.length;
-  });
+  if (level < Level.fixedJsonSortCost) {
+    return sortAsNode24(targets, (one, other) => {
+      work.add(one.steps.length);
+      return compareTargets(one, other);
+    });
+  }
+  // This is what lower levels charge for targets that are already in order, so raising the level
+  // doesn't push a command over its limit.
+  for (let nth = 1; nth < targets.length; nth++) work.add(targets[nth]!.steps.length);
+  return targets.sort(compareTargets);
 }
 
 /** Leaves out values that are inside of others, or selected twice. */
-export function outermost(reader: Reader, places: readonly Place[]): Target[] {
+export function outermost(reader: Reader, places: readonly Place[], level: number): Target[] {
   const kept: Target[] = [];
-  for (const target of innermostFirst(reader, places).reverse()) {
+  for (const target of innermostFirst(reader, places, level).reverse()) {
     if (kept.length === 0 || compareCommon(kept.at(-1)!, target) !== 0) kept.push(target);
   }
   return kept.reverse();
