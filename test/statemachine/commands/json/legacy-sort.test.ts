@@ -3,11 +3,14 @@ import { expect, it } from 'vitest';
 import { sortAsNode24 } from '../../../../src/statemachine/commands/json/legacy-sort.js';
 
 /** Sorts every array of three different values with up to seven items, and hashes the calls. */
-function hashComparisons(sort) {
+function hashComparisons(sort: typeof sortAsNode24<[number, number]>) {
   const hash = createHash('sha1');
   for (let length = 0; length <= 7; length++) {
     for (let digits = 0; digits < 3 ** length; digits++) {
-      const items = Array.from({ length }, (_, at) => [Math.floor(digits / 3 ** at) % 3, at]);
+      const items = Array.from({ length }, (_, at): [number, number] => [
+        Math.floor(digits / 3 ** at) % 3,
+        at,
+      ]);
       const sorted = sort(items, (one, other) => {
         hash.update(`${one[1]}${other[1]}`);
         return one[0] - other[0];
