@@ -144,12 +144,13 @@ function describe(spec: KeyspaceSpec): ScriptCommand {
   return { spec, cost: costOf(spec), isAllowed, needsMemory: spec.flags.includes('denyoom') };
 }
 
-/**
- * Finds the commands that scripts send, at one level of the cluster. It remembers those that one
- * word names by the text in the script, because finding them would take a third of the time of a
- * short command.
- */
+/** Finds the commands that scripts send, at one level of the cluster. */
 export class ScriptCommands {
+  /**
+   * The results of sent() that only depend on the first word, because a lookup would take a third
+   * of the time of a short command. Nodes differ in what they have cached, so no answer may depend
+   * on it.
+   */
   private readonly known = new Map<string, ScriptCommand>();
 
   constructor(
@@ -165,31 +166,39 @@ export class ScriptCommands {
     return command === null ? null : fullName(command.spec);
   }
 
-  /** Returns the command of the keyspace that a script sends, or null if it is none. */
+  /** Returns the keyspace command that a script is charged for, or null if there is none. */
   sent(words: readonly string[]): ScriptCommand | null {
-    const known = this.known.get(words[0]!);
+    const word = words[0]!;
+    const known = this.known.get(word);
     if (known !== undefined) return known;
-    return isOutside(words[0]!.toLowerCase(), this.level) ? null : this.lookUp(words);
+    const name = word.toLowerCase();
+    if (isOutside(name, this.level)) {
+      // A forbidden command that is a keyspace command too, such as EVAL, is charged as one.
+      const isRefused = simpleOf(name, words, this.level) === null;
+      return isRefused && this.find(name) !== null ? this.lookUp(words) : null;
+    }
+    const command = this.lookUp(words);
+    // A script can write the same name in very many ways.
+    if (command !== null && fullName(command.spec) === name && this.known.size < knownMax)
+      this.known.set(intern(word), command);
+    return command;
   }
 
   /** Returns true if scripts can send this command, but not with this number of arguments. */
   hasWrongCount(words: readonly string[]): boolean {
-    const arity = this.sent(words)?.spec.arity ?? simpleArities.get(words[0]!.toLowerCase());
+    const name = words[0]!.toLowerCase();
+    const arity = isOutside(name, this.level)
+      ? simpleArities.get(name)
+      : this.lookUp(words)?.spec.arity;
     return arity !== undefined && !fitsArity(arity, words.length);
   }
 
   /** Returns null if there is no such command, or not all members know it. */
   lookUp(words: readonly string[]): ScriptCommand | null {
-    const [word] = words as [string];
-    const name = word.toLowerCase();
-    const whole = this.find(name);
+    const name = words[0]!.toLowerCase();
     const sub = () => (words.length > 1 ? this.find(`${name}|${words[1]!.toLowerCase()}`) : null);
-    const spec = whole ?? sub();
-    if (spec === null || (spec.level ?? firstLevel) > this.level) return null;
-    const command = describe(spec);
-    // A script can write the same name in very many ways.
-    if (whole !== null && this.known.size < knownMax) this.known.set(intern(word), command);
-    return command;
+    const spec = this.find(name) ?? sub();
+    return spec === null || (spec.level ?? firstLevel) > this.level ? null : describe(spec);
   }
 }
 
