@@ -215,9 +215,9 @@ export class StateMachine {
     return this.settings.get(name);
   }
 
-  /** Names and values of the shared settings whose names begin with `prefix`. */
+  /** Names and values of the shared settings whose names begin with `prefix`, in any order. */
   clusterSettings(prefix: string): readonly (readonly [string, string])[] {
-    return this.settings.startingWith(prefix);
+    return this.settings.unsorted(prefix);
   }
 
   /** Returns the names of the shared settings that were set since the last call. */
@@ -488,7 +488,7 @@ export class StateMachine {
   }
 
   private encodeHeader(parts: ReadonlyMap<string, PartView>): Uint8Array {
-    const stored: (readonly [string, string])[] = [...this.settings].sort();
+    const stored = [...this.settings.startingWith('')];
     for (const [name, { summary }] of parts) if (summary !== null) stored.push([name, summary]);
     for (const script of this.scripts.store.stored) stored.push(script);
     const text = stored.map(([name, value]) => `${name}=${value}\n`);

@@ -32,8 +32,13 @@ export class SharedSettingsMap {
     else this.groups.set(begin, group);
   }
 
-  /** Returns the settings whose names begin with `prefix`. */
+  /** Returns the settings whose names begin with `prefix`, in the order of a snapshot. */
   startingWith(prefix: string): readonly (readonly [string, string])[] {
+    return this.unsorted(prefix).sort();
+  }
+
+  /** Like startingWith(), but faster. The order differs between nodes, so commands can't use it. */
+  unsorted(prefix: string): (readonly [string, string])[] {
     const begin = beginOf(prefix);
     const settings = begin === '' ? this.all : (this.groups.get(begin) ?? []);
     return [...settings].filter(([name]) => name.startsWith(prefix));
@@ -44,10 +49,6 @@ export class SharedSettingsMap {
     const { changed } = this;
     this.changed = new Set();
     return changed;
-  }
-
-  [Symbol.iterator](): Iterator<readonly [string, string]> {
-    return this.all[Symbol.iterator]();
   }
 }
 

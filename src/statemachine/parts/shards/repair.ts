@@ -59,7 +59,8 @@ export function reclaim(before: ShardState, census: Census, facts: RuleFacts): R
   const dropped = subtract(heldSlots(before), own);
   const leftovers = unite(before.leftovers, dropped);
   const shards = newestShards(before, knownShards(census.all));
-  let state: ShardState = { ...before, owners, leftovers, shards, contested: undefined };
+  const { contested: _, ...uncontested } = before;
+  let state: ShardState = { ...uncontested, owners, leftovers, shards };
   if (dropped.length > 0) state = withFailedMoves(state, 'a repair has taken slots away', facts);
   if (isRestored) state = asSuccessor(state, census, facts);
   for (const lost of heirIn(census) === id ? census.lost : []) {
@@ -94,7 +95,8 @@ function asSuccessor(
   const { id } = before;
   // Steps are numbered by the time of the log. So news ends those that no target has reported.
   const steps = Math.max(before.steps, Math.floor(unixMs - wallAheadMs));
-  let state: ShardState = { ...before, steps, isRestored: false, held: undefined };
+  const { held: _, ...repaired } = before;
+  let state: ShardState = { ...repaired, steps, isRestored: false };
   for (const news of census.all) {
     // The former addresses of restored shards may belong to the clusters of which they are copies.
     const { cluster, nodes, users } = ownShard(news);

@@ -118,12 +118,18 @@ export interface ShardNews {
   readonly isShared?: true | undefined;
 }
 
+/**
+ * An unset field must be absent rather than undefined. A snapshot drops an undefined field, so a
+ * restored node would later add it in another position, and get another digest.
+ */
 export interface ShardState extends ShardNews {
+  readonly held?: SlotRanges;
+  readonly isShared?: true;
   /** The secret of all shards that belong together. */
   readonly key: string;
   readonly moves: readonly Move[];
   /** Own slots to which another shard has a newer claim. Their keys stay until a repair. */
-  readonly contested?: SlotRanges | undefined;
+  readonly contested?: SlotRanges;
   /** The slots of other shards that may still have keys here. */
   readonly leftovers: SlotRanges;
   /** Those of them that are being deleted, and the next record to check. */
