@@ -1,7 +1,6 @@
 /** Implements `log list` and `backup extract`, which read the directory of a stopped node. */
 import { withHistory } from '../src/admin/restore/data-directories.js';
 import { extractBackup, parseBefore } from '../src/admin/restore/extract.js';
-import type { History } from '../src/admin/restore/history.js';
 import { formatRow, type LogFilter, listLog } from '../src/admin/restore/log-list.js';
 import { checkOutputFile, outputOf } from './data-files.js';
 import { type OfflineOptions, offlineConfig, ShorterLog } from './offline-node.js';
@@ -23,8 +22,10 @@ export async function list(options: HistoryOptions): Promise<void> {
 export async function extract(file: string, options: HistoryOptions): Promise<void> {
   const before = parseBefore(options.before);
   await checkOutputFile(file);
-  await readHistory(options, async (history) => {
-    const { pieces, notes } = await extractBackup(history, before);
+  // This loads the whole server, which `log list` doesn't need.
+  const { replayHost } = await import('../src/assembly/replay-host.js');
+  await readHistory(options, async (history, directory) => {
+    const { pieces, notes } = await extractBackup(history, before, await replayHost(directory));
     await outputOf(file).write(pieces);
     for (const note of notes) say(note);
   });
@@ -32,7 +33,7 @@ export async function extract(file: string, options: HistoryOptions): Promise<vo
 
 async function readHistory(
   options: OfflineOptions,
-  read: (history: History) => Promise<void>,
+  read: Parameters<typeof withHistory>[1],
 ): Promise<void> {
   const config = await offlineConfig(options, "a node's data directory");
   await withHistory(config, read, new ShorterLog(options).accept);

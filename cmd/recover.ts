@@ -7,6 +7,7 @@ import { CommandError } from '../src/admin/command-error.js';
 import { type OpenSurvivor, openSurvivor } from '../src/admin/restore/data-directories.js';
 import { repairNote } from '../src/admin/shards/one-shard.js';
 import { loneTransport } from '../src/assembly/lone-transport.js';
+import { replayHost } from '../src/assembly/replay-host.js';
 import type { NodeConfig } from '../src/settings/node-config.js';
 import { confirm } from './confirm.js';
 import { type OfflineOptions, offlineConfig, ShorterLog } from './offline-node.js';
@@ -16,7 +17,7 @@ import { say } from './terminal.js';
 export async function recover(options: OfflineOptions): Promise<void> {
   const config = await offlineConfig(options, "a node's data directory");
   const shorterLog = new ShorterLog(options);
-  const survivor = await openSurvivor(config, shorterLog.accept);
+  const survivor = await openSurvivor(config, replayHost, shorterLog.accept);
   try {
     const others = survivor.members.filter(({ id }) => id !== config.id);
     await refuseLiving(survivor, config);

@@ -102,7 +102,7 @@ export class DataDirectory {
   private databases: Databases | null = null;
 
   private constructor(
-    private readonly dir: string,
+    readonly dir: string,
     private readonly options: DataDirectoryOptions,
     /** False if other users of the machine can read the files. */
     readonly isPrivate: boolean,

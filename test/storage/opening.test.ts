@@ -19,6 +19,7 @@ import { diskErrorKind } from '../../src/errors.js';
 import { Loading } from '../../src/node/consensus/loading.js';
 import { recover } from '../../src/node/snapshots/recovery.js';
 import type { NodeConfig } from '../../src/settings/node-config.js';
+import { noHost } from '../../src/statemachine/api/scripts.js';
 import { StateMachine } from '../../src/statemachine/state-machine.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
@@ -240,7 +241,7 @@ it('without symbolic links a recovery notices a start before its confirmation', 
   );
   await directory.close();
   const config = { id: 'n1', dataDir: dir, peerAdvertise: { host: '127.0.0.1', port: 1 } };
-  const survivor = await openSurvivor(config as NodeConfig);
+  const survivor = await openSurvivor(config as NodeConfig, async () => noHost);
   for (const name of ['log', 'snapshots']) await openWithDefaults(name);
   const ownFiles = () => contentsOf(dir).filter((name) => !name.includes('trial-'));
   const before = ownFiles();

@@ -1,4 +1,5 @@
 /** Checks that whatever refuses a data directory, or only reads it, leaves its files alone. */
+
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -6,6 +7,7 @@ import { expect } from 'vitest';
 import { hasDataToLose, nodeIn, openSurvivor } from '../../src/admin/restore/data-directories.js';
 import { TgError } from '../../src/errors.js';
 import type { NodeConfig } from '../../src/settings/node-config.js';
+import { noHost } from '../../src/statemachine/api/scripts.js';
 
 /** Describes all folders and files, except for empty files and the messages of LevelDB. */
 export function contentsOf(dir: string): string[] {
@@ -24,7 +26,7 @@ export async function declineRebuilds(dataDir: string): Promise<void> {
   expect(await hasDataToLose(dataDir)).toBe(true);
   const config = { id: 'n1', dataDir, peerAdvertise: { host: '127.0.0.1', port: 1 } };
   try {
-    await (await openSurvivor(config as NodeConfig)).close();
+    await (await openSurvivor(config as NodeConfig, async () => noHost)).close();
   } catch (error) {
     if (!(error instanceof TgError)) throw error;
   }

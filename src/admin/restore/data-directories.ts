@@ -5,6 +5,7 @@ import { formatHostPort } from '../../net/host-port.js';
 import { wantedLayout } from '../../node/wanted-layout.js';
 import type { OnShorterLog } from '../../ports.js';
 import type { NodeConfig } from '../../settings/node-config.js';
+import type { ScriptHost } from '../../statemachine/api/scripts.js';
 import { DataDirectory } from '../../storage/data-directory.js';
 import { readIdentity, readLayout } from '../../storage/identity-file.js';
 import {
@@ -90,6 +91,7 @@ export interface OpenSurvivor extends Survivor {
 /** @throws TgError BAD_CONFIG if the node never belonged to a cluster. */
 export async function openSurvivor(
   config: NodeConfig,
+  makeHost: (directory: DataDirectory) => Promise<ScriptHost>,
   onShorterLog?: OnShorterLog,
 ): Promise<OpenSurvivor> {
   const { id: nodeId, dataDir } = config;
@@ -111,7 +113,7 @@ export async function openSurvivor(
   try {
     const log = directory.logStore(groupId, onShorterLog);
     const snapshots = await directory.snapshotStore(groupId);
-    const found = await readSurvivor(log, snapshots);
+    const found = await readSurvivor(log, snapshots, await makeHost(directory));
     // An interrupted recovery may have replaced the members in the log.
     const survivor = { ...found, members: unfinished?.members ?? found.members };
     if (survivor.members.length === 0) throw noData(dataDir);
@@ -140,7 +142,7 @@ function noData(dataDir: string): TgError {
 /** Changes nothing in the directory. @throws TgError DIRECTORY_LOCKED if its node runs. */
 export function withHistory(
   { id: node, dataDir }: Pick<NodeConfig, 'id' | 'dataDir'>,
-  read: (history: History) => Promise<void>,
+  read: (history: History, directory: DataDirectory) => Promise<void>,
   onShorterLog?: OnShorterLog,
 ): Promise<void> {
   return withShadow(dataDir, async (shadow) => {
@@ -151,15 +153,8 @@ export function withHistory(
       const log = directory.logStore(groupId, onShorterLog);
       const snapshots = await directory.snapshotStore(groupId);
       const trust = await directory.readTrust();
-      await read({
-        node,
-        clusterId,
-        incarnation,
-        trust,
-        log,
-        snapshots,
-        undo: directory.undoStore(),
-      });
+      const undo = directory.undoStore();
+      await read({ node, clusterId, incarnation, trust, log, snapshots, undo }, directory);
     } finally {
       await directory.close();
     }

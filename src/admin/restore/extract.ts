@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { TgError } from '../../errors.js';
 import type { LogMoment, UndoSpan } from '../../ports.js';
+import type { ScriptHost } from '../../statemachine/api/scripts.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import { encodeBackup } from '../../storage/backup-format.js';
 import { version } from '../../version.js';
@@ -35,7 +36,11 @@ export function parseBefore(given = ''): Before {
 }
 
 /** @throws TgError BAD_CONFIG if the directory does not have that moment, EntryError */
-export async function extractBackup(history: History, { by, value }: Before): Promise<Extracted> {
+export async function extractBackup(
+  history: History,
+  { by, value }: Before,
+  host: ScriptHost,
+): Promise<Extracted> {
   const spans = await history.undo.list();
   const span =
     spans.find(
@@ -54,7 +59,7 @@ export async function extractBackup(history: History, { by, value }: Before): Pr
     if (entry.index <= base.index) continue;
     isReached = (by === 'index' ? entry.index : (unixMs ?? 0)) >= value;
     if (isReached) break;
-    applyEntry(machine, entry);
+    applyEntry(machine, entry, host);
     term = entry.term;
   }
   const { index, unixMs } = momentOf(machine);

@@ -10,6 +10,7 @@ import { readLog } from '../../node/snapshots/stored-log.js';
 import type { LogStore, SnapshotStore } from '../../ports.js';
 import type { Entry, LogIndex, Member, RestoredLog } from '../../raft/types.js';
 import { nullSink } from '../../resp/reply-sink.js';
+import type { ScriptHost } from '../../statemachine/api/scripts.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import type { Rebuild } from '../../storage/rebuild.js';
 import { type FirstState, type OpenStores, writeNewCluster } from './new-cluster.js';
@@ -20,12 +21,16 @@ export interface Survivor extends Pick<FirstState, 'machine' | 'term'> {
 }
 
 /** Reads the stores of a node that does not run without changing them, and applies the log. */
-export async function readSurvivor(log: LogStore, snapshots: SnapshotStore): Promise<Survivor> {
+export async function readSurvivor(
+  log: LogStore,
+  snapshots: SnapshotStore,
+  host: ScriptHost,
+): Promise<Survivor> {
   const loading = new Loading(Date.now());
   const { log: restored, machine, replacing } = await inspect(log, snapshots, loading);
   const { term } = restored.hardState;
   if (replacing !== null) return { machine, term, members: replacing.configuration.members };
-  await applyLog(machine, log, restored.beforeIndex + restored.entries.length);
+  await applyLog(machine, log, restored.beforeIndex + restored.entries.length, host);
   return { machine, term, members: newestMembers(restored) };
 }
 
@@ -34,15 +39,24 @@ export async function applyLog(
   machine: StateMachine,
   log: Pick<LogStore, 'read'>,
   through: LogIndex,
+  host: ScriptHost,
 ): Promise<void> {
   for await (const entries of readLog(log, machine.appliedIndex + 1, through)) {
-    for (const entry of entries) applyEntry(machine, entry);
+    for (const entry of entries) applyEntry(machine, entry, host);
   }
 }
 
-/** @throws EntryError */
-export function applyEntry(machine: StateMachine, { index, kind, data }: Entry): void {
+/**
+ * Applies an entry as a node does. `host` must check the permissions of scripts like a node's
+ * (assembly/replay-host.ts). @throws EntryError
+ */
+export function applyEntry(
+  machine: StateMachine,
+  { index, kind, data }: Entry,
+  host: ScriptHost,
+): void {
   if (kind !== 'command') return machine.skipEntry(index);
+  machine.scripts.host = host;
   try {
     const commands = machine.beginEntry(index, data);
     for (let nth = 0; nth < commands; nth++) machine.applyNext(nullSink);

@@ -1,6 +1,12 @@
 /** For code that gives scripts their rights and takes their messages. */
 
 export { stackBytes } from '../lua/machine.js';
-export type { Rights, ScriptCall, ScriptHost, ScriptMessage } from '../scripts/host.js';
+export {
+  noHost,
+  type Rights,
+  type ScriptCall,
+  type ScriptHost,
+  type ScriptMessage,
+} from '../scripts/host.js';
 export { noPush, noSuchSample, replySamples } from '../scripts/reply-samples.js';
 export { Scripts } from '../scripts/scripts.js';

@@ -13,7 +13,8 @@ import { historyOf } from './history-of.js';
 type Node = Awaited<ReturnType<typeof startNode>>;
 
 async function extract(node: Node, before: unknown) {
-  const { pieces, notes } = await extractBackup(historyOf(node), parseBefore(String(before)));
+  const moment = parseBefore(String(before));
+  const { pieces, notes } = await extractBackup(historyOf(node), moment, node.machine.scripts.host);
   const { machine, digest } = await readBackup('backup', pieces);
   return { keys: machine.keyspace.size, digest, notes: notes.join('\n') };
 }

@@ -1,8 +1,10 @@
 /** A restored copy must not take part in the links of clusters that are in use. */
+
 import { expect, it } from 'vitest';
 import { restoreInto } from '../../../src/admin/restore/restore.js';
 import { readSurvivor } from '../../../src/admin/restore/survivor.js';
 import { definitionText, linksIn } from '../../../src/features/links/link-settings.js';
+import { noHost } from '../../../src/statemachine/api/scripts.js';
 import type { BackupHead } from '../../../src/storage/backup-format.js';
 import { MemoryDisk } from '../../harness/in-memory/memory-disk.js';
 import { MemoryLogStore } from '../../harness/in-memory/memory-log-store.js';
@@ -37,6 +39,6 @@ it('a restore pauses all links and keeps the rest of them', async () => {
   };
   const head = { index: machine.appliedIndex, term: 1, clusterId: 'old' } as BackupHead;
   expect(await restoreInto(directory, { head, machine }, '127.0.0.1:17001')).toEqual(['eu']);
-  const restored = await readSurvivor(log, snapshots);
+  const restored = await readSurvivor(log, snapshots, noHost);
   expect(linksIn(restored.machine)).toEqual(new Map([['eu', { ...link, isPaused: true }]]));
 });

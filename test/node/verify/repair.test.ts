@@ -167,7 +167,11 @@ it('a dispute that a transfer ends stays, with its copy, until it is cleared', a
   expect(await verify(n1)).toEqual(['disputed', 'disputed', 'disputed']);
   expect(await findingsAt(n1)).toContain('the data on n3 was replaced');
   const value = Number(/--before (\d+)/.exec(await findingsAt(n3))![1]);
-  const { pieces } = await extractBackup(historyOf(n3), { by: 'index', value });
+  const { pieces } = await extractBackup(
+    historyOf(n3),
+    { by: 'index', value },
+    n3.machine.scripts.host,
+  );
   let backup = '';
   for await (const piece of pieces) backup += Buffer.from(piece).toString('latin1');
   expect(backup).toMatch(/account.{0,8}1000/s);

@@ -2,6 +2,7 @@
  * Backups under load, a restore, and the recovery of one survivor, with real processes. The tests
  * use one cluster after the other: what one leaves is where the next one begins.
  */
+
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,6 +13,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { groupId } from '../../../src/admin/restore/restore.js';
 import { applyLog } from '../../../src/admin/restore/survivor.js';
 import { connect, nearCache, replica } from '../../../src/client/index.js';
+import { noHost } from '../../../src/statemachine/api/scripts.js';
 import { StateMachine } from '../../../src/statemachine/state-machine.js';
 import { DataDirectory } from '../../../src/storage/data-directory.js';
 import { program, TestCluster, waitFor } from '../../harness/processes/clusters.js';
@@ -62,7 +64,7 @@ async function digestAt(id: string, index: number): Promise<string> {
     const log = directory.logStore(groupId);
     await log.load(0);
     const machine = new StateMachine();
-    await applyLog(machine, log, index);
+    await applyLog(machine, log, index, noHost);
     const hash = createHash('sha1');
     const view = machine.openSnapshot();
     for (let chunk = view.next(); chunk !== null; chunk = view.next()) hash.update(chunk);

@@ -2,10 +2,12 @@
  * A restore and a recovery are interrupted at each operation on the disk. Afterwards the directory
  * has its old state, or the new one, or a start refuses it and the command can be repeated.
  */
+
 import { describe, expect, it } from 'vitest';
 import { type RestoredDirectory, restoreInto } from '../../../../src/admin/restore/restore.js';
 import { readSurvivor, recoverIn } from '../../../../src/admin/restore/survivor.js';
 import { firstConfiguration, firstWrite } from '../../../../src/node/members/formation.js';
+import { noHost } from '../../../../src/statemachine/api/scripts.js';
 import { StateMachineRestorer } from '../../../../src/statemachine/state-machine.js';
 import type { BackupHead } from '../../../../src/storage/backup-format.js';
 import type { Rebuild } from '../../../../src/storage/rebuild.js';
@@ -130,7 +132,7 @@ class Directory {
   async start(): Promise<string | null> {
     if (this.mark !== null) return null;
     const { log, snapshots } = this.stores();
-    const { machine, members: known } = await readSurvivor(log, snapshots);
+    const { machine, members: known } = await readSurvivor(log, snapshots, noHost);
     const isOld = this.identity.clusterId === 'old cluster';
     expect(known.map(({ incarnation }) => incarnation)).toEqual(
       isOld ? members.map(({ incarnation }) => incarnation) : [this.identity.incarnation],
@@ -195,7 +197,7 @@ describe.each([false, true])('interrupted, with power loss: %s', (powerLoss) => 
   it('a recovery never loses the only copy', async () => {
     const recover = async (directory: Directory) => {
       const stores = directory.stores();
-      const survivor = await readSurvivor(stores.log, stores.snapshots);
+      const survivor = await readSurvivor(stores.log, stores.snapshots, noHost);
       await recoverIn(directory.marks, stores, survivor, '127.0.0.1:17001');
     };
     const values = { before: 'kept', after: 'kept' };
