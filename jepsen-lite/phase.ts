@@ -70,6 +70,7 @@ export async function runPhase(options: PhaseOptions): Promise<PhaseResult> {
     for (const workload of workloads) await workload.finish?.();
     const problems = [...late, ...unexpected(harm, options.nemesis), ...new Set(strange)];
     for (const workload of workloads) problems.push(...((await workload.check?.()) ?? []));
+    problems.push(...cluster.mismatches());
     if (options.judgesTimes) problems.push(...tooLong(times));
     const elections = (await termOf(harm)) - termBefore;
     const restarts = cluster.starts - startsBefore;

@@ -377,7 +377,7 @@ tests:
           - exp_labels: { severity: critical, instance: a, check: wrong-data }
             exp_annotations:
               summary: a reports that a node's data has diverged
-              action: Run cluster verify, and test the affected machine's memory.
+              action: Run cluster verify, and test the affected machine's memory. This may also be a bug in tgcache, so report it with every node's log and Node.js version.
               manual: docs/operate/consistency-checks.md
       - eval_time: 14h
         alertname: TgcacheDataUnchecked

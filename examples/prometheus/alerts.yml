@@ -169,7 +169,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} reports that a node's data has diverged"
-          action: Run cluster verify, and test the affected machine's memory.
+          action: Run cluster verify, and test the affected machine's memory. This may also be a bug in tgcache, so report it with every node's log and Node.js version.
           manual: docs/operate/consistency-checks.md
       - alert: TgcacheFileDamaged
         expr: tgcache_findings{check="damaged-file"} > 0

@@ -14,8 +14,12 @@ export const remedies = {
     'between them.',
   'hung-disk': 'Check the volume and the system log, then repair or replace the disk.',
   'disputed-data': "Run cluster verify, and replace any node whose data you don't trust.",
-  'unrepaired-data': 'Replace the machine, and start the node with an empty data directory.',
-  'wrong-data': "Run cluster verify, and test the affected machine's memory.",
+  'unrepaired-data':
+    'Replace the machine, and start the node with an empty data directory. This may also be a ' +
+    "bug in tgcache, so report it with every node's log and Node.js version.",
+  'wrong-data':
+    "Run cluster verify, and test the affected machine's memory. This may also be a bug in " +
+    "tgcache, so report it with every node's log and Node.js version.",
   'damaged-file':
     'Check the disk. Replace the node unless cluster status reports that the file was repaired.',
   unreachable:

@@ -46,6 +46,8 @@ export interface CheckRequest {
   readonly isUrgent: boolean;
   /** If true, the check clears a dispute that has ended. */
   readonly clears?: boolean;
+  /** Set if the reason is a mismatch of summaries: the nodes that seem to differ. */
+  readonly suspects?: readonly string[];
 }
 
 /** `result` is null until there is such a check. */

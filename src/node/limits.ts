@@ -107,6 +107,10 @@ export const nodeLimits = {
   checkRestShare: 20,
   /** Maximum time for the preparation of a check, for its digests, and until a repair begins. */
   checkStepMsMax: 600_000,
+  /** How often a follower compares the summary of its new entries with the leader's. */
+  summaryIntervalMs: 1000,
+  /** A node keeps this many entries' summaries, which covers several intervals at full load. */
+  entrySummariesMax: 65_536,
   /** A scrub pauses for a ms after this many bytes. */
   scrubBytesPerMs: 16 * KiB,
   /** Number of newest entries whose commit times are recorded. */

@@ -265,6 +265,7 @@ export class LogRunner {
         onMostLost: (index, keys) => this.undo.mostKeysLost(index, keys),
       }),
       onApplied: (index, bytes, hasLongValues) => {
+        this.verifier.summaries.applied();
         this.snapshotter.applied(index, bytes, hasLongValues);
         this.verifier.digest.view?.check();
         this.releaseEntries();

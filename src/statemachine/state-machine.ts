@@ -355,6 +355,23 @@ export class StateMachine {
   }
 
   /**
+   * Returns a cheap 32-bit summary of what the last entry did, which is the same on every node that
+   * applied it correctly. It only covers counters, not values. Call it once after each entry.
+   */
+  takeEntrySummary(): number {
+    const { keyspace } = this;
+    let hash = mix(this.appliedIndex, keyspace.changes);
+    hash = mix(hash, keyspace.size);
+    hash = mix(hash, keyspace.usedBytes);
+    hash = mix(hash, this.sessions.bytes);
+    hash = mix(hash, this.handedOut.bytes);
+    hash = mix(hash, this.scripts.store.bytes);
+    hash = mix(hash, keyspace.budget.scriptTally);
+    keyspace.budget.scriptTally = 0;
+    return hash;
+  }
+
+  /**
    * Returns the context for a local read, valid until the next call. `counts` tells whether the
    * read counts as a use of its keys.
    */
@@ -499,6 +516,12 @@ export class StateMachine {
     bytes.set(settings, headerBytes);
     return bytes;
   }
+}
+
+/** Adds a whole number to a hash. Any change of that number's lowest 32 bits changes the result. */
+function mix(hash: number, value: number): number {
+  const product = Math.imul(Math.imul(hash, 0x85ebca6b) ^ value, 0x9e3779b1);
+  return product ^ (product >>> 15);
 }
 
 /** @throws TgError UNKNOWN_FORMAT if this build does not know the level. */

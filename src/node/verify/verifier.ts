@@ -28,8 +28,10 @@ import type { Snapshotter } from '../snapshots/snapshotter.js';
 import type { UndoKeeper } from '../snapshots/undo-keeper.js';
 import { CheckRound, type DigestAnswer, graceTimeouts } from './check-round.js';
 import { trackDispute } from './disputes.js';
+import { type Mismatch, needsCheck } from './mismatches.js';
 import { OwnDigest } from './own-digest.js';
 import { Repair, type RepairRequest } from './repair.js';
+import { SummaryComparer } from './summary-comparer.js';
 import { judge, mayRepair } from './verdict.js';
 
 declare module '../../group/peer-rpc.js' {
@@ -70,6 +72,7 @@ export interface VerifierOptions extends VerifierHost {
 
 export class Verifier {
   readonly digest: OwnDigest;
+  readonly summaries: SummaryComparer;
   private readonly repair: Repair;
   private readonly startedMs: number;
   private result: Verification | null = null;
@@ -83,6 +86,8 @@ export class Verifier {
   private suspected = { index: 0, askAtMs: Number.NEGATIVE_INFINITY };
   /** The indexes after which this leader was asked for a check. */
   private readonly requested = { urgent: -1, other: -1, clearing: -1 };
+  /** The newest mismatch that this node has found, or that a follower has reported to it. */
+  private mismatch: Mismatch | null = null;
   private faultLoggedMs = Number.NEGATIVE_INFINITY;
   private isChecking = false;
   private restsUntilMs = Number.NEGATIVE_INFINITY;
@@ -90,6 +95,10 @@ export class Verifier {
   constructor(private readonly options: VerifierOptions) {
     const { state, sharedSettings, clock } = options;
     this.digest = new OwnDigest(options);
+    this.summaries = new SummaryComparer(options, (mismatch) => {
+      this.mismatch = mismatch;
+      this.suspected.askAtMs = Number.NEGATIVE_INFINITY;
+    });
     this.repair = new Repair(options);
     this.trust = options.trust;
     this.startedMs = clock.monotonicMs();
@@ -155,6 +164,7 @@ export class Verifier {
   check(): void {
     const { state, consensus } = this.options;
     if (state.loading || state.machine.level < Level.consistencyChecks) return;
+    this.summaries.check();
     const { own } = this;
     const mayReturn = own?.isOut === true && !staysOut(own);
     const { copiedIndex } = this.trust;
@@ -166,6 +176,8 @@ export class Verifier {
     else if ((mayReturn || this.isInDoubt) && !this.repair.isActive)
       this.request(checkedIndex, false);
     else if (this.suspected.index > checkedIndex) this.request(this.suspected.index, false);
+    else if (this.isMismatchDue)
+      this.request(this.mismatch!.through, false, this.mismatch!.suspects);
     // A former leader may lose the entries that these indexes name. Requests are repeated anyway.
     if (!consensus.isLeader) Object.assign(this.requested, { urgent: -1, other: -1, clearing: -1 });
     if (this.isReadyLeader && !this.isChecking && this.isDue(checkedIndex)) void this.runRound();
@@ -179,6 +191,7 @@ export class Verifier {
   readonly rpcHandlers: RpcHandlers = {
     'check-prepare': () => this.prepare(),
     'check-digest': (index) => this.reportDigest(index),
+    'entry-summary': (range) => this.summaries.answer(range),
     'check-request': (request) => (this.isReadyLeader ? this.takeRequest(request) : undefined),
     repair: (request) => (this.isReadyLeader ? this.serveRepair(request) : undefined),
   };
@@ -214,6 +227,12 @@ export class Verifier {
     return wasIncomplete && suspected.index > own.provenIndex;
   }
 
+  private get isMismatchDue(): boolean {
+    const { mismatch, result } = this;
+    const { clock, verifyIntervalMs } = this.options;
+    return mismatch !== null && needsCheck(mismatch, result, clock.wallMs(), verifyIntervalMs());
+  }
+
   private save(change: Partial<Trust>): Promise<void> {
     this.trust = { ...this.trust, ...change };
     this.saved = this.saved.then(() => this.options.saveTrust(this.trust));
@@ -235,7 +254,9 @@ export class Verifier {
     if (result?.clearedIndex !== undefined) this.options.undo.disputeCleared(result.clearedIndex);
     if (own?.isOut && own.differedIndex > this.trust.wrongIndex) {
       const text =
-        "this node's data differs from the majority's, so it has stopped serving clients";
+        "this node's data differs from the majority's, so it has stopped serving clients. The " +
+        "cause may be this machine's memory or a bug in tgcache, so please report it with every " +
+        "node's log and Node.js version";
       if (!state.isWrong) logger.error({ index: own.differedIndex }, text);
       this.saveOrFail({ wrongIndex: own.differedIndex }, 'the result of a check');
     }
@@ -250,18 +271,21 @@ export class Verifier {
       state.distrustReaders();
   }
 
-  private request(after: LogIndex, isUrgent: boolean): void {
+  private request(after: LogIndex, isUrgent: boolean, suspects?: readonly NodeId[]): void {
     const { peerRpc, clock, electionTimeoutMs } = this.options;
     if (clock.monotonicMs() < this.suspected.askAtMs) return;
     this.suspected.askAtMs = clock.monotonicMs() + electionTimeoutMs;
-    void peerRpc.callLeader('check-request', { after, isUrgent });
+    void peerRpc.callLeader('check-request', { after, isUrgent, ...(suspects && { suspects }) });
   }
 
   private takeRequest(request: CheckRequest): CheckAnswer {
     const { lastLogIndex } = this.options.consensus.core!;
     const after = Math.min(request.after ?? lastLogIndex, lastLogIndex);
     const kind = request.isUrgent ? 'urgent' : 'other';
-    this.requested[kind] = Math.max(this.requested[kind], after);
+    // A check that is still running may change whether the mismatch needs another one.
+    if (request.suspects !== undefined)
+      this.mismatch = { through: after, suspects: request.suspects };
+    else this.requested[kind] = Math.max(this.requested[kind], after);
     if (request.clears) this.requested.clearing = Math.max(this.requested.clearing, after);
     return { after, result: (this.result?.index ?? 0) > after ? this.result : null };
   }
@@ -271,7 +295,8 @@ export class Verifier {
     if (this.requested.urgent >= checkedIndex) return true;
     if (consensus.core!.configuration.members.length < 2) return false;
     const nowMs = clock.monotonicMs();
-    if (this.requested.other >= checkedIndex && nowMs >= this.restsUntilMs) return true;
+    const isWanted = this.requested.other >= checkedIndex || this.isMismatchDue;
+    if (isWanted && nowMs >= this.restsUntilMs) return true;
     const intervalMs = verifyIntervalMs();
     const isSettled = nowMs - this.startedMs >= Math.min(intervalMs, nodeLimits.firstCheckMs);
     const ageMs = Math.abs(clock.wallMs() - (this.result?.atMs ?? 0));

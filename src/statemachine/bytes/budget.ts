@@ -62,6 +62,8 @@ export class Budget {
    */
   onGarbage: ((bytes: number) => void) | null = null;
   private garbageBytes = 0;
+  /** The sum of what scripts have counted since the last entry's summary, modulo 2^32. */
+  scriptTally = 0;
 
   /** A limit of 0 means none. */
   limit(steps: number, bytes: number): void {
@@ -260,6 +262,11 @@ export class Budget {
     this.reachedBytes = 0;
     this.isInScript = true;
     this.refused = null;
+  }
+
+  /** Call it before endScript() for a script that every node runs. */
+  tallyScript(luaSteps: number): void {
+    this.scriptTally = (this.scriptTally + luaSteps + this.steps + this.allocatedBytes) | 0;
   }
 
   /** `luaSteps` are those of its code and its calls, which have limits of their own. */

@@ -173,6 +173,7 @@ export class Engine {
       this.running = null;
       machine.frame = frame;
       this.memoryBytes = budget.bytes;
+      if (running !== null && running.writes !== null) budget.tallyScript(machine.stepsTaken);
       budget.endScript(machine.stepsTaken);
       budget.replied(replyBytes);
       // Nothing that the script compiled itself is left.

@@ -17,6 +17,7 @@ import { formatHostPort } from '../../../src/net/host-port.js';
 import { NodeHost } from '../../../src/node/node-host.js';
 import type { NodeParts } from '../../../src/node/node-parts.js';
 import type { NodeAdapters, NodeHooks, NodeServices } from '../../../src/node/node-ports.js';
+import { mismatchLogText } from '../../../src/node/verify/summary-comparer.js';
 import type { Clock, PeerHello, Random, TransportHandler } from '../../../src/ports.js';
 import type { Message } from '../../../src/raft/messages.js';
 import type { RaftCore } from '../../../src/raft/raft.js';
@@ -462,14 +463,16 @@ function seededRandom(random: (bound: number) => number): Random {
 
 const quiet = () => {};
 /**
- * Ignores the log of a node, because a failing seed is replayed instead. Only an exception that the
- * node survives must not remain unnoticed.
+ * Ignores the log of a node, because a failing seed is replayed instead. But an exception that the
+ * node survives, or a mismatch between the nodes' summaries, fails the seed.
  */
 const silent = (fail: (error: Error) => void) =>
   ({
     trace: quiet,
     info: quiet,
-    warn: quiet,
+    warn: (fields: object, text?: string) => {
+      if (text === mismatchLogText) fail(new Error(`${text}: ${JSON.stringify(fields)}`));
+    },
     error: (fields: { error?: string }, text?: string) => {
       if (text === faultLogText) fail(new Error(fields.error));
     },

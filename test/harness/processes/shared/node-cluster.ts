@@ -137,6 +137,12 @@ export class NodeCluster {
     return existsSync(logFile) ? readFileSync(logFile, 'utf8') : '';
   }
 
+  /** Returns the log lines in which nodes report that their summaries of entries differ. */
+  mismatches(): string[] {
+    const lines = this.places.flatMap(({ id }) => this.log(id).split('\n'));
+    return lines.filter((line) => line.includes('had different effects on different nodes'));
+  }
+
   /** Sends one command on a new connection. Rejects if the reply is an error. */
   command(id: string, ...words: string[]): Promise<unknown> {
     return this.ask(id, words, commandMs);

@@ -63,6 +63,7 @@ async function findsNoDifference(nodes: TestCluster): Promise<void> {
   await nodes.command(leader, 'TGCACHE', 'RAISE-LEVEL');
   const rows = (await nodes.command(leader, 'TGCACHE', 'VERIFY')) as unknown[][];
   expect(rows.map(([, result]) => String(result))).toEqual(['equal', 'equal', 'equal']);
+  expect(nodes.mismatches()).toEqual([]);
 }
 
 const title = 'of release %s is upgraded under load and back, and loses no write';
