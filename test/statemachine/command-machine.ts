@@ -1,6 +1,7 @@
 /**
  * A state machine that takes commands as words, logs each as one entry, and returns RESP2 replies.
  */
+import { createHash } from 'node:crypto';
 import type { Args } from '../../src/resp/args.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import type { ReplySink } from '../../src/resp/reply-sink.js';
@@ -105,6 +106,10 @@ export class CommandMachine {
     this.writer.append(opcode, args, database);
     return this.writer.finish(this.nowMs, this.entries.length + 1);
   }
+}
+
+export function digestOf(machine: CommandMachine): string {
+  return createHash('sha1').update(machine.state()).digest('hex');
 }
 
 /** Returns a machine that starts from a snapshot of another one. */

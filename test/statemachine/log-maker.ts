@@ -13,8 +13,7 @@ import {
 } from '../../src/statemachine/entries/batch-format.js';
 import { encodeTouches } from '../../src/statemachine/entries/touches.js';
 import { neededLevel } from '../../src/statemachine/specs/command-spec.js';
-import { CommandMachine } from './command-machine.js';
-import { digestOf } from './replay.js';
+import { CommandMachine, digestOf } from './command-machine.js';
 import { argsOf, specOf } from './words.js';
 import { Draw, sampleLibrary, writeSamples } from './write-samples.js';
 

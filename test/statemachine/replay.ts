@@ -1,28 +1,24 @@
 /**
- * A process that applies a log, with a payload in base64 on each line of its input. It first prints
- * its time and random numbers, then the digest of the state at each index on a line of its own.
+ * A process that runs one of the replicas in replicas.ts. Each line of its input is an entry in
+ * base64. It first prints its time and random numbers, and then a line of JSON for each entry.
  */
-import { createHash } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { createInterface } from 'node:readline';
-import { CommandMachine } from './command-machine.js';
+import { replayHost } from '../../src/assembly/replay-host.js';
+import { DataDirectory } from '../../src/storage/data-directory.js';
+import { replicaKinds } from './replicas.js';
 
-export function digestOf(machine: CommandMachine): string {
-  return createHash('sha1').update(machine.state()).digest('hex');
-}
+const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-test-'));
+const directory = await DataDirectory.open(dir, { nodeId: 'n1', durability: 'os' });
+const host = await replayHost(directory);
+await directory.close();
+rmSync(dir, { recursive: true });
 
-/** Returns what differs between processes, which the state must not depend on. */
-function surroundings(): string {
-  const now = new Date(Date.now());
-  return `${Date.now()} ${now.getTimezoneOffset()} ${Math.random()} ${(0.5).toLocaleString()}`;
-}
-
-async function replay(): Promise<void> {
-  console.log(surroundings());
-  const machine = new CommandMachine();
-  for await (const line of createInterface(process.stdin)) {
-    machine.replay(new Uint8Array(Buffer.from(line, 'base64')));
-    console.log(digestOf(machine));
-  }
-}
-
-if (process.argv[2] === 'replay') await replay();
+// These differ between processes, and the state must not depend on them.
+const offset = new Date(Date.now()).getTimezoneOffset();
+console.log(`${Date.now()} ${offset} ${Math.random()} ${(0.5).toLocaleString()}`);
+const replica = new replicaKinds[process.argv[2] as keyof typeof replicaKinds](host);
+for await (const line of createInterface(process.stdin))
+  console.log(JSON.stringify(replica.observe(new Uint8Array(Buffer.from(line, 'base64')))));

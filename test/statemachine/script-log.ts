@@ -3,9 +3,8 @@ import { newestLevel } from '../../src/levels.js';
 import { encodeLevel } from '../../src/statemachine/entries/batch-format.js';
 import { bodiesIn } from '../harness/conformance/script-bodies.js';
 import { ScriptGenerator } from '../harness/conformance/script-generator.js';
-import { CommandMachine } from './command-machine.js';
+import { CommandMachine, digestOf } from './command-machine.js';
 import { random } from './keyspace/keyspace-helpers.js';
-import { digestOf } from './replay.js';
 
 /**
  * These scripts use what could differ between processes. The letters are those of script-bodies.ts.

@@ -22,9 +22,8 @@ import { dumpedLength, dumpOf } from '../../../src/statemachine/payloads/dump-fo
 import { useLimits } from '../../harness/sim/profile.js';
 import { hasStreamedReads } from '../../harness/streamed-reads.js';
 import { byTier } from '../../harness/tiers/by-tier.js';
-import { CommandMachine, restored } from '../command-machine.js';
+import { CommandMachine, digestOf, restored } from '../command-machine.js';
 import { LogMaker } from '../log-maker.js';
-import { digestOf } from '../replay.js';
 import { argsOf, specOf } from '../words.js';
 
 const refusal = '-OOM command not allowed at the capacity of a node: ';

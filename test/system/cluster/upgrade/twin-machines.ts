@@ -2,8 +2,8 @@
 
 import { pathToFileURL } from 'node:url';
 import { expect } from 'vitest';
-import type { Savepoints } from '../../../../src/statemachine/keyspace/state/savepoints.js';
 import { compiled } from '../../../harness/processes/shared/compiled.js';
+import { recordCounts } from '../../../statemachine/counts.js';
 import { digestOf, machineOf } from './released-machine.js';
 import { releaseFolder, releases } from './releases.js';
 
@@ -12,23 +12,8 @@ async function observe(directory: string) {
   const machine = await machineOf(directory);
   const file = pathToFileURL(`${directory}/dist/src/resp/reply-buffer.js`).href;
   const replies = new (await import(file)).ReplyBuffer();
-  const { keyspace } = machine;
-  const { budget } = keyspace;
   let counts: number[][] = [];
-  // Equal counts mean that a script would stop at the same point under any limit.
-  const endScript = budget.endScript.bind(budget);
-  budget.endScript = (luaSteps) => {
-    const { stepsLeft, bytesLeft, bytes, allocatedBytes } = budget;
-    counts.push([luaSteps, stepsLeft, bytesLeft, bytes, allocatedBytes]);
-    endScript(luaSteps);
-  };
-  // Up to 0.11.0, the keyspace itself has these members, and `savepoints` is a private array.
-  const savepoints = ('keepChanges' in keyspace ? keyspace : keyspace.savepoints) as Savepoints;
-  const keepChanges = savepoints.keepChanges.bind(savepoints);
-  savepoints.keepChanges = () => {
-    counts.push([savepoints.undoBytes]);
-    keepChanges();
-  };
+  recordCounts(machine.keyspace, (each) => counts.push(each));
   const apply = (entry: Uint8Array | null) => {
     counts = [];
     const index = machine.appliedIndex + 1;
