@@ -63,7 +63,7 @@ const patient = inSystem(
   'client/postgres/{agreement,install,sql,transparency,upgrade}',
   'cluster/peer-secret',
   'cluster/clients/{changes,collections,script-senders,scripts}',
-  'cluster/upgrade/{compaction,links,public-names,rolling,scripts}',
+  'cluster/upgrade/{compaction,links,public-names,recovery,rolling,scripts}',
   'cmd/{disk-troubles,import-live,shards}',
   'examples/three-shards',
   'features/compiler',
