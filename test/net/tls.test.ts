@@ -4,8 +4,18 @@ import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'nod
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { type ConnectionOptions, connect, TLSSocket } from 'node:tls';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  it,
+  onTestFinished,
+  vi,
+} from 'vitest';
 import { IoProcesses } from '../../src/net/io/io-processes.js';
 import { netLimits } from '../../src/net/limits.js';
 import { ReadBuffer } from '../../src/net/read-into.js';
@@ -126,8 +136,8 @@ function withResolvers<T>() {
   return { promise, resolve };
 }
 
-async function openConnection(): Promise<TLSSocket> {
-  const socket = connect({ port: listener.port, host: '127.0.0.1', ca: authority.cert, ...ada });
+async function openConnection(pair = ada): Promise<TLSSocket> {
+  const socket = connect({ port: listener.port, host: '127.0.0.1', ca: authority.cert, ...pair });
   opened.push(socket);
   socket.on('error', () => {});
   await once(socket, 'secureConnect');
@@ -152,6 +162,16 @@ describe('clients', () => {
     await expect.poll(() => lines).toHaveLength(1);
     expect(lines[0]).toMatch(reason);
     expect(lines[0]).toMatch('"address":"127.0.0.1"');
+  });
+
+  it("don't make the node read their certificate's issuers, which would leak memory", async () => {
+    const read = vi.spyOn(TLSSocket.prototype, 'getPeerX509Certificate');
+    onTestFinished(() => read.mockRestore());
+    expect(await say(ada)).toBe('echo hello');
+    expect(await say(await other.issue())).toMatch('not issued by a CA');
+    writePem(folder, { ca: authority.cert + other.cert });
+    await credentials.check();
+    expect(read).not.toHaveBeenCalled();
   });
 
   it('need no certificate if it is optional, but a wrong one is refused', async () => {
@@ -307,6 +327,40 @@ describe('renewal', () => {
     await closed;
     expect(lines.at(-1)).toMatch('"connections":1');
     expect(await say({ ...ada, ca: other.cert, session })).toMatch('not issued by a CA');
+  });
+
+  async function trust(...authorities: TestAuthority[]): Promise<void> {
+    writePem(folder, { ca: authorities.map(({ cert }) => cert).join('') });
+    await credentials.check();
+  }
+
+  async function echo(socket: Socket): Promise<string> {
+    socket.write('hello');
+    return String(await once(socket, 'data'));
+  }
+
+  it('keeps connections in both directions if the other side sent its intermediate CA', async () => {
+    const intermediate = await makeAuthority('Intermediate', { issuer: authority });
+    const { cert, key } = await intermediate.issue();
+    writePem(folder, { cert: cert + intermediate.cert, key });
+    await credentials.check();
+    const open = connectWithTls(credentials.outgoing, credentials);
+    const socket = dial({ host: '127.0.0.1', port: listener.port }, null, open);
+    opened.push(socket);
+    expect(await echo(socket)).toBe('echo hello');
+    for (const authorities of [[authority, other], [authority]]) {
+      await trust(...authorities);
+      expect(await echo(socket)).toBe('echo hello');
+    }
+    await Promise.all([once(socket, 'close'), trust(other)]);
+  });
+
+  it('closes a connection that relied on an intermediate CA that was removed', async () => {
+    const intermediate = await makeAuthority('Intermediate', { issuer: authority });
+    await trust(authority, intermediate);
+    const socket = await openConnection(await intermediate.issue());
+    expect(await echo(socket)).toBe('echo hello');
+    await Promise.all([once(socket, 'close'), trust(authority)]);
   });
 });
 

@@ -1,6 +1,6 @@
 /** Explains why a TLS connection failed, for the log and for clients. */
 import type { TLSSocket } from 'node:tls';
-import { peerCertificate } from './peer-certificate.js';
+import { hasPeerCertificate } from './peer-certificate.js';
 
 const untrusted = 'the client certificate was not issued by a CA that this node trusts';
 
@@ -22,7 +22,7 @@ const certificateProblems: ReadonlyMap<string, string> = new Map([
  */
 export function certificateProblem(socket: TLSSocket, isRequired: boolean): string | null {
   if (socket.authorized) return null;
-  if (peerCertificate(socket) === undefined) {
+  if (!hasPeerCertificate(socket)) {
     return isRequired ? 'this port requires a client certificate' : null;
   }
   const code = String(socket.authorizationError);

@@ -1,7 +1,7 @@
 /** Closes open connections when the certificate of their other side is no longer trusted. */
 import type { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
-import { peerCertificate } from './peer-certificate.js';
+import { hasPeerCertificate, peerCertificate, peerChain } from './peer-certificate.js';
 import { isTrusted } from './trust.js';
 
 /**
@@ -20,9 +20,8 @@ export class CertifiedSockets {
 
   /** `isOld` means that the credentials have changed since the handshake began. */
   add(socket: TLSSocket, isOld: boolean): void {
-    const certificate = peerCertificate(socket);
-    if (certificate === undefined) return;
-    if (isOld && !isTrusted(certificate, this.trusted)) {
+    if (!hasPeerCertificate(socket)) return;
+    if (isOld && !isPeerTrusted(socket, this.trusted)) {
       socket.destroy();
       return;
     }
@@ -40,8 +39,7 @@ export class CertifiedSockets {
     for (const socket of [...this.sockets]) {
       // A further change has started its own check.
       if (trusted !== this.trusted) return;
-      const certificate = peerCertificate(socket);
-      if (certificate !== undefined && !isTrusted(certificate, trusted)) {
+      if (!socket.destroyed && !isPeerTrusted(socket, trusted)) {
         closed++;
         socket.destroy();
       }
@@ -54,6 +52,14 @@ export class CertifiedSockets {
     const text = 'closed connections whose certificate is no longer trusted';
     this.logger.warn({ connections: closed }, text);
   }
+}
+
+/** Reading the chain leaks memory, so we only do that if no trusted CA is the direct issuer. */
+function isPeerTrusted(socket: TLSSocket, trusted: readonly X509Certificate[]): boolean {
+  return [peerCertificate, peerChain].some((read) => {
+    const certificate = read(socket);
+    return certificate !== undefined && isTrusted(certificate, trusted);
+  });
 }
 
 function identityOf(certificates: readonly X509Certificate[]): string {

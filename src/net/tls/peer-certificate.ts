@@ -1,15 +1,35 @@
-/** Reads the certificate that the other side of a connection has shown. */
-import type { X509Certificate } from 'node:crypto';
+/** Reads the certificate that the other side of a connection has presented. */
+import { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 
-const known = new WeakMap<TLSSocket, X509Certificate>();
+const encodings = new WeakMap<TLSSocket, Buffer>();
+const chains = new WeakMap<TLSSocket, X509Certificate>();
+
+function encodingOf(socket: TLSSocket): Buffer | undefined {
+  const raw: Buffer | undefined = encodings.get(socket) ?? socket.getPeerCertificate()?.raw;
+  if (raw !== undefined) encodings.set(socket, raw);
+  return raw;
+}
+
+export function hasPeerCertificate(socket: TLSSocket): boolean {
+  return encodingOf(socket) !== undefined;
+}
+
+/** Returns the certificate without its issuers, or undefined if the other side presented none. */
+export function peerCertificate(socket: TLSSocket): X509Certificate | undefined {
+  const raw = encodingOf(socket);
+  return raw && new X509Certificate(raw);
+}
 
 /**
- * Returns undefined if the other side has shown none. For outgoing connections Node.js returns the
- * certificate only once, so it is kept.
+ * Returns the certificate with the issuers that the other side sent. Don't call this for every
+ * connection, because Node.js 20 and 24 never free those issuers, and only return them once.
+ *
+ * getPeerCertificate(true) doesn't leak, but it adds issuers from the CAs that were trusted during
+ * the handshake, so an intermediate CA would still count after the operator has removed it.
  */
-export function peerCertificate(socket: TLSSocket): X509Certificate | undefined {
-  const certificate = known.get(socket) ?? socket.getPeerX509Certificate();
-  if (certificate !== undefined) known.set(socket, certificate);
+export function peerChain(socket: TLSSocket): X509Certificate | undefined {
+  const certificate = chains.get(socket) ?? socket.getPeerX509Certificate();
+  if (certificate !== undefined) chains.set(socket, certificate);
   return certificate;
 }

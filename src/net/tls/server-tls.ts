@@ -11,7 +11,7 @@ import { refuse } from '../refuse.js';
 import { certificateProblem, handshakeProblem } from './causes.js';
 import type { Credentials } from './credentials.js';
 import { tlsFirstByte } from './is-encrypted.js';
-import { peerCertificate } from './peer-certificate.js';
+import { hasPeerCertificate } from './peer-certificate.js';
 import type { RefusalLog } from './refusal-log.js';
 
 /** Whether clients must show a certificate, may show one, or are not asked for one. */
@@ -174,7 +174,7 @@ export class ServerTls {
     const start = this.finish(socket);
     if (start === undefined) return void socket.destroy();
     // Node.js also sets this for a client that has resumed a session without a certificate.
-    if (peerCertificate(socket) === undefined) socket.authorized = false;
+    if (!hasPeerCertificate(socket)) socket.authorized = false;
     const problem = mode === 'no' ? null : certificateProblem(socket, mode === 'yes');
     if (problem !== null) return this.refuse(socket, problem, start.address);
     if (mode !== 'no') this.options.credentials.guard(socket, version);
