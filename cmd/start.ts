@@ -11,6 +11,7 @@ import { TgError } from '../src/errors.js';
 import { type Logger, makeLogger, pinoLevel } from '../src/log.js';
 import { formatHostPort, type HostPort, isLoopback } from '../src/net/host-port.js';
 import type { RunningNode } from '../src/node/node-host.js';
+import { ignoreUserSignals } from '../src/runtime/user-signals.js';
 import { tuneForLoading, tuneForServing } from '../src/runtime/v8-flags.js';
 import { machineAddresses } from '../src/settings/advertised-addresses.js';
 import { clusterSecrets } from '../src/settings/cluster-secrets.js';
@@ -93,6 +94,7 @@ async function run(config: NodeConfig, configFile: string | null): Promise<void>
   config.settings.onChange('loglevel', (value) => {
     logger.level = pinoLevel(value);
   });
+  ignoreUserSignals((text) => logger.info(text));
   const tell = ({ level, text }: Note) => logger[level](text);
   for (const note of config.notes) tell(note);
   config.settings.onNote(tell);

@@ -4,6 +4,7 @@
  */
 import { writeSync } from 'node:fs';
 import tty from 'node:tty';
+import { ignoreUserSignals } from '../src/runtime/user-signals.js';
 import { letYoungSpaceGrow } from '../src/runtime/v8-flags.js';
 import { version } from '../src/version.js';
 import { ownBundle } from './bundle.js';
@@ -14,8 +15,13 @@ const wereTerminals = [0, 1, 2].map((fd) => tty.isatty(fd));
 // The reader of the output may have closed it, for example a terminal or `| head`. Further output
 // is then lost, but the process continues.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
+const isNode = process.argv[2] === 'start';
+ignoreUserSignals((text) => {
+  // A node reports these signals in its own log.
+  if (!isNode) process.stderr.write(`tgcache-node: ${text}\n`);
+});
 // Loading the code would enlarge the space for young objects. In a node, the memory plan decides.
-if (process.argv[2] === 'start') letYoungSpaceGrow(false);
+if (isNode) letYoungSpaceGrow(false);
 const bundled = ownBundle.program;
 if (bundled !== null) ownBundle.traceToSeparateFiles();
 const program: typeof import('./program.js') = await import(bundled ?? './program.js');

@@ -166,6 +166,10 @@ const send = (message: Warning | Refused | string) => {
   // If the node has ended, this process ends too.
   process.send!(message, undefined, undefined, () => {});
 };
+// Otherwise, SIGUSR1 would open the Node.js debugger, and SIGUSR2 would kill this process.
+for (const signal of ['SIGUSR1', 'SIGUSR2'] as const) {
+  process.on(signal, () => send({ fields: {}, text: `an I/O process is ignoring ${signal}` }));
+}
 const tls = new IoTls(
   { warn: (fields, text) => send({ fields, text }) },
   { refused: (reason, address) => send({ reason, address }) },
