@@ -9,6 +9,11 @@ export const netLimits = {
   lookupTimeoutMs: 200,
   lookupAgeMsMax: 60_000,
   /**
+   * How long to wait for one of a name's addresses before trying the next, as in Node.js 26. The
+   * 250 ms of earlier versions is shorter than a round trip between distant regions.
+   */
+  addressAttemptMsMin: 500,
+  /**
    * Number of TLS handshakes that an event loop iteration begins. Each takes about 2 ms, and a
    * thousand clients may connect at once after a restart.
    */

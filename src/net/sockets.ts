@@ -4,11 +4,20 @@
  * whether their sockets are encrypted. The modules of TLS (tls/) are only loaded if they are used.
  */
 import dns from 'node:dns';
-import { connect, createServer, type Server, type ServerOpts, type Socket } from 'node:net';
+import { type EventEmitter, errorMonitor } from 'node:events';
+import {
+  connect,
+  createServer,
+  getDefaultAutoSelectFamilyAttemptTimeout,
+  type Server,
+  type ServerOpts,
+  type Socket,
+} from 'node:net';
 import { promisify } from 'node:util';
 import { AcceptBatch, type AcceptBatchOptions } from './accept-batch.js';
 import { type HostPort, withoutMapping } from './host-port.js';
 import type { IoProcesses } from './io/io-processes.js';
+import { netLimits } from './limits.js';
 import { NameLookups } from './name-lookups.js';
 import { intoBuffer, type ReadBuffer, type Receive } from './read-into.js';
 import { refuse } from './refuse.js';
@@ -244,7 +253,23 @@ export function dial(
   open: Connect = connect,
 ): Socket {
   const { host, port } = address;
-  const options = { ...kernelOptions, host, port, lookup: nameLookups.lookup };
-  if (reading === null) return open(options);
-  return open({ ...options, onread: reading.buffer.onread(reading.receive) });
+  const socket = open({
+    ...kernelOptions,
+    host,
+    port,
+    lookup: nameLookups.lookup,
+    autoSelectFamilyAttemptTimeout: Math.max(
+      netLimits.addressAttemptMsMin,
+      getDefaultAutoSelectFamilyAttemptTimeout(),
+    ),
+    ...(reading && { onread: reading.buffer.onread(reading.receive) }),
+  });
+  (socket as EventEmitter).on(errorMonitor, describeAttempts);
+  return socket;
+}
+
+/** If a name has several addresses and all of them fail, Node.js's error has no message. */
+function describeAttempts(error: Error): void {
+  if (!(error instanceof AggregateError)) return;
+  error.message ||= error.errors.map(({ message }: Error) => message).join(', ');
 }

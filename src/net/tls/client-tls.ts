@@ -14,9 +14,14 @@ export function connectWithTls(options: ConnectionOptions, credentials?: Credent
   // It is loaded at the first use, because programs without TLS start faster without it.
   const { connect } = process.getBuiltinModule('node:tls');
   return (tcp) => {
-    const { host = '' } = tcp as TcpNetConnectOpts;
+    const { host = '', noDelay, keepAlive, keepAliveInitialDelay } = tcp as TcpNetConnectOpts;
     const named = isIP(host) === 0 ? { servername: host } : {};
     const socket = connect({ ...tcp, ...named, ...options } as ConnectionOptions);
+    // Older versions of tls.connect(), including all of Node.js 20, drop these options.
+    socket.once('connect', () => {
+      if (noDelay) socket.setNoDelay();
+      if (keepAlive) socket.setKeepAlive(true, keepAliveInitialDelay);
+    });
     const version = credentials?.version ?? 0;
     socket.once('secureConnect', () => credentials?.guard(socket, version));
     return socket;
