@@ -17,6 +17,8 @@ const systemMsMax = 32_767_000;
 export class KeepAlive {
   private checks = 0;
   private probed: Socket[] = [];
+  /** The connections that were probed at their last visit, and can skip the next one. */
+  private readonly recentlyProbed = new WeakSet<Socket>();
 
   constructor(
     private readonly options: {
@@ -33,17 +35,22 @@ export class KeepAlive {
     socket.setKeepAlive(periodMs > 0, Math.min(2 * periodMs, systemMsMax));
   }
 
-  /** Probes some of the idle connections, so that each one is checked once per period. */
+  /**
+   * Probes some of the idle connections. Each is visited twice per period, so that its first probe
+   * comes after between half a period and a whole period of silence.
+   */
   check(wallMs: number): void {
     const { connections, periodMs, lookMs } = this.options;
     for (const socket of this.probed) this.begin(socket);
     this.probed = [];
     if (periodMs() === 0) return;
-    const slots = Math.round(periodMs() / lookMs);
+    const slots = Math.floor(periodMs() / 2 / lookMs);
     const slot = this.checks++ % slots;
     const idleSince = wallMs - periodMs() / 2;
     for (const { client, socket } of connections) {
-      if (client.id % slots !== slot || client.lastActiveMs > idleSince) continue;
+      if (client.id % slots !== slot || this.recentlyProbed.delete(socket)) continue;
+      if (client.lastActiveMs > idleSince) continue;
+      this.recentlyProbed.add(socket);
       socket.setKeepAlive(true, atOnceMs);
       this.probed.push(socket);
     }

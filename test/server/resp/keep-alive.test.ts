@@ -51,6 +51,28 @@ it('an idle client is probed once in a period, and has two of them to answer', (
   expect(world.told.get(3)).toEqual([6]);
 });
 
+it.each([1000, 3000])(
+  'the first probe comes within a period of %i ms, at any phase',
+  (periodMs) => {
+    const world = new World();
+    world.periodMs = periodMs;
+    const ids = Array.from({ length: periodMs / lookMs }, (_, id) => id);
+    const activeMs = 2 * periodMs;
+    // Clients that were idle before have already had some probes.
+    for (const id of ids) world.connect(id, 0);
+    let nowMs = 0;
+    const checkUntil = (endMs: number) => {
+      for (; nowMs <= endMs; nowMs += lookMs) world.keepAlive.check(nowMs);
+    };
+    const probes = () => ids.map((id) => world.told.get(id)!.filter((delay) => delay === 1).length);
+    checkUntil(activeMs);
+    for (const { client } of world.connections) client.lastActiveMs = activeMs;
+    const before = probes();
+    checkUntil(activeMs + periodMs);
+    expect(probes()).toEqual(before.map((count) => count + 1));
+  },
+);
+
 it('0 turns it off', () => {
   const world = new World();
   world.periodMs = 0;
