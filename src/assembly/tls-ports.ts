@@ -20,6 +20,8 @@ interface TlsPortsOptions {
   readonly clock: Pick<Clock, 'every'>;
 }
 
+const clientAuthOid = '1.3.6.1.5.5.7.3.2';
+
 export class TlsPorts {
   readonly credentials: Credentials;
   readonly stop: () => void;
@@ -31,8 +33,38 @@ export class TlsPorts {
     this.credentials = new Credentials({ settings, logger });
     this.stop = this.credentials.watch(clock);
     settings.addCheck(credentialSettings, () => this.credentials.checkNow());
+    this.checkCertificates();
+    this.credentials.onChange(() => this.checkCertificates());
+  }
+
+  /** Warns about files that load correctly, but would make later handshakes fail. */
+  private checkCertificates(): void {
     this.checkNames();
-    this.credentials.onChange(() => this.checkNames());
+    this.checkRoot();
+    this.checkClientUsage();
+  }
+
+  /** OpenSSL only accepts a chain that ends at a trusted, self-signed certificate. */
+  private checkRoot(): void {
+    const { trusted } = this.credentials;
+    if (trusted.length === 0 || trusted.some(({ subject, issuer }) => subject === issuer)) return;
+    this.options.logger.warn(
+      "the trusted CA certificates don't include a root CA, so this node can't verify any " +
+        'certificate: add the root to tls-ca-cert-file',
+    );
+  }
+
+  private checkClientUsage(): void {
+    const { config, logger } = this.options;
+    const pair = this.credentials.pairs.at(-1);
+    if (pair === undefined || config.settings.get('tls-replication') === 'no') return;
+    // Despite its name, this is the extended key usage. Without one, any usage is allowed.
+    if (pair.certificate.keyUsage?.includes(clientAuthOid) ?? true) return;
+    logger.warn(
+      `the certificate in ${pair.setting} lacks the clientAuth extended key usage, so other ` +
+        'nodes will refuse new connections from this one: set tls-client-cert-file to a ' +
+        'certificate that has it',
+    );
   }
 
   /** Warns if clients will refuse the certificate, because it does not name the advertised host. */

@@ -17,6 +17,8 @@ export interface CertificateWishes {
   /** Host names and IP addresses. */
   readonly names?: readonly string[];
   readonly uris?: readonly string[];
+  /** The extended key usages. By default, the certificate has no restriction. */
+  readonly usages?: readonly ('serverAuth' | 'clientAuth')[];
   /** Days from now. A negative number gives an expired certificate. */
   readonly days?: number;
 }
@@ -57,6 +59,7 @@ export async function makeAuthority(
   });
   const issue = async (wishes: CertificateWishes = {}) => {
     const own = await newKeys();
+    const usages = wishes.usages?.map((name) => x509.ExtendedKeyUsage[name]);
     const certificate = await x509.X509CertificateGenerator.create({
       ...validity(wishes.days ?? 90),
       subject: `CN=${wishes.cn ?? 'test'}`,
@@ -67,6 +70,7 @@ export async function makeAuthority(
       extensions: [
         new x509.BasicConstraintsExtension(false),
         new x509.SubjectAlternativeNameExtension(alternativeNames(wishes)),
+        ...(usages ? [new x509.ExtendedKeyUsageExtension(usages)] : []),
       ],
     });
     return { cert: `${certificate.toString('pem')}\n`, key: await pemOfKey(own) };
