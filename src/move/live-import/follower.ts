@@ -19,7 +19,7 @@ import type { CommandKeys } from '../source/command-keys.js';
 import { EventLink } from '../source/event-link.js';
 import { NoReplication, ReplicaLink } from '../source/replica-link.js';
 import type { Source } from '../source/source.js';
-import { withRights } from '../source/source-reader.js';
+import { isUnknown, withRights } from '../source/source-reader.js';
 import type { UnreportedChanges } from '../source/unreported-changes.js';
 import { loseKey, loseModuleData } from '../verdict/lost-keys.js';
 import type { Verdict } from '../verdict/verdict.js';
@@ -231,7 +231,8 @@ export class Follower {
       } catch (error) {
         const { message } = error as Error;
         if (error instanceof NoReplication) {
-          throw new CommandError(`can't follow ${source.name}: ${withRights(message)}`);
+          const advice = isUnknown(error) ? '. Use --no-psync to read the keys one by one' : '';
+          throw new CommandError(`can't follow ${source.name}: ${withRights(message)}${advice}`);
         }
         if (error instanceof RdbError) {
           throw new CommandError(`the snapshot from ${source.name}: ${message}`);

@@ -17,7 +17,7 @@ import { shownKey } from '../rdb/shown-key.js';
 import { findSources, openWriter, warningLog } from '../source/both-sides.js';
 import type { Scope } from '../source/changes.js';
 import { hasAny, scopeOf } from '../source/databases.js';
-import { enableEvents } from '../source/events-setting.js';
+import { enableEvents, hasEvents } from '../source/events-setting.js';
 import type { Source } from '../source/source.js';
 import { SourceReader, scan } from '../source/source-reader.js';
 import type { SourceServer } from '../source/source-server.js';
@@ -28,7 +28,7 @@ import { AllForeignChanges, mayContinue } from './foreign-changes.js';
 import { NextMaster } from './next-master.js';
 import { OnlyImport } from './only-import.js';
 import { SourceImport } from './source-import.js';
-import { Failover, pauseSteps, rightsFor } from './switch.js';
+import { Failover, pauseSteps, rightsFor, stopSteps } from './switch.js';
 
 /** The interval for reports when all keys are copied. */
 const followingEveryMs = 15_000;
@@ -405,6 +405,10 @@ class LiveImport {
   private async switchSteps(): Promise<readonly string[]> {
     const [part] = this.parts;
     const { address } = part!.follower!;
+    // Without confirmed events, Ctrl-C copies all keys again, which could outlast a pause.
+    if (address === null && (await Promise.all(this.readers.map(hasEvents))).includes(false)) {
+      return stopSteps;
+    }
     if (!this.canHandOver || address === null) return pauseSteps(this.sources, this.server);
     const refusal = await this.master!.refusal();
     if (refusal !== null) {

@@ -8,17 +8,17 @@ import { isForbidden, type SourceReader } from '../source/source-reader.js';
 import type { SourceServer } from '../source/source-server.js';
 import type { NextMaster } from './next-master.js';
 
+export const stopSteps: readonly string[] = [
+  "Stop your applications' writes. Then press Ctrl-C here, wait for the import to exit, and",
+  'point all clients at the cluster.',
+];
+
 /** Returns how to hold the writes of sources without FAILOVER. */
 export function pauseSteps(
   sources: readonly Source[],
   { canHoldWrites }: Pick<SourceServer, 'canHoldWrites'>,
 ): readonly string[] {
-  if (!canHoldWrites) {
-    return [
-      "Stop your applications' writes. Then press Ctrl-C here, and point all clients",
-      'at the cluster.',
-    ];
-  }
+  if (!canHoldWrites) return stopSteps;
   return [
     ...sources.map((source) => `${redisCli(source)} client pause 600000 write`),
     'Then press Ctrl-C here, and point all clients at the cluster. The old servers only pause',

@@ -6,11 +6,13 @@
 
 import { authentication } from '../../admin/client/login.js';
 import { connectOf } from '../../admin/client/tls-options.js';
+import { CommandError } from '../../admin/command-error.js';
 import { ConnectionClosed, RespClient } from '../../net/resp-client.js';
 import type { Reply } from '../../resp/reply.js';
 import { encodeCommand, encodeCommands } from '../../resp/words.js';
 import type { Changes, Position } from './changes.js';
 import type { Source } from './source.js';
+import { isForbidden, isUnknown, withRights } from './source-reader.js';
 import type { UnreportedChanges } from './unreported-changes.js';
 
 /** The source is asked for a sign of life, and for changes without events, at this interval. */
@@ -40,6 +42,7 @@ export class EventLink {
     this.client.limitSilence({ ms: silenceMs, text: `no response for ${silenceMs} ms` });
   }
 
+  /** Throws CommandError if the source refuses the subscription, because retrying wouldn't help. */
   static async open(source: Source, unreported: UnreportedChanges): Promise<EventLink> {
     const link = new EventLink(source, unreported);
     const commands = [...authentication(source.login), ['PSUBSCRIBE', '__keyspace@*__:*']];
@@ -48,7 +51,7 @@ export class EventLink {
       await unreported.begin();
     } catch (error) {
       link.close();
-      throw error;
+      throw explainRefusal(error as Error, source);
     }
     return link;
   }
@@ -104,4 +107,16 @@ export class EventLink {
     clearTimeout(this.timer);
     this.client.close();
   }
+}
+
+function explainRefusal(error: Error, { name }: Source): Error {
+  const { message } = error;
+  if (isUnknown(error)) {
+    return new CommandError(
+      `can't follow ${name}, because it doesn't support PSUBSCRIBE (${message}). Stop your ` +
+        "applications' writes, export its data as an RDB file, and use 'import file'",
+    );
+  }
+  if (!isForbidden(error)) return error;
+  return new CommandError(`can't follow ${name}: ${withRights(message)}`);
 }

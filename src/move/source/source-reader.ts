@@ -232,7 +232,9 @@ function asReply(error: Error): Error {
   throw error;
 }
 
-export const isUnknown = ({ message }: Error) => /^ERR unknown command/i.test(message);
+/** Whether the server lacks a command. Managed services have their own words for that. */
+export const isUnknown = ({ message }: Error) =>
+  /^ERR (unknown command|unsupported command|command disallowed)/i.test(message);
 
 export const isForbidden = (reply: Reply | undefined): reply is Error =>
   reply instanceof Error && reply.message.startsWith('NOPERM');

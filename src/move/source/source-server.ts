@@ -1,5 +1,7 @@
 /** What a source says about itself. */
 
+import { isIP } from 'node:net';
+import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
 import { parseInfo } from '../../admin/client/info.js';
 import { formatHostPort } from '../../net/host-port.js';
 import { type TargetName, targetWith, type Version } from '../rdb/targets.js';
@@ -72,11 +74,29 @@ export class SourceServer {
 
 /** Returns the masters of a Redis Cluster, given one of its nodes. */
 export async function mastersOf(reader: SourceReader, source: Source): Promise<Source[]> {
-  return (await ownersOfSlots(reader)).map(({ host, port }) => {
+  return (await ownersOfSlots(reader)).map(({ host, hostName, port }) => {
     // A node may not know its own address.
     const address = { host: host || source.address.host, port };
-    return { ...source, address, name: formatHostPort(address) };
+    const { login } = source;
+    const tls = login.tls ? acceptingNames(login.tls, [hostName, source.address.host]) : null;
+    return { address, login: { ...login, tls }, name: formatHostPort(address) };
   });
+}
+
+/**
+ * We connect to masters by IP address, but their certificates often only contain host names: either
+ * the one that the master announces, or the one that the operator gave for the whole cluster.
+ */
+function acceptingNames(tls: ConnectionOptions, names: readonly string[]): ConnectionOptions {
+  if (tls.servername !== undefined) return tls;
+  const hostNames = names.filter((name) => name !== '' && isIP(name) === 0);
+  return {
+    ...tls,
+    checkServerIdentity: (host, certificate) =>
+      hostNames.some((name) => checkServerIdentity(name, certificate) === undefined)
+        ? undefined
+        : checkServerIdentity(host, certificate),
+  };
 }
 
 /** Returns a text for each master with its slots. Slots that are being moved are in brackets. */
@@ -88,8 +108,8 @@ async function ownersOfSlots(reader: SourceReader) {
   const lines = String(await reader.must(0, ['CLUSTER', 'NODES'])).split('\n');
   return lines.flatMap((line) => {
     const [id = '', at = '', flags = '', , , , , , ...slots] = line.trim().split(' ');
-    const [, host = '', port] = /^(.*?):(\d+)@/.exec(at) ?? [];
+    const [, host = '', port, hostName = ''] = /^(.*?):(\d+)@[^,]*,?([^,]*)/.exec(at) ?? [];
     const isOwner = flags.split(',').includes('master') && slots.length > 0;
-    return isOwner && port !== undefined ? [{ id, host, port: Number(port), slots }] : [];
+    return isOwner && port !== undefined ? [{ id, host, hostName, port: Number(port), slots }] : [];
   });
 }
