@@ -26,6 +26,7 @@ it('runs common commands through any node', async () => {
   expect(await redis.mget('n', 'none')).toEqual([5, null]);
   expect(await redis.expire('n', 100)).toBe(1);
   expect(await redis.ttl('n')).toBeGreaterThan(90);
+  await expect(redis.scan(0, { withType: true })).rejects.toThrow('ERR syntax error');
   const [cursor, keys] = await redis.scan(0, { match: 'n*', count: 100 });
   expect([String(cursor), keys]).toEqual(['0', ['n']]);
   await expect(redis.incr('a')).rejects.toThrow(/not an integer/);
