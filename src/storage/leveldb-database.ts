@@ -77,6 +77,8 @@ export class LevelDb {
   /** Not null while the database is closed to be opened again. */
   private closed: Promise<void> | null = null;
   private reopening: Promise<void> | null = null;
+  /** The reads in progress, each of which may hold a LevelDB snapshot. */
+  private readonly reads = new Set<Promise<unknown>>();
   private readBytes = 0;
   private reclaims = 0;
   /** Size of the values that were written since the size of new tables was chosen. */
@@ -268,6 +270,8 @@ export class LevelDb {
    */
   async reclaim(from: Bytes, to: Bytes): Promise<void> {
     if (this.trial !== null) await this.endTrial();
+    // A merge keeps whatever an earlier read can still see, and LevelDB doesn't revisit that data.
+    await Promise.allSettled(this.reads);
     await this.run(
       () => this.db.compactRange(from, to),
       (error) => this.fail(error),
@@ -341,7 +345,9 @@ export class LevelDb {
   }
 
   private read<T>(work: () => Promise<T>): Promise<T> {
-    return this.run(work, (error) => readFailed(this.path, error));
+    const done = this.run(work, (error) => readFailed(this.path, error));
+    this.reads.add(done);
+    return done.finally(() => this.reads.delete(done));
   }
 
   private write(work: () => Promise<void>): Promise<void> {

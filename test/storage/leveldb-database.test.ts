@@ -102,6 +102,44 @@ describe('a database that is opened again', () => {
   });
 });
 
+it('frees the space of data that was deleted during a read', async () => {
+  const database = await LevelDb.open(dir, true);
+  const keys = Array.from({ length: 16 }, (_, at) => Buffer.from(`${1000 + at}`));
+  const [first, last, end] = [keys[0]!, keys.at(-1)!, Buffer.from('2')];
+  const puts = keys.map((key) => ({ type: 'put', key, value: Buffer.alloc(16 * KiB) }) as const);
+  await database.batch(puts, false);
+  await database.flush(end, '');
+  // The iterator keeps its snapshot until we release it, as it would in a busy event loop.
+  let release = () => {};
+  const released = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  const { iterator } = ClassicLevel.prototype;
+  vi.spyOn(ClassicLevel.prototype, 'iterator').mockImplementationOnce(function (
+    this: ClassicLevel,
+    options,
+  ) {
+    const opened = iterator.call(this, options);
+    const close = opened.close.bind(opened);
+    return Object.assign(opened, { close: () => released.then(close) });
+  });
+  const merge = vi.spyOn(ClassicLevel.prototype, 'compactRange');
+  const reading = database.pairs(first, end);
+  await database.batch(
+    keys.map((key) => ({ type: 'del', key })),
+    false,
+  );
+  const reclaiming = database.reclaim(first, last);
+  // Other operations don't have to wait.
+  expect(await database.get(first)).toBeNull();
+  expect(merge).not.toHaveBeenCalled();
+  release();
+  expect(await reading).toHaveLength(keys.length);
+  await reclaiming;
+  expect(await database.size(first, end)).toBeLessThan(16 * KiB);
+  await database.close();
+});
+
 it('writes larger tables while the database is large, and loses nothing at a change', async () => {
   onTestFinished(useLimits({ tableBytesMin: 64 * KiB, tableBytesMax: 256 * KiB, tablesWanted: 4 }));
   const database = await LevelDb.open(dir, true);
