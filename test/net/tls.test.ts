@@ -339,7 +339,7 @@ describe('renewal', () => {
     return String(await once(socket, 'data'));
   }
 
-  it('keeps connections in both directions if the other side sent its intermediate CA', async () => {
+  it('keeps connections in both directions if each side sent its intermediate CA', async () => {
     const intermediate = await makeAuthority('Intermediate', { issuer: authority });
     const { cert, key } = await intermediate.issue();
     writePem(folder, { cert: cert + intermediate.cert, key });

@@ -17,6 +17,8 @@ const connectionsPerRound = 2000;
 const bytesPerConnectionMax = 500;
 const issuerCopies = 10;
 const collectEveryMs = 500;
+/** Frequent collections keep garbage out of the measurement. */
+const collector = `data:text/javascript,setInterval(gc,${collectEveryMs}).unref()`;
 
 const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-tls-'));
 afterAll(() => rmSync(dir, { recursive: true }));
@@ -61,10 +63,7 @@ it.each([
       ...each.set,
     ],
     httpPort: () => httpPort,
-    // Frequent collections keep garbage out of the measurement.
-    env: () => ({
-      NODE_OPTIONS: `--expose-gc --import=data:text/javascript,setInterval(gc,${collectEveryMs}).unref()`,
-    }),
+    env: () => ({ NODE_OPTIONS: `--expose-gc --import=${collector}` }),
   });
   onTestFinished(() => cluster.destroy());
   const peerPort = Number(cluster.node('n1').peerAddress.split(':')[1]);
