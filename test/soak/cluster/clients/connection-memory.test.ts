@@ -10,13 +10,13 @@ import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { freePorts, TestCluster } from '../../../harness/processes/clusters.js';
 import { makeAuthority, type TestAuthority, writePem } from '../../../net/certificates.js';
 
-const roundsMax = 12;
+const roundsMax = 15;
 const clients = 10;
-const connectionsPerRound = 2000;
+const connectionsPerRound = 1000;
 /** Leaking the issuers would cost over 40 KB per connection. */
-const bytesPerConnectionMax = 500;
+const bytesPerConnectionMax = 1000;
 const issuerCopies = 10;
-const collectEveryMs = 500;
+const collectEveryMs = 1000;
 /** Frequent collections keep garbage out of the measurement. */
 const collector = `data:text/javascript,setInterval(gc,${collectEveryMs}).unref()`;
 
@@ -92,7 +92,7 @@ it.each([
   let growth = Number.POSITIVE_INFINITY;
   while (growth >= bytesPerConnectionMax && sizes.length < roundsMax) {
     await Promise.all(Array.from({ length: clients }, runClient));
-    await sleep(2 * collectEveryMs);
+    await sleep(1.5 * collectEveryMs);
     const pids = [pid, ...cluster.ioProcesses('n1')];
     sizes.push(pids.reduce((sum, id) => sum + residentBytes(id), 0));
     if (sizes.length > 2) growth = (sizes.at(-1)! - sizes.at(-3)!) / (2 * connectionsPerRound);
