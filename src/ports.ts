@@ -186,6 +186,8 @@ export interface PeerHello {
   readonly restores?: true;
   /** Present while it stores or loads the first snapshot of a restored cluster. */
   readonly isFilling?: true;
+  /** Present while `listen-when-ready` keeps its client ports closed. */
+  readonly isPortClosed?: true;
   readonly clientAddress: string;
   /**
    * HOST:PORT for clients with TLS. Absent if there is no such port. If it is clientAddress, there

@@ -103,6 +103,10 @@ export function createClientServer(
     use,
     start: (onFailed) =>
       served.start(listeners, ({ message }) => onFailed(badConfig('client-listen', message))),
+    isPortClosed: () => served.deferredListeners.progress !== null,
+    onPortOpened(run) {
+      served.deferredListeners.onOpened = run;
+    },
     checkPorts: () => checkDeferredPorts(config, environment),
     stop: async (drainMs) => {
       tls()?.stop();

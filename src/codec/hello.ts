@@ -49,6 +49,7 @@ type Place = Pick<
   | 'joinsAsLearner'
   | 'restores'
   | 'isFilling'
+  | 'isPortClosed'
   | 'clientTlsAddress'
   | 'memory'
 >;
@@ -97,9 +98,10 @@ function placeOf(hello: Place & Pick<PeerHello, 'joining'>, usesTls: boolean): s
   const learner = hello.joinsAsLearner ? ';learner=1' : '';
   const restores = hello.restores ? ';restores=1' : '';
   const filling = hello.isFilling ? ';filling=1' : '';
+  const closed = hello.isPortClosed ? ';closed=1' : '';
   const tls = hello.clientTlsAddress === undefined ? '' : `;tls=${hello.clientTlsAddress}`;
   const peerTls = usesTls ? ';peertls=1' : '';
-  const flags = `${spare}${learner}${restores}${filling}${tls}${peerTls}`;
+  const flags = `${spare}${learner}${restores}${filling}${closed}${tls}${peerTls}`;
   return `${location ?? ''};${numbers}${flags}${memoryOf(hello)}`;
 }
 
@@ -143,6 +145,7 @@ function readPlace(text: string | null): Notes {
     ...(numberOf('learner', 0) > 0 ? { joinsAsLearner: true } : {}),
     ...(numberOf('restores', 0) > 0 ? { restores: true } : {}),
     ...(numberOf('filling', 0) > 0 ? { isFilling: true } : {}),
+    ...(numberOf('closed', 0) > 0 ? { isPortClosed: true } : {}),
     ...(tls === undefined ? {} : { clientTlsAddress: tls }),
     ...(memory.limitBytes > 0 ? { memory } : {}),
   };

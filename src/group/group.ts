@@ -168,6 +168,8 @@ export interface ClusterNode extends NodeAddress {
   readonly hasNoCluster?: boolean;
   readonly self: boolean;
   readonly connected: boolean;
+  /** True for a peer while `listen-when-ready` keeps its client ports closed. */
+  readonly isPortClosed?: boolean;
   /** What the node has reported last. Absent for the nodes of other shards. */
   readonly health?: NodeHealth;
   /**

@@ -83,9 +83,14 @@ export function replicaNodes(group: GroupView): readonly ClusterNode[] {
   return group.nodes().filter((node) => node.id !== leader?.id);
 }
 
-/** Returns whether clients can be sent to the node. */
-export function canServe({ self, connected, health }: ClusterNode): boolean {
+/** Returns whether the node can answer the clients that it already has. */
+export function canAnswer({ self, connected, health }: ClusterNode): boolean {
   return (self || connected) && health?.isStuck !== true;
+}
+
+/** Returns whether clients can be sent to the node. */
+export function canServe(node: ClusterNode): boolean {
+  return canAnswer(node) && node.isPortClosed !== true;
 }
 
 export function selfNode(group: GroupView): ClusterNode | null {

@@ -347,6 +347,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const recovered = await this.logOpener.open();
     const hasMembership =
       recovered.log.snapshot !== null || recovered.log.configurations.length > 0;
+    server.onPortOpened(() => transport.refreshHello());
     await transport.start(this.makePeerEvents(this.logOpener));
     config.settings.onChange('memory-limit', () =>
       // CONFIG SET takes the value back at once if another one of its values is invalid.

@@ -41,6 +41,10 @@ export interface NodeServices {
 export interface ClientServer {
   /** `onFailed` is called if a port that opens later is unavailable. */
   start(onFailed: (error: TgError) => void): Promise<unknown>;
+  /** Whether the client ports are still waiting to be opened. */
+  isPortClosed(): boolean;
+  /** Sets the function that is called when they open. */
+  onPortOpened(run: () => void): void;
   /** Rejects if a port that opens later is unavailable now. */
   checkPorts(): Promise<void>;
   /** Lets it use the data directory, which is not locked yet at start(). */

@@ -33,7 +33,7 @@ export interface PeerEventsOptions {
   readonly clockStarter: ClockStarter;
   readonly health: Health;
   readonly signal: ChangeSignal;
-  readonly server: Pick<ClientServer, 'deliver'>;
+  readonly server: Pick<ClientServer, 'deliver' | 'isPortClosed'>;
   /** Returns null until the node has a log. */
   readonly runner: () => LogRunner | null;
   /** Gets the events until the node has a log. */
@@ -54,9 +54,12 @@ export class PeerEvents implements TransportHandler {
   }
 
   hello(): PeerHello {
-    const { peerManager, opener } = this.options;
-    const hello = peerManager.hello();
-    return this.runner === null && opener.isFilling ? { ...hello, isFilling: true } : hello;
+    const { peerManager, opener, server } = this.options;
+    return {
+      ...peerManager.hello(),
+      ...(this.runner === null && opener.isFilling ? { isFilling: true } : {}),
+      ...(server.isPortClosed() ? { isPortClosed: true } : {}),
+    };
   }
 
   admit(peer: PeerHello): string | null {

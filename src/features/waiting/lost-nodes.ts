@@ -6,7 +6,7 @@
 
 import type { Group } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
-import { canServe } from '../../group/nodes.js';
+import { canAnswer } from '../../group/nodes.js';
 import type { Clock } from '../../ports.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 import { nodeOfProcess, settleSpec } from '../../statemachine/api/waiting.js';
@@ -84,12 +84,12 @@ export class LostNodes {
     for (const owner of absentSince.keys()) if (!owners.has(owner)) absentSince.delete(owner);
     if (owners.size === 0 && absent.length === 0) return false;
     const nodes = group.nodes();
-    this.absent = nodes.filter((node) => !node.self && !canServe(node)).map(({ id }) => id);
+    this.absent = nodes.filter((node) => !node.self && !canAnswer(node)).map(({ id }) => id);
     const nowMs = clock.monotonicMs();
     const lostMs = lostElections * Number(settings.redisValue('election-timeout-ms'));
     for (const owner of owners) {
       const id = nodeOfProcess(owner);
-      if (id === nodeId || nodes.some((node) => node.id === id && canServe(node))) {
+      if (id === nodeId || nodes.some((node) => node.id === id && canAnswer(node))) {
         absentSince.delete(owner);
       } else if (!absentSince.has(owner)) absentSince.set(owner, nowMs);
       else if (nowMs - absentSince.get(owner)! > lostMs) this.giveUp(owner);

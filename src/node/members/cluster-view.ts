@@ -147,6 +147,7 @@ export class ClusterView {
       self,
       hasNoCluster: self && !this.hasCluster(),
       connected: this.isConnected(id),
+      isPortClosed: this.peers.get(id)?.hello.isPortClosed === true,
       lostAt: this.peers.get(id)?.lostAt ?? null,
       level: this.level(id),
       httpAddress: self ? this.ownHttpAddress : (this.peers.get(id)?.hello.httpAddress ?? null),

@@ -20,6 +20,8 @@ interface DeferredListenersParts {
 const checkIntervalMs = 20;
 
 export class DeferredListeners {
+  /** Called when the ports have opened. */
+  onOpened: () => void = () => {};
   private isClosed = false;
   private position = '';
   private progressedAtMs = 0;
@@ -57,6 +59,7 @@ export class DeferredListeners {
       this.stopChecking();
       this.opening = Promise.all(listeners.map((listener) => listener.open())).then(() => {
         this.isClosed = false;
+        this.onOpened();
       }, onError);
     });
   }

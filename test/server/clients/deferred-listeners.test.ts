@@ -30,6 +30,25 @@ it('opens the client port when the node can serve, and never closes it again', a
   expect(await (await node.connect()).call('PING')).toBe('PONG');
 });
 
+it("isn't listed in the other nodes' cluster maps until its port is open", async () => {
+  const { cluster, node } = await restartFollower(0);
+  // With a slow disk, the node reaches its peers long before it has caught up.
+  node.disk.delayMinMs = 200;
+  await cluster.leader.command('SET', 'k', 'newer');
+  const peers = await Promise.all(['n1', 'n2'].map((id) => cluster.node(id).connect()));
+  const listingsWhileClosed = new Set<number>();
+  await waitFor('both maps to list the node', async () => {
+    const maps = await Promise.all(peers.map((peer) => peer.call('CLUSTER', 'SLOTS')));
+    const listings = maps.filter((map) => (map as unknown[]).flat(2).includes(node.port)).length;
+    const isOpen = await node.connect().then(Boolean, () => false);
+    if (isOpen) return listings === peers.length || null;
+    const isConnected = cluster.leader.group.nodes().every(({ connected }) => connected);
+    if (isConnected) listingsWhileClosed.add(listings);
+    return null;
+  });
+  expect([...listingsWhileClosed]).toEqual([0]);
+});
+
 it.each([
   ['finds no leader', 0, serverLimits.closedLeaderlessMsMax],
   ['hangs while loading', 600_000, serverLimits.closedStuckMsMax],
