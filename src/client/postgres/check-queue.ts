@@ -1,32 +1,25 @@
 /**
- * Runs the database checks of all caches on one pool, one at a time. Together they need at most one
- * connection outside the pool, and none while the pool can spare an idle one.
+ * Runs the database checks of all caches on one pool, one at a time, on one connection outside the
+ * pool. Taking even an idle connection from the pool could move a program to another session.
  */
 import { TgcacheError } from '../errors.js';
 import type { Finding } from '../source/source.js';
 import { bounded, timedOut } from '../waiting.js';
-import { Borrower, type LendingPool } from './borrowing.js';
-import { type Connection, explain, limitLockWaits, type Queryable } from './connection.js';
+import { type Connection, explain, type Queryable } from './connection.js';
 
-/** `lockLimit` is the statement that limits how long the check may wait for a lock. */
-export type Check = (target: Queryable, lockLimit: string) => Promise<Finding>;
+export type Check = (target: Queryable) => Promise<Finding>;
 
-/** The application may be waiting for a connection that we have borrowed. */
-const borrowedLockLimit = "SET LOCAL lock_timeout = '50ms';";
 const poolWaitMsMax = 30_000;
 
 export class CheckQueue {
   /** The checks that are running or waiting. Each cache has at most one. */
   private readonly pending = new Set<Check>();
   private last: Promise<unknown> = Promise.resolve();
-  private readonly borrower: Borrower;
 
   constructor(
-    private readonly pool: LendingPool,
+    private readonly pool: Queryable & { readonly totalCount: number },
     private readonly connection: Connection,
-  ) {
-    this.borrower = new Borrower(pool);
-  }
+  ) {}
 
   run(check: Check): Promise<Finding> {
     this.pending.add(check);
@@ -42,26 +35,18 @@ export class CheckQueue {
   }
 
   private async send(check: Check): Promise<Finding> {
-    const { borrower, connection, pool } = this;
-    this.throwIfRemoved(check);
-    const borrowed = await borrower.run((client) => check(client, borrowedLockLimit));
-    if (borrowed !== null) return borrowed;
-    this.throwIfRemoved(check);
+    const { connection, pool } = this;
+    if (!this.pending.has(check)) throw new TgcacheError('CLOSED', 'the cache was closed');
     try {
-      return await connection.run('check', (client) => check(client, limitLockWaits));
+      return await connection.run('check', check);
     } catch (error) {
       await connection.close();
       // The pool may have used up the connection limit, or its connections may have set a role.
       const isRefusal = 'severity' in Object((error as Error).cause);
       if (!isRefusal || pool.totalCount === 0) throw error;
-      const queued = check(pool, limitLockWaits).catch(explain);
-      const finding = await bounded(queued, { ms: poolWaitMsMax });
+      const finding = await bounded(check(pool).catch(explain), { ms: poolWaitMsMax });
       if (finding === timedOut) throw error;
       return finding;
     }
-  }
-
-  private throwIfRemoved(check: Check): void {
-    if (!this.pending.has(check)) throw new TgcacheError('CLOSED', 'the cache was closed');
   }
 }

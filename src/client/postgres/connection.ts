@@ -29,7 +29,7 @@ export function queryRow<Row>(target: Queryable, text: string): Promise<Row> {
 }
 
 /** A condition that is false inside a transaction that an earlier query began. */
-export const isOwnTransaction = 'statement_timestamp() = transaction_timestamp()';
+const isOwnTransaction = 'statement_timestamp() = transaction_timestamp()';
 
 /**
  * Like `queryRow`, for one statement on the application's pool. It sends the statement alone if it

@@ -1,7 +1,7 @@
 /** Finds out which database a pool leads to, and whether it has the watches that we asked for. */
 import type { DatabaseCheck, Finding } from '../source/source.js';
 import type { Check, CheckQueue } from './check-queue.js';
-import { queryRow } from './connection.js';
+import { limitLockWaits, queryRow } from './connection.js';
 import { installedVersion } from './install-sql.js';
 import { databaseColumn, missingColumn, originColumns } from './origin-sql.js';
 import type { RequestedWatches } from './requested-watches.js';
@@ -28,7 +28,7 @@ export class PostgresCheck implements DatabaseCheck {
     void this.parts.queue.remove(this.ask);
   }
 
-  private readonly ask: Check = async (target, lockLimit) => {
+  private readonly ask: Check = async (target) => {
     const { prefix, requested, onVersion } = this.parts;
     const { database, version } = await queryRow<{ database: string; version: string }>(
       target,
@@ -38,7 +38,7 @@ export class PostgresCheck implements DatabaseCheck {
     // A process that has never called watch may have no permission on our schema.
     if (this.revision === 0) return { database, watches: '', missing: null };
     const missing = missingColumn(requested.list(prefix), Number(version));
-    const settings = `${lockLimit} SET LOCAL jit = off; SET LOCAL enable_seqscan = off;`;
+    const settings = `${limitLockWaits} SET LOCAL jit = off; SET LOCAL enable_seqscan = off;`;
     return queryRow(target, `${settings} SELECT ${originColumns(prefix)}, ${missing}`);
   };
 }

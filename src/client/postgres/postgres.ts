@@ -1,7 +1,6 @@
 /** The public API of `postgres`, with which a database invalidates near caches by itself. */
 import { refuseUnknown } from '../option-checks.js';
 import type { InvalidationSource, Outbox } from '../source/source.js';
-import type { LendingPool } from './borrowing.js';
 import { CheckQueue } from './check-queue.js';
 import { Connection, type PostgresClient, queryPoolRow, rowOf } from './connection.js';
 import { PostgresCheck } from './database-check.js';
@@ -23,8 +22,9 @@ export interface PostgresPool {
   query(text: string, values?: unknown[]): Promise<{ rows: unknown[] }>;
 }
 
-/** The members with which a pool opens and lends its connections. */
-interface PoolInsides extends LendingPool {
+/** The members with which a pool opens its connections. */
+interface PoolInsides extends PostgresPool {
+  readonly options: unknown;
   readonly Client: new (options: unknown) => PostgresClient;
 }
 
@@ -68,7 +68,7 @@ export class PostgresSource implements InvalidationSource {
     if (typeof (pool as Partial<PoolInsides> | undefined)?.Client !== 'function') {
       throw new TypeError('postgres() needs a Pool of the package pg: use new pg.Pool(...)');
     }
-    this.state = stateByPool.get(pool) ?? createState(pool as PostgresPool & PoolInsides);
+    this.state = stateByPool.get(pool) ?? createState(pool as PoolInsides);
     stateByPool.set(pool, this.state);
   }
 

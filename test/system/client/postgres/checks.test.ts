@@ -40,24 +40,21 @@ const sessionOf = async (pool: pg.Pool) =>
       current_setting('enable_seqscan') AS b, current_setting('transaction_isolation') AS c`)
   ).rows;
 
-it('checks borrow an idle connection, and leave its session as it was', async () => {
+it('checks share one connection, and leave the sessions of the pool as they were', async () => {
   const { pool, clients, checkAll } = await start();
   await pool.query("SET lock_timeout = '7s'; SET default_transaction_isolation = serializable");
   const before = await sessionOf(pool);
   await checkAll();
-  expect([clients.opened, await sessionOf(pool)]).toEqual([0, before]);
+  expect([clients, await sessionOf(pool)]).toEqual([{ opened: 1, open: 0, most: 1 }, before]);
 });
 
-it('checks leave the only connection of a growing pool alone, but borrow one of two', async () => {
-  const { pool, clients, checkAll } = await start({ max: 10 });
+it.each([1, 2])('a program keeps its session among %d idle connections', async (count) => {
+  const { pool, checkAll } = await start({ max: 10 });
+  await Promise.all(Array.from({ length: count }, () => sessionOf(pool)));
   const before = await sessionOf(pool);
   const checking = checkAll();
   for (let query = 0; query < 20; query++) expect(await sessionOf(pool)).toEqual(before);
   await checking;
-  await Promise.all([sessionOf(pool), sessionOf(pool)]);
-  const { opened } = clients;
-  await checkAll();
-  expect(clients.opened).toBe(opened);
 });
 
 it.each(['acquire', 'release', 'query'] as const)('checks avoid a hook on %s', async (hook) => {
@@ -71,13 +68,13 @@ it.each(['acquire', 'release', 'query'] as const)('checks avoid a hook on %s', a
   expect(called).not.toHaveBeenCalled();
 });
 
-it('checks borrow a connection to PgBouncer', async () => {
+it('checks work through PgBouncer', async () => {
   needs('pgbouncer');
   const bouncer = await startBouncer(server());
   onTestFinished(() => bouncer.remove());
   const { clients, checkAll } = await start({}, bouncer);
   await checkAll();
-  expect(clients.opened).toBe(0);
+  expect(clients.opened).toBe(1);
 });
 
 it('the checks of an exhausted pool share one connection, and close it', async () => {
@@ -95,24 +92,14 @@ it('a check does not take an idle connection that a query is about to get', asyn
   taken.release();
 });
 
-it.each(['current', 'older'])(
-  'checks stay out of a transaction on the idle connection, with the %s pg',
-  async (version) => {
-    const { pool, clients, checkAll } = await start();
-    if (version === 'older') {
-      const client = await pool.connect();
-      Object.assign(client, { getTransactionStatus: undefined });
-      client.release();
-    }
-    await checkAll();
-    expect(clients.opened).toBe(0);
-    await pool.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; ${update(1)}`);
-    const before = await sessionOf(pool);
-    await checkAll();
-    expect(await sessionOf(pool)).toEqual(before);
-    expect((await pool.query('COMMIT')).command).toBe('COMMIT');
-  },
-);
+it('checks stay out of a transaction on the idle connection', async () => {
+  const { pool, checkAll } = await start();
+  await pool.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; ${update(1)}`);
+  const before = await sessionOf(pool);
+  await checkAll();
+  expect(await sessionOf(pool)).toEqual(before);
+  expect((await pool.query('COMMIT')).command).toBe('COMMIT');
+});
 
 it('a check keeps an idle connection whose role may not read the watches', async () => {
   const { pool, checkAll } = await start();
@@ -122,7 +109,7 @@ it('a check keeps an idle connection whose role may not read the watches', async
   expect(await sessionOf(pool)).toEqual(before);
 });
 
-it('a check gives the idle connection back while it waits for a lock', async () => {
+it('a check leaves the pool usable while it waits for a lock', async () => {
   const { shop, pool, clients, newCheck, expected } = await start();
   const before = await sessionOf(pool);
   const migration = await shop.begin('LOCK tgcache.watches');
@@ -133,7 +120,7 @@ it('a check gives the idle connection back while it waits for a lock', async () 
   expect(await finding).toEqual(expected);
 });
 
-it.each(['silent', 'reset'])('checks succeed if the idle connection is %s', async (fault) => {
+it('checks succeed if the idle connection is silent', async () => {
   const sockets: net.Socket[] = [];
   const proxy = net.createServer((near) => {
     const far = net.connect(server().port, '127.0.0.1');
@@ -145,11 +132,9 @@ it.each(['silent', 'reset'])('checks succeed if the idle connection is %s', asyn
     for (const socket of sockets) socket.destroy();
     proxy.close();
   });
-  const { pool, checkAll } = await start({ port: (proxy.address() as net.AddressInfo).port });
-  const near = sockets[0]!.unpipe();
-  if (fault === 'reset') near.once('data', () => near.resetAndDestroy()).resume();
+  const { checkAll } = await start({ port: (proxy.address() as net.AddressInfo).port });
+  sockets[0]!.unpipe();
   await checkAll();
-  await waitFor('the pool to drop the connection', () => pool.totalCount === 0 || null);
 });
 
 it('closing a cache cancels only its own check', async () => {
