@@ -7,10 +7,10 @@ import { hasLostWatches, rebuildWatches } from './lost-watches-sql.js';
 import { relayFunctions } from './outbox-sql.js';
 import {
   allowFunction,
+  completeOldAllows,
   isPublicFunction,
   ourPublicFunctions,
   publicFunctions,
-  sharePublicFunctions,
   shouldReplaceAllow,
 } from './permissions-sql.js';
 import { warnAboutPublications } from './publications-sql.js';
@@ -106,6 +106,7 @@ LOOP
   END IF;
 END LOOP;`;
 
+/** Only roles that may write to the outbox can use them, so earlier `allow` calls stay valid. */
 const createPublicFunctions = publicFunctions.map(
   ([name, parameters, values]) => `
 IF NOT EXISTS (SELECT FROM pg_proc WHERE proname = '${name}') THEN
@@ -113,6 +114,7 @@ IF NOT EXISTS (SELECT FROM pg_proc WHERE proname = '${name}') THEN
     CREATE FUNCTION %I.${name}(${parameters}) RETURNS void LANGUAGE plpgsql STRICT AS $$
     BEGIN INSERT INTO tgcache.outbox (kind, name, tag) VALUES (${values}); END $$
   $function$, home);
+  EXECUTE format('GRANT EXECUTE ON FUNCTION %I.${name}(${parameters}) TO PUBLIC', home);
 END IF;`,
 );
 
@@ -176,6 +178,9 @@ LOOP
   is_locked := true;
 END LOOP;
 SET LOCAL client_min_messages = warning;
+IF ${shouldReplaceAllow} THEN
+${completeOldAllows}
+END IF;
 IF NOT is_complete THEN
 ${createSchema}
 ${createObjects}
@@ -190,7 +195,6 @@ ${allowFunction}
 END IF;
 IF ${ownsSchema} THEN COMMENT ON SCHEMA tgcache IS '${label}${schemaVersion}'; END IF;
 ${createPublicFunctions.join('')}
-${sharePublicFunctions}
 FOR item IN ${lockedOutOwners} LOOP
   EXECUTE format('GRANT ALL ON SCHEMA tgcache TO %1$s; GRANT INSERT ON tgcache.outbox TO %1$s;
     GRANT SELECT ON ${allTables} TO %1$s;

@@ -41,24 +41,37 @@ BEGIN
   END LOOP;
 END $$;`;
 
+/** Release 0.11.0 and earlier ones installed an `allow` that ignores the public functions. */
+const oldAllow = `pg_proc WHERE pronamespace = ${ourSchema} AND proname = 'allow'
+    AND strpos(prosrc, '${publicNames[0]}') = 0`;
+
 /**
- * Release 0.11.0 installed an `allow` that ignores the public functions. Replacing it needs no new
- * schema version, which would keep that release's `install` from repairing anything. The old one
- * still works in most databases, so a role that can't replace it leaves it without a warning.
+ * Replacing the old `allow` needs no new schema version, which would keep the `install` of 0.11.0
+ * from repairing anything. It still works in most databases, so a role that can't replace it leaves
+ * it without a warning.
  */
-export const shouldReplaceAllow = `EXISTS (SELECT FROM pg_proc
-    WHERE pronamespace = ${ourSchema} AND proname = 'allow'
-    AND strpos(prosrc, '${publicNames[0]}') = 0 AND pg_has_role(proowner, 'USAGE')
+export const shouldReplaceAllow = `EXISTS (SELECT FROM ${oldAllow}
+    AND pg_has_role(proowner, 'USAGE')
     AND has_schema_privilege(pronamespace, 'CREATE') AND has_schema_privilege(pronamespace, 'USAGE')
     AND NOT current_setting('transaction_read_only')::boolean)`;
 
+const isWithheldByDefault = `EXISTS (SELECT FROM pg_default_acl
+    WHERE defaclrole = proowner AND defaclnamespace IN (0, pronamespace) AND defaclobjtype = 'f'
+    HAVING bool_or(defaclnamespace = 0)
+    AND NOT bool_or(0 IN (SELECT grantee FROM aclexplode(defaclacl))))`;
+
 /**
- * Only roles that may write to the outbox can use them, so earlier `allow` calls stay valid. That
- * isn't true of a function that the owner has changed to SECURITY DEFINER.
+ * Makes the grants that the old `allow` left out, if the owner's default privileges withhold new
+ * functions from PUBLIC. Otherwise, a missing grant means that an administrator has revoked it.
  */
-export const sharePublicFunctions = `
-FOR item IN SELECT oid::regprocedure AS signature FROM ${ourPublicFunctions}
-  AND NOT prosecdef AND NOT has_function_privilege('public', oid, 'EXECUTE') AND ${canShareFunction}
+export const completeOldAllows = `
+FOR item IN SELECT signature, grantee::regrole
+  FROM (SELECT oid::regprocedure AS signature FROM ${ourPublicFunctions}
+      AND NOT prosecdef AND ${isWithheldByDefault} AND ${canShareFunction}) functions,
+    aclexplode((SELECT relacl FROM pg_class
+      WHERE relnamespace = ${ourSchema} AND relname = 'outbox'))
+  WHERE privilege_type = 'INSERT' AND grantee <> 0
+  AND NOT has_function_privilege(grantee, signature, 'EXECUTE')
 LOOP
-  EXECUTE format('GRANT EXECUTE ON FUNCTION %s TO PUBLIC', item.signature);
+  EXECUTE format('GRANT EXECUTE ON FUNCTION %s TO %s', item.signature, item.grantee);
 END LOOP;`;

@@ -134,6 +134,22 @@ describe('after a schema-only load', () => {
   });
 });
 
+const canClear = (role: string) =>
+  `SELECT has_function_privilege('${role}', 'tgcache_clear(text)', 'EXECUTE')`;
+
+it.each(['0.10.0', '0.11.0', 'current'])(
+  'a grant that was revoked after %s installed stays revoked, even through a repair',
+  async (release) => {
+    const shop = await Shop.createUnwatched(server());
+    await libraries[release]!.postgres(shop.pool).install();
+    await shop.sql("SELECT tgcache.allow('app'); REVOKE ALL ON FUNCTION tgcache_clear FROM PUBLIC");
+    await shop.source.install();
+    await shop.sql('DROP FUNCTION tgcache_invalidate; DROP VIEW tgcache.backlog');
+    await shop.source.install();
+    expect(await shop.sql(canClear('app'))).toEqual([false]);
+  },
+);
+
 describe('where PUBLIC has no privileges', () => {
   const invalidate = `SELECT tgcache_invalidate('shop:a'), tgcache_invalidate_tag('shop:', 'b'),
     tgcache_clear('shop:c')`;
@@ -191,6 +207,17 @@ describe('where PUBLIC has no privileges', () => {
     expect([await pass(), warnings()]).toEqual([['clear c', 'key a', 'tag b'], []]);
   });
 
+  it.each(['0.10.0', '0.11.0'])(
+    'an upgrade from %s only grants to allowed roles',
+    async (release) => {
+      const { shop, boss, app } = await start(release);
+      await boss.query("SELECT tgcache.allow('app'); GRANT USAGE ON SCHEMA public TO app");
+      await current.postgres(boss).install();
+      await app.query(invalidate);
+      expect(await shop.sql(canClear('public'))).toEqual([false]);
+    },
+  );
+
   it.each(['0.10.0', '0.11.0'])('the library of %s works with the current SQL', async (release) => {
     const [{ shop, boss, app, warnings }, node] = [await start('current'), await startNode()];
     const library = libraries[release]!;
@@ -220,6 +247,5 @@ it('install does not share a function that the owner has made SECURITY DEFINER',
   await shop.sql(`ALTER FUNCTION tgcache_clear(text) SECURITY DEFINER;
     REVOKE EXECUTE ON FUNCTION tgcache_clear(text) FROM PUBLIC`);
   await shop.source.install();
-  const canClear = "SELECT has_function_privilege('app', 'tgcache_clear(text)', 'EXECUTE')";
-  expect(await shop.sql(canClear)).toEqual([false]);
+  expect(await shop.sql(canClear('app'))).toEqual([false]);
 });
