@@ -10,6 +10,7 @@ import { type Access, Connection } from './connection.js';
 import type { ClusterIdentity } from './identity.js';
 import { nameOf } from './servers.js';
 import { answerMsMax, SharedProbe } from './shared-probe.js';
+import type { Upload } from './upload-check.js';
 
 /** The time in ms without any answer after which a node is probed. */
 export const probeAfterMs = 1000;
@@ -20,9 +21,9 @@ const fragileMsMax = 5000;
 
 /**
  * What a silent connection is suspected of: nothing, being `dead`, or being dead unless it is still
- * `uploading` a large command.
+ * busy with an upload.
  */
-export type Suspicion = 'none' | 'uploading' | 'dead';
+export type Suspicion = 'none' | 'dead' | Upload;
 
 export class Prober {
   private shared: SharedProbe | null = null;
@@ -56,7 +57,9 @@ export class Prober {
       await this.admit(shared.connection);
       connection.aliveAtMs = shared.aliveAtMs;
       const isDead =
-        suspicion === 'uploading' ? await shared.confirmsStall(connection) : suspicion === 'dead';
+        typeof suspicion === 'object'
+          ? await shared.confirmsStall(connection, suspicion)
+          : suspicion === 'dead';
       if (!isDead) connection.servesAtMs = null;
       else if (await shared.read()) connection.servesAtMs ??= monotonicMs();
     } catch (cause) {

@@ -9,7 +9,7 @@ import { bounded, timedOut } from '../waiting.js';
 import type { Connection } from './connection.js';
 import { isRefused } from './outcome.js';
 import { nameOf } from './servers.js';
-import { hasStalled, inputCommand } from './upload-check.js';
+import { inputCommand, shouldRestart, type Upload } from './upload-check.js';
 
 /** The time in ms that a node has for an answer. */
 export const answerMsMax = 1000;
@@ -62,11 +62,14 @@ export class SharedProbe {
     return this.reading;
   }
 
-  /** Resolves with true if the node confirms that nothing is arriving on another connection. */
-  async confirmsStall({ handle }: Connection): Promise<boolean> {
-    if (this.connection === null || handle === null) return false;
-    const answer = this.connection.send([...inputCommand, handle]).then(hasStalled, () => false);
-    return (await bounded(answer, { ms: answerMsMax })) === true;
+  /** Resolves with true if the node's report on an upload shows that it should start again. */
+  confirmsStall({ handle }: Connection, upload: Upload): Promise<boolean> {
+    return shouldRestart(upload, async (...options) => {
+      if (this.connection === null || handle === null) return null;
+      const answer = this.connection.send([...inputCommand, handle, ...options]).catch(() => null);
+      const reply = await bounded(answer, { ms: answerMsMax });
+      return reply === timedOut ? null : reply;
+    });
   }
 
   private async reach(open: () => Promise<Connection>): Promise<boolean> {

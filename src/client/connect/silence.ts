@@ -84,10 +84,11 @@ export class Silence {
     const isNeeded = connection.isWatching || open.some(({ kind }) => kind.needsConnection);
     const suspicion = canRepeat && !isNeeded ? this.judge(inFlight.oldest!, silentMs) : 'none';
     // A stalled upload may resume during its last chance, so the node is asked until the end.
-    const isStalled = suspicion === 'uploading' && connection.servesAtMs !== null;
+    const isUploading = typeof suspicion === 'object';
+    const isStalled = isUploading && connection.servesAtMs !== null;
     if (
       suspicion !== 'none' &&
-      nowMs - (connection.servesAtMs ?? nowMs) >= lastChanceMs[suspicion]
+      nowMs - (connection.servesAtMs ?? nowMs) >= lastChanceMs[isUploading ? 'uploading' : 'dead']
     ) {
       for (const operation of open) operation.silences++;
       connection.close(new Error('the node answers only on other connections'));
@@ -104,7 +105,10 @@ export class Silence {
     if (isWaiting(operation)) return 'none';
     const slowMs = monotonicMs() < this.slow.untilMs ? this.slow.ms : 0;
     if (silentMs < Math.max(probeAfterMs * backOff ** silences, 2 * slowMs)) return 'none';
-    if (silentMs >= operation.bytes / uploadBytesPerMs) return 'dead';
-    return this.route.connection?.handle === null ? 'none' : 'uploading';
+    const { bytes, deadlineMs } = operation;
+    if (silentMs >= bytes / uploadBytesPerMs) return 'dead';
+    const { handle, reopenMs } = this.route.connection!;
+    if (handle === null) return 'none';
+    return { bytes, elapsedMs: silentMs, leftMs: deadlineMs - monotonicMs() - reopenMs };
   }
 }

@@ -4,6 +4,15 @@
  */
 import { codeOf } from '../driver/driver.js';
 
+/** A command that may be too large to have arrived yet. */
+export interface Upload {
+  readonly bytes: number;
+  /** The time in ms since it began. */
+  readonly elapsedMs: number;
+  /** The time in ms that another attempt would have before the command times out. */
+  readonly leftMs: number;
+}
+
 export const inputCommand = ['TGCACHE', 'INPUT'];
 
 /**
@@ -16,6 +25,9 @@ const quietMsMax: ReadonlyMap<string, number> = new Map([
   ['partial', 3000],
 ]);
 
+/** Another attempt may be somewhat slower than the first one. */
+const retryMargin = 1.2;
+
 /** Reads the reply to `inputCommand`. Returns null if the server doesn't support it. */
 export async function handleIn(answer: Promise<unknown>): Promise<string | null> {
   try {
@@ -26,9 +38,24 @@ export async function handleIn(answer: Promise<unknown>): Promise<string | null>
   }
 }
 
-/** Reads the reply about a handle. Returns false if bytes are arriving, or the node can't say. */
-export function hasStalled(reply: unknown): boolean {
-  if (!Array.isArray(reply)) return false;
-  const [state, quietMs] = reply as readonly unknown[];
-  return Number(quietMs) >= (quietMsMax.get(String(state)) ?? Number.POSITIVE_INFINITY);
+/**
+ * Returns true if the upload has stalled and should start again. An upload that has begun may yet
+ * resume, so it is only given up if another attempt at the same rate would finish in time.
+ * `ask` sends `inputCommand` about its connection, and resolves with null if there is no answer.
+ */
+export async function shouldRestart(
+  { bytes, elapsedMs, leftMs }: Upload,
+  ask: (...options: string[]) => Promise<unknown>,
+): Promise<boolean> {
+  const [state, quietMs] = listOf(await ask());
+  const hasStalled = Number(quietMs) >= (quietMsMax.get(String(state)) ?? Number.POSITIVE_INFINITY);
+  if (!hasStalled || state !== 'partial') return hasStalled;
+  // A 0.12.0 node doesn't report the bytes. The time so far is then the least that we need again.
+  const [, , arrivedBytes = bytes] = listOf(await ask('WITHBYTES'));
+  const neededMs = ((elapsedMs - Number(quietMs)) * bytes) / Math.max(1, Number(arrivedBytes));
+  return neededMs * retryMargin <= leftMs;
+}
+
+function listOf(reply: unknown): readonly unknown[] {
+  return Array.isArray(reply) ? reply : [];
 }

@@ -26,21 +26,23 @@ export function inputCommand({ clients, senders, clock }: InputCommandParts): Lo
       flags: ['fast', 'loading', 'stale', 'noscript', 'no_multi', 'no_auth'],
       since: '7.2.4',
       summary: "Returns this connection's handle, or the state of another connection's input.",
-      syntax: '[handle]',
+      syntax: '[handle [WITHBYTES]]',
     },
     (client, args, reply) => {
       if (!client.isAuthenticated) return reply.error(noAuth);
-      if (args.count > 3) return reply.error('ERR syntax error');
+      const hasBytes = args.count === 4 && args.text(3).toLowerCase() === 'withbytes';
+      if (args.count > 3 && !hasBytes) return reply.error('ERR syntax error');
       if (args.count === 2) return reply.text(`${senders.base}-${client.id}`);
       const [, base, id] = /^(\d+)-(\d+)$/.exec(args.text(2)) ?? [];
       const other = clients.get(Number(id));
       const isForeign = other !== undefined && other.user.name !== client.user.name;
       if (base !== String(senders.base) || isForeign) return reply.nil();
-      reply.array(2);
+      reply.array(hasBytes ? 3 : 2);
       reply.text(other === undefined ? 'closed' : stateOf(other));
       reply.integer(
         other === undefined ? 0 : Math.max(0, Math.floor(clock.wallMs() - other.lastActiveMs)),
       );
+      if (hasBytes) reply.integer(other?.queryBufferBytes ?? 0);
     },
   );
 }

@@ -13,6 +13,7 @@ import {
   startNode,
 } from '../../harness/scenario/index.js';
 import { clientKinds, clientOf, connectTo, outcomeOf } from '../application.js';
+import { stallUploads } from './stall-uploads.js';
 
 async function started() {
   hostApplications();
@@ -73,6 +74,20 @@ it('a connection that dies during an upload is replaced', async () => {
   await pass(500);
   for (const socket of scenario().wires.sockets) socket.peer = null;
   expect(await written).toEqual([page.length, 7]);
+});
+
+it.each([
+  { stallAtMs: 500, attempts: 2 },
+  // The part that has arrived could be sent again in time, but the whole value couldn't.
+  { stallAtMs: 2200, attempts: 1 },
+  { stallAtMs: 3500, attempts: 1 },
+])('an upload that stalls after $stallAtMs ms takes $attempts attempts', async (each) => {
+  const { node, client, losses } = await started();
+  scenario().wires.bytesPerMs = 100;
+  const written = outcomeOf(client.append('page', page));
+  await pass(each.stallAtMs);
+  await stallUploads(node, 5500);
+  expect([await written, losses.length + 1]).toEqual([page.length, each.attempts]);
 });
 
 it('a large write that has arrived is not sent again while the node holds it', async () => {

@@ -189,7 +189,8 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
     "It doesn't require any permission. Given a handle, it returns a state and the " +
       'milliseconds since that connection was last active. The state is `idle`, `partial` in ' +
       'the middle of a command, `busy` while the node is working on the connection or holding it ' +
-      'back, or `closed`. The reply is nil if the handle belongs to another node or user.',
+      'back, or `closed`. `WITHBYTES` adds the number of bytes that have arrived but not been ' +
+      'run yet. The reply is nil if the handle belongs to another node or user.',
   ],
   [
     'tgcache|forward',

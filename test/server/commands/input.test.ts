@@ -14,6 +14,8 @@ it('reports the state of a connection, but only to its own node and user', async
   client.send('*3\r\n$5\r\nBLPOP\r\n$4\r\njo');
   await pass(500);
   expect(await state()).toEqual(['partial', expect.closeTo(500, -1)]);
+  const withBytes = await node.command('TGCACHE', 'INPUT', handle, 'withbytes');
+  expect(withBytes).toEqual(['partial', expect.any(Number), 21]);
   client.send('bs\r\n$1\r\n0\r\n');
   await pass(100);
   expect(await state()).toEqual(['busy', expect.any(Number)]);
