@@ -3,11 +3,14 @@
  * store can't see that option. Applications call the methods too, so only Keyv must not find them.
  * Unless the store has its own `throwOnErrors`, only the call site tells the two apart.
  */
+import { hasBrokenHasMany, keyvVersionOf } from './keyv-version.js';
 
 /** Identifies a Keyv instance's call sites. A bundle has other classes in the same file. */
 interface KeyvSite {
   readonly file: unknown;
-  /** The name of the instance's class. Undefined if it is unknown. */
+  /** Keyv's version. Null if it is unknown, as in a bundle. */
+  readonly version: string | null;
+  /** The name of the instance's class. Undefined if it is unknown or doesn't matter. */
   readonly type: string | null | undefined;
 }
 
@@ -18,8 +21,8 @@ export class HasHider {
 
   /**
    * Keyv checks whether a store is a Map before it attaches it, in a method that reveals its class,
-   * even a minified one. Until then, an empty prototype watches for that check. An accessor on the
-   * store would do too, but tools that stub its methods would stumble over it.
+   * even a minified one. Until then, a proxy of the prototype watches for that check. An accessor
+   * on the store would do too, but tools that stub its methods would stumble over it.
    */
   constructor(private readonly store: object) {
     this.prototype = Object.getPrototypeOf(store);
@@ -29,7 +32,10 @@ export class HasHider {
       this.nextType = callersOf(getPrototypeOf, 2).find(isCheck)?.getTypeName() ?? this.nextType;
       return this.prototype;
     };
-    Object.setPrototypeOf(store, new Proxy(Object.create(this.prototype), { getPrototypeOf }));
+    // A proxy must report the true prototype of a frozen target.
+    const isFrozen = !Object.isExtensible(this.prototype);
+    const target = isFrozen ? Object.create(this.prototype) : this.prototype;
+    Object.setPrototypeOf(store, new Proxy(target, { getPrototypeOf }));
   }
 
   /** Call it when the store has been attached. */
@@ -43,9 +49,12 @@ export class HasHider {
     if (Object.hasOwn(store, Symbol.iterator)) return;
     // Keyv looks for an iterator after it has set the namespace. That reveals its file or bundle.
     const noteSite = () => {
-      const site = { file: callersOf(noteSite, 1)[0]?.getFileName(), type: this.nextType };
+      const file = callersOf(noteSite, 1)[0]?.getFileName();
+      const version = keyvVersionOf(file);
+      // Keyv's own file has no other callers, and an instance may change its class later.
+      const site = { file, version, type: version === null ? this.nextType : undefined };
       this.nextType = undefined;
-      const isKnown = this.sites.some(({ file, type }) => file === site.file && type === site.type);
+      const isKnown = this.sites.some((each) => each.file === file && each.type === site.type);
       if (!isKnown) this.sites.push(site);
     };
     Object.defineProperty(store, Symbol.iterator, { configurable: true, get: noteSite });
@@ -53,7 +62,9 @@ export class HasHider {
       let method: unknown = Reflect.get(store, name);
       const get = (): unknown => {
         const [caller] = callersOf(get, 1);
-        return caller?.getFunctionName() === name && this.isKeyv(caller) ? undefined : method;
+        const site = caller?.getFunctionName() === name ? this.siteOf(caller) : undefined;
+        if (site === undefined) return method;
+        return name === 'hasMany' && hasBrokenHasMany(site.version) ? method : undefined;
       };
       const set = (replacement: unknown) => {
         method = replacement;
@@ -62,10 +73,10 @@ export class HasHider {
     }
   }
 
-  private isKeyv(caller: NodeJS.CallSite): boolean {
+  private siteOf(caller: NodeJS.CallSite): KeyvSite | undefined {
     // A proxy conceals the class of its target.
     const types = [undefined, caller.getTypeName()];
-    return this.sites.some(
+    return this.sites.find(
       ({ file, type }) =>
         file === caller.getFileName() && (types.includes(type) || types.includes('Proxy')),
     );

@@ -21,6 +21,17 @@ async function keyvAt(node: { url: string }, options: KeyvOptions = {}, own?: Ke
   return keyv;
 }
 
+it('a new store lists its methods, and has follows throwOnErrors after a mixin', async () => {
+  const node = await startNode();
+  const store = keyvStore(await connectTo(node));
+  onTestFinished(() => store.disconnect());
+  expect(Object.getOwnPropertyNames(Object.getPrototypeOf(store))).toContain('get');
+  const keyv = new Keyv({ store, throwOnErrors: true });
+  Object.setPrototypeOf(keyv, class Traced extends Keyv {}.prototype);
+  node.crash();
+  expect(await outcomeOf(keyv.has('revoked'))).toBe('TIMEOUT');
+});
+
 it('answers cache-manager from memory until another process changes the value', async () => {
   const node = await startNode();
   const keyv = await keyvAt(node);
