@@ -1,5 +1,5 @@
 /** How the test process runs `tgcache-node` and the keeper, whichever tool has started it. */
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
@@ -10,9 +10,24 @@ export const program = path.join(__dirname, '..', '..', 'cmd', 'tgcache-node.js'
 const yarnLoader =
   /(?<!\S)(-r|--require|--(experimental-)?loader|--import)[ =]("[^"]*\.pnp\.[^"]*"|\S*\.pnp\.\S*)/g;
 
+let nodeJs: string | undefined;
+
 /** Returns the path of Node.js. The tests may run under Bun, but a node can't. */
 export function findNodeJs(): string {
   if (process.versions.bun === undefined) return process.execPath;
+  // A version manager's shim may run Node.js as a child, which our signals wouldn't reach.
+  nodeJs ??= execFileSync(findOnPath(), ['--print', 'process.execPath'], {
+    env: environment(),
+    encoding: 'utf8',
+    windowsHide: true,
+  })
+    .trim()
+    .split('\n')
+    .at(-1)!;
+  return nodeJs;
+}
+
+function findOnPath(): string {
   const name = process.platform === 'win32' ? 'node.exe' : 'node';
   const found = (process.env.PATH ?? '')
     .split(path.delimiter)
@@ -28,7 +43,7 @@ export function findNodeJs(): string {
  * Returns the part of NODE_OPTIONS without which Node.js couldn't find this package. The other
  * options are meant for the test process only.
  */
-export function loaderEnvironment(): NodeJS.ProcessEnv {
+function loaderEnvironment(): NodeJS.ProcessEnv {
   // A linked clone has its own dependencies, and Yarn's loader would only slow its nodes down.
   if (existsSync(path.join(__dirname, '../../../node_modules/classic-level'))) return {};
   const loaders = process.env.NODE_OPTIONS?.match(yarnLoader);
@@ -36,8 +51,8 @@ export function loaderEnvironment(): NodeJS.ProcessEnv {
 }
 
 /**
- * Returns the environment of a node. Variables that begin with TGCACHE_ are node settings, and the
- * application's values must not apply here.
+ * Returns the environment of a node or the keeper. Variables that begin with TGCACHE_ are node
+ * settings, and the application's values must not apply here.
  */
 export function environment(): NodeJS.ProcessEnv {
   const foreign = /^(TGCACHE_|NODE_OPTIONS$|NODE_V8_COVERAGE$)/;

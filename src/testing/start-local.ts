@@ -12,7 +12,7 @@ import { EndedError, LocalCluster } from './local-cluster.js';
 import { LocalNode } from './local-node.js';
 import { formShards } from './local-shards.js';
 import { clientFlags, createCertificates, tlsFlags } from './local-tls.js';
-import { findNodeJs, loaderEnvironment } from './node-command.js';
+import { environment, findNodeJs } from './node-command.js';
 import { freePorts } from './ports.js';
 
 /** Options for `startLocal()`. */
@@ -127,7 +127,7 @@ function spawnKeeper(nodeJs: string, dir: string): ChildProcess {
     detached: true,
     windowsHide: true,
     stdio: ['pipe', 'ignore', 'ignore'],
-    env: loaderEnvironment(),
+    env: environment(),
   });
   keeper.unref();
   // In Node.js, `stdin` is a socket, which would keep the tests from exiting. In Bun it isn't.

@@ -1,6 +1,6 @@
 /** An application installs the package and runs its tests with pnpm, Yarn 4 or Bun. */
 import { execFile } from 'node:child_process';
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -37,6 +37,12 @@ async function type(cwd: string, command: string): Promise<string> {
   );
   return stdout.trim();
 }
+
+const isGone = (url: string) =>
+  fetch(`${url}/livez`).then(
+    () => null,
+    () => true,
+  );
 
 const manual = readFileSync(path.join(compiled('..'), 'docs/install.md'), 'utf8');
 const pnpmAdd = /`(pnpm add [^`]+)`/.exec(manual)![1]!.replace('tgcache-*.tgz', 'tgcache.tgz');
@@ -78,11 +84,25 @@ describe.each([
     writeFileSync(path.join(project, 'forgets.cjs'), code);
     const [runtime, url] = (await type(project, `${run} forgets.cjs`)).split('\n');
     expect(path.basename(runtime!)).toBe('node');
-    const isGone = () =>
-      fetch(`${url}/livez`).then(
-        () => null,
-        () => true,
-      );
-    await waitFor('the node to exit', isGone);
+    await waitFor('the node to exit', () => isGone(url!));
   });
+});
+
+it.each([
+  ['replaces itself', 'exec manager "$@"'],
+  ['starts a child', 'manager "$@"; exit $?'],
+])('under Bun, a killed run stops its node if the node shim %s', async (name, script) => {
+  const shims = path.join(tools.dir, `shim that ${name}`);
+  mkdirSync(shims);
+  writeFileSync(path.join(shims, 'node'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  symlinkSync(process.execPath, path.join(shims, 'manager'));
+  const code = `require(${JSON.stringify(compiled('src/testing/index.js'))}).startLocal().then(
+    ({ httpUrls: [url] }) => {
+      console.log(url);
+      process.kill(process.pid, 'SIGKILL');
+    });`;
+  writeFileSync(path.join(shims, 'killed.cjs'), code);
+  const url = await type(shims, 'PATH="$PWD:$PATH" bun killed.cjs || true');
+  expect(url).toMatch(/^http:/);
+  await waitFor('the node to exit', () => isGone(url));
 });
