@@ -15,7 +15,7 @@ import { loadReleasedLibrary, releases } from '../releases.js';
 import type { Library } from './application.js';
 import { type Observations, observe } from './observe.js';
 import { programs } from './programs.js';
-import { reviewedChanges } from './reviewed.js';
+import { isAfter, reviewedChanges, withoutReviewed } from './reviewed.js';
 import { situations } from './situations.js';
 
 const project = new ClientProject();
@@ -24,7 +24,6 @@ await project.install('keyv@6');
 const { Keyv: Keyv6 } = createRequire(`${project.dir}/`)('keyv');
 
 const read = (name: string) => readFileSync(new URL(name, import.meta.url), 'utf8');
-const isAfter = (one: string, other: string) => one.localeCompare(other, 'en-u-kn') > 0;
 
 /** Earlier releases have no Keyv store. */
 const baselines = releases.map(([name]) => name).filter((name) => isAfter(name, '0.8.0'));
@@ -45,15 +44,8 @@ function findDifferences(older: string, newer: string): string[] {
   });
 }
 
-function reviewedBetween(older: string, newer: string): RegExp[] {
-  return reviewedChanges
-    .filter(({ release }) => isAfter(release, older) && !isAfter(release, newer))
-    .flatMap(({ differences }) => differences);
-}
-
 function findUnexplained(older: string, newer: string): string[] {
-  const patterns = reviewedBetween(older, newer);
-  return findDifferences(older, newer).filter((line) => !patterns.some((each) => each.test(line)));
+  return withoutReviewed(findDifferences(older, newer), older, newer);
 }
 
 describe.each([...libraries])('with the library of %s', (name, library) => {
@@ -77,6 +69,14 @@ it.each(beforeRegressions)('finds the regressions between %s and 0.10.0', (relea
   expect(found).toContain("StrictKeyv.has returns 'TIMEOUT' => false");
   expect(found).toMatch(/shutdown.* Keyv.set stores .* => nothing/);
   expect(found).toMatch(/Keyv6.namespace a and none returns \[ 0.* => \[ 1/);
+});
+
+const beforeStalls = baselines.filter((name) => name === '0.11.0');
+it.each(beforeStalls)('finds the regressions between %s and 0.12.0', (release) => {
+  const found = findUnexplained(release, '0.12.0').join('\n');
+  expect(found).toMatch(/stalled upload.* a large value returns 'OK' => 'UNCERTAIN'/);
+  expect(found).toContain("MixedStrictKeyv.has returns 'TIMEOUT' => false");
+  expect(found).toContain('lists its methods returns true => false');
 });
 
 it('each reviewed change quotes the changelog of its release', () => {

@@ -202,7 +202,21 @@ const hasManyInBatches: Program = async (app, key) => {
   };
 };
 
+function withMixin({ newStore }: Application): Keyv {
+  const keyv = new Keyv(newStore(), { throwOnErrors: true });
+  return Object.setPrototypeOf(keyv, class Traced extends Keyv {}.prototype);
+}
+
+const listsMethods: Program = async ({ newStore }) => {
+  const names = Object.getOwnPropertyNames(Object.getPrototypeOf(newStore()));
+  return () => names.includes('get');
+};
+
 const keyv: [string, Program][] = [
+  ['Keyv.store lists its methods', listsMethods],
+  ...group('MixedStrictKeyv', (app, key) => withSession(withMixin(app), key), {
+    has: keyvCalls.has!,
+  }),
   ['Keyv.hasMany in batches', hasManyInBatches],
   ...group(
     'Keyv',

@@ -104,4 +104,52 @@ export const reviewedChanges: readonly ReviewedChange[] = [
     changelog: '`hasMany` then reads its keys in batches again',
     differences: [/Keyv.hasMany in batches returns false => true$/],
   },
+  {
+    release: '0.13.0',
+    changelog: 'An upload that stalled for a few seconds started again',
+    differences: [
+      /^stalled upload, early.*set of a large value returns 'UNCERTAIN' => 'OK'/,
+      /^stalled upload, early.*set of a large value stores KEY = '1' => KEY = 'x/,
+    ],
+  },
+  {
+    release: '0.13.0',
+    changelog: "`has` ignored `throwOnErrors` if the Keyv instance's prototype had been replaced",
+    differences: [/MixedStrictKeyv.has returns false => '(TIMEOUT|CLOSED)'$/],
+  },
+  {
+    release: '0.13.0',
+    changelog: "A new store's prototype listed no methods",
+    differences: [/Keyv.store lists its methods returns false => true$/],
+  },
+  {
+    release: '0.13.0',
+    changelog: "A cache's database check could move a program to another session",
+    differences: [/^PostgreSQL: an advisory lock is released false => true$/],
+  },
+  {
+    release: '0.13.0',
+    changelog: 'The check could leak the connections of a pool whose `connect` was wrapped',
+    differences: [/^PostgreSQL: a wrapped connect leaks nothing false => true$/],
+  },
+  {
+    release: '0.13.0',
+    changelog: 'A cache never got a proof if `postgres()` was given a thin wrapper',
+    differences: [/^PostgreSQL: a thin wrapper gets a proof false => true$/],
+  },
+  {
+    release: '0.13.0',
+    changelog: 'to `PUBLIC` again after an administrator had revoked',
+    differences: [/^PostgreSQL: a revoked grant stays revoked false => true$/],
+  },
 ];
+
+export const isAfter = (one: string, other: string) => one.localeCompare(other, 'en-u-kn') > 0;
+
+/** Returns the differences that no change after `older`, up to `newer`, explains. */
+export function withoutReviewed(lines: readonly string[], older: string, newer: string): string[] {
+  const patterns = reviewedChanges
+    .filter(({ release }) => isAfter(release, older) && !isAfter(release, newer))
+    .flatMap(({ differences }) => differences);
+  return lines.filter((line) => !patterns.some((each) => each.test(line)));
+}

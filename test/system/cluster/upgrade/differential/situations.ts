@@ -1,4 +1,5 @@
 /** The faults during which the programs make their calls. */
+import { stallUploads } from '../../../../client/connect/stall-uploads.js';
 import { forgetConnections } from '../../../../harness/scenario/applications.js';
 import { type Cluster, pass, scenario } from '../../../../harness/scenario/index.js';
 import type { Application } from './application.js';
@@ -75,6 +76,17 @@ export const situations: Readonly<Record<string, Situation>> = {
       scenario().wires.bytesPerMs = 50;
       early();
       await pass(3000);
+      late();
+    },
+  },
+  // The upload can resume and finish in time, but there is no time for a second attempt.
+  'stalled upload': {
+    nodes: 1,
+    async play({ cluster, early, late }) {
+      scenario().wires.bytesPerMs = 75;
+      early();
+      await pass(3000);
+      await stallUploads(cluster.leader, 6000);
       late();
     },
   },
