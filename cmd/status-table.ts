@@ -14,7 +14,7 @@ const columns: Columns<NodeStatus> = [
   ['clients', (node) => count(node.clients)],
   ['address', (node) => node.address || '-'],
   ['http', (node) => node.http ?? '-'],
-  ['version', (node) => node.version ?? '-'],
+  ['version', ({ version, term }) => version ?? (term === null ? '-' : 'unknown')],
 ];
 /** These columns are aligned left, and numbers right. */
 const leftColumns = ['node', 'role', 'address', 'http', 'version'];
@@ -40,6 +40,8 @@ function colourOf({ role, loading }: NodeStatus): Colour | null {
 }
 
 export function statusTable(nodes: readonly NodeStatus[], colours = hasColours()): string {
-  const warnings = nodes.flatMap(({ memoryWarning: text }) => (text ? [`Warning: ${text}.`] : []));
-  return [layTable(columns, nodes, leftColumns, colourOf, colours), ...warnings].join('\n');
+  // The order of `nodes` depends on which of them was asked first.
+  const rows = [...nodes].sort((one, other) => one.node.localeCompare(other.node, 'en-u-kn'));
+  const warnings = rows.flatMap(({ memoryWarning: text }) => (text ? [`Warning: ${text}.`] : []));
+  return [layTable(columns, rows, leftColumns, colourOf, colours), ...warnings].join('\n');
 }

@@ -1,6 +1,6 @@
 /** Decides what `cluster status` reports about a cluster, and when it fails. */
 
-import { type Leadership, leadershipIn } from '../src/admin/client/leadership.js';
+import { type Leadership, leadershipIn, stateUnknown } from '../src/admin/client/leadership.js';
 import { leaderOf, type NodeStatus } from '../src/admin/client/status.js';
 import { findingsIn, noticesIn } from '../src/admin/client/status-findings.js';
 import { CommandError } from '../src/admin/command-error.js';
@@ -46,9 +46,14 @@ export function judgeStatus(clusters: readonly Summary[], isStrict = false): voi
   for (const { name, nodes } of clusters) {
     const leadership = leadershipIn(nodes);
     if (leadership.state === 'elected') continue;
-    if (name === undefined) throw new CommandError(leadership.text);
+    // The findings already give each address and the reason.
+    const isBlind =
+      leadership.state === 'unknown' &&
+      nodes.every(({ connectionError }) => connectionError !== undefined);
+    const text = isBlind ? stateUnknown('no node responded') : leadership.text;
+    if (name === undefined) throw new CommandError(text);
     const isCertain = leadership.state === 'none';
-    throw new CommandError(isCertain ? `${name} has no leader now` : `${name}: ${leadership.text}`);
+    throw new CommandError(isCertain ? `${name} has no leader now` : `${name}: ${text}`);
   }
   const { length } = clusters.flatMap(({ findings }) => findings);
   if (!isStrict || length === 0) return;

@@ -104,11 +104,11 @@ describe('commands that messages suggest', () => {
 });
 
 describe('status', () => {
-  it('is a table in plain text, or with colours', () => {
-    const nodes = [follower, { ...leader, version: '1.2.3' }, down];
+  it('is a sorted table in plain text, or with colours', () => {
+    const nodes = [down, follower, { ...leader, version: '1.2.3' }];
     expect(`\n${statusTable(nodes, false)}`).toBe(`
 node  role      term  commit  applied  lag  keys  memory  clients  address         http    version
-n1    follower     3     120      118    2    10    2.0K        1  127.0.0.1:7001  h:8001  -
+n1    follower     3     120      118    2    10    2.0K        1  127.0.0.1:7001  h:8001  unknown
 n2    leader       3     120      120    0    10    2.0K        1  127.0.0.1:7001  h:8001  1.2.3
 n3    down         -       -        -    -     -       -        -  127.0.0.1:7001  h:8001  -`);
     expect(statusTable([down], true)).toContain('\u001b[31mn3');

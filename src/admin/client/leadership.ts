@@ -65,8 +65,12 @@ function silenceOf(nodes: readonly NodeStatus[]): string {
       ? `${node} is still starting`
       : `couldn't connect to ${address} (${connectionError})`,
   );
+  return stateUnknown(reasons.join(', ') || 'no member responded');
+}
+
+export function stateUnknown(reason: string): string {
   return (
-    `${reasons.join(', ') || 'no member responded'}, so the cluster's state is unknown. ` +
+    `${reason}, so the cluster's state is unknown. ` +
     'Try another node, or pass several addresses to --connect'
   );
 }

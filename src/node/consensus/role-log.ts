@@ -15,9 +15,25 @@ export class RoleLog {
     this.previous = change;
     const hasSteppedDown = previous?.role === 'leader' && change.role !== 'leader';
     const reason = hasSteppedDown ? unplannedReason(previous, change, driver) : null;
-    if (reason !== null) this.logger.warn({ ...change, reason }, 'stepped down as leader');
-    else this.logger.info({ ...change }, describe(previous, change));
+    if (reason !== null) {
+      this.logger.warn({ ...change, reason }, 'stepped down as leader');
+      return;
+    }
+    const planned = previous && plannedReason(previous, change, driver);
+    const fields = planned === null ? { ...change } : { ...change, reason: planned };
+    this.logger.info(fields, describe(previous, change));
   }
+}
+
+/** Explains a change that isn't an unplanned step-down. Returns null if it wasn't requested. */
+function plannedReason(previous: RoleChange, change: RoleChange, { core }: Driver): string | null {
+  const { voters } = core.configuration;
+  if (previous.role === 'leader' && change.role !== 'leader') {
+    return voters.includes(core.id) ? 'handed over leadership' : 'no longer a voter';
+  }
+  // Any other election among several voters begins with a pre-vote.
+  const isAsked = previous.role === 'follower' && change.role === 'candidate' && voters.length > 1;
+  return isAsked ? 'the leader asked this node to take over' : null;
 }
 
 /** Returns null if the leader stepped down on purpose, for a transfer or its own removal. */

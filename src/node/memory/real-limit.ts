@@ -42,11 +42,13 @@ export class RealLimit {
     const { limitBytes } = this;
     const neededBytes = leastBytes(this.settings.number('io-processes'), snapshotBytes);
     const isTight = neededBytes + logBytes > limitBytes * advisedShare;
+    const ownPart = snapshotBytes < MiB ? 'nearly all' : mebibytes(neededBytes - snapshotBytes);
+    const replay = logBytes < MiB ? '' : `, and more to replay ${mebibytes(logBytes)} of writes`;
     this.logger[neededBytes > limitBytes ? 'warn' : 'info'](
       { neededBytes, logBytes, limitBytes },
-      `loading the data needs about ${mebibytes(neededBytes)} of memory, plus whatever ` +
-        `${mebibytes(logBytes)} of logged writes add. The container or machine has ` +
-        `${mebibytes(limitBytes)} for this node${isTight ? advice : ''}`,
+      `loading the data needs about ${mebibytes(neededBytes)} of memory (${ownPart} of it for ` +
+        `the node itself)${replay}. The container or machine has ${mebibytes(limitBytes)} for ` +
+        `this node${isTight ? advice : ''}`,
     );
   }
 }

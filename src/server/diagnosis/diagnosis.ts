@@ -12,6 +12,7 @@ import { findNotices, type NoticeParts } from './notices.js';
 interface DiagnosisParts extends CheckedParts, NoticeParts {
   readonly extensions: Pick<Extensions, 'all'>;
   readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
+  readonly onNotice: (fields: Record<string, unknown>, text: string) => void;
 }
 
 const intervalMs = 1000;
@@ -38,6 +39,7 @@ interface OpenFinding {
   readonly sinceMs: number;
   /** True if this node found it as the leader, and it concerns the cluster or another node. */
   readonly needsLeader: boolean;
+  /** Its latest form, whose cause may include a duration. Null until it has been logged. */
   logged: Finding | null;
 }
 
@@ -90,7 +92,7 @@ export class Diagnosis {
 
   /** Called periodically. */
   log(): void {
-    const { clock, onWarning, report, group, nodeId } = this.parts;
+    const { clock, onWarning, onNotice, report, group, nodeId } = this.parts;
     const nowMs = clock.monotonicMs();
     if (nowMs < this.dueMs || report.clusterId === null || report.loadingInfo() !== null) return;
     this.dueMs = nowMs + intervalMs;
@@ -101,16 +103,16 @@ export class Diagnosis {
       this.open.delete(key);
       const outcome =
         needsLeader && !group.isLeader ? 'no longer checked after stepping down' : 'resolved';
-      if (logged !== null) onWarning(fieldsOf(logged), `${outcome}: ${logged.cause}`);
+      if (logged !== null) onNotice(fieldsOf(logged), `${outcome}: ${logged.cause}`);
     }
     for (const [key, each] of present) {
       const needsLeader = group.isLeader && each.node !== nodeId;
       const state = this.open.get(key) ?? { sinceMs: nowMs, needsLeader, logged: null };
       this.open.set(key, state);
       const isDue = nowMs - state.sinceMs >= lastingMs || loggedAtOnce.includes(each.check);
-      if (state.logged !== null || !isDue) continue;
+      if (!isDue) continue;
+      if (state.logged === null) onWarning(fieldsOf(each), `${each.cause} ${each.remedy}`);
       state.logged = each;
-      onWarning(fieldsOf(each), `${each.cause} ${each.remedy}`);
     }
   }
 }

@@ -32,7 +32,7 @@ it('reports an unknown state, not an outage, if the only given node is down', as
   expect(status.leadership).toBe('unknown');
   expect(status.findings.map(({ check }) => check)).toEqual(['unreachable']);
   expect(status.text).not.toMatch(/no leader|writes fail/i);
-  expect(status.check).toThrow(/\(connection refused\), so the cluster's state is unknown/);
+  expect(status.check).toThrow(/^no node responded, so the cluster's state is unknown/);
 });
 
 it("reports an unknown state if the leader's client port can't be reached", async () => {

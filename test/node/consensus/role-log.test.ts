@@ -8,6 +8,10 @@ import type { ScenarioNode } from '../../harness/scenario/scenario-node.js';
 const stepDowns = ({ log }: ScenarioNode) =>
   log.filter(({ text }) => text === 'stepped down as leader');
 const texts = ({ log }: ScenarioNode) => log.map(({ text }) => text);
+const reasons = ({ log }: ScenarioNode) =>
+  log.flatMap(({ text, fields }) =>
+    fields.role && fields.reason ? `${text}: ${fields.reason}` : [],
+  );
 
 it('a leader that loses its majority warns once, with the reason', async () => {
   const cluster = await startCluster();
@@ -28,6 +32,7 @@ it('a leader that was replaced while it was paused warns once', async () => {
   await until(() => followers.some(({ group }) => group.isLeader));
   leader.resume();
   await pass(2000);
+  expect(followers.flatMap(reasons)).toEqual([]);
   expect(stepDowns(leader)).toMatchObject([
     { level: 'warn', fields: { reason: expect.stringMatching(/newer term|majority/) } },
   ]);
@@ -40,6 +45,10 @@ it('a leadership transfer is not a warning, but a later loss of leadership is', 
   await n2.command('TGCACHE', 'TRANSFER-LEADER', 'n1');
   expect(cluster.nodes.flatMap(stepDowns)).toEqual([]);
   expect(texts(n2)).toEqual(expect.arrayContaining(['became leader', 'became follower']));
+  expect(reasons(n2)).toEqual([
+    'became candidate: the leader asked this node to take over',
+    'became follower: handed over leadership',
+  ]);
   cluster.isolate(n1);
   await pass(3000);
   expect(stepDowns(n1)).toHaveLength(1);

@@ -32,7 +32,8 @@ it('warns that the data needs more than a smaller container has, and still start
   await fill(node, 4);
   const ample = await restartWith(node, 4096);
   expect(ample.line).toContain('info');
-  expect(ample.line).not.toContain('kills');
+  expect(ample.line).toMatch(/\d+ MiB of it for the node itself/);
+  expect(ample.line).not.toMatch(/kills| 0 MiB/);
   const { line, neededMiB } = await restartWith(node, 190);
   expect(neededMiB).toBeGreaterThan(190);
   expect(line).toMatch(/warn/);

@@ -70,6 +70,18 @@ it('a node reports an outage only if a majority of the voters has no leader', as
   expect(causes).toContain('No leader: writes fail.');
 });
 
+it('the end of a finding is not a warning, and reports how long it lasted', async () => {
+  const { leader, followers } = await startCluster();
+  followers[0]!.crash();
+  await pass(20_000);
+  await followers[0]!.start();
+  await pass(2000);
+  expect(leader.log.filter(({ fields }) => fields.check === 'unreachable')).toMatchObject([
+    { level: 'warn' },
+    { level: 'info', text: expect.stringMatching(/^resolved: .* for (19|20) s/) },
+  ]);
+});
+
 it('a leader that steps down does not log an unreachable node as resolved', async () => {
   const { leader, followers } = await startCluster();
   followers[0]!.crash();
