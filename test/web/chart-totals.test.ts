@@ -1,10 +1,12 @@
 /** The totals above the charts. */
+
 import { expect, it } from 'vitest';
 import type { LeaderTerm } from '../../src/features/inspection/shapes/leaders.js';
 import type {
   FigureName,
   MetricHistoryResponse,
 } from '../../src/features/inspection/shapes/metric-history.js';
+import { topFor } from '../../web/pages/charts/kinds.js';
 import { totalsOf } from '../../web/pages/charts/totals.js';
 import { valuesOf } from './stats.js';
 
@@ -46,6 +48,11 @@ it('shows the hit ratio, evictions, peaks and when the data begins', () => {
   });
   expect(totals({ clients: every(1).fill(null, 0, 50) })['Data since']).toMatch(/^\d\d:\d\d$/);
   expect(totals({ clients: every(1).fill(null) })).toEqual({});
+});
+
+it('the memory axis ends at a round size above the limit', () => {
+  const tops = [11, 64, 100, 1024].map((mebibytes) => topFor(mebibytes * 2 ** 20, 1024, 1024));
+  expect(tops.map((bytes) => bytes / 2 ** 20)).toEqual([12, 80, 120, 2048]);
 });
 
 it('does not treat an unknown write downtime as zero', () => {

@@ -9,6 +9,7 @@ import type {
 } from '../../src/features/inspection/shapes/nodes.js';
 import type { QueuePage } from '../../src/features/inspection/shapes/queues.js';
 import { mergeFindings, remedies, unreachable } from '../../src/group/findings.js';
+import { type FindingRow, findingRow } from '../../web/data/summary.js';
 import { noLeaderDetails, whyNotLead } from '../../web/pages/nodes/health.js';
 import { nodeFindings, nodeStats } from '../../web/pages/nodes/summary.js';
 import { causesOf, valuesOf } from './stats.js';
@@ -115,16 +116,17 @@ it('a node that is cut off reports an unknown state, with one row per finding', 
     false,
   );
   expect(shows({ ...nodes, findings })).toEqual({
-    Status: 'Unknown',
+    Status: 'Unknown (writes fail on n1)',
     'Voters reachable': '1 of 3 from n1',
-    Quorum: '2 of 3',
+    'Votes needed': '2',
     findings: [
+      "critical: n1 can't reach a leader, so writes fail on this node.",
       "unknown: n1 can't reach n2 and n3, so it can't tell whether the cluster has a leader.",
       'warning: n2 has been unreachable for 20 s.',
       'warning: n3 is unreachable.',
     ],
   });
-  expect(nodeFindings({ ...nodes, findings }, null, now)[1]!.remedy).toBe(remedies.unreachable);
+  expect(nodeFindings({ ...nodes, findings }, null, now)[2]!.remedy).toBe(remedies.unreachable);
 });
 
 it('reports an outage only if a majority responds and follows no leader', () => {
@@ -134,7 +136,17 @@ it('reports an outage only if a majority responds and follows no leader', () => 
     Status: 'Unavailable',
     findings: ['critical: No leader: writes fail.'],
   });
-  expect(shows(withSecond('n3'))).toMatchObject({ Status: 'Unknown' });
+  expect(shows(withSecond('n3'))).toMatchObject({ Status: 'Unknown (writes fail on n1)' });
+});
+
+it('colors the status by its worst finding', () => {
+  const toneOf = (leader: string | null, ...levels: FindingRow['level'][]) =>
+    nodeStats(
+      cluster([n1!, n2!, n3!], leader),
+      levels.map((level) => findingRow(level, '', '')),
+    )[0]![3];
+  expect([toneOf('n1', 'info'), toneOf('n1', 'warning')]).toEqual(['ok', 'wait']);
+  expect([toneOf('n1', 'warning', 'critical'), toneOf(null)]).toEqual(['bad', 'bad']);
 });
 
 it('explains that a node has not joined a cluster', () => {

@@ -37,7 +37,7 @@ it.each<[string, Partial<QueuePage>, string[]]>([
   [
     'an unknown state if workers may be on an unreachable node',
     { queues: [stuck], stuck: 1, silent: ['n3'] },
-    [expect.stringMatching(/^unknown: Queue/)],
+    [expect.stringMatching(/^unknown: Queue.* may be workers on n3/)],
   ],
 ])('reports %s', (_, given, causes) => {
   const calm = { queues: [], total: 0, stuck: 0, growing: 0, silent: [], isPartial: false };

@@ -48,14 +48,14 @@ export function bytesOfText(text: string): number | null {
 
 const two = (value: number) => String(value).padStart(2, '0');
 
-/** The two largest units: 2 d 7 h, 11 h 57 m, 12 m 08 s, 24 s */
+/** The two largest units: 2d 7h, 11h 57m, 12m 8s, 24s */
 export function span(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));
   const [days, hours] = [Math.floor(seconds / 86_400), Math.floor(seconds / 3600) % 24];
   const [minutes, rest] = [Math.floor(seconds / 60) % 60, seconds % 60];
-  if (days > 0) return `${count(days)} d ${hours} h`;
-  if (hours > 0) return `${hours} h ${two(minutes)} m`;
-  return minutes > 0 ? `${minutes} m ${two(rest)} s` : `${rest} s`;
+  if (days > 0) return `${count(days)}d ${hours}h`;
+  if (hours > 0) return `${hours}h ${minutes}m`;
+  return minutes > 0 ? `${minutes}m ${rest}s` : `${rest}s`;
 }
 
 /** Returns a rounded duration in one unit: 2 days, 12 minutes, 3.0 s */

@@ -10,7 +10,13 @@ import { Stats } from '../parts/stats.js';
 import { LimitDialog } from './eviction/limit-dialog.js';
 import { NextKeys } from './eviction/next-keys.js';
 import { Queues } from './eviction/queues.js';
-import { evictionFindings, evictionStats, isFull, limitOf } from './eviction/texts.js';
+import {
+  evictionFindings,
+  evictionStats,
+  isFull,
+  limitOf,
+  readsRecordedFrom,
+} from './eviction/texts.js';
 
 const everyMs = 5000;
 
@@ -44,11 +50,7 @@ export function Eviction() {
   const limit = limitOf(view);
   return (
     <div class="page">
-      <PageHeader
-        title="Eviction"
-        description="All nodes evict the same keys. Reads are recorded only near the limit."
-        source={polled}
-      >
+      <PageHeader title="Eviction" description="All nodes evict the same keys." source={polled}>
         {mayChange('config|set') && (
           <div class="acts">
             <button class="btn" type="button" onClick={() => setDialogOpen(true)}>
@@ -64,6 +66,12 @@ export function Eviction() {
       <Findings rows={evictionFindings(view, limit)} />
       {limit !== null && view.policy !== 'noeviction' && (
         <>
+          {limit.share < readsRecordedFrom && (
+            <p class="quiet-text">
+              Reads only count once the cache is three quarters full. Until then, even a frequently
+              read key can appear as unused below.
+            </p>
+          )}
           <Queues view={view} limit={limit} />
           <NextKeys key={`${view.policy} ${limit.text}`} isFull={isFull(limit)} />
         </>

@@ -12,12 +12,12 @@ export function Stats({ stats, children }: StatsProps) {
   return (
     <dl class="stats">
       {stats.map(
-        ([label, value, note]) =>
+        ([label, value, note, tone]) =>
           value !== null && (
             <div key={label}>
               <dt>{label}</dt>
               <dd>
-                <bdi>{value}</bdi>
+                <bdi class={tone && `text-${tone}`}>{value}</bdi>
                 {note ? <small> {note}</small> : null}
               </dd>
             </div>

@@ -1,6 +1,6 @@
 /**
  * A banner above each page while the console can't reach a node, or its node can't reach a leader.
- * It reports an outage only if that is certain.
+ * It reports an outage of the whole cluster only if that is certain.
  */
 import { currentSite } from '../data/api.js';
 import { chosenShard } from '../data/chosen-shard.js';
@@ -19,14 +19,14 @@ interface BannerProps {
   readonly title: string;
   readonly text: string;
   readonly duration: string;
-  /** False if the console can't tell whether the cluster is working. */
-  readonly isOutage: boolean;
+  /** False if the console can't tell whether any node is failing. */
+  readonly isCritical: boolean;
 }
 
-function Banner({ title, text, duration, isOutage }: BannerProps) {
+function Banner({ title, text, duration, isCritical }: BannerProps) {
   return (
-    <div class={isOutage ? 'lost-bar' : 'lost-bar unknown'} role="alert">
-      <Icon name={isOutage ? 'warn' : 'not-known'} />
+    <div class={isCritical ? 'lost-bar' : 'lost-bar unknown'} role="alert">
+      <Icon name={isCritical ? 'warn' : 'not-known'} />
       <div>
         <h2>{title}</h2>
         <p>{text}</p>
@@ -50,7 +50,7 @@ export function LeaderLost({ page }: { page: string }) {
       `your network, and the nodes (${ids}). ` +
       'After a restart, a node may respond only at its own address.';
     const duration = about(now - silentSince);
-    return <Banner title="Can't reach any node" {...{ text, duration }} isOutage={false} />;
+    return <Banner title="Can't reach any node" {...{ text, duration }} isCritical={false} />;
   }
   if (leaderlessSince === null || now - leaderlessSince < shownAfterMs) return null;
   // The Nodes page shows the same information as a finding.
@@ -62,7 +62,7 @@ export function LeaderLost({ page }: { page: string }) {
       title={own === null ? title : `${title} in shard ${own}`}
       text={nodes === null ? 'Checking the other nodes…' : noLeaderDetails(nodes).join(' ')}
       duration={`≥ ${about(now - leaderlessSince)}`}
-      isOutage={isOutage}
+      isCritical
     />
   );
 }

@@ -127,8 +127,8 @@ it('shows a key truly to the user for on-call', async () => {
   await page.getByRole('button', { name: 'ann' }).waitFor();
   const facts = () => page.locator('.fact-list').textContent();
   expect.soft(await facts()).toMatch(/Last changed .* ago, near entry/);
-  // No client has read the key. It counts as used only because it is small.
-  expect.soft(await facts()).toMatch('small or recently used');
+  // The cache is almost empty, and nodes can't see what the library's near caches hold.
+  expect.soft(await facts()).not.toMatch(/risk: (high|medium|low)|near cache/);
   expect(await page.getByRole('button', { name: /^(Edit|New key)/ }).count()).toBe(0);
   await run('ACL', 'SETUSER', 'ann', '-watch');
   await page.reload();

@@ -41,7 +41,7 @@ describe('in the console', () => {
     await run(['SET', 'user:1', 'Ann', 'EX', '3600'], ['SET', tags, 'x'], ['DEL', 'user:1']);
     await expect
       .poll(() => rowsOf(page))
-      .toEqual(['deleted user:1: was 3 B', `set ${tags}: 1 B, no TTL`, 'set user:1: 3 B, TTL 1 h']);
+      .toEqual(['deleted user:1: was 3 B', `set ${tags}: 1 B, no TTL`, 'set user:1: 3 B, TTL 1h']);
     await page.getByRole('button', { name: 'Removed' }).click();
     await page.getByText('was 3 B').waitFor();
     await expect.poll(() => rowsOf(page)).toEqual(['deleted user:1: was 3 B']);

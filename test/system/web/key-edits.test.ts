@@ -155,7 +155,7 @@ describe('in the editor of keys', () => {
     await run('DEL', 'session');
     await save(page);
     await page.getByRole('heading', { name: 'This key was deleted while' }).waitFor();
-    await page.getByText(/It had a TTL of (10 m|9 m 5\d s)/).waitFor();
+    await page.getByText(/It had a TTL of (10m|9m 5\ds)/).waitFor();
     await pictures(page, 'keys-expired');
     await page.getByRole('button', { name: 'Save mine' }).click();
     await shown(page, 'user=10').waitFor();

@@ -349,7 +349,7 @@ describe('the page Keys', () => {
     await page.getByRole('button', { name: '1 day' }).click();
     await page.getByText(/Expires at \d+ [A-Z][a-z]+ \d{4}, /).waitFor();
     await page.getByRole('dialog').getByRole('button', { name: 'Set TTL' }).click();
-    await row(page, 'some:1').getByText('23 h 59 m').waitFor();
+    await row(page, 'some:1').getByText('23h 59m').waitFor();
     await page.getByLabel('Select some:2').check();
     await page.getByLabel('Select some:3').check();
     await page.getByText('2 selected').waitFor();

@@ -151,7 +151,7 @@ describe('members of a key', () => {
     await page.getByLabel('TTL from now').fill('2 h');
     await button(page, 'Save').click();
     await expect.poll(ttl).toBeGreaterThan(7000);
-    await row(page, '1 h 59 m').waitFor();
+    await row(page, '1h 59m').waitFor();
     await button(page, 'f').click();
     await page.getByLabel('TTL', { exact: true }).selectOption('none');
     await button(page, 'Save').click();

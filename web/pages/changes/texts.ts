@@ -32,7 +32,7 @@ export function whatHappened({ event }: ShownChange): readonly [icon: string, wo
 
 /** Returns a duration without parts that are zero: 1 h instead of 1 h 00 m. */
 function shortSpan(ms: number): string {
-  return ms < 1000 ? `${Math.ceil(ms)} ms` : span(ms).replace(/ 0+ \w$/, '');
+  return ms < 1000 ? `${Math.ceil(ms)} ms` : span(ms).replace(/ 0\w$/, '');
 }
 
 /** Describes the value after the change, or the value that was deleted. */

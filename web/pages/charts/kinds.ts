@@ -34,7 +34,9 @@ const neatTops = [1, 1.2, 1.6, 2, 3, 4, 6, 8, 10] as const;
 export function topFor(most: number, least: number, step = 10): number {
   const above = Math.max(most * 1.05, least);
   const unit = step === 10 ? 10 ** Math.floor(Math.log10(above)) : unitOfBytes(above);
-  return (neatTops.find((top) => top * unit >= above) ?? 10) * unit;
+  // Half of 1.2 GiB would be shown as 614 MiB.
+  const isNeat = (top: number) => step === 10 || Number.isInteger(top) || Math.log2(unit) % 10 > 0;
+  return (neatTops.find((top) => top * unit >= above && isNeat(top)) ?? 10) * unit;
 }
 
 /** Returns 1, 10 or 100 of the largest unit that fits: 30 MiB are 3 times 10 MiB. */
@@ -148,7 +150,7 @@ function memory(columns: MetricHistoryResponse['columns']): ChartKind {
     ...common,
     lines: [...lines, { name: 'limit', look: 'limit', values: limits }],
     unit: `of ${size(limit)}`,
-    high: mostOf(memoryBytes, memoryAllocatedBytes, limits) * 1.1,
+    high: topFor(mostOf(memoryBytes, memoryAllocatedBytes, limits), 1024, 1024),
   };
 }
 

@@ -68,7 +68,7 @@ function Row({ client, titleOf, onDisconnect }: RowProps) {
       <td role="cell" class="c-user">
         <bdi>{user}</bdi>
       </td>
-      <td role="cell" class="c-lib">
+      <td role="cell" class="c-lib" title={library}>
         {library}
       </td>
       <td role="cell" class="c-node">

@@ -11,7 +11,7 @@ import { FoldingTable } from '../../parts/folding-table.js';
 import { Icon } from '../../parts/icon.js';
 import { KeyLink } from '../../parts/key-name.js';
 import { Ttl } from '../../parts/ttl.js';
-import { reason, usesText } from './texts.js';
+import { reason } from './texts.js';
 
 const rowsMax = 50;
 
@@ -20,16 +20,6 @@ interface Seen {
   /** Time of the response, in Unix ms and on the clock of performance.now(). */
   readonly asOf: number;
   readonly at: number;
-}
-
-function Uses({ uses }: { uses: number }) {
-  return (
-    <span class="uses" role="img" aria-label={usesText(uses)}>
-      {[0, 1, 2].map((each) => (
-        <i key={each} class={each < uses ? 'on' : undefined} />
-      ))}
-    </span>
-  );
 }
 
 function Row({ row, at }: { row: EvictionRow; at: number }) {
@@ -43,8 +33,8 @@ function Row({ row, at }: { row: EvictionRow; at: number }) {
         <KeyLink id={key} href={linkTo('keys', { key, db: db === 0 ? null : String(db) })} />
         {db !== 0 && <small class="quiet-text"> database {db}</small>}
       </td>
-      <td role="cell" class="c-uses">
-        {uses !== null && <Uses uses={uses} />}
+      <td role="cell" class="c-uses num">
+        {uses}
       </td>
       <td role="cell" class="c-why">
         {place === null && (
@@ -79,7 +69,7 @@ function Others({ count }: { count: number }) {
 const columns = [
   ['Position', 'w-n', 'sr'],
   ['Key', 'w-key'],
-  ['Uses', 'w-uses'],
+  ['Uses', 'w-uses', 'num'],
   ['Reason'],
   ['Size', 'col-size', 'num'],
   ['TTL', 'col-ttl', 'num'],

@@ -40,6 +40,9 @@ export function limitOf({ maxmemory, maxkeys, usedBytes, keys, lately }: Evictio
   };
 }
 
+/** Nodes don't record reads below this share of the limit. */
+export const readsRecordedFrom = 0.75;
+
 export const isFull = ({ share }: Limit) => share >= fullFrom;
 
 /** The same time as in examples/prometheus/alerts.yml. */
@@ -139,8 +142,4 @@ export function reason(row: EvictionRow): string {
     case 'paid':
       return 'Recently used';
   }
-}
-
-export function usesText(uses: number): string {
-  return uses === 1 ? 'used once' : `used ${count(uses)} times`;
 }

@@ -25,6 +25,7 @@ import { Content, copiedText, type ShownAs, waysToShow } from './content.js';
 import { DeleteKeys, SetTtl } from './dialogs.js';
 import { DocumentTree } from './document-tree.js';
 import { beginDraft } from './drafts.js';
+import { evictionRisk } from './eviction-risk.js';
 import { fileNameOf, type Unpacked, useUnpacked } from './formats.js';
 import { isEditable } from './member-kinds.js';
 import { Members } from './members.js';
@@ -32,6 +33,7 @@ import { type OpenValue, useOpenValue, type ValueState } from './open-value.js';
 import { OtherValue } from './other-value.js';
 import { openValue, packingNames } from './stored-form.js';
 import { Stream } from './stream.js';
+import { splitTags } from './tags.js';
 import { type KeyAt, keptBytesMax, pathOf, readValue, shownBytesMax, type Value } from './value.js';
 
 const names: Readonly<Record<ShownAs, string>> = {
@@ -205,16 +207,25 @@ function Head({ at, state, isHeld }: { at: KeyAt; state: ValueState; isHeld: boo
 }
 
 interface Shown {
-  /** The unpacked value, or the value itself. */
+  /** The unpacked value, the value without its tags, or the value itself. */
   readonly bytes: Uint8Array;
   readonly ways: readonly ShownAs[];
   readonly as: ShownAs;
   readonly unpacked: Unpacked | null;
+  /** The tags that were left out of `bytes`. */
+  readonly tags: readonly string[] | null;
 }
 
 /** Says which part of the value is shown, and in which form it is stored. */
 function ShownPart({ value, shown }: { value: Value; shown: Shown }) {
-  const { bytes, as, unpacked } = shown;
+  const { bytes, as, unpacked, tags } = shown;
+  if (tags !== null) {
+    return (
+      <p class="hint">
+        Tags: <bdi>{tags.join(', ')}</bdi>. Choose Hex to see how they are stored.
+      </p>
+    );
+  }
   const seen = as === 'hex' ? Math.min(bytes.length, shownBytesMax) : bytes.length;
   if (unpacked !== null) {
     return (
@@ -284,14 +295,6 @@ function Tools({ at, value, shown, onShowAs }: ToolsProps) {
   );
 }
 
-/** A small key begins with up to two uses, so their number does not say how often it was read. */
-const usageTexts = [
-  ['high', 'no recent use recorded'],
-  ['medium', 'small or recently used'],
-  ['low', 'small or recently used'],
-  ['low', 'recently used'],
-] as const;
-
 const keptTexts = {
   noevict: 'Protected from eviction: set with NOEVICT',
   'waited-for': 'Protected from eviction: clients have blocked on it',
@@ -301,8 +304,8 @@ const keptTexts = {
 
 function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
   const now = useNow();
-  const { changed, holders, uses, waiting, kept } = facts;
-  const told = uses === null || kept ? undefined : usageTexts[uses];
+  const { changed, holders, waiting, kept } = facts;
+  const risk = evictionRisk(facts);
   // These links lead to pages about one shard, which must be that of the key.
   const toShard = { onClick: () => chooseShard(facts.shard) };
   return (
@@ -326,20 +329,14 @@ function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
           </span>
         )}
       </li>
-      {holders !== null && (
+      {holders !== null && holders > 0 && (
         <li>
           <Icon name="near" />
           <span>
-            {holders === 0 ? (
-              'Not in any near cache'
-            ) : (
-              <>
-                In{' '}
-                <a {...toShard} href="#near">
-                  {plural(holders, 'near cache')}
-                </a>
-              </>
-            )}
+            Tracked by{' '}
+            <a {...toShard} href="#near">
+              {plural(holders, 'near cache')}
+            </a>
           </span>
         </li>
       )}
@@ -362,14 +359,14 @@ function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
           </a>
         </li>
       )}
-      {told !== undefined && (
+      {risk !== null && (
         <li>
           <Icon name="leave" />
           <span>
             <a {...toShard} href="#eviction">
               Eviction risk
             </a>
-            : {told[0]} ({told[1]})
+            : {risk}
           </span>
         </li>
       )}
@@ -431,10 +428,16 @@ function AsOf({ state, isHeld }: { state: ValueState; isHeld: boolean }) {
 function useShown(value: Value | null, chosen: ShownAs | null): Shown | null {
   const unpacked = useUnpacked(value);
   const bytes = unpacked?.bytes ?? value?.bytes;
-  const ways = useMemo(() => (bytes === undefined ? [] : waysToShow(bytes)), [bytes]);
+  const tagged = useMemo(
+    () => (bytes === undefined || unpacked ? null : splitTags(bytes)),
+    [bytes, unpacked],
+  );
+  const content = tagged?.bytes ?? bytes;
+  const ways = useMemo(() => (content === undefined ? [] : waysToShow(content)), [content]);
   const as = chosen !== null && ways.includes(chosen) ? chosen : ways[0];
   if (bytes === undefined || as === undefined || unpacked === undefined) return null;
-  return { bytes, ways, as, unpacked };
+  const shown = tagged === null || as === 'hex' ? { bytes, tags: null } : tagged;
+  return { ...shown, ways, as, unpacked };
 }
 
 function Collection({ at, facts, isHeld }: { at: KeyAt; facts: KeyFacts; isHeld: boolean }) {

@@ -82,10 +82,10 @@ function CachedKeys({ app }: { app: NearApplication }) {
 const nameChars = 24;
 
 function LastNotifications({ told }: { told: readonly ToldKey[] }) {
-  if (told.length === 0) return <p class="quiet-text">No invalidations yet.</p>;
+  if (told.length === 0) return <p class="quiet-text">No changes yet.</p>;
   return (
     <>
-      <p class="label">Recent invalidations</p>
+      <p class="label">Recent changes</p>
       <DistinctNames keys={told.flatMap(({ key }) => key ?? [])} fits={nameChars}>
         <ul class="fact-list plain">
           {told.map(({ key, why, timeMs }, at) => (

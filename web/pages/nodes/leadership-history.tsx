@@ -20,10 +20,7 @@ function Term({ row, next }: { row: LeaderTerm; next: LeaderTerm | null }) {
   ].filter((fact) => fact !== '');
   return (
     <li>
-      <b>
-        <span class="sr">Term </span>
-        {row.term}
-      </b>
+      <b>Term {row.term}</b>
       <div>
         <h3>
           {row.leader}{' '}

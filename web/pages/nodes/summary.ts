@@ -15,7 +15,11 @@ function reported(cluster: ClusterNodes, queues: QueuePage | null): readonly Fin
     // Users who may see the queues get a row for each of them instead.
     if (check === 'stuck-queue' && queues !== null) return [];
     if (check === 'no-leader' && node === null && isUnknown) {
-      return findingRow('unknown', ...noLeaderDetails(cluster));
+      const cause = `${cluster.node} can't reach a leader, so writes fail on this node.`;
+      return [
+        findingRow('critical', cause, 'Send clients to another node, if one has a leader.'),
+        findingRow('unknown', ...noLeaderDetails(cluster)),
+      ];
     }
     return findingRow(critical.test(check) ? 'critical' : 'warning', cause, remedy);
   });
@@ -68,16 +72,21 @@ export function nodeFindings(
   ];
 }
 
-function statusOf(cluster: ClusterNodes, findings: readonly FindingRow[]): string {
-  if (cluster.leader === null) return isLeaderless(cluster) ? 'Unavailable' : 'Unknown';
-  return findings.every(({ level }) => level === 'info') ? 'Healthy' : 'Needs attention';
+function statusOf(cluster: ClusterNodes, findings: readonly FindingRow[]): Stat {
+  if (cluster.leader === null) {
+    if (isLeaderless(cluster)) return ['Status', 'Unavailable', '', 'bad'];
+    return ['Status', 'Unknown', `(writes fail on ${cluster.node})`, 'bad'];
+  }
+  if (findings.every(({ level }) => level === 'info')) return ['Status', 'Healthy', '', 'ok'];
+  const isCritical = findings.some(({ level }) => level === 'critical');
+  return ['Status', 'Needs attention', '', isCritical ? 'bad' : 'wait'];
 }
 
 export function nodeStats(cluster: ClusterNodes, findings: readonly FindingRow[]): readonly Stat[] {
   const { leader } = cluster;
   const { voters, ready, needed, spare } = votesOf(cluster);
-  const status: Stat = ['Status', statusOf(cluster, findings)];
-  const quorum: Stat = ['Quorum', `${needed} of ${voters.length}`];
+  const status = statusOf(cluster, findings);
+  const quorum: Stat = ['Votes needed', String(needed)];
   if (voters.length === 0) return [status];
   if (leader !== null) {
     return [

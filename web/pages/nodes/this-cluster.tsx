@@ -88,10 +88,6 @@ export function ThisCluster({ cluster, newest }: ThisClusterProps) {
           <dd>
             {source == null ? '–' : `${count(source.keys)} (${size(source.usedBytes)} per node)`}
           </dd>
-          <dt>Eviction</dt>
-          <dd>
-            <a href="#eviction">Memory limit</a>
-          </dd>
           <dt>Storage</dt>
           <dd>{byNode(cluster, ({ storage = 'files' }) => storage)}</dd>
           <dt>Version</dt>

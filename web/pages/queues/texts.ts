@@ -6,7 +6,7 @@ import type {
   QueueState,
 } from '../../../src/features/inspection/shapes/queues.js';
 import { keyTitle } from '../../data/bytes.js';
-import { about, count, plural } from '../../data/format.js';
+import { about, count, joined, plural } from '../../data/format.js';
 import { type FindingRow, findingRow, type Stat } from '../../data/summary.js';
 
 const nameOf = ({ key, db }: QueueRow) =>
@@ -47,7 +47,11 @@ function findingsIn(page: QueuePage, state: Exclude<QueueState, 'ok'>): readonly
   // Workers may be connected to the nodes that didn't respond.
   const stuckLevel = page.silent.length === 0 ? 'warning' : 'unknown';
   const level = state === 'stuck' ? stuckLevel : 'info';
-  return causes.map((cause) => findingRow(level, cause, remedies[state]));
+  const doubt =
+    level === 'unknown'
+      ? ` There may be workers on ${joined(page.silent)}, which didn't respond.`
+      : '';
+  return causes.map((cause) => findingRow(level, cause + doubt, remedies[state]));
 }
 
 export function queueFindings(page: QueuePage): readonly FindingRow[] {

@@ -43,6 +43,14 @@ async function countAll<Method extends 'holders-of-key' | 'waits-for-key'>(
   return [...byNode.values()].reduce((sum, count) => sum + count, 0);
 }
 
+function limitUsedAt({ group, sharedSettings, extensions }: Exchange['server']): number | null {
+  const { maxkeys, size, usedBytes } = group.keyspace();
+  const maxmemory = Number(sharedSettings.clusterSetting('maxmemory'));
+  if (maxmemory === 0 && maxkeys === 0) return null;
+  const memory = maxmemory === 0 ? 0 : (usedBytes + extensions.usedBytes) / maxmemory;
+  return Math.max(memory, maxkeys === 0 ? 0 : size / maxkeys);
+}
+
 async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   const { caller, response, named, server, parts } = exchange;
   await select(exchange);
@@ -73,6 +81,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
       entry: changed.entry,
     },
     uses,
+    limitUsed: limitUsedAt(server),
     holders,
     waiting,
     kept,

@@ -10,7 +10,12 @@ export interface KeyFacts extends KeyRow {
   } | null;
   /** Recent uses from 0 to 3, or null if the eviction policy does not count them. */
   readonly uses: number | null;
-  /** The number of clients with a copy in their near cache, or null if it is not known. */
+  /** The used share of `maxmemory` or `maxkeys`, whichever is greater. Null if neither is set. */
+  readonly limitUsed?: number | null;
+  /**
+   * The number of clients that track the key with CLIENT TRACKING, or null if it is not known.
+   * Nodes can't see which keys the Node.js library's near caches hold.
+   */
   readonly holders: number | null;
   /** The number of clients that wait for the key, or null if it is not known. */
   readonly waiting: number | null;
