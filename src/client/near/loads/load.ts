@@ -26,6 +26,15 @@ import type { LoaderNode } from './wait-graph.js';
 
 type State = 'lookup' | 'loading' | 'queued' | 'storing' | 'ended';
 
+/**
+ * Returns a function that reports the time left in ms. A closure in `Load.send` would share that
+ * method's scope, so the load would keep the whole fill alive, which slows garbage collection.
+ */
+function startCountdown(ms: number): () => number {
+  const ageMs = startStopwatch();
+  return () => Math.ceil(ms - ageMs());
+}
+
 const nextStates: Readonly<Record<State, readonly State[]>> = {
   lookup: ['loading', 'ended'],
   loading: ['queued', 'storing', 'ended'],
@@ -291,10 +300,7 @@ export class Load<T> {
     }
     const mayWait = settings.storesInBackground && !ticket.checkRevoked();
     // The process may be frozen before the queue is sent, so the TTL counts from now.
-    if (mayWait && ttlMs !== null) {
-      const ageMs = startStopwatch();
-      this.ttlLeftMs = () => Math.ceil(ttlMs - ageMs());
-    }
+    if (mayWait && ttlMs !== null) this.ttlLeftMs = startCountdown(ttlMs);
     const fillLater = () => {
       const leftMs = this.ttlLeftMs?.() ?? null;
       return leftMs === null || leftMs > 0 ? fill(ticket, leftMs) : ticket.fillNothing(null);
