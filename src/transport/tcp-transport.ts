@@ -85,6 +85,9 @@ const defaults = {
 
 type Purpose = 'peer' | 'snapshot' | 'introduction';
 
+/** Peers recognize a planned stop by this text, so it must not change. */
+const stopping = 'this node is stopping';
+
 export class TcpTransport implements Transport {
   readonly #settings: TcpSettings;
   readonly #logger: TransportLogger | null;
@@ -159,8 +162,13 @@ export class TcpTransport implements Transport {
   async stop(): Promise<void> {
     if (this.#stopped) return;
     this.#stopped = true;
-    for (const peer of this.#peers.values()) peer.close('this node is stopping');
-    for (const connection of this.#connections) connection.frames.close('this node is stopping');
+    // Every release logs the text of this frame as the reason why the connection was closed.
+    for (const connection of this.#connections) {
+      if (!this.#established.has(connection)) continue;
+      connection.frames.write(frameType.refused, [Buffer.from(stopping)]);
+    }
+    for (const peer of this.#peers.values()) peer.close(stopping);
+    for (const connection of this.#connections) connection.frames.close(stopping);
     await this.#listener.closeNow();
   }
 
@@ -307,10 +315,12 @@ export class TcpTransport implements Transport {
         if (wasDown) this.#logger?.info({ peer: hello.nodeId }, 'peer is up');
         this.#live().onPeerUp(hello);
       },
-      onPeerDown: ({ id, link }, reason) => {
+      onPeerDown: ({ id, link }, cause) => {
         if (this.#stopped) return;
+        const isPlanned = cause === `refused by the peer: ${stopping}`;
+        const reason = isPlanned ? 'the peer was stopped' : cause;
         // A node without a link isn't a member, for example because it was just removed.
-        const level = link === null ? 'info' : 'warn';
+        const level = isPlanned || link === null ? 'info' : 'warn';
         this.#logger?.[level]({ peer: id, address: link?.address, reason }, 'peer is down');
         this.#live().onPeerDown(id);
       },

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { TgError } from '../../src/errors.js';
 import * as directWrites from '../../src/net/write-now.js';
 import { frameType } from '../../src/transport/frame.js';
+import { FrameSocket } from '../../src/transport/frame-socket.js';
 import { PeerState } from '../../src/transport/peer-state.js';
 import { append, entryOf, heartbeat, until } from './peer-fixtures.js';
 import { type RawPeer, TcpWorld } from './tcp-world.js';
@@ -320,7 +321,11 @@ describe('TcpTransport', () => {
     await until('the new hello', () => a.handler.hellos.at(-1)?.zone === 'moved');
     const infos = () => logger.info.mock.calls.map(([, text]) => text);
     expect(infos()).toEqual(['peer is up']);
-    await b.transport.stop();
+    // Like a process that is killed, it closes its connections without a word.
+    const write = vi.spyOn(FrameSocket.prototype, 'write').mockImplementation(() => {});
+    const stopped = b.transport.stop();
+    write.mockRestore();
+    await stopped;
     await until('a failed attempt', () => infos().includes('failed to connect to peer'));
     expect(logger.warn.mock.calls.filter(([, text]) => text.includes('peer is'))).toEqual([
       [
@@ -329,6 +334,18 @@ describe('TcpTransport', () => {
       ],
     ]);
     expect(infos().filter((text) => text.startsWith('peer is'))).toEqual(['peer is up']);
+  });
+
+  it("logs a peer's planned stop without a warning", async () => {
+    const logger = { info: vi.fn(), warn: vi.fn() };
+    const [a, b] = [await world.start('a', { logger }), await world.start('b')];
+    a.transport.setPeers([{ id: 'b', peerAddress: b.address }]);
+    await until('both up', () => a.handler.isUp('b') && b.handler.isUp('a'));
+    await b.transport.stop();
+    await until('b is down', () => !a.handler.isUp('b'));
+    const fields = { peer: 'b', address: b.address, reason: 'the peer was stopped' };
+    expect(logger.info).toHaveBeenCalledWith(fields, 'peer is down');
+    expect(logger.warn).not.toHaveBeenCalled();
   });
 
   it('does without a peer whose address is none', async () => {
