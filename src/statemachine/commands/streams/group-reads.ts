@@ -93,9 +93,8 @@ function replySummary(
   }
   reply.text(textOfId(groups.pendingFrom(group, 0n, 1)[0]!.id));
   reply.text(textOfId(groups.lastPending(group)));
-  const consumers = groups.consumers(group);
-  keyspace.budget.visited(consumers.length * consumerSteps);
-  const busy = consumers.filter(({ pending }) => pending > 0);
+  keyspace.budget.visited(group.consumers * consumerSteps);
+  const busy = groups.busyConsumers(group);
   reply.array(busy.length);
   for (const { name, pending } of busy) {
     reply.array(2);
@@ -104,6 +103,7 @@ function replySummary(
   }
 }
 
+/** Consumers count even if they aren't visited, because all releases must agree on the steps. */
 const consumerSteps = 20;
 
 function replyPending(
@@ -132,14 +132,15 @@ function replyPending(
     }
     return;
   }
-  const names = new Map(groups.consumers(group).map(({ number, name }) => [number, name]));
+  const owners = consumer === null ? groups.busyConsumers(group) : [consumer];
+  const names = new Map(owners.map(({ number, name }) => [number, name]));
   const hold = () => {
     tree.seekAt(items.from);
     return context.keyspace.holdTree(tree, items.count);
   };
   const wanted = { idAt: items.idAt, filter, count, names, nowMs };
   sendStreamed(new PendingReply(hold(), hold(), wanted), true, reply);
-  context.keyspace.budget.visited(names.size * consumerSteps + items.count / 2);
+  context.keyspace.budget.visited(group.consumers * consumerSteps + items.count / 2);
 }
 
 /**

@@ -23,6 +23,7 @@ import { viewOf } from '../../bytes/byte-ranges.js';
 import { latin1Bytes } from '../../bytes/latin1.js';
 import type { DropNodes, ItemTree } from './item-tree.js';
 import { lengthBytes, readLength, writeLength } from './lengths.js';
+import { compare } from './nodes.js';
 import {
   HALF_BITS,
   HALF_MAX,
@@ -65,6 +66,9 @@ const PENDING_BYTES_MAX =
 
 /** From this share of all pending entries on, those of a consumer are found by reading all. */
 const manyShare = 16;
+
+/** Looking up one busy consumer takes as long as passing over this many idle ones. */
+const lookupCost = 64;
 
 /** After this number of entries of others, the next one of a consumer is looked up instead. */
 const foreignRunMax = 32;
@@ -252,6 +256,41 @@ export class StreamGroups {
       const { name, end } = nameIn(bytes, start + from);
       return this.readConsumer(name, end - start);
     });
+  }
+
+  /** The consumers that have pending entries, ordered by name. */
+  busyConsumers(group: Group): Consumer[] {
+    return this.lookUpBusy(group) ?? this.scanForBusy(group);
+  }
+
+  private scanForBusy(group: Group): Consumer[] {
+    const { tree, item } = this;
+    const from = this.beginPart(group, Part.consumer);
+    const found: Consumer[] = [];
+    tree.seek(item, 0, from);
+    for (let more = tree.exists(); more && tree.begins(item, 0, from); more = tree.next()) {
+      const { bytes, start, end } = tree.nodes;
+      // The item ends with the number of pending entries.
+      if ((bytes[end - 1]! | bytes[end - 2]! | bytes[end - 3]! | bytes[end - 4]!) === 0) continue;
+      const read = nameIn(bytes, start + from);
+      found.push(this.readConsumer(read.name, read.end - start));
+    }
+    return found;
+  }
+
+  /** Follows the pending entries by consumer. Returns null if a scan would be faster. */
+  private lookUpBusy(group: Group): Consumer[] | null {
+    const { tree } = this;
+    const found: Consumer[] = [];
+    for (let number = noConsumer + 1; found.length * lookupCost <= group.consumers; number++) {
+      const from = this.beginPart(group, Part.byConsumer);
+      tree.seek(this.item, 0, writeLength(this.item, from, number));
+      if (!tree.exists() || !tree.begins(this.item, 0, from)) return found.sort(byName);
+      number = readLength(tree.nodes.bytes, tree.nodes.start + from);
+      found.push(this.findConsumer(group, this.nameOf(group, number))!);
+      if (number === agreedLimits.streamNumberMax) return found.sort(byName);
+    }
+    return null;
   }
 
   /** Returns when any consumer of the group last sent a command, or 0 if it has none. */
@@ -645,6 +684,10 @@ export class StreamGroups {
     tree.seek(item, 0, keyEnd + 1);
     tree.removeRange(from, tree.rank() - from, drop);
   }
+}
+
+function byName({ name: one }: Consumer, { name: other }: Consumer): number {
+  return compare(one, 0, one.length, other, 0, other.length);
 }
 
 /** Returns a copy of the name that begins at this position, and where it ends. */

@@ -232,6 +232,34 @@ it('XPENDING reads no more pending entries than it must to find those that are i
   expect(idle(250, 'b')).toEqual([]);
 });
 
+it.each([2, 40])('XPENDING finds %i busy consumers among many, and charges for all', (busy) => {
+  const machine = newMachine();
+  const add = "for nth = 1, 2400 do redis.call('XADD', KEYS[1], nth, 'f', 'v') end";
+  machine.run('EVAL', add, '1', 's');
+  machine.runSub('xgroup|create', 's', 'g', '0');
+  const create = "for nth = 1, 600 do redis.call('XGROUP', 'CREATECONSUMER', 's', 'g', nth) end";
+  machine.run('EVAL', create, '1', 's');
+  const names = Array.from({ length: busy }, (_, at) => String(600 - 15 * at));
+  const count = String(2400 / busy);
+  for (const name of names) {
+    machine.run('XREADGROUP', 'GROUP', 'g', name, 'COUNT', count, 'STREAMS', 's', '>');
+  }
+  const read = vi.spyOn(ItemTree.prototype, 'next');
+  const charged = vi.spyOn(machine.machine.keyspace.budget, 'visited');
+  const owners = [...names].sort().map((name) => `*2 ${name} ${count}`);
+  expect(plain(machine.run('XPENDING', 's', 'g'))).toBe(
+    `*4 :2400 1-0 2400-0 *${busy} ${owners.join(' ')}`.replace(/ (?=\d)/g, '  '),
+  );
+  expect(read.mock.calls.length < 10).toBe(busy === 2);
+  expect(charged).toHaveBeenCalledWith(600 * 20);
+  read.mockRestore();
+  const listed = plain(machine.run('XPENDING', 's', 'g', '-', '+', '2400')).matchAll(/-0 +(\d+)/g);
+  expect([...listed].map(([, name]) => name)).toEqual(
+    names.flatMap((name) => Array(2400 / busy).fill(name)),
+  );
+  expect(charged).toHaveBeenCalledWith(600 * 20 + 2400 / 2);
+});
+
 it('XPENDING selects by range, time and consumer, among few entries and among many', {
   tags: 'release',
 }, () => {
