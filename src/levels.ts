@@ -200,6 +200,10 @@ const table = {
 
   /** The steps for sorting the targets of a JSON write don't depend on the comparisons. */
   fixedJsonSortCost: 13,
+  /** Nodes report how many published messages they have yet to deliver. */
+  messageBacklogReports: 13,
+  /** Blocking commands don't protect the keys that match `evictable-queues`. */
+  evictableQueues: 13,
 };
 
 /** The level of the cluster from which each feature or behaviour is on. */

@@ -77,7 +77,7 @@ export function createClientServer(
     onShutdown: () => hooks.onShutdownCommand(),
     configFile: hooks.configFile,
     rewriteConfig: () => rewriteConfig(hooks.configFile, settings),
-    broadcast: broadcast.publish,
+    broadcast,
     clusterListeners: broadcast.exchange.listeners,
     peerRpc,
     certificates: () => tls()?.credentials.facts(clock.wallMs()) ?? [],
@@ -116,7 +116,7 @@ export function createClientServer(
     async openFiles() {
       for (const extension of served.extensions.all) await extension.openFiles?.();
     },
-    deliver: (message) => served.pubsub.deliver(message),
+    deliver: (from, message) => served.peerMessages.receive(from, message),
     handleRpc: (method, params) =>
       served.clusterRpc.handle(method, params).catch((error: unknown) => {
         served.faults.report(`the '${method}' request from another node`, error);

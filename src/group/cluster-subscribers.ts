@@ -5,8 +5,18 @@
  * because it receives no messages either.
  */
 
-import { matchesGlob } from './glob-names.js';
 import { groupLimits } from './limits.js';
+import { PatternIndex } from './pattern-index.js';
+
+declare module './peer-rpc.js' {
+  interface RpcMethods {
+    /**
+     * Returns the size of the messages from the given node that have arrived and still wait to be
+     * delivered, as counted by messageCost().
+     */
+    'undelivered-messages': { params: string; result: number };
+  }
+}
 
 export const subscriptionKinds = ['channels', 'patterns', 'shards'] as const;
 export type SubscriptionKind = (typeof subscriptionKinds)[number];
@@ -16,11 +26,13 @@ export interface LocalSubscribers {
   listeners(kind: SubscriptionKind, name: string): number;
 }
 
-/** Number of clients for each name. */
-type Counts = Map<string, number>;
-type Tables = Readonly<Record<SubscriptionKind, Counts>>;
-
-const newTables = (): Tables => ({ channels: new Map(), patterns: new Map(), shards: new Map() });
+/** The number of clients for each name. */
+const newTables = () => ({
+  channels: new Map<string, number>(),
+  patterns: new PatternIndex<number>(),
+  shards: new Map<string, number>(),
+});
+type Tables = Readonly<ReturnType<typeof newTables>>;
 
 export class ClusterSubscribers {
   /** The subscribers of this node; null if it does not serve clients. */
@@ -67,17 +79,20 @@ export class ClusterSubscribers {
     return names;
   }
 
-  /**
-   * Returns the number of clients of other nodes that receive messages of this channel, directly or
-   * through patterns.
-   */
-  reached(channel: string): number {
-    let count = this.count('channels', channel);
-    for (const { patterns } of this.nodes.values()) {
-      for (const [pattern, clients] of patterns) {
-        if (matchesGlob(pattern, channel)) count += clients;
-      }
-    }
+  /** Returns the number of clients of other nodes that receive the message. */
+  reached(message: Destination): number {
+    let count = 0;
+    for (const node of this.nodes.keys()) count += this.reachedAt(node, message);
+    return count;
+  }
+
+  /** Returns the number of one node's clients that receive it, directly or through patterns. */
+  reachedAt(node: string, { kind, channel }: Destination): number {
+    const tables = this.nodes.get(node);
+    if (tables === undefined) return 0;
+    if (kind === 'shard') return tables.shards.get(channel) ?? 0;
+    let count = tables.channels.get(channel) ?? 0;
+    for (const { value } of tables.patterns.matching(channel)) count += value;
     return count;
   }
 }
@@ -87,4 +102,28 @@ export interface PublishedMessage {
   readonly kind: 'channel' | 'shard';
   readonly channel: string;
   readonly payload: Uint8Array;
+}
+
+export type Destination = Pick<PublishedMessage, 'kind' | 'channel'>;
+
+/** Approximate memory of a waiting message in addition to its bytes. */
+const messageOverheadBytes = 200;
+
+/** Returns the size that a message counts as while it is on its way to another node's clients. */
+export function messageCost({ channel, payload }: PublishedMessage): number {
+  return channel.length + payload.length + messageOverheadBytes;
+}
+
+/** Sends published messages to the other nodes. */
+export interface MessageBroadcast {
+  /** Returns the number of their clients that the message is on its way to. */
+  publish(message: PublishedMessage): number;
+  /** Whether mustWait() may return true. Unlike that method, it costs next to nothing. */
+  readonly isCongested: boolean;
+  /** Returns whether a healthy node with matching subscribers needs time to catch up. */
+  mustWait(message: Destination): boolean;
+  /** Calls `run` whenever publishers that had to wait may be able to continue. */
+  onRelief(run: () => void): void;
+  /** Number of messages that may not have reached a node with subscribers, counted per node. */
+  readonly dropped: number;
 }

@@ -52,6 +52,12 @@ export interface Origin {
    * remembers none.
    */
   readonly sender?: number | undefined;
+  /** While the origin rests after slow commands, its waiting reads let other operations pass. */
+  readonly time?: {
+    readonly isResting: boolean;
+    /** Calls `run` when the current rest ends. It replaces an earlier callback. */
+    whenRested(run: () => void): void;
+  };
   /** True if the origin has sent nothing after the current operation. */
   readonly hasSentNoMore?: boolean;
   /** True after CLIENT NO-TOUCH: reads do not count as a use of their keys. */

@@ -128,6 +128,18 @@ export const nodeLimits = {
    */
   subscribersPieceBytes: 64 * KiB,
   subscribedChannelBytesMax: 64 * KiB,
+  /**
+   * Publishers wait while another node has yet to deliver this much of this node's messages,
+   * including those in transit.
+   */
+  messageBacklogBytesMax: 4 * MiB,
+  /** Publishers stop waiting for a node that takes longer than this to report its backlog. */
+  backlogReportMsMax: 1000,
+  /**
+   * A node with a larger backlog only gets the messages that it is known to have subscribers for.
+   * This is half of what its connection can buffer.
+   */
+  unwantedMessageBytesMax: 64 * MiB,
   /** Maximum number of leader changes in the leadership history. */
   leadershipHistoryTermsMax: 20,
   /**

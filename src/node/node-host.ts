@@ -144,12 +144,16 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       this.transport.sendApplication(to, theGroupId, ...payload);
     this.parts = this.makeParts(sendApplication, adapters);
     this.spares = this.makeSpares();
+    this.peerRpc = this.createRpcEndpoint(sendApplication);
     this.broadcast = new Broadcast({
+      self: id,
       clock,
+      logger: hooks.logger,
+      peerRpc: this.peerRpc,
+      isPausing: (peer) => this.parts.health.of(peer).ailment === 'pauses',
       peers: () => this.peerManager.peers().flatMap((peer) => (peer.id === id ? [] : [peer.id])),
       send: sendApplication,
     });
-    this.peerRpc = this.createRpcEndpoint(sendApplication);
     const { broadcast, peerRpc } = this;
     const membership = this.makeMembership();
     this.leaderZone = new LeaderZone({
@@ -506,7 +510,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   private tick(): void {
     this.wallClocks.tick();
     this.clockStarter.tick();
-    this.broadcast.exchange.tick();
+    this.broadcast.tick();
     this.runner?.tick();
     this.governor?.tick();
     if (this.core === null) return;

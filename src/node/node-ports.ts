@@ -52,8 +52,8 @@ export interface ClientServer {
   stop(drainMs: number): Promise<void>;
   /** Returns the size of what it derives from the keys, which counts towards maxmemory. */
   derivedBytes(): number;
-  /** Delivers a message that was published at another node. */
-  deliver(message: PublishedMessage): void;
+  /** Delivers a message that was published at another node. It copies what it keeps. */
+  deliver(from: string, message: PublishedMessage): void;
   /** Runs a method for a peer. Resolves to undefined if the method is unknown. */
   handleRpc(method: string, params: unknown): Promise<unknown>;
 }

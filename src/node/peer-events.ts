@@ -71,7 +71,7 @@ export class PeerEvents implements TransportHandler {
     options.view.peerUp(peer);
     options.reconciler.peerUp(peer);
     options.peerManager.peerUp(peer);
-    options.broadcast.exchange.peerUp(peer.nodeId);
+    options.broadcast.peerUp(peer);
     options.peerRpc.peerUp(peer.nodeId);
     options.wallClocks.peerUp(peer.nodeId);
     options.clockStarter.peerUp(peer);
@@ -88,7 +88,7 @@ export class PeerEvents implements TransportHandler {
     wallClocks.peerDown(peer);
     this.options.clockStarter.peerDown(peer);
     this.options.health.peerDown(peer);
-    broadcast.exchange.peerDown(peer);
+    broadcast.peerDown(peer);
     peerRpc.peerDown(peer);
     (this.runner ?? this.options.opener).peerDown(peer);
   }
@@ -111,7 +111,7 @@ export class PeerEvents implements TransportHandler {
     const kind = reader.u8();
     switch (kind) {
       case ApplicationKind.publish:
-        return server.deliver(broadcast.decode(reader));
+        return server.deliver(from, broadcast.decode(reader));
       case ApplicationKind.listeners:
         return broadcast.exchange.received(from, reader);
       case ApplicationKind.rpcRequest:

@@ -33,8 +33,8 @@ import type { LiveSettings } from './live-settings.js';
 import type { LocalSpec, Outcome } from './local-spec.js';
 import type { UsageMeter } from './metrics/usage.js';
 import { alreadyOnce, attemptFault, noWrite, onlyExec, splitOnce } from './once.js';
+import type { HeldPublishers } from './pushes/held-publishers.js';
 import type { Monitors } from './pushes/monitors.js';
-import type { PubSub } from './pushes/pubsub.js';
 
 /** The parts of the server that the dispatcher uses. */
 export interface DispatcherParts {
@@ -44,8 +44,7 @@ export interface DispatcherParts {
   readonly clock: Clock;
   readonly live: LiveSettings;
   readonly acl: Acl;
-  readonly budget: { readonly eviction: { readonly holdsPublishers: boolean } };
-  readonly pubsub: Pick<PubSub, 'hasSlowSubscriber'>;
+  readonly publishers: Pick<HeldPublishers, 'holds'>;
   readonly usage: UsageMeter;
   readonly monitors: Monitors;
   readonly pause: ClientPause;
@@ -175,12 +174,10 @@ export class Dispatcher {
     }
     const diversion = this.parts.extensions.router?.route(client, spec, args) ?? null;
     if (diversion !== null) return this.divert(client, spec, args, diversion);
+    // A transaction waits while its PUBLISH is queued, because EXEC can't pause halfway.
+    if (this.parts.publishers.holds(client, spec, args)) return 'wait';
     if (client.session.queued !== null && !notQueued.has(spec.name)) {
       return this.enqueue(client, spec, args);
-    }
-    if (this.parts.budget.eviction.holdsPublishers && this.addsToBacklog(spec, args)) {
-      this.parts.clientScheduler.park(client);
-      return 'wait';
     }
     // Backpressure: a client that isn't reading its replies must catch up before it gets more long
     // ones, unless its input buffer is full too (see RespConnection).
@@ -224,12 +221,6 @@ export class Dispatcher {
     const isQueued = session.queued !== null && !notQueued.has(spec.name);
     if (isQueued && kind === 'moved') return this.enqueue(client, spec, args, error);
     return this.refuse(client, error, spec);
-  }
-
-  private addsToBacklog({ name }: AnySpec, args: Args): boolean {
-    const { pubsub } = this.parts;
-    if (name === 'spublish') return pubsub.hasSlowSubscriber('shards', args.text(1));
-    return name === 'publish' && pubsub.hasSlowSubscriber('channels', args.text(1));
   }
 
   /** Dispatches the command inside TGCACHE ONCE like any other, together with its attempt. */

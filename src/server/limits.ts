@@ -9,6 +9,32 @@ export const serverLimits = {
   connectionPendingMax: 4096,
   connectionPendingBytesMax: 16 * MiB,
   /**
+   * The time for which one connection's commands run before others get their turn. Writing messages
+   * to subscribers has the same budget, and so has delivering those of other nodes.
+   */
+  turnMsMax: 10,
+  /**
+   * Maximum expected running time of one client's unanswered commands. Other clients' writes may
+   * have to wait for them.
+   */
+  connectionPendingMsMax: 50,
+  /**
+   * Limits for the messages that a subscriber has got since its last turn, while the node can't
+   * write to all subscribers in time. Above the first, its publishers wait. Above the second,
+   * messages that can't wait, such as keyspace notifications, are written out of turn.
+   */
+  undeliveredBytesSoftMax: 64 * KiB,
+  undeliveredBytesHardMax: 1 * MiB,
+  /** Maximum time that a message waits for the turns of this node's subscribers. */
+  deliveryWaitMsMax: 1000,
+  /**
+   * Maximum size of other nodes' messages that wait for delivery. It leaves space for several
+   * nodes, each of which holds back its publishers at `messageBacklogBytesMax`.
+   */
+  queuedMessageBytesMax: 32 * MiB,
+  /** Maximum size of other nodes' messages that are passed to subscribers in one turn. */
+  peerMessageBytesPerTurnMax: 2 * MiB,
+  /**
    * Maximum number of tracked keys, whatever the setting says. A Map in V8 can hold 2^24 keys, and
    * recently deleted ones count.
    */

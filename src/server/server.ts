@@ -3,7 +3,7 @@
  * names what it uses in an interface in its own file.
  */
 
-import type { ClusterSubscribers, PublishedMessage } from '../group/cluster-subscribers.js';
+import type { ClusterSubscribers, MessageBroadcast } from '../group/cluster-subscribers.js';
 import type { Group, GroupReport, SharedSettings } from '../group/group.js';
 import type { UncertainWrites } from '../group/leadership-history.js';
 import type { Membership } from '../group/membership.js';
@@ -19,6 +19,7 @@ import { ClientPause } from './clients/client-pause.js';
 import { ClientScheduler } from './clients/client-scheduler.js';
 import { type ClientListener, Connections } from './clients/connections.js';
 import { DeferredListeners } from './clients/deferred-listeners.js';
+import { Deliveries } from './clients/deliveries.js';
 import { describeClient } from './clients/describe-client.js';
 import { Maintenance } from './clients/maintenance.js';
 import { ClientsBudget } from './clients/memory/budget.js';
@@ -42,10 +43,12 @@ import { SlowLog } from './metrics/slow-log.js';
 import { ServerStats } from './metrics/stats.js';
 import { UsageMeter } from './metrics/usage.js';
 import { PeriodicChecks } from './periodic-checks.js';
+import { HeldPublishers } from './pushes/held-publishers.js';
 import { KeyEvents } from './pushes/key-events.js';
 import { KeyListeners } from './pushes/key-listeners.js';
 import { MissingWatches } from './pushes/missing-watches.js';
 import { Monitors } from './pushes/monitors.js';
+import { PeerMessages } from './pushes/peer-messages.js';
 import { PubSub } from './pushes/pubsub.js';
 import { ServerScriptHost } from './pushes/server-script-host.js';
 import { announceLeaders } from './pushes/switch-master.js';
@@ -77,8 +80,7 @@ export interface ServerOptions {
    * text, or null.
    */
   readonly rewriteConfig: () => string | null;
-  /** Sends a published message to the other nodes. The message may be lost. */
-  readonly broadcast: (message: PublishedMessage) => void;
+  readonly broadcast: MessageBroadcast;
   readonly peerRpc: PeerRpc;
   readonly clusterListeners: ClusterSubscribers;
   readonly certificates: () => readonly CertificateFacts[];
@@ -124,6 +126,7 @@ export function createServer(options: ServerOptions): Server {
   server.clusterRpc.register({
     'lost-writes': () => uncertainWrites(server),
     'replicas-with': (index) => countReplicas(group, index),
+    'undelivered-messages': (sender) => server.peerMessages.bytesFrom(sender),
   });
   return server;
 }
@@ -175,6 +178,7 @@ function ownChecks(server: Server): readonly (() => void)[] {
     faults.guarded('checking this node', () => server.diagnosis.log()),
     () => server.budget.check(),
     () => clientScheduler.wakeParked(),
+    () => server.publishers.wakeSoon(),
     () => server.streamedReplies.memory.check(clock.monotonicMs()),
     () => void acl.confirmations.confirmWaiting(),
     () => maintenance.tick(),
@@ -197,8 +201,8 @@ function createParts(options: ServerOptions) {
   const { clients, live, table, extensions, faults, clientScheduler, senders, checks } = basics;
   const metrics = createMetrics(options, basics);
   const { stats, usage, budget } = metrics;
-  const pushes = createPushes(options, basics);
-  const { pubsub, monitors, tracking } = pushes;
+  const pushes = createPushes(options, basics, budget);
+  const { pubsub, publishers, monitors, tracking } = pushes;
   const pause = new ClientPause(clock, clientScheduler, report);
   const maintenance = new Maintenance({ group, clock, clients, tracking, live });
   const describe = (client: Client) => describeClient(client, tracking, clock.wallMs());
@@ -222,8 +226,7 @@ function createParts(options: ServerOptions) {
     table,
     extensions,
     acl,
-    budget,
-    pubsub,
+    publishers,
     usage,
     monitors,
     pause,
@@ -247,6 +250,9 @@ function createParts(options: ServerOptions) {
     faults,
     checks,
     extensions,
+    usage,
+    answerTimes: metrics.answerTimes,
+    deliveries: basics.deliveries,
     activeClients: basics.activeClients,
     states: [
       basics.activeClients,
@@ -254,6 +260,7 @@ function createParts(options: ServerOptions) {
       acl.confirmations,
       maintenance,
       pubsub,
+      publishers,
       monitors,
       tracking,
       pushes.missingWatches,
@@ -282,6 +289,7 @@ function createBasics(options: ServerOptions) {
     shownRole: new ShownRole({ group, clock, live, clusterRpc }),
     faults: new Faults({ clock, onFault }),
     clientScheduler: new ClientScheduler(clock),
+    deliveries: new Deliveries(clock),
     senders: new Senders(nodeId, random),
     /**
      * Shared by the clients of all listeners, so that together they stay within the time budget of
@@ -335,15 +343,24 @@ function createMetrics(
 }
 
 /** What sends messages to clients without a request. */
-function createPushes(options: ServerOptions, { live, clients }: Basics) {
+function createPushes(
+  options: ServerOptions,
+  { live, clients, deliveries }: Basics,
+  budget: ClientsBudget,
+) {
   const { group, clock, broadcast, clusterListeners } = options;
-  const pubsub = new PubSub(broadcast, clusterListeners);
+  const pubsub = new PubSub(broadcast, clusterListeners, deliveries);
+  const publishers = new HeldPublishers({ clock, broadcast, deliveries, budget, pubsub });
+  broadcast.onRelief(() => publishers.wakeSoon());
+  deliveries.onProgress = () => publishers.wakeSoon();
   const listeners = new KeyListeners(group);
   const keyEvents = new KeyEvents({ pubsub, clock, live, listeners });
   keyEvents.follow();
   live.onRefresh(() => keyEvents.follow());
   return {
     pubsub,
+    publishers,
+    peerMessages: new PeerMessages({ clock, pubsub }),
     /** Tells parts about the changes to keys that are applied here. */
     listeners,
     tracking: new Tracking({ group, clock, live, clients, listeners }),

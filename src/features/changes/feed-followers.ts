@@ -10,7 +10,7 @@
  * have the value of an evicted key, so deleting an absent key under its prefix releases them.
  */
 
-import { PrefixIndex } from '../../server/prefix-index.js';
+import { PrefixIndex } from '../../group/prefix-index.js';
 import { isAfter, type Position } from './change.js';
 import type { Ending, Reader } from './change-reader.js';
 import type { ChangeRing, Cursor } from './change-ring.js';

@@ -24,6 +24,9 @@ const keys = new Args();
 /** Same as Keyspace.prefetch(). */
 export type Prefetch = (keys: Args, database: number) => void;
 
+/** Returns whether the operations of a resting origin are left for later. */
+export type Postpone = (origin: Origin) => boolean;
+
 export class DeferredOps {
   private count = 0;
   private readonly specs: DeferredSpec[] = [];
@@ -44,6 +47,13 @@ export class DeferredOps {
 
   get size(): number {
     return this.count - this.next + this.held.length;
+  }
+
+  /** Whether an operation that is left passes the test, or hasn't been tried yet. */
+  hasLeft(test: (origin: Origin, after: number) => boolean): boolean {
+    return (
+      this.next < this.count || this.held.some((at) => test(this.originAt(at), this.after[at]!))
+    );
   }
 
   push(origin: Origin, spec: DeferredSpec, args: Args, after: number): number {
@@ -91,23 +101,28 @@ export class DeferredOps {
 
   /**
    * Runs the operations that may run now, up to about `most`. Returns true if none are left.
-   * `prefetch` gets the keys of some operations just before they run.
+   * `prefetch` gets the keys of some operations just before they run. Without `postpone`, those
+   * of resting origins run too.
    */
   run(
     applied: number,
     execute: (ops: DeferredOps, at: number) => void,
     prefetch: Prefetch = () => {},
     most = Number.POSITIVE_INFINITY,
+    postpone?: Postpone,
   ): boolean {
-    if (this.held.length > 0) this.runHeld(applied, execute);
-    for (let left = most; this.next < this.count && left > 0; left--) {
+    if (this.held.length > 0) this.runHeld(applied, execute, postpone);
+    for (let left = most; this.next < this.count && left > 0; ) {
       if (this.next % AHEAD_MAX === 0) {
         prefetch(this.keysAhead(), this.originAt(this.next).database);
       }
       // Counted before it runs, so that no operation runs twice, whatever its answer causes.
       const at = this.next++;
-      if (this.after[at]! > applied) this.held.push(at);
-      else execute(this, at);
+      if (this.mustWait(at, applied, postpone)) this.held.push(at);
+      else {
+        left--;
+        execute(this, at);
+      }
     }
     return this.size === 0;
   }
@@ -131,11 +146,21 @@ export class DeferredOps {
     this.next = 0;
   }
 
-  private runHeld(applied: number, execute: (ops: DeferredOps, at: number) => void): void {
+  private mustWait(at: number, applied: number, postpone: Postpone | undefined): boolean {
+    if (this.after[at]! > applied) return true;
+    const origin = this.originAt(at);
+    return origin.time?.isResting === true && postpone?.(origin) === true;
+  }
+
+  private runHeld(
+    applied: number,
+    execute: (ops: DeferredOps, at: number) => void,
+    postpone: Postpone | undefined,
+  ): void {
     const held = this.held;
     this.held = [];
     for (const at of held) {
-      if (this.after[at]! > applied) this.held.push(at);
+      if (this.mustWait(at, applied, postpone)) this.held.push(at);
       else execute(this, at);
     }
   }

@@ -15,6 +15,9 @@
  *   proves leadership just as well as a round does.
  * - A read that follows its connection's write in the forming batch joins that batch, and runs
  *   between the batch's commands. Otherwise, `SET k 1`, `GET k`, `SET k 2` would return 2.
+ * - The reads of a connection that has used up its time budget wait until it has rested. Other
+ *   connections' operations pass them, which is safe because a confirmed read may run at any later
+ *   time. Only a batch that may hold the same connection's writes has to wait.
  */
 import type { EntryMemory } from '../../codec/entry-memory.js';
 import { assert } from '../../errors.js';
@@ -25,7 +28,7 @@ import { Args } from '../../resp/args.js';
 import type { BatchWriter } from '../../statemachine/api/entries.js';
 import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 import { nodeLimits } from '../limits.js';
-import { DeferredOps, type Prefetch } from './deferred-ops.js';
+import { DeferredOps, type Postpone, type Prefetch } from './deferred-ops.js';
 
 /** Runs one waiting operation and writes its reply. */
 export type Execute = (ops: DeferredOps, at: number, args: Args) => void;
@@ -609,7 +612,7 @@ export class OperationQueue {
     let left: number = nodeLimits.readsPerIterationMax;
     for (const { ops } of this.segments.slice(0, at)) {
       left -= this.runSome(ops, left);
-      if (ops.size > 0) return false;
+      if (ops.size > 0 && ops.hasLeft((origin) => !mayPass(batch, origin))) return false;
     }
     return true;
   }
@@ -617,9 +620,16 @@ export class OperationQueue {
   /** Runs up to about `most` operations and returns their number. */
   private runSome(ops: DeferredOps, most: number): number {
     const before = ops.size;
-    ops.run(this.settled, this.executeLoaded, this.prefetch, most);
+    ops.run(this.settled, this.executeLoaded, this.prefetch, most, this.postpone);
     return before - ops.size;
   }
+
+  private readonly postpone: Postpone = (origin) => {
+    origin.time!.whenRested(this.runRested);
+    return true;
+  };
+
+  private readonly runRested = () => this.runConfirmed();
 
   /** Returns true if the next batch belongs to this entry and may take long to apply. */
   mayTakeLong(index: LogIndex, term: Term): boolean {
@@ -639,13 +649,24 @@ export class OperationQueue {
     const batch = this.segments[at] as BatchSegment;
     if (batch.index !== index || batch.term !== term) return null;
     const before = this.segments.splice(0, at + 1);
-    for (let next = 0; next < at; next++) {
-      const reads = before[next] as ReadSegment;
-      const done = reads.ops.run(this.settled, this.executeLoaded, this.prefetch);
-      assert(done, 'a read waits for a later batch');
-      this.reuse(reads.ops);
-    }
+    if (at > 0) this.runAhead(before.slice(0, at) as ReadSegment[], batch);
     return batch;
+  }
+
+  /** Runs the reads that were ahead of a batch, and puts back those that it may pass. */
+  private runAhead(segments: readonly ReadSegment[], batch: BatchSegment): void {
+    const postpone: Postpone = (origin) => mayPass(batch, origin) && this.postpone(origin);
+    const passed = segments.filter((reads) => {
+      const { ops } = reads;
+      reads.confirmed = true;
+      if (!ops.run(this.settled, this.executeLoaded, this.prefetch, undefined, postpone)) {
+        assert(!ops.hasLeft((_, after) => after > this.settled), 'a read waits for a later batch');
+        return true;
+      }
+      this.reuse(ops);
+      return false;
+    });
+    if (passed.length > 0) this.segments = [...passed, ...this.segments];
   }
 
   /**
@@ -805,6 +826,11 @@ function unplaced(sent: Batch): BatchSegment {
   const batch = sent as BatchSegment;
   assert(batch.isSent && batch.index === 0, 'the batch was not sent, or is in the log already');
   return batch;
+}
+
+/** Returns true if the batch has none of the origin's operations, so it may pass its reads. */
+function mayPass(batch: BatchSegment, origin: Origin): boolean {
+  return origin.lastWrite < batch.number;
 }
 
 /** Returns true if the commands of the batch may take effect. */

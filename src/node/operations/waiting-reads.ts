@@ -83,7 +83,7 @@ export class WaitingReads {
   /** Answers from the applied state, at once or together with the reads that follow it. */
   answerNow(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): void {
     // A tracker records reads in the order of their arrival, so these cannot wait.
-    const mayWait = spec.kind === 'read' && origin.tracker === null;
+    const mayWait = spec.kind === 'read' && origin.tracker === null && isCheap(spec);
     const isLast = origin.hasSentNoMore === true;
     const isAlone = isLast && origin.pending === 0;
     if (mayWait && !isAlone && this.readBatch.push(origin, spec, args))
@@ -221,6 +221,11 @@ export class WaitingReads {
   private get appliedIndex(): LogIndex {
     return this.options.state.machine.appliedIndex;
   }
+}
+
+/** A group of reads runs without a pause, so those that may be slow stay out of it. */
+function isCheap({ complexity, flags }: KeyspaceSpec): boolean {
+  return complexity === 'O(1)' || flags.includes('fast');
 }
 
 /** Separates the reads whose index is applied from those that still wait. */

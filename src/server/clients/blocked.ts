@@ -10,7 +10,7 @@ const stopsText = 'TRYAGAIN this node stops; send the command to another node';
 /** The error after a time-out if the command has taken nothing, but may have missed something. */
 export const noLeaderInTime = 'TRYAGAIN no leader confirmed in time; the command was not executed';
 /** Timers of Node.js support at most 24 days. Longer waits have no limit. */
-const timerMsMax = 2 ** 31 - 1;
+export const timerMsMax = 2 ** 31 - 1;
 
 export interface WaitOptions {
   readonly clock: Pick<Clock, 'after'>;
@@ -91,6 +91,7 @@ interface WaitingClient {
   readonly hasLeft: boolean;
   readonly reply: ReplySink;
   finish(): void;
+  beganWaiting(): void;
 }
 
 /**
@@ -115,6 +116,7 @@ export async function whileWaiting(
   const isLimited = ms > 0 && ms <= timerMsMax;
   const wait = new Wait(isUninterruptible, isLimited);
   session.blocked = wait;
+  client.beganWaiting();
   const cancel = isLimited ? clock.after(ms, () => wait.end()) : () => {};
   if (client.isEnding || client.hasLeft) wait.hurry();
   try {

@@ -28,12 +28,15 @@ import type { Faults } from '../faults.js';
 import { serverLimits } from '../limits.js';
 import type { LiveSettings, OutputLimit } from '../live-settings.js';
 import { AwaitedExec } from './awaited-exec.js';
+import type { Deliveries, Recipient } from './deliveries.js';
 import type { ClientsBudget } from './memory/budget.js';
 import { ClientMemory } from './memory/client-memory.js';
 import { budgetLimits } from './memory/limits.js';
 import { ReplyQueue, type ReplyTaker } from './reply-queue.js';
 import { type ClientCommand, type Execution, Session } from './session.js';
+import { mayBeSlow } from './slow-specs.js';
 import { type Subscriber, Subscriptions } from './subscriptions.js';
+import { TimeBudget } from './time-budget.js';
 
 /** The reason why a command cannot be dispatched now. */
 export type Stall =
@@ -100,10 +103,13 @@ export interface Endpoints {
 
 /** The parts of the server that a client uses. */
 export interface ClientParts {
-  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly clock: Pick<Clock, 'wallMs' | 'after' | 'nextIteration'>;
   readonly group: Pick<Group, 'write' | 'read' | 'defer' | 'keyspace' | 'leader' | 'hooks'>;
   readonly dispatcher: { dispatch(client: Client, args: Args): Stall | null };
   readonly clientScheduler: { flushSoon(client: Client): void };
+  readonly deliveries: Pick<Deliveries, 'add'>;
+  readonly usage: { usualMs(spec: SpecBase): number };
+  readonly answerTimes: { forget(client: Client): void };
   readonly budget: Pick<ClientsBudget, 'input' | 'output' | 'pushes' | 'unreadBytesMax'>;
   readonly live: Pick<
     LiveSettings,
@@ -128,7 +134,7 @@ const noArgs = new Args();
 /** Maximum time in milliseconds that a client takes to follow MOVED. */
 const followMovedMsMax = 1000;
 
-export class Client implements Origin, Subscriber {
+export class Client implements Origin, Subscriber, Recipient {
   /** The address without the port, so that it is the same for all clients on one machine. */
   readonly host: string;
   /** The address and port in the format of CLIENT LIST. */
@@ -162,6 +168,8 @@ export class Client implements Origin, Subscriber {
   stall: Stall | null = null;
   /** True if flush() will be called at the end of this event loop iteration. */
   isDirty = false;
+  awaitsDelivery = false;
+  undeliveredBytes = 0;
   /** See ActiveClients. */
   isListedActive = false;
   closed = false;
@@ -177,6 +185,7 @@ export class Client implements Origin, Subscriber {
   hasLeft = false;
   readonly replies: ReplyQueue;
   readonly memory: ClientMemory;
+  readonly time: TimeBudget;
   /** Arguments of the newest command. */
   private args = noArgs;
   private ending = false;
@@ -215,6 +224,7 @@ export class Client implements Origin, Subscriber {
       this.replies.output.adaptError = this.replies.later.adaptError = withTls;
     }
     this.memory = new ClientMemory(parts.budget, this);
+    this.time = new TimeBudget(parts.clock, this);
     this.session = new Session(parts.acl.openLogin, link.endsWithLogin === true);
   }
 
@@ -286,10 +296,12 @@ export class Client implements Origin, Subscriber {
       this.stall === null &&
       !this.ending &&
       !this.closed &&
+      !this.time.isResting &&
       (this.pending === 0
         ? !this.memory.mustRepay
         : this.awaited === null &&
           this.pending < serverLimits.connectionPendingMax &&
+          !this.time.isBooked &&
           this.memory.hasSpace)
     );
   }
@@ -355,6 +367,7 @@ export class Client implements Origin, Subscriber {
     const isCaching = session.caching === 'next';
     if (isCaching) session.caching = 'pending';
     if (session.execution !== null) this.awaitOutcome(session.execution);
+    if (this.pending === 0) this.time.clearBookings();
     const refusal =
       spec.kind === 'write' ? group.write(this, spec, args) : group.read(this, spec, args);
     if (refusal === null) this.countPending(args.byteLength, spec);
@@ -378,7 +391,14 @@ export class Client implements Origin, Subscriber {
   }
 
   private countPending(bytes: number, spec: KeyspaceSpec | SessionReadSpec | null): void {
-    if (this.pending > 0) this.memory.submitted(bytes, this.pending, spec);
+    if (this.pending === 0) return;
+    this.memory.submitted(bytes, this.pending, spec);
+    if (spec !== null && mayBeSlow(spec)) this.time.book(this.parts.usage.usualMs(spec));
+  }
+
+  /** Called when a command starts to wait for an event, which isn't the node's latency. */
+  beganWaiting(): void {
+    this.parts.answerTimes.forget(this);
   }
 
   /** Records that the client is not idle, so that `timeout` does not close it. */
@@ -548,6 +568,20 @@ export class Client implements Origin, Subscriber {
     this.scheduleFlush();
   }
 
+  pushInTurn(message: Push): void {
+    if (this.closed) return;
+    this.replies.push(message);
+    this.undeliveredBytes += message.length;
+    this.flushInTurn();
+  }
+
+  /** Like scheduleFlush(), but shares a time budget with the other subscribers. */
+  flushInTurn(): void {
+    if (this.replies.length > this.outputLimit.hardBytes) return this.closeAtOutputLimit();
+    if (!this.isListedActive) this.parts.activeClients.add(this);
+    this.parts.deliveries.add(this);
+  }
+
   // Unread output
 
   /** The limits for output that the client does not read. */
@@ -669,6 +703,7 @@ export class Client implements Origin, Subscriber {
    */
   flush(): void {
     this.isDirty = false;
+    this.undeliveredBytes = 0;
     if (this.closed) return this.measure();
     const { length } = this.output;
     this.link.send();

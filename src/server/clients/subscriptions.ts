@@ -12,6 +12,10 @@ export interface Subscriber {
   readonly hasBacklog: boolean;
   /** Sends a message that is not the reply to a command. */
   push(message: Push): void;
+  /** Like push(), but the write may be postponed until it is the subscriber's turn. */
+  pushInTurn(message: Push): void;
+  /** The size of the messages that it has got from pushInTurn() since its last write. */
+  readonly undeliveredBytes: number;
 }
 
 /**

@@ -30,8 +30,8 @@ export class ResponseTimes {
   }
 
   /**
-   * Cancels the measurement, because the command is incomplete or others follow it at once. The
-   * time would not be that of one command.
+   * Cancels the measurement, because the command is incomplete, is followed by others, or waits for
+   * an event. The time wouldn't show how quickly the node answers a command.
    */
   forget(client: object): void {
     if (this.client === client) this.client = null;

@@ -12,6 +12,7 @@ import type { Args } from '../../resp/args.js';
 import { forEachQueued, isExec, specByOpcode } from '../../statemachine/api/commands.js';
 import { fullName, type SpecBase } from '../../statemachine/api/specs.js';
 import { Client } from '../clients/client.js';
+import { mayBeSlow } from '../clients/slow-specs.js';
 import type { CommandTable } from '../command-table.js';
 import type { LiveSettings } from '../live-settings.js';
 import type { LatencyEvents } from './latency-events.js';
@@ -31,6 +32,10 @@ const shortBytesMax = 4096;
  */
 const preciseBelowUs = 1000;
 const untimed = -1;
+/** A call that takes this long counts as slow, even if its command is usually fast. */
+const slowCallMs = 1;
+/** The time assumed for a command that may be slow and has never run on this node. */
+const unknownMs = 5;
 
 /** How a command uses keys; null if it does not. */
 export type CommandUse = 'read' | 'write' | null;
@@ -45,6 +50,8 @@ export class CommandUsage {
   rejected = 0;
   failed = 0;
   histogram: LatencyHistogram | null = null;
+  /** Every call up to this one is measured. */
+  exactThrough = exactCalls;
   private timedMs = 0;
   private weight = 0;
 
@@ -62,9 +69,14 @@ export class CommandUsage {
     this.weight += weight;
   }
 
+  /** The average time of a call, or null if none has been measured. */
+  get averageMs(): number | null {
+    return this.weight === 0 ? null : this.timedMs / this.weight;
+  }
+
   /** The estimated total time of all calls, in microseconds. */
   get microseconds(): number {
-    return this.weight === 0 ? 0 : (this.timedMs / this.weight) * this.calls * 1000;
+    return (this.averageMs ?? 0) * this.calls * 1000;
   }
 }
 
@@ -115,7 +127,7 @@ export class UsageMeter implements ExecutionMeter {
     const known = this.bySpec.get(spec);
     if (known !== undefined) return known;
     const name = fullName(spec);
-    const isLong = spec.complexity !== 'O(1)';
+    const isLong = mayBeSlow(spec);
     const usage = this.byName.get(name) ?? new CommandUsage(isLong, useOf(spec));
     this.bySpec.set(spec, usage);
     this.byName.set(name, usage);
@@ -154,12 +166,29 @@ export class UsageMeter implements ExecutionMeter {
     const { current } = this;
     const weight = this.weightOf(current, args);
     current.note(ms, weight);
+    if (current.isLong || ms >= slowCallMs) this.charge(origin, spec, ms);
     if (live.latencyTracking) {
       current.histogram ??= new LatencyHistogram();
       current.histogram.note(ms * 1000, weight);
     }
     if (live.latencyThresholdMs > 0 && ms >= live.latencyThresholdMs) this.noteLate(spec, ms);
     if (live.slowlogUs >= 0 && ms * 1000 >= live.slowlogUs) this.noteSlow(origin, spec, args, ms);
+  }
+
+  /** Counts a command toward its client's time budget. */
+  private charge(origin: Origin, spec: SpecBase, ms: number): void {
+    const { current } = this;
+    // One slow call suggests more, which sampling would let through uncharged.
+    current.exactThrough = Math.max(current.exactThrough, current.calls + sampleEvery);
+    if (!(origin instanceof Client)) return;
+    // Only commands on keys are ever pending.
+    if (current.isLong && 'opcode' in spec) origin.time.settle(ms);
+    origin.time.spend(ms);
+  }
+
+  /** Returns how long the command usually takes on this node. */
+  usualMs(spec: SpecBase): number {
+    return this.bySpec.get(spec)?.averageMs ?? unknownMs;
   }
 
   /** Records the command for LATENCY. */
@@ -225,7 +254,7 @@ export class UsageMeter implements ExecutionMeter {
   /** Returns the number of calls that this one represents, or 0 if it is not measured. */
   private weightOf(usage: CommandUsage, args: Args): number {
     const { calls } = usage;
-    if (calls <= exactCalls || usage.isLong || this.isPrecise) return 1;
+    if (calls <= usage.exactThrough || usage.isLong || this.isPrecise) return 1;
     if (args.byteLength > shortBytesMax) return 1;
     return (calls & (sampleEvery - 1)) === 0 ? sampleEvery : 0;
   }

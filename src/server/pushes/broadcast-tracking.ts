@@ -3,7 +3,7 @@
  * of every changed key with a prefix. All changes of one command are sent in one message per
  * prefix.
  */
-import { PrefixIndex } from '../prefix-index.js';
+import { PrefixIndex } from '../../group/prefix-index.js';
 
 export interface Broadcast {
   /** Ids of clients. */

@@ -1,32 +1,36 @@
 /**
- * The subscriptions of clients at this node. Messages reach the subscribers of this node at once,
- * and those of other nodes through the broadcast: at most once, and in the order in which a node
- * sent them. A node that cannot be reached misses them, as on the cluster bus of Redis.
+ * The subscriptions of this node's clients. A message enters the output of this node's subscribers
+ * immediately, and reaches those of other nodes through the broadcast: at most once, and in the
+ * order in which a node sent it.
  */
 
-import type { PublishedMessage } from '../../group/cluster-subscribers.js';
 import {
   type ClusterSubscribers,
+  type Destination,
+  type MessageBroadcast,
+  type PublishedMessage,
   type SubscriptionKind,
   subscriptionKinds,
 } from '../../group/cluster-subscribers.js';
-import { matchesGlob } from '../../group/glob-names.js';
+import { PatternIndex } from '../../group/pattern-index.js';
 import { encodeLastElement, encodePush, longPushBytesMin, type Push } from '../../resp/push.js';
 import type { Subscriber } from '../clients/subscriptions.js';
+import { serverLimits } from '../limits.js';
 
 export class PubSub {
   private withheld: PublishedMessage[] | null = null;
-  private readonly tables: Readonly<Record<SubscriptionKind, Map<string, Set<Subscriber>>>> = {
-    channels: new Map(),
-    patterns: new Map(),
-    shards: new Map(),
-  };
+  private readonly tables = {
+    channels: new Map<string, Set<Subscriber>>(),
+    patterns: new PatternIndex<Set<Subscriber>>(),
+    shards: new Map<string, Set<Subscriber>>(),
+  } as const;
   /** Passes messages of channels to the other shards. Null unless the cluster is a shard. */
   toOtherShards: ((message: PublishedMessage) => void) | null = null;
 
   constructor(
-    private readonly broadcast: (message: PublishedMessage) => void,
+    private readonly broadcast: Pick<MessageBroadcast, 'publish'>,
     private readonly cluster: ClusterSubscribers,
+    private readonly deliveries: { readonly isBehind: boolean },
   ) {
     cluster.own = this;
   }
@@ -94,10 +98,10 @@ export class PubSub {
   publish(message: PublishedMessage): number {
     if (this.withheld !== null) {
       this.withheld.push(message);
-      return this.countHere(message) + this.countElsewhere(message);
+      return this.countHere(message) + this.cluster.reached(message);
     }
     if (message.kind !== 'shard') this.toOtherShards?.(message);
-    return this.publishInShard(message);
+    return this.broadcast.publish(message) + this.deliverInTurn(message);
   }
 
   /** Runs `work`, and adds to `messages` what it publishes instead of sending that. */
@@ -110,40 +114,51 @@ export class PubSub {
     }
   }
 
-  publishInShard(message: PublishedMessage): number {
-    this.broadcast(message);
-    const elsewhere = this.countElsewhere(message);
-    return this.deliver(message) + elsewhere;
+  /** Passes a message from another shard to the subscribers of this one. */
+  publishInShard(message: PublishedMessage): void {
+    this.broadcast.publish(message);
+    this.deliver(message);
   }
 
-  private countElsewhere({ kind, channel }: PublishedMessage): number {
-    return kind === 'shard' ? this.cluster.count('shards', channel) : this.cluster.reached(channel);
+  /** Returns the number of this node's subscriptions that match. */
+  countHere(message: Destination): number {
+    return this.subscribersOf(message).reduce((count, those) => count + those.size, 0);
   }
 
-  private countHere({ kind, channel }: PublishedMessage): number {
+  /** Returns the subscribers of the channel, and those of each matching pattern. */
+  private subscribersOf({ kind, channel }: Destination): ReadonlySet<Subscriber>[] {
     const { shards, channels, patterns } = this.tables;
-    if (kind === 'shard') return shards.get(channel)?.size ?? 0;
-    let count = channels.get(channel)?.size ?? 0;
-    for (const [pattern, those] of patterns) if (matchesGlob(pattern, channel)) count += those.size;
-    return count;
+    const direct = (kind === 'shard' ? shards : channels).get(channel);
+    const found = kind === 'shard' ? [] : patterns.matching(channel).map(({ value }) => value);
+    return direct === undefined ? found : [direct, ...found];
   }
 
   /**
-   * Sends a message to the clients of this node: to all of them, or only to those with or without
-   * TLS.
+   * Sends a message whose source can't be made to wait, such as a keyspace notification, to this
+   * node's clients: to all of them, or only to those with or without TLS.
    */
   deliver(message: PublishedMessage, encrypted: boolean | null = null): number {
-    const { kind, channel } = message;
-    const payload: Payload = { bytes: message.payload, encoded: null };
-    if (kind === 'shard') {
-      const listeners = this.tables.shards.get(channel);
-      return give(listeners, ['smessage', channel], payload, encrypted);
-    }
-    const listeners = this.tables.channels.get(channel);
-    let reached = give(listeners, ['message', channel], payload, encrypted);
-    for (const [pattern, those] of this.tables.patterns) {
-      if (!matchesGlob(pattern, channel)) continue;
-      reached += give(those, ['pmessage', pattern, channel], payload, encrypted);
+    const { isBehind } = this.deliveries;
+    const bytesMax = isBehind ? serverLimits.undeliveredBytesHardMax : Number.POSITIVE_INFINITY;
+    return this.send(message, encrypted, bytesMax);
+  }
+
+  /** Sends a message whose source waits while isBackedUp() says so. */
+  deliverInTurn(message: PublishedMessage): number {
+    return this.send(message, null, Number.POSITIVE_INFINITY);
+  }
+
+  private send(
+    { kind, channel, payload }: PublishedMessage,
+    encrypted: boolean | null,
+    undeliveredBytesMax: number,
+  ): number {
+    const delivery: Delivery = { payload, encoded: null, encrypted, undeliveredBytesMax };
+    const { shards, channels, patterns } = this.tables;
+    if (kind === 'shard') return give(shards.get(channel), ['smessage', channel], delivery);
+    let reached = give(channels.get(channel), ['message', channel], delivery);
+    for (const { pattern, value } of patterns.matching(channel)) {
+      reached += give(value, ['pmessage', pattern, channel], delivery);
     }
     return reached;
   }
@@ -153,12 +168,23 @@ export class PubSub {
     return this.tables.channels.size > 0 || this.tables.patterns.size > 0;
   }
 
-  /** Returns whether a client of this node that is behind gets the messages of the channel. */
-  hasSlowSubscriber(kind: 'channels' | 'shards', channel: string): boolean {
-    const hasSlow = (those: Iterable<Subscriber> = []) => [...those].some((one) => one.hasBacklog);
-    if (hasSlow(this.tables[kind].get(channel))) return true;
-    const patterns = kind === 'channels' ? [...this.tables.patterns] : [];
-    return patterns.some(([pattern, those]) => matchesGlob(pattern, channel) && hasSlow(those));
+  /** Returns whether the message would go to a client of this node that reads too slowly. */
+  hasSlowSubscriber(message: Destination): boolean {
+    return this.hasSubscriber(message, ({ hasBacklog }) => hasBacklog);
+  }
+
+  /** Returns whether this node should first write what the message's subscribers already have. */
+  isBackedUp(message: Destination): boolean {
+    const hasEnough = ({ undeliveredBytes }: Subscriber) =>
+      undeliveredBytes > serverLimits.undeliveredBytesSoftMax;
+    return this.deliveries.isBehind && this.hasSubscriber(message, hasEnough);
+  }
+
+  private hasSubscriber(message: Destination, test: (subscriber: Subscriber) => boolean): boolean {
+    for (const those of this.subscribersOf(message)) {
+      for (const subscriber of those) if (test(subscriber)) return true;
+    }
+    return false;
   }
 
   /** The names with subscribers at this node. */
@@ -184,22 +210,25 @@ export class PubSub {
   }
 }
 
-interface Payload {
-  readonly bytes: Uint8Array;
+interface Delivery {
+  readonly payload: Uint8Array;
   /** A long payload is encoded once for all protocols and patterns. */
   encoded: Push | null;
+  /** Unless it is null, only clients with or without TLS get the message. */
+  readonly encrypted: boolean | null;
+  /** A subscriber that has more waiting than this is written to out of turn. */
+  readonly undeliveredBytesMax: number;
 }
 
 /** Sends the message to all subscribers. It is encoded only once for each protocol. */
 function give(
   listeners: ReadonlySet<Subscriber> | undefined,
   words: readonly string[],
-  payload: Payload,
-  encrypted: boolean | null,
+  delivery: Delivery,
 ): number {
   if (listeners === undefined) return 0;
-  const { bytes } = payload;
-  if (bytes.length >= longPushBytesMin) payload.encoded ??= encodeLastElement(bytes);
+  const { payload, encrypted, undeliveredBytesMax } = delivery;
+  if (payload.length >= longPushBytesMin) delivery.encoded ??= encodeLastElement(payload);
   const encoded: (Push | undefined)[] = [];
   let reached = 0;
   for (const subscriber of listeners) {
@@ -208,10 +237,11 @@ function give(
     reached++;
     encoded[protocol] ??= encodePush(protocol, words.length + 1, (message) => {
       for (const word of words) message.text(word);
-      if (payload.encoded === null) message.bulk(bytes, 0, bytes.length);
+      if (delivery.encoded === null) message.bulk(payload, 0, payload.length);
     });
-    subscriber.push(encoded[protocol]);
-    if (payload.encoded !== null) subscriber.push(payload.encoded);
+    if (subscriber.undeliveredBytes > undeliveredBytesMax) subscriber.push(encoded[protocol]);
+    else subscriber.pushInTurn(encoded[protocol]);
+    if (delivery.encoded !== null) subscriber.pushInTurn(delivery.encoded);
   }
   return reached;
 }

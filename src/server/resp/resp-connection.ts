@@ -143,7 +143,7 @@ export class RespConnection implements ClientLink {
     if (client.pending === 0 && this.parser.buffered === 0) answerTimes.asked(client);
     this.feed(bytes);
     this.next();
-    if (this.parser.buffered > 0) answerTimes.forget(client);
+    if (this.parser.buffered > 0 || client.replies.isSilent) answerTimes.forget(client);
     this.parser.keep(!this.inputPaused);
     if (client.commands - this.commandsAtRest >= connectionCommandsPerIterationMax) this.rest();
   }
@@ -373,8 +373,10 @@ export class RespConnection implements ClientLink {
   }
 
   private onDrain(): void {
-    this.client.markActive();
-    this.client.scheduleFlush();
+    const { client } = this;
+    client.markActive();
+    if (client.subscriptions.any) client.flushInTurn();
+    else client.scheduleFlush();
   }
 
   get unsentBytes(): number {

@@ -25,7 +25,10 @@ class Node {
       return this.takes;
     };
     this.exchange = new SubscriberExchange({ clock: this.clock, send });
-    this.pubsub = new PubSub(() => {}, this.exchange.listeners);
+    const { listeners } = this.exchange;
+    this.pubsub = new PubSub({ publish: (message) => listeners.reached(message) }, listeners, {
+      isBehind: false,
+    });
   }
 
   meets(nodeId: string): void {
@@ -46,7 +49,9 @@ function newClient(): Subscriber {
     hasBacklog: false,
     user,
     subscriptions: new Subscriptions(),
+    undeliveredBytes: 0,
     push() {},
+    pushInTurn() {},
   };
 }
 

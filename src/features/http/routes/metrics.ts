@@ -227,6 +227,16 @@ const families: readonly Family[] = [
     'Clients that were closed because of maxmemory-clients.',
     ({ stats }) => stats.evictedClients,
   ),
+  counter(
+    'published_messages_dropped',
+    'Messages published on this node that may not have reached a node with subscribers.',
+    ({ broadcast }) => broadcast.dropped,
+  ),
+  gauge(
+    'published_messages_queued_bytes',
+    'Messages from other nodes that are waiting to be delivered to subscribers on this node.',
+    ({ peerMessages }) => peerMessages.bytes,
+  ),
   counter('input_bytes', 'Bytes received from clients.', ({ stats }) => stats.inputBytes),
   counter('output_bytes', 'Bytes sent to clients.', ({ stats }) => stats.outputBytes),
   counter('commands', 'Executed commands, by name.', ({ usage }) =>

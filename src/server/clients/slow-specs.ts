@@ -1,0 +1,7 @@
+/** Tells commands whose running time depends on their arguments or data from the others. */
+import { isExec } from '../../statemachine/api/commands.js';
+import type { SpecBase } from '../../statemachine/api/specs.js';
+
+export function mayBeSlow(spec: SpecBase): boolean {
+  return spec.complexity !== 'O(1)' || isExec(spec);
+}

@@ -1,0 +1,79 @@
+/**
+ * Limits how long one client's commands keep the node busy. A client that has used up its turn
+ * rests while others are served. It also can't queue more slow commands than would run in a few
+ * turns, because commands that share a log entry can't be interrupted.
+ *
+ * The times come from the UsageMeter, so the budget never reads the clock for a command.
+ */
+import type { Clock } from '../../ports.js';
+import { serverLimits } from '../limits.js';
+
+/**
+ * Another client's write takes several iterations, and each could begin with a slow command. So a
+ * turn of at least this length is followed by a real pause: a share of the turn, up to a maximum.
+ */
+const longTurnMs = 20;
+const pauseShare = 0.2;
+const pauseMsMax = 50;
+/** The weight of the newest command in the expected time, if it was faster than expected. */
+const fasterWeight = 0.5;
+
+export class TimeBudget {
+  isResting = false;
+  /** True if the client must get some replies before it may send more commands. */
+  isBooked = false;
+  private spentMs = 0;
+  /** The number of unanswered commands that may be slow. */
+  private booked = 0;
+  /** How long such a command is expected to take, or null until the client has run one. */
+  private expectedMs: number | null = null;
+  private afterRest: (() => void) | null = null;
+
+  constructor(
+    private readonly clock: Pick<Clock, 'after' | 'nextIteration'>,
+    private readonly client: { scheduleFlush(): void },
+  ) {}
+
+  /** Records a pending command that may be slow. `usualMs` is its time for other clients. */
+  book(usualMs: number): void {
+    this.booked++;
+    this.isBooked =
+      this.booked * (this.expectedMs ?? usualMs) >= serverLimits.connectionPendingMsMax;
+  }
+
+  /** Records that such a command has run. */
+  settle(ms: number): void {
+    const expectedMs = this.expectedMs ?? ms;
+    this.expectedMs = Math.max(ms, expectedMs + (ms - expectedMs) * fasterWeight);
+    if (this.booked > 0) this.booked--;
+    this.isBooked = this.booked * this.expectedMs >= serverLimits.connectionPendingMsMax;
+  }
+
+  /** Call it when no command is pending, because those that failed early were never settled. */
+  clearBookings(): void {
+    this.booked = 0;
+    this.isBooked = false;
+  }
+
+  spend(ms: number): void {
+    this.spentMs += ms;
+    if (this.isResting || this.spentMs < serverLimits.turnMsMax) return;
+    this.isResting = true;
+    if (this.spentMs < longTurnMs) this.clock.nextIteration(() => this.wake());
+    else this.clock.after(Math.min(this.spentMs * pauseShare, pauseMsMax), () => this.wake());
+  }
+
+  /** Calls `run` when the current rest ends. It replaces an earlier callback. */
+  whenRested(run: () => void): void {
+    this.afterRest = run;
+  }
+
+  private wake(): void {
+    const { afterRest } = this;
+    this.afterRest = null;
+    this.isResting = false;
+    this.spentMs = 0;
+    afterRest?.();
+    this.client.scheduleFlush();
+  }
+}

@@ -1,0 +1,69 @@
+/**
+ * Makes PUBLISH and SPUBLISH wait while their subscribers can't take more messages: because they
+ * read slowly, because this node is still writing earlier messages to them, or because their own
+ * node is behind. Publishers continue in the order in which they began to wait.
+ */
+import type { Destination, MessageBroadcast } from '../../group/cluster-subscribers.js';
+import type { Clock } from '../../ports.js';
+import type { Args } from '../../resp/args.js';
+import type { SpecBase } from '../../statemachine/api/specs.js';
+import type { Client } from '../clients/client.js';
+import { serverLimits } from '../limits.js';
+import type { PubSub } from './pubsub.js';
+
+export interface HeldPublishersParts {
+  readonly clock: Pick<Clock, 'monotonicMs' | 'endOfIteration'>;
+  readonly broadcast: Pick<MessageBroadcast, 'isCongested' | 'mustWait'>;
+  readonly deliveries: { readonly isBehind: boolean };
+  readonly budget: { readonly eviction: { readonly holdsPublishers: boolean } };
+  readonly pubsub: Pick<PubSub, 'hasSlowSubscriber' | 'isBackedUp'>;
+}
+
+export class HeldPublishers {
+  /** The monotonic time at which each client began to wait, oldest first. */
+  private readonly waiting = new Map<Client, number>();
+  private willWake = false;
+
+  constructor(private readonly parts: HeldPublishersParts) {}
+
+  /** Returns whether the command must wait. If so, the client is resumed later. */
+  holds(client: Client, { name }: SpecBase, args: Args): boolean {
+    if (name !== 'publish' && name !== 'spublish') return false;
+    const { broadcast, deliveries, budget, clock } = this.parts;
+    const mayHold = broadcast.isCongested || deliveries.isBehind || budget.eviction.holdsPublishers;
+    const kind = name === 'publish' ? 'channel' : 'shard';
+    if (mayHold && this.mustWait(client, { kind, channel: args.text(1) })) {
+      if (!this.waiting.has(client)) this.waiting.set(client, clock.monotonicMs());
+      return true;
+    }
+    if (this.waiting.size > 0) this.waiting.delete(client);
+    return false;
+  }
+
+  private mustWait(client: Client, message: Destination): boolean {
+    const { broadcast, budget, pubsub, clock } = this.parts;
+    if (broadcast.mustWait(message)) return true;
+    if (budget.eviction.holdsPublishers && pubsub.hasSlowSubscriber(message)) return true;
+    const sinceMs = this.waiting.get(client) ?? Number.POSITIVE_INFINITY;
+    const isOverdue = clock.monotonicMs() - sinceMs >= serverLimits.deliveryWaitMsMax;
+    return !isOverdue && pubsub.isBackedUp(message);
+  }
+
+  /** Call it regularly, and whenever there may be space for more messages. */
+  wakeSoon(): void {
+    if (this.willWake || this.waiting.size === 0) return;
+    this.willWake = true;
+    this.parts.clock.endOfIteration(() => {
+      for (const client of [...this.waiting.keys()]) {
+        // The command may have been refused since, for example because its user has changed.
+        if (client.stall === 'wait') client.resume();
+        else this.waiting.delete(client);
+      }
+      this.willWake = false;
+    });
+  }
+
+  forget(client: Client): void {
+    this.waiting.delete(client);
+  }
+}

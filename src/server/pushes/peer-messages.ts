@@ -1,0 +1,115 @@
+/**
+ * Delivers the messages that were published on other nodes. They arrive on the same connections as
+ * heartbeats, so those that don't fit into a short turn wait in a queue. Each sender has its own,
+ * and asks for its size in order to hold back its publishers (node/members/message-backlog.ts).
+ */
+import { messageCost, type PublishedMessage } from '../../group/cluster-subscribers.js';
+import type { Clock } from '../../ports.js';
+import { serverLimits } from '../limits.js';
+import type { PubSub } from './pubsub.js';
+
+export interface PeerMessagesParts {
+  readonly clock: Pick<Clock, 'monotonicMs' | 'nextIteration'>;
+  readonly pubsub: Pick<PubSub, 'deliver' | 'deliverInTurn' | 'isBackedUp' | 'countHere'>;
+}
+
+interface Queued {
+  readonly message: PublishedMessage;
+  next: Queued | null;
+}
+
+/** The waiting messages of one sender. It is never empty. */
+interface Queue {
+  first: Queued;
+  last: Queued;
+  bytes: number;
+  /** The monotonic time at which the queue was created, or its last message was delivered. */
+  movedMs: number;
+}
+
+export class PeerMessages {
+  /** The size of all queues. */
+  bytes = 0;
+  /** By sender, in the order in which they are served. */
+  private readonly queues = new Map<string, Queue>();
+  private spentMs = 0;
+  private spentBytes = 0;
+  private isScheduled = false;
+
+  constructor(private readonly parts: PeerMessagesParts) {}
+
+  /** Returns the size of one sender's queue. */
+  bytesFrom(sender: string): number {
+    return this.queues.get(sender)?.bytes ?? 0;
+  }
+
+  /** The payload only needs to stay valid during the call. */
+  receive(sender: string, message: PublishedMessage): void {
+    const { pubsub } = this.parts;
+    if (this.hasBudget && !this.queues.has(sender) && !pubsub.isBackedUp(message)) {
+      this.deliver(message);
+    } else if (pubsub.countHere(message) > 0) {
+      this.enqueue(sender, { ...message, payload: new Uint8Array(message.payload) });
+    }
+    if (!this.hasBudget || this.queues.size > 0) this.schedule();
+  }
+
+  private get hasBudget(): boolean {
+    const { turnMsMax, peerMessageBytesPerTurnMax } = serverLimits;
+    return this.spentMs < turnMsMax && this.spentBytes < peerMessageBytesPerTurnMax;
+  }
+
+  private deliver(message: PublishedMessage): void {
+    const { clock, pubsub } = this.parts;
+    const begunMs = clock.monotonicMs();
+    if (pubsub.deliverInTurn(message) > 0) this.spentBytes += message.payload.length;
+    this.spentMs += clock.monotonicMs() - begunMs;
+  }
+
+  private enqueue(sender: string, message: PublishedMessage): void {
+    const queued: Queued = { message, next: null };
+    const movedMs = this.parts.clock.monotonicMs();
+    const queue = this.queues.get(sender) ?? { first: queued, last: queued, bytes: 0, movedMs };
+    if (queue.last !== queued) queue.last.next = queued;
+    queue.last = queued;
+    queue.bytes += messageCost(message);
+    this.bytes += messageCost(message);
+    this.queues.set(sender, queue);
+    // Some senders don't wait, such as older releases. A stall is better than losing messages.
+    while (this.bytes > serverLimits.queuedMessageBytesMax && this.queues.has(sender)) {
+      this.parts.pubsub.deliver(this.shift(sender, queue));
+    }
+  }
+
+  /** Takes a sender's oldest message, and moves the sender behind the others. */
+  private shift(sender: string, queue: Queue): PublishedMessage {
+    const { message, next } = queue.first;
+    queue.bytes -= messageCost(message);
+    this.bytes -= messageCost(message);
+    this.queues.delete(sender);
+    if (next === null) return message;
+    queue.first = next;
+    queue.movedMs = this.parts.clock.monotonicMs();
+    this.queues.set(sender, queue);
+    return message;
+  }
+
+  private schedule(): void {
+    if (this.isScheduled) return;
+    this.isScheduled = true;
+    this.parts.clock.nextIteration(() => this.takeTurn());
+  }
+
+  private takeTurn(): void {
+    const { clock, pubsub } = this.parts;
+    this.isScheduled = false;
+    this.spentMs = this.spentBytes = 0;
+    const overdueMs = clock.monotonicMs() - serverLimits.deliveryWaitMsMax;
+    for (const [sender, queue] of this.queues) {
+      if (!this.hasBudget) break;
+      if (queue.movedMs > overdueMs && pubsub.isBackedUp(queue.first.message)) continue;
+      this.deliver(this.shift(sender, queue));
+    }
+    if (!this.hasBudget || this.queues.size > 0) this.schedule();
+  }
+}
