@@ -11,8 +11,9 @@ import {
 import { levelSetting } from '../statemachine/api/entries.js';
 import type { SettingPairs, SharedSettings } from './group.js';
 
-/** The only shared setting that may be empty, and that only newer members know. */
+/** These two shared settings may be empty, and only newer members know them. */
 export const keepPrefixes = 'keep-prefixes';
+export const evictableQueues = 'evictable-queues';
 /** A cluster from an older release has none of these limits until they are set. */
 export const commandLimits = [memoryLimitSetting, workLimitSetting];
 
@@ -31,7 +32,7 @@ export function sharedValue(shared: Shared, name: string): string | null {
   const value = shared.clusterSetting(name);
   if (commandLimits.includes(name) && isFormed(shared)) return value ?? '0';
   // Empty settings are not stored.
-  return name === keepPrefixes ? (value ?? '') : value;
+  return name === keepPrefixes || name === evictableQueues ? (value ?? '') : value;
 }
 
 /** Returns what sharedValue() would return if the setting were set to this value. */

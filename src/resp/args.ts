@@ -199,7 +199,9 @@ export class Args {
 
   /** Returns all arguments from `first` on as latin1. */
   texts(first: number): string[] {
-    return Array.from({ length: this.count - first }, (_, at) => this.text(first + at));
+    const texts: string[] = [];
+    for (let index = first; index < this.count; index++) texts.push(this.text(index));
+    return texts;
   }
 
   /** Returns the text up to the first zero byte, as C prints it in an error message. */

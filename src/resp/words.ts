@@ -91,6 +91,19 @@ export function commandOfAll(words: readonly Word[]): Args {
   return args;
 }
 
+/** Like commandOfAll(), for words with one character per byte. It can reuse `args`. */
+export function commandOfLatin1(words: readonly string[], args = new Args(words.length)): Args {
+  const bytes = Buffer.allocUnsafe(words.reduce((sum, word) => sum + word.length + gapBytes, 0));
+  args.reset(bytes);
+  let at = 0;
+  for (const word of words) {
+    args.push(at, at + word.length);
+    for (let index = 0; index < word.length; index++) bytes[at++] = word.charCodeAt(index);
+    at += gapBytes;
+  }
+  return args;
+}
+
 /** Adds arguments to a command from this position of its bytes on. Returns the next position. */
 export function putAll(
   args: Args,

@@ -203,22 +203,25 @@ const policyAliases: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * The beginnings of keys, separated by spaces or commas. `%` and two digits stand for any byte, so
- * the value is ASCII.
+ * Parts of key names, separated by spaces or commas. `%` and two digits stand for any byte, so the
+ * value is ASCII.
  */
-const keptPrefixes: Schema = z
-  .string()
-  .transform((text) => [...new Set(text.split(/[\s,]+/).filter((word) => word !== ''))])
-  .refine((words) => words.every((word) => /^(%[0-9a-f]{2}|[^%])+$/i.test(word)), {
-    message:
-      'must be prefixes separated by spaces, with %20 for a space and %25 for a percent sign',
-  })
-  .refine((words) => words.length <= agreedLimits.keepPrefixesMax, {
-    message: `must be at most ${agreedLimits.keepPrefixesMax} prefixes`,
-  })
-  .transform((words) =>
-    words.map((word) => word.replace(/%..|[^!-~]+/g, percentEncoded)).join(' '),
-  );
+function nameList(what: 'prefixes' | 'patterns', countMax: number): Schema {
+  const escapes = '%20 for a space and %25 for a percent sign';
+  return z
+    .string()
+    .transform((text) => [...new Set(text.split(/[\s,]+/).filter((word) => word !== ''))])
+    .refine((words) => words.every((word) => /^(%[0-9a-f]{2}|[^%])+$/i.test(word)), {
+      message: `must be ${what} separated by spaces, with ${escapes}`,
+    })
+    .refine((words) => words.length <= countMax, { message: `must be at most ${countMax} ${what}` })
+    .transform((words) =>
+      words.map((word) => word.replace(/%..|[^!-~]+/g, percentEncoded)).join(' '),
+    );
+}
+
+/** Each of these patterns is tried on every key that a client waits for. */
+const queuePatternsMax = 32;
 
 function percentEncoded(text: string): string {
   return text.startsWith('%') ? text.toUpperCase() : encodeURIComponent(text);
@@ -419,10 +422,17 @@ const memoryRows: readonly Row[] = [
   {
     name: 'keep-prefixes',
     default: '',
-    schema: keptPrefixes,
+    schema: nameList('prefixes', agreedLimits.keepPrefixesMax),
     remark: prefixRemark,
     clusterWide: true,
     doc: 'Prefixes of keys that are never evicted, separated by spaces.',
+  },
+  {
+    name: 'evictable-queues',
+    default: '',
+    schema: nameList('patterns', queuePatternsMax),
+    clusterWide: true,
+    doc: "Patterns of keys that blocking doesn't protect from eviction, separated by spaces.",
   },
   {
     name: 'databases',

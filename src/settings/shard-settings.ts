@@ -4,6 +4,7 @@
 export const commonSettings: readonly string[] = [
   'databases',
   'default-ttl',
+  'evictable-queues',
   'keep-prefixes',
   'max-ttl',
   'maxmemory-policy',
@@ -12,5 +13,6 @@ export const commonSettings: readonly string[] = [
 
 /** Returns a text that is equal for values with the same effect. */
 export function comparable(name: string, value: string): string {
-  return name === 'keep-prefixes' ? value.split(' ').sort().join(' ') : value;
+  const isList = name === 'keep-prefixes' || name === 'evictable-queues';
+  return isList ? value.split(' ').sort().join(' ') : value;
 }

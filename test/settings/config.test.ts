@@ -91,6 +91,7 @@ describe('the table of settings', () => {
       'maxkeys',
       'maxmemory-policy',
       'keep-prefixes',
+      'evictable-queues',
       'databases',
       'default-ttl',
       'max-ttl',

@@ -6,6 +6,7 @@ import { blockingXread } from './blocking-xread.js';
 import { KeyWaits } from './key-waits.js';
 import type { WaitAnswer, WaitChanges } from './messages.js';
 import { waitedKeyRoutes } from './routes.js';
+import { UnreadLists } from './unread-lists.js';
 import { type WaitedKeyReport, WaitedKeys } from './waited-keys.js';
 import { WaitingClients } from './waiting-clients.js';
 
@@ -43,6 +44,7 @@ function create({ server }: FeatureHost): Waiting {
     usage,
     waitedKeys,
   });
+  const unreadLists = new UnreadLists(server, waitingClients.queue);
   const blockingKeys = () =>
     [
       ['total_blocking_keys', new Set([...waitingClients.keyNames(), ...keyWaits.names]).size],
@@ -59,7 +61,11 @@ function create({ server }: FeatureHost): Waiting {
       'waits-for-key': ({ db, key }) => waitedKeys.countFor(db, key),
     },
     info: [{ section: 'Clients', after: 'clients_in_timeout_table', fields: blockingKeys }],
-    checks: [() => waitingClients.tick()],
+    checks: [
+      () => waitingClients.tick(),
+      server.faults.guarded('looking for unread lists', () => unreadLists.tick()),
+    ],
+    notices: () => unreadLists.notices(),
     forget: (client) => waitingClients.forget(client),
   };
 }

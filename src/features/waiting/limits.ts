@@ -16,6 +16,8 @@ export const waitingLimits = {
   waitedKeysShownMax: 500,
   /** Number of consumer groups with waiting clients that a node reports. */
   waitedGroupsShownMax: 2000,
+  /** Number of records that one periodic check searches for lists that nobody reads. */
+  unreadListSlotsPerCheck: 4096,
   /** Number of keys that the list of clients names for a client that waits. */
   clientWaitKeysMax: 5,
   /**

@@ -9,8 +9,8 @@
 import type { WriteTrigger } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import { Level } from '../../levels.js';
-import type { Args } from '../../resp/args.js';
-import { commandOfAll } from '../../resp/words.js';
+import { Args } from '../../resp/args.js';
+import { commandOfAll, commandOfLatin1 } from '../../resp/words.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';
 import { specByName } from '../../statemachine/api/commands.js';
 import { ABSENT } from '../../statemachine/api/keys.js';
@@ -28,18 +28,16 @@ import {
 import { waitingLimits } from './limits.js';
 import { LostNodes, type LostNodesParts } from './lost-nodes.js';
 import type { BegunWait, WaitAnswer, WaitChanges } from './messages.js';
+import { WaitList } from './wait-list.js';
 
 export interface WaitQueueParts extends LostNodesParts {
   readonly listeners: KeyListeners;
 }
 
-/** The clients that wait for the same elements of a key. */
-interface WaitedKey {
-  /** The name of the key, as latin1. */
-  readonly name: string;
+/** What a command waits for in each of its keys. */
+interface KindOfWait {
   /** Distinguishes this from other waits for that name: by database, type and consumer group. */
   readonly variant: string;
-  readonly bytes: Buffer;
   readonly database: number;
   /** The code of the type of values that end the wait. */
   readonly type: number;
@@ -47,11 +45,16 @@ interface WaitedKey {
   readonly group: { readonly name: Buffer; readonly reads: WaitingRead } | null;
   /** The time after which these clients also take pending entries, or null. */
   readonly claimMs: number | null;
-  /** In the order in which they are served, unless `isSorted` is false. */
-  waits: Set<QueuedWait>;
-  isSorted: boolean;
-  /** The time at which the newest of these clients began to wait. */
-  newestMs: number;
+}
+
+/** The clients that wait for the same elements of a key. */
+interface WaitedKey extends KindOfWait {
+  /** The name of the key, as latin1. */
+  readonly name: string;
+  readonly bytes: Buffer;
+  readonly waits: WaitList<QueuedWait>;
+  /** The last round of timeouts in which the key was found to be empty. */
+  emptyInRound: number;
   /** Number of elements that commands in the log are expected to take, less those they bring. */
   claimed: number;
 }
@@ -69,20 +72,22 @@ interface QueuedWait {
   readonly owner: string;
   readonly wait: number;
   readonly spec: WriteSpec;
-  readonly args: Args;
+  /** Most waits just time out, so the command is only turned into Args when it is needed. */
+  readonly words: readonly string[];
   readonly attempt: readonly [string, string];
   /** Monotonic time of this node at which the client began to wait. */
   readonly sinceMs: number;
   /** The client is served only while its rights were checked with the current users. */
   usersMark: number;
   /** In the order of the command. */
-  readonly keys: readonly WaitedKey[];
+  readonly keys: WaitedKey[];
   /** Set while the command is in the log. */
   claim: Claim | null;
   /** True if the command has run, and found nothing. */
   hasFoundNothing: boolean;
   /** True if the wait leaves the queue as soon as its command is no longer in the log. */
   isWithdrawn: boolean;
+  hasLeft: boolean;
 }
 
 /** After this time the leader tries again to log a command that was refused. */
@@ -118,6 +123,14 @@ const nameOf = (owner: string, wait: number) => `${wait} ${owner}`;
 const latin1 = (bytes: Uint8Array, start: number, end: number) =>
   Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
 
+function kindOfWait(spec: WriteSpec, args: Args, database: number): KindOfWait {
+  const { type, reads } = spec.waiting!;
+  const groupName = reads?.groupIn(args) ?? '';
+  const claimMs = reads?.claimMsIn(args) ?? null;
+  const group = reads === undefined ? null : { name: Buffer.from(groupName, 'latin1'), reads };
+  return { variant: `${database} ${type} ${claimMs} ${groupName}`, database, type, group, claimMs };
+}
+
 /** Adds a claim to the counts of its keys, or removes it. */
 function countClaim({ key, count, target }: Claim, sign: 1 | -1): void {
   key.claimed += sign * count;
@@ -140,10 +153,13 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   private readonly due = new Set<QueuedWait>();
   private readonly writer: LogWriter;
   private lostNodes: LostNodes;
+  private readonly reusedArgs = new Args();
   private willServe = false;
   private willRetry = false;
   private willReplicate = false;
   private keyCount = 0;
+  /** Counts the messages with timeouts. The state can't change while one of them is handled. */
+  private round = 0;
   private term: number | null = null;
   /** The prefixes written in other clusters with which all waits were last compared. */
   private elsewhere: unknown = null;
@@ -167,6 +183,11 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   /** The processes of nodes whose clients wait. */
   get owners(): Iterable<string> {
     return this.processes.keys();
+  }
+
+  /** Returns whether a client of any node waits for a key of this name, as latin1. */
+  hasWaiters(name: string): boolean {
+    return this.keys.has(name);
   }
 
   /** Call it regularly. */
@@ -210,11 +231,15 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
       this.replicateSoon();
       return undefined;
     }
-    const refused = begun.filter((each) => !this.begin(owner, each)).map(({ wait }) => wait);
+    const absent = new Set<WaitedKey>();
+    const refused = begun
+      .filter((each) => !this.begin(owner, each, absent))
+      .map(({ wait }) => wait);
     this.serveReady();
     if (ended.length === 0) return { ended: [], refused };
     // Another node may lead by now and have elements that this one does not know.
     if (!(await group.catchUp()) || !isValid()) return undefined;
+    this.round++;
     const isWithdrawn = new Set(withdrawn);
     const hasEnded = (wait: number) => {
       const queued = this.waits.get(nameOf(owner, wait));
@@ -236,41 +261,42 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     });
   }
 
-  /** Returns false if there is no space. */
-  private begin(owner: string, begun: BegunWait): boolean {
+  /** Returns false if there is no space. `absent` saves looking up the same keys for each wait. */
+  private begin(owner: string, begun: BegunWait, absent: Set<WaitedKey>): boolean {
     const { group, clock } = this.parts;
     const { wait, words, attempt, database, waitedMs, usersMark, isNew } = begun;
     const name = nameOf(owner, wait);
     const known = this.waits.get(name);
     if (known !== undefined) Object.assign(known, { usersMark, isWithdrawn: false });
     if (known !== undefined || group.state.handedOut.find(owner, wait) !== null) return true;
-    const args = commandOfAll(words.map((word) => Buffer.from(word, 'latin1')));
+    const args = commandOfLatin1(words, this.reusedArgs);
     const spec = specByName(words[0]!) as WriteSpec;
     const positions = waitedPositions(spec, args);
     if (this.keyCount + positions.length > waitingLimits.waitedKeysMax) return false;
-    const keys = [...new Set(positions.map((at) => this.keyOf(spec, args, at, database)))];
     const sinceMs = clock.monotonicMs() - waitedMs;
     const queued: QueuedWait = {
       name,
       owner,
       wait,
       spec,
-      args,
+      words,
       attempt,
       sinceMs,
       usersMark,
-      keys,
+      keys: [],
       claim: null,
       hasFoundNothing: false,
       isWithdrawn: false,
+      hasLeft: false,
     };
     this.waits.set(name, queued);
     const ofProcess = this.processes.get(owner) ?? new Set();
     this.processes.set(owner, ofProcess.add(queued));
-    for (const key of keys) this.enqueue(key, queued);
+    const kind = kindOfWait(spec, args, database);
+    for (const at of positions) this.enqueue(this.keyOf(words[at]!, kind), queued);
     this.listen();
-    const isDue = this.isElsewhere(queued) || this.hasAnswer(queued);
-    if (isDue || this.actsAtOnce(queued, isNew)) this.due.add(queued);
+    const isDue = this.isElsewhere(queued, args) || this.hasAnswer(queued);
+    if (isDue || this.actsAtOnce(queued, args, isNew, absent)) this.due.add(queued);
     return true;
   }
 
@@ -283,14 +309,19 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   }
 
   /** Returns true if the command returns the error NOTHOME or MOVED. */
-  private isElsewhere({ spec, args }: QueuedWait): boolean {
+  private isElsewhere({ spec, words }: QueuedWait, args = commandOfLatin1(words)): boolean {
     const { state, level } = this.parts.group;
     if (slotRefusal(this.parts.group.keyspace(), spec, args) !== null) return true;
     return homeRefusal(state.homes, spec, args, level) !== null;
   }
 
   /** Returns true if the command has an effect or an error although it finds no elements. */
-  private actsAtOnce({ spec, args, keys }: QueuedWait, isNew: boolean): boolean {
+  private actsAtOnce(
+    { spec, keys }: QueuedWait,
+    args: Args,
+    isNew: boolean,
+    absent: Set<WaitedKey>,
+  ): boolean {
     const { group } = this.parts;
     const keyspace = group.keyspace();
     const { reads } = spec.waiting!;
@@ -299,7 +330,9 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
       return reads.actsAtOnce(keyspace, args, keys[0]!.database, seenMs);
     }
     const hasOtherType = (key: WaitedKey) => {
+      if (absent.has(key)) return false;
       const slot = this.slotOf(key);
+      if (slot === ABSENT) absent.add(key);
       return slot !== ABSENT && keyspace.typeOf(slot) !== key.type;
     };
     return isNew && keys.some(hasOtherType);
@@ -311,13 +344,18 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
    */
   private timeOut(queued: QueuedWait): boolean {
     if (queued.claim !== null || this.due.has(queued)) return false;
-    if (!queued.hasFoundNothing && queued.keys.some((key) => this.count(key) > 0)) {
+    if (!queued.hasFoundNothing && !queued.keys.every((key) => this.isEmpty(key))) {
       this.due.add(queued);
       this.serveSoon();
       return false;
     }
     this.remove(queued);
     return true;
+  }
+
+  private isEmpty(key: WaitedKey): boolean {
+    if (key.emptyInRound !== this.round && this.count(key) === 0) key.emptyInRound = this.round;
+    return key.emptyInRound === this.round;
   }
 
   private withdraw(queued: QueuedWait | undefined): void {
@@ -328,23 +366,21 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
 
   // The queues of the keys
 
-  private keyOf(spec: WriteSpec, args: Args, at: number, database: number): WaitedKey {
-    const { type, reads } = spec.waiting!;
-    const group = reads?.groupIn(args) ?? '';
-    const claimMs = reads?.claimMsIn(args) ?? null;
-    const [name, variant] = [args.text(at), `${database} ${type} ${claimMs} ${group}`];
+  private keyOf(name: string, kind: KindOfWait): WaitedKey {
     const variants = this.keys.get(name) ?? new Map<string, WaitedKey>();
-    const key = variants.get(variant) ?? {
+    const known = variants.get(kind.variant);
+    if (known !== undefined) return known;
+    const { variant, database, type, group, claimMs } = kind;
+    const key: WaitedKey = {
       name,
       variant,
-      bytes: Buffer.from(args.view(at)),
+      bytes: Buffer.from(name, 'latin1'),
       database,
       type,
-      group: reads === undefined ? null : { name: Buffer.from(group, 'latin1'), reads },
+      group,
       claimMs,
-      waits: new Set(),
-      isSorted: true,
-      newestMs: 0,
+      waits: new WaitList(),
+      emptyInRound: 0,
       claimed: 0,
     };
     this.keys.set(name, variants.set(variant, key));
@@ -353,22 +389,21 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   }
 
   private enqueue(key: WaitedKey, queued: QueuedWait): void {
+    if (!key.waits.add(queued)) return;
+    queued.keys.push(key);
     this.keyCount++;
-    key.waits.add(queued);
-    // After a change of the leader, the nodes send their waits in any order.
-    if (queued.sinceMs < key.newestMs) key.isSorted = false;
-    else key.newestMs = queued.sinceMs;
     this.ready.add(key);
   }
 
   private remove(queued: QueuedWait): void {
+    queued.hasLeft = true;
     this.waits.delete(queued.name);
     this.due.delete(queued);
     const ofProcess = this.processes.get(queued.owner)!;
     ofProcess.delete(queued);
     if (ofProcess.size === 0) this.processes.delete(queued.owner);
     for (const key of queued.keys) {
-      key.waits.delete(queued);
+      key.waits.removed();
       this.keyCount--;
       if (key.waits.size > 0) continue;
       const variants = this.keys.get(key.name)!;
@@ -459,10 +494,6 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
    */
   private serveKey(key: WaitedKey, elements: number, targets: Set<WaitedKey>): void {
     if (elements <= 0) return;
-    if (!key.isSorted) {
-      key.waits = new Set([...key.waits].sort((one, other) => one.sinceMs - other.sinceMs));
-      key.isSorted = true;
-    }
     let left = elements;
     for (const queued of key.waits) {
       if (!this.isServable(queued)) continue;
@@ -476,12 +507,12 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   }
 
   /** A pop takes from the first of its keys that has elements, which may be one before `key`. */
-  private claimOf({ spec, args, keys }: QueuedWait, key: WaitedKey, left: number): Claim {
+  private claimOf({ spec, words, keys }: QueuedWait, key: WaitedKey, left: number): Claim {
     const { countIn, targetAt } = spec.waiting!;
     if (targetAt !== undefined) {
-      return { key, count: 1, target: this.keys.get(args.text(targetAt))?.get(key.variant) };
+      return { key, count: 1, target: this.keys.get(words[targetAt]!)?.get(key.variant) };
     }
-    const most = countIn?.(args) ?? 1;
+    const most = countIn?.(commandOfLatin1(words)) ?? 1;
     for (const earlier of key.group === null ? keys : []) {
       if (earlier === key) break;
       const count = Math.min(most, this.unclaimed(earlier));
@@ -497,11 +528,11 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   /** Logs the command of a client. Returns false if it must wait. */
   private serve(queued: QueuedWait, claim: Claim): boolean {
     const { group } = this.parts;
-    const { owner, wait, spec, args, attempt, keys } = queued;
+    const { owner, wait, spec, words, attempt, keys } = queued;
     const mayWait = keys.length === 1 || group.level >= Level.wholeBlockedCommands;
     const isNew = this.due.has(queued) || claim.key.group !== null || !mayWait;
     const head = [owner, String(wait), isNew ? Wait.new : Wait.waits, ...attempt, spec.name];
-    const rest = Array.from({ length: args.count - 1 }, (_, at) => args.view(at + 1));
+    const rest = words.slice(1).map((word) => Buffer.from(word, 'latin1'));
     const done = (isApplied: boolean) => {
       if (isApplied || queued.claim !== claim || this.waits.get(queued.name) !== queued) return;
       this.release(queued);

@@ -47,12 +47,18 @@ export interface WaitedKeysParts {
 }
 
 interface Waiters {
+  readonly db: number;
+  readonly key: string;
+  /** The number of the newest wait for the key. */
+  lastWait: number;
   clients: number;
   /** Number of these clients by consumer group; null if none has had one. */
   groups: Map<string, number> | null;
 }
 
-type BegunWait = Omit<ClientWait, 'moreKeys'>;
+interface BegunWait extends Omit<ClientWait, 'keys' | 'moreKeys'> {
+  readonly keys: readonly Waiters[];
+}
 
 const isShort = (name: string) => name.length <= agreedLimits.waitedNameBytesMax;
 
@@ -64,7 +70,8 @@ export class WaitedKeys {
   /** The names that are not logged yet, as latin1. */
   private readonly unsent = new Set<string>();
   /** The waiting clients by database and key. */
-  private readonly clients = new Map<string, Waiters>();
+  private readonly databases: (Map<string, Waiters> | undefined)[] = [];
+  private begun = 0;
   private readonly waits = new Map<Client, BegunWait>();
 
   constructor(private readonly parts: WaitedKeysParts) {
@@ -73,31 +80,48 @@ export class WaitedKeys {
 
   /**
    * Call when a client begins to wait for the keys of this command, and the result when it no
-   * longer does. `args` must stay valid until then.
+   * longer does. `args` must stay valid until then. `words` are its arguments as latin1.
+   * Their keys are replaced by shared strings, so that thousands of waits don't each keep a copy.
    */
-  begin(client: Client, spec: KeyspaceSpec, args: Args): () => void {
+  begin(client: Client, spec: KeyspaceSpec, args: Args, words = args.texts(0)): () => void {
     const waiting = spec.kind === 'write' ? spec.waiting : undefined;
     const positions =
       spec.kind === 'write' ? waitedPositions(spec, args) : keyPositions(spec, args);
-    const keys = [...new Set(positions.map((key) => args.text(key)))];
     const group = waiting?.reads?.groupIn(args) ?? null;
-    const names = keys.map((key) => `${client.database} ${key}`);
-    for (const name of names) this.count(name, group, 1);
-    this.waits.set(client, { command: spec.name, keys, group, since: this.parts.clock.wallMs() });
+    const keys: Waiters[] = [];
+    const wait = { command: spec.name, keys, group, since: this.parts.clock.wallMs() };
+    const number = ++this.begun;
+    for (const at of positions) {
+      const waiters = this.waitersOf(client.database, words[at]!);
+      words[at] = waiters.key;
+      // A command may name a key twice.
+      if (waiters.lastWait === number) continue;
+      waiters.lastWait = number;
+      keys.push(waiters);
+      this.count(waiters, group, 1);
+    }
+    this.waits.set(client, wait);
     // The first wait in a cluster may last for ever, and the warning of evicted jobs depends on it.
-    if (!this.parts.group.keyspace().names.hasWaitedFor) this.remember(spec, args);
+    if (!this.parts.group.keyspace().names.hasWaitedFor) this.remember(spec, args, words);
     return () => {
-      for (const name of names) this.count(name, group, -1);
+      for (const waiters of keys) this.count(waiters, group, -1);
       this.waits.delete(client);
-      this.remember(spec, args);
+      this.remember(spec, args, words);
     };
   }
 
-  private count(name: string, group: string | null, more: number): void {
-    const waiters = this.clients.get(name) ?? { clients: 0, groups: null };
+  private waitersOf(db: number, key: string): Waiters {
+    const known = this.databases[db]?.get(key);
+    if (known !== undefined) return known;
+    const waiters = { db, key, clients: 0, groups: null, lastWait: 0 };
+    this.databases[db] ??= new Map();
+    this.databases[db].set(key, waiters);
+    return waiters;
+  }
+
+  private count(waiters: Waiters, group: string | null, more: number): void {
     waiters.clients += more;
-    if (waiters.clients === 0) this.clients.delete(name);
-    else this.clients.set(name, waiters);
+    if (waiters.clients === 0) this.databases[waiters.db]!.delete(waiters.key);
     if (group === null) return;
     waiters.groups ??= new Map();
     const consumers = (waiters.groups.get(group) ?? 0) + more;
@@ -109,41 +133,48 @@ export class WaitedKeys {
   waitOf(client: Client): ClientWait | null {
     const wait = this.waits.get(client);
     if (wait === undefined) return null;
-    const keys = wait.keys.slice(0, waitingLimits.clientWaitKeysMax).filter(isShort);
+    const keys = wait.keys
+      .slice(0, waitingLimits.clientWaitKeysMax)
+      .map(({ key }) => key)
+      .filter(isShort);
     const group = wait.group !== null && isShort(wait.group) ? wait.group : null;
     return { ...wait, keys, group, moreKeys: wait.keys.length - keys.length };
   }
 
   countFor(db: number, key: string): number {
-    return this.clients.get(`${db} ${key}`)?.clients ?? 0;
+    return this.databases[db]?.get(key)?.clients ?? 0;
   }
 
   get report(): WaitedKeyReport {
-    const found: [name: string, waiters: Waiters][] = [];
-    for (const each of this.clients) if (found.push(each) === keysComparedMax) break;
-    found.sort(([, one], [, other]) => other.clients - one.clients);
+    const found: Waiters[] = [];
+    let total = 0;
+    for (const keys of this.databases) {
+      total += keys?.size ?? 0;
+      for (const waiters of keys?.values() ?? []) {
+        if (found.length === keysComparedMax) break;
+        found.push(waiters);
+      }
+    }
+    found.sort((one, other) => other.clients - one.clients);
     let groupsLeft: number = waitingLimits.waitedGroupsShownMax;
-    const keys = found
-      .slice(0, waitingLimits.waitedKeysShownMax)
-      .map(([name, waiters]): WaitedKey => {
-        const space = name.indexOf(' ');
-        const { clients } = waiters;
-        const waited = { db: Number(name.slice(0, space)), key: name.slice(space + 1), clients };
-        if ((waiters.groups?.size ?? 0) > groupsLeft) return waited;
-        const groups = [...(waiters.groups ?? [])].filter(([group]) => isShort(group));
-        groupsLeft -= groups.length;
-        return { ...waited, groups };
-      });
-    return { keys, total: this.clients.size };
+    const keys = found.slice(0, waitingLimits.waitedKeysShownMax).map((waiters): WaitedKey => {
+      const waited = { db: waiters.db, key: waiters.key, clients: waiters.clients };
+      if ((waiters.groups?.size ?? 0) > groupsLeft) return waited;
+      const groups = [...(waiters.groups ?? [])].filter(([group]) => isShort(group));
+      groupsLeft -= groups.length;
+      return { ...waited, groups };
+    });
+    return { keys, total };
   }
 
-  private remember(spec: Pick<SpecBase, 'keys'>, args: Args): void {
+  private remember(spec: Pick<SpecBase, 'keys'>, args: Args, words: readonly string[]): void {
     const { names } = this.parts.group.keyspace();
     const { unsent } = this;
     const wasEmpty = unsent.size === 0;
     for (const key of keyPositions(spec, args)) {
-      const isKnown = names.isWaitedFor(args.bytes, args.start(key), args.end(key));
-      if (!isKnown) unsent.add(args.text(key));
+      if (names.hasName(words[key]!)) continue;
+      if (!names.isEvictableQueue(args.bytes, args.start(key), args.end(key)))
+        unsent.add(words[key]!);
     }
     if (!wasEmpty || unsent.size === 0) return;
     this.parts.clock.endOfIteration(() => {

@@ -36,6 +36,7 @@ import {
 import { waitingLimits } from './limits.js';
 import type { WaitAnswer, WaitChanges } from './messages.js';
 import { Settlement } from './settlement.js';
+import { SharedTimers } from './shared-timers.js';
 import { WaitQueue } from './wait-queue.js';
 import type { WaitedKeys } from './waited-keys.js';
 
@@ -59,6 +60,8 @@ interface WaitingClient {
   readonly database: number;
   readonly spec: WriteSpec;
   readonly args: Args;
+  /** The command as latin1, in the form in which the leader gets it. */
+  readonly words: readonly string[];
   /** Session and number of TGCACHE ONCE, or `noAttempt`. */
   readonly attempt: readonly [string, string];
   readonly sinceMs: number;
@@ -88,8 +91,8 @@ interface WaitingClient {
 }
 
 /**
- * Time-outs may be late by this share of them, and at most by `latenessMsMax`, so that the leader
- * learns of many together. The same holds for clients that wait again after a time-out.
+ * The leader may hear late of a client that waits again after a timeout, so that it hears of many
+ * together: by this share of the timeout, up to `latenessMsMax`.
  */
 const latenessShare = 0.02;
 const latenessMsMax = 100;
@@ -146,6 +149,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   /** False until the leader knows this process, and forgets the clients of the one before. */
   private isKnown = false;
   private readonly writer: LogWriter;
+  private readonly timers: SharedTimers;
   private readonly settlement: Settlement;
   private readonly specs = new Map<SpecBase, LocalSpec>();
   /** Monotonic time at which a command for a client of this node began to run, or null. */
@@ -164,6 +168,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     this.owner = processName(nodeId, parts.random.bytes(6).toString('hex'));
     this.queue = new WaitQueue(parts);
     this.writer = new LogWriter(group, clock);
+    this.timers = new SharedTimers(clock);
     this.settlement = new Settlement(parts, this.owner);
     group.onChange(() => this.leaderMayHaveChanged());
   }
@@ -200,21 +205,22 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   }
 
   private wait(client: Client, spec: WriteSpec, args: Args): Promise<void> {
-    const { clock } = this.parts;
     const { timeoutAt, reads } = spec.waiting!;
     const at = timeoutAt < 0 ? args.count + timeoutAt : timeoutAt;
     const ms = reads?.timeoutMs(args) ?? (timeoutIn(args, at) as number);
     const kept = args.clone();
+    const words = kept.texts(0);
+    words[0] = spec.name;
     this.dismiss?.(client);
-    return whileWaiting(client, { clock, ms }, async (wait) => {
+    return whileWaiting(client, { clock: this.timers, ms }, async (wait) => {
       const delayMs = Math.min(ms * latenessShare, latenessMsMax);
-      const endWait = this.parts.waitedKeys.begin(client, spec, kept);
-      const { waiting, answer } = this.begin(client, spec, kept, delayMs);
+      const endWait = this.parts.waitedKeys.begin(client, spec, kept, words);
+      const { waiting, answer } = this.begin(client, spec, kept, words, delayMs);
       wait.onEnd(() => {
         // Only a client with a time-out may get nil early. A session would store it for ever.
         const mayBeNil = !wait.isCutShort || (wait.isLimited && !isNumbered(waiting));
         if (client.isGone || !mayBeNil) this.withdraw(waiting);
-        else this.timeOut(waiting, delayMs);
+        else this.timeOut(waiting);
       });
       const found = await answer;
       endWait();
@@ -232,7 +238,13 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     });
   }
 
-  private begin(client: Client, spec: WriteSpec, args: Args, delayMs: number) {
+  private begin(
+    client: Client,
+    spec: WriteSpec,
+    args: Args,
+    words: readonly string[],
+    delayMs: number,
+  ) {
     const wait = ++this.last;
     let resolve!: WaitingClient['resolve'];
     const answer = new Promise<string | null>((done) => {
@@ -246,6 +258,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
       database: client.database,
       spec,
       args,
+      words,
       attempt: attempt === null ? noAttempt : [attempt.text(0), attempt.text(1)],
       sinceMs: clock.monotonicMs(),
       isQueued: false,
@@ -297,17 +310,13 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
 
   // The end of a wait
 
-  /**
-   * Ends the wait when the leader confirms that there is no element. It is asked within `delayMs`,
-   * so that it gets many time-outs together.
-   */
-  private timeOut(waiting: WaitingClient, delayMs: number): void {
+  /** Ends the wait when the leader confirms that there is no element. */
+  private timeOut(waiting: WaitingClient): void {
     if (!this.waits.has(waiting.wait) || waiting.isWithdrawn) return;
     waiting.endedMs = this.parts.clock.monotonicMs();
     waiting.endsInLog = isNumbered(waiting);
     this.ending.add(waiting);
-    this.unsent.add(waiting);
-    this.sendWithin(delayMs);
+    this.send(waiting);
   }
 
   /** Ends the wait when the leader confirms that it has taken nothing, and will take nothing. */
@@ -476,9 +485,8 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
       owner: this.owner,
       begun: sent
         .filter(({ isQueued, isWithdrawn }) => !isQueued && !isWithdrawn)
-        .map(({ wait, database, spec, args, attempt, sinceMs, usersMark, isNew }) => {
+        .map(({ wait, database, words, attempt, sinceMs, usersMark, isNew }) => {
           const waitedMs = nowMs - sinceMs;
-          const words = [spec.name, ...args.texts(1)];
           return { wait, database, words, attempt, waitedMs, usersMark, isNew };
         }),
       ended: numbersOf(({ endedMs }) => endedMs !== null),

@@ -8,6 +8,7 @@ import { changeRefusal, olderNodes, refusalText } from '../../group/refusals.js'
 import {
   commandLimits,
   effectiveValue,
+  evictableQueues,
   keepPrefixes,
   sharedValue,
   storedPairs,
@@ -309,6 +310,14 @@ function maxmemoryError(
   return problem === null ? null : failed('maxmemory', problem);
 }
 
+/** Returns the setting whose new value needs the highest level. */
+function highestLevelOf(values: ReadonlyMap<string, string>): { name: string; level: number } {
+  if (values.get(evictableQueues)) return { name: evictableQueues, level: Level.evictableQueues };
+  const limit = commandLimits.find((name) => (values.get(name) ?? '0') !== '0');
+  if (limit !== undefined) return { name: limit, level: Level.commandBudgets };
+  return { name: keyEventsSetting, level: levelOfKeyEvents(values.get(keyEventsSetting) ?? '') };
+}
+
 /** Returns an error if a member would ignore one of these values, or null. */
 async function olderMemberError(
   { group, clock }: ConfigCommandParts,
@@ -321,14 +330,10 @@ async function olderMemberError(
   if (values.get(clusterEnabled) === 'no' && olderNodes(group, standalone, args).length > 0) {
     return refusalText('older-member', seen, standalone, args);
   }
-  const limit = commandLimits.find((name) => (values.get(name) ?? '0') !== '0');
-  const level =
-    limit !== undefined
-      ? Level.commandBudgets
-      : levelOfKeyEvents(values.get(keyEventsSetting) ?? '');
+  const { name, level } = highestLevelOf(values);
   if (level > group.level) {
     const raised = await new LogWriter(group, clock).write(raiseLevelSpec, [String(level)]);
-    const setting = { keys: noKeys, name: limit ?? keyEventsSetting, level };
+    const setting = { keys: noKeys, name, level };
     if ('refusal' in raised) return refusalText(raised.refusal, seen, setting, args);
     if (raised.reply instanceof Error) return raised.reply.message;
   }

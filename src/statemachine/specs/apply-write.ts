@@ -66,7 +66,8 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   if (slot === ABSENT) return false;
   const { policy, maxmemory } = keyspace;
   if (policy === 'noeviction' || (isVolatile(policy) && keyspace.dueMs(slot) === 0)) return true;
-  if (keyspace.protection(slot) === Protection.waitedFor) return true;
+  const isReleased = keyspace.names.isEvictableQueue(args.bytes, args.start(2), args.end(2));
+  if (keyspace.protection(slot) === Protection.waitedFor && !isReleased) return true;
   if (keyspace.names.hasPrefix(args.bytes, args.start(2), args.end(2))) return true;
   return isTree(keyspace.typeOf(slot)) && keyspace.charge(slot) > maxmemory;
 }

@@ -5,13 +5,13 @@
 import type { Args } from '../../resp/args.js';
 import { numeralAt } from '../lua/numbers.js';
 import type { WriteSpec } from './command-spec.js';
-import { keyPositions, useOfKey } from './key-arguments.js';
+import { keyPositions } from './key-arguments.js';
 
 /** Returns the positions of the keys whose elements the command removes or delivers. */
 export function waitedPositions(spec: WriteSpec, args: Args): number[] {
-  if (spec.waiting!.reads !== undefined) return keyPositions(spec, args);
-  const isRemoved = (_at: number, nth: number) => useOfKey(spec, args, nth) === 'RW access delete';
-  return keyPositions(spec, args).filter(isRemoved);
+  const { targetAt } = spec.waiting!;
+  const positions = keyPositions(spec, args);
+  return targetAt === undefined ? positions : positions.filter((at) => at !== targetAt);
 }
 
 /** Maximum length of a time-out that is read. */

@@ -56,6 +56,9 @@ export const notices = {
     'A [former home](../scale/regions.md#move-the-home) has stale keys and no link back.',
   'movable-node-redis':
     'A client may [not reconnect](../develop/redis-clients.md#when-the-leader-changes) later.',
+  'unread-lists':
+    'Protected lists that nobody is waiting for take half of `maxmemory`. They may be ' +
+    '[late replies](../develop/queues.md#let-late-replies-be-evicted).',
   'mixed-passwords':
     'Some nodes [require a password](../operate/access.md#set-a-password) and others do not. ' +
     'Only `cluster status` reports this.',

@@ -5,6 +5,7 @@
 export const settingNotes: Readonly<Record<string, string>> = {
   'maxmemory-policy': 'See [Eviction](../operate/eviction.md).',
   'keep-prefixes': 'See [Eviction](../operate/eviction.md).',
+  'evictable-queues': 'See [Queues](../develop/queues.md#let-late-replies-be-evicted).',
   'command-memory-limit': 'See [Limits](limits.md#work-and-memory-of-one-command).',
   'command-work-limit':
     'After an upgrade, this setting and `command-memory-limit` are 0 until you set them.',

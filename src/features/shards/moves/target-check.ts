@@ -20,7 +20,7 @@ type FactsParts = SpaceParts & Pick<Server, 'live' | 'settings'>;
 
 /** Maximum length of the words before a batch in its command. */
 const batchHeadBytesMax = 1024;
-const equalSettings = ['databases', 'keep-prefixes', 'maxmemory-policy'];
+const equalSettings = ['databases', 'evictable-queues', 'keep-prefixes', 'maxmemory-policy'];
 const upgradeFirst = 'upgrade all its nodes first, and send it TGCACHE RAISE-LEVEL';
 
 const lowerLevel = (remedy: string) =>
@@ -106,8 +106,9 @@ export async function checkTarget(
     );
   }
   for (const [name, value] of own.settings) {
-    const other = new Map(facts.settings).get(name);
-    if (other !== undefined && comparable(name, other) === comparable(name, value)) continue;
+    // An older release doesn't report the settings that it lacks.
+    const other = new Map(facts.settings).get(name) ?? '';
+    if (comparable(name, other) === comparable(name, value)) continue;
     throw new MoveFailure(
       `ERR ${name} is '${value}' in the source and '${other}' in the target: make them equal`,
     );

@@ -1,7 +1,7 @@
 /** The functions and settings of this shard, in a form in which shards compare them. */
 import { createHash } from 'node:crypto';
 import type { SettingPairs } from '../../../group/group.js';
-import { commandLimits, sharedValue } from '../../../group/shared-values.js';
+import { commandLimits, evictableQueues, sharedValue } from '../../../group/shared-values.js';
 import type { Server } from '../../../server/server.js';
 import { commonSettings, comparable } from '../../../settings/shard-settings.js';
 
@@ -43,7 +43,11 @@ export function ownLimits({ sharedSettings }: Pick<Server, 'sharedSettings'>): S
   return commandLimits.map((name) => [name, sharedSettings.clusterSetting(name) ?? '0']);
 }
 
-/** It leaves out the limits, so that it equals that of older releases. */
+/** It leaves out the limits and an empty `evictable-queues`, to match older releases' digests. */
 export function setupDigest(parts: SetupParts): string {
-  return digestOf(JSON.stringify(commonSetup(parts)));
+  const setup = commonSetup(parts);
+  const settings = setup.settings.filter(
+    ([name, value]) => name !== evictableQueues || value !== '',
+  );
+  return digestOf(JSON.stringify({ ...setup, settings }));
 }

@@ -1,10 +1,12 @@
 /**
  * The names of keys that are never evicted: those under the shared setting `keep-prefixes`, and
  * those that clients have waited for. The latter are part of the state and outlive their keys, as a
- * queue without jobs is no key. A name counts in all databases.
+ * queue without jobs is no key. A name counts in all databases. Waiting doesn't protect names that
+ * match the shared setting `evictable-queues`.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
-import { latin1Text } from '../../bytes/latin1.js';
+import { globMatchesRange } from '../../bytes/glob.js';
+import { latin1Bytes, latin1Text } from '../../bytes/latin1.js';
 import { decodePrefix, startsWith } from '../../bytes/prefixes.js';
 import { hashBytes } from '../records/key-hash.js';
 
@@ -12,6 +14,9 @@ export class ProtectedNames {
   /** The value of `keep-prefixes`: texts for decodePrefix(), separated by spaces. */
   text = '';
   prefixes: readonly Uint8Array[] = [];
+  /** The value of `evictable-queues`, in the same format. */
+  private patternText = '';
+  private patterns: readonly Uint8Array[] = [];
   /** The names that clients have waited for, with their hashes. The last one is the newest. */
   private readonly waitedFor = new Map<string, number>();
   /** Number of these names by hash, so that other keys need no text. */
@@ -39,6 +44,31 @@ export class ProtectedNames {
     return this.prefixes.some((prefix) => startsWith(bytes, start, end, prefix));
   }
 
+  /** Returns true if `text` differs from the previous value of `evictable-queues`. */
+  usePatterns(text: string): boolean {
+    if (text === this.patternText) return false;
+    this.patternText = text;
+    this.patterns = text === '' ? [] : text.split(' ').map(decodePrefix);
+    for (const [name, hash] of this.waitedFor) {
+      if (this.isEvictableQueue(latin1Bytes(name), 0, name.length)) this.forget(name, hash);
+    }
+    return true;
+  }
+
+  get hasPatterns(): boolean {
+    return this.patterns.length > 0;
+  }
+
+  /** Returns true if waiting for a key of this name doesn't protect it. */
+  isEvictableQueue(bytes: Uint8Array, start: number, end: number): boolean {
+    return this.patterns.some((pattern) => globMatchesRange(pattern, bytes, start, end));
+  }
+
+  /** Like isWaitedFor(), for a name with one character per byte. */
+  hasName(name: string): boolean {
+    return this.waitedFor.has(name);
+  }
+
   /** All names that clients have waited for, from the oldest on. */
   get allWaitedFor(): readonly string[] {
     return [...this.waitedFor.keys()];
@@ -58,9 +88,10 @@ export class ProtectedNames {
   /**
    * Makes the name the newest one. When there are too many, the oldest one is forgotten, but its
    * present keys stay as they are. So do those of a name that is too long. Returns false if the
-   * name was known.
+   * name was known, or is that of an evictable queue.
    */
   addWaitedFor(name: Uint8Array): boolean {
+    if (this.isEvictableQueue(name, 0, name.length)) return false;
     if (name.length > agreedLimits.waitedNameBytesMax) return true;
     const text = latin1Text(name);
     const known = this.waitedFor.get(text);
@@ -71,10 +102,14 @@ export class ProtectedNames {
     this.count(hash, 1);
     if (this.waitedFor.size > agreedLimits.waitedNamesMax) {
       const [oldest] = this.waitedFor;
-      this.waitedFor.delete(oldest![0]);
-      this.count(oldest![1], -1);
+      this.forget(...oldest!);
     }
     return true;
+  }
+
+  private forget(name: string, hash: number): void {
+    this.waitedFor.delete(name);
+    this.count(hash, -1);
   }
 
   private count(hash: number, more: number): void {

@@ -46,9 +46,16 @@ export class ProtectingPolicy implements EvictionPolicy {
   /** Also called when the reason to keep the key may have changed. */
   adopt(slot: number): void {
     const { state } = this;
-    const before = state.records.protection(slot);
-    // What clients have waited for is kept as long as it exists.
-    if (before === Protection.waitedFor) return;
+    let before = state.records.protection(slot);
+    if (before === Protection.waitedFor) {
+      // What clients have waited for is kept as long as it exists, unless a setting releases it.
+      if (!this.isEvictableQueue(slot)) return;
+      // The record only holds one reason, so a string may also have been written with NOEVICT.
+      if (!isTree(state.records.typeOf(slot))) {
+        before = Protection.untilDue;
+        state.protect(slot, before);
+      }
+    }
     const reason = this.reasonFor(slot);
     if (reason === Protection.none) {
       const { records } = state;
@@ -102,6 +109,12 @@ export class ProtectingPolicy implements EvictionPolicy {
 
   private isProtected(slot: number): boolean {
     return this.state.records.protection(slot) !== Protection.none;
+  }
+
+  private isEvictableQueue(slot: number): boolean {
+    if (!this.names.hasPatterns) return false;
+    const { bytes, start } = this.state.valueAt(slot);
+    return this.names.isEvictableQueue(bytes, start - this.state.records.keyLength(slot), start);
   }
 
   private reasonFor(slot: number): number {

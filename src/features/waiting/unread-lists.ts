@@ -1,0 +1,105 @@
+/**
+ * Reports protected lists that take much of the memory although no client is waiting for them. They
+ * may be replies that arrived after their caller timed out, which nobody will ever read.
+ */
+import type { Notice } from '../../group/node-reports.js';
+import { ReadableKeys } from '../../server/acl/readable-keys.js';
+import type { Server } from '../../server/server.js';
+import { Protection, type StreamedView } from '../../statemachine/api/keys.js';
+import { encodePrefix } from '../../statemachine/api/links.js';
+import { typeOfValue } from '../../statemachine/api/values.js';
+import { waitingLimits } from './limits.js';
+import type { WaitQueue } from './wait-queue.js';
+
+/** The share of `maxmemory` from which the lists are reported. */
+const noticedShare = 0.5;
+const examplesMax = 3;
+const exampleBytesMax = 120;
+
+interface Tally {
+  lists: number;
+  bytes: number;
+  readonly examples: Buffer[];
+}
+
+const newTally = (): Tally => ({ lists: 0, bytes: 0, examples: [] });
+
+export class UnreadLists {
+  /** The result of the last complete scan. */
+  private found = newTally();
+  private counting = newTally();
+  private slot = 0;
+
+  constructor(
+    private readonly server: Pick<Server, 'group' | 'acl'>,
+    private readonly queue: Pick<WaitQueue, 'hasWaiters'>,
+  ) {}
+
+  /** Scans the next few keys. Only the leader does that, because it knows all waiting clients. */
+  tick(): void {
+    const { group } = this.server;
+    const keyspace = group.keyspace();
+    if (!group.isLeader || keyspace.isReleased || !isMuch(keyspace, keyspace.protectedBytes)) {
+      this.found = newTally();
+      return this.restart();
+    }
+    const end = Math.min(keyspace.slotLimit, this.slot + waitingLimits.unreadListSlotsPerCheck);
+    for (; this.slot < end; this.slot++) this.count(keyspace, this.slot);
+    if (this.slot < keyspace.slotLimit) return;
+    this.found = this.counting;
+    this.restart();
+  }
+
+  private restart(): void {
+    this.counting = newTally();
+    this.slot = 0;
+  }
+
+  private count(keyspace: StreamedView, slot: number): void {
+    if (keyspace.protection(slot) !== Protection.waitedFor || !keyspace.isLive(slot)) return;
+    if (typeOfValue(keyspace, slot).name !== 'list') return;
+    const start = keyspace.keyStart(slot);
+    const name = Buffer.from(
+      keyspace.keyBuffer(slot).subarray(start, start + keyspace.keyLength(slot)),
+    );
+    if (keyspace.names.hasPrefix(name, 0, name.length)) return;
+    if (this.queue.hasWaiters(name.toString('latin1'))) return;
+    const { counting } = this;
+    counting.lists++;
+    counting.bytes += keyspace.charge(slot);
+    const isExample = counting.examples.length < examplesMax && name.length <= exampleBytesMax;
+    if (isExample) counting.examples.push(name);
+  }
+
+  notices(): Notice[] {
+    const keyspace = this.server.group.keyspace();
+    const { lists, bytes, examples } = this.found;
+    if (lists === 0 || !isMuch(keyspace, bytes)) return [];
+    const names = examples.filter((name) => this.isPublic(name)).map(encodePrefix);
+    const such = names.length === 0 ? '' : `, such as ${names.join(', ')},`;
+    const percent = Math.round((100 * bytes) / keyspace.maxmemory);
+    return [
+      {
+        check: 'unread-lists',
+        nodes: [],
+        cause:
+          `Lists that no client is waiting for${such} take ${percent}% of maxmemory. They can't ` +
+          'be evicted, because clients have blocked on them before.',
+        remedy:
+          "The console's Queues page shows them. If they hold jobs, check their workers. If they " +
+          'hold no jobs, but late replies for example, add their pattern to evictable-queues.',
+      },
+    ];
+  }
+
+  /** Any user may see a notice, so it only names the keys that all of them may read. */
+  private isPublic(name: Buffer): boolean {
+    return this.server.acl.all.every(
+      (user) => !user.enabled || new ReadableKeys(user, null).has(name, 0, name.length),
+    );
+  }
+}
+
+function isMuch({ maxmemory, policy }: StreamedView, bytes: number): boolean {
+  return maxmemory > 0 && policy !== 'noeviction' && bytes >= maxmemory * noticedShare;
+}
