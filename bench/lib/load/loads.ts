@@ -63,6 +63,7 @@ export function makeLoad(name: string, shape: LoadShape): Load {
   const makers: Readonly<Record<string, Make>> = {
     SET: set,
     GET: get,
+    PUBLISH: (random) => encodeCommand('PUBLISH', `channel:${random(100)}`, value),
     '90/10': (random) => (random(10) === 0 ? set(random) : get(random)),
     INCR: (random) => encodeCommand('INCR', `counter:${random(keys)}`),
     LIMITER: (random) =>

@@ -88,6 +88,10 @@ export const selections: Readonly<Record<string, Selection>> = {
       row('GET', 50, 64, reads),
     ],
   },
+  pipelines: {
+    about: 'pipelines of the cheapest commands, which show any overhead per command',
+    rows: ['GET', 'SET', 'PUBLISH'].map((load) => row(load, 50, 64, ['tgcache', 'redisSynced'])),
+  },
   latencies: {
     about: 'latencies at half and at four fifths of the highest rate',
     rows: ['SET', 'GET'].flatMap((load) =>
