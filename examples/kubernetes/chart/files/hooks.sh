@@ -55,6 +55,10 @@ check_evictions() {
         noeviction,* | volatile-*) evicts=yes ;;
       esac
       ;;
+    evictable-queues)
+      read -ra news <<<"$3"
+      for new in "${news[@]}"; do [[ " $now " == *" $new "* ]] || evicts=yes; done
+      ;;
     keep-prefixes)
       read -ra olds <<<"$now"
       read -ra news <<<"$3"

@@ -4,6 +4,7 @@ command-memory-limit: auto
 command-work-limit: "150000000"
 databases: "16"
 default-ttl: "0"
+evictable-queues: ""
 keep-prefixes: ""
 max-ttl: "0"
 maxkeys: "0"

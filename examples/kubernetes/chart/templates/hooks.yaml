@@ -22,7 +22,7 @@
       {{- $word := last $change | replace "'" "'\\''" | squote }}
       {{- if ne $key "databases" }}{{ $words = concat $words (list $key $word) }}{{ end }}
       {{- if has $key (list "maxmemory" "maxkeys") }}{{ $word = include "tgcache.limit" (list $ $installed (last $change)) }}{{ end }}
-      {{- if and (not $values.allowLessMemory) (has $key (list "maxmemory" "maxkeys" "keep-prefixes" "maxmemory-policy")) }}
+      {{- if and (not $values.allowLessMemory) (has $key (list "maxmemory" "maxkeys" "keep-prefixes" "evictable-queues" "maxmemory-policy")) }}
         {{- $limits = printf "check_evictions %s %s %s" $name $key $word | append $limits }}
       {{- end }}
     {{- end }}
