@@ -45,6 +45,8 @@ export class Broadcast implements MessageBroadcast {
   private warnedMs = Number.NEGATIVE_INFINITY;
   private confirmedMs = 0;
   private relieve = () => {};
+  /** The peers during this event loop iteration, or null until they are needed. */
+  private peers: readonly NodeId[] | null = null;
 
   constructor(private readonly options: BroadcastOptions) {
     this.exchange = new SubscriberExchange(options);
@@ -81,7 +83,7 @@ export class Broadcast implements MessageBroadcast {
   }
 
   publish(message: PublishedMessage): number {
-    const peers = this.options.peers();
+    const peers = this.peers ?? this.findPeers();
     if (peers.length === 0) return 0;
     const { kind, channel, payload } = message;
     const bytes = encodePublished({ isShard: kind === 'shard', channel, payload });
@@ -96,6 +98,15 @@ export class Broadcast implements MessageBroadcast {
       } else if (subscribers > 0) this.drop(peer, 1);
     }
     return reached;
+  }
+
+  /** Listing the peers takes longer than sending a short message to them. */
+  private findPeers(): readonly NodeId[] {
+    this.peers = this.options.peers();
+    this.options.clock.endOfIteration(() => {
+      this.peers = null;
+    });
+    return this.peers;
   }
 
   /**

@@ -10,7 +10,10 @@ import type { PubSub } from './pubsub.js';
 
 export interface PeerMessagesParts {
   readonly clock: Pick<Clock, 'monotonicMs' | 'nextIteration'>;
-  readonly pubsub: Pick<PubSub, 'deliver' | 'deliverInTurn' | 'isBackedUp' | 'countHere'>;
+  readonly pubsub: Pick<
+    PubSub,
+    'deliver' | 'deliverInTurn' | 'isBackedUp' | 'countHere' | 'hasListeners'
+  >;
 }
 
 interface Queued {
@@ -46,6 +49,7 @@ export class PeerMessages {
   /** The payload only needs to stay valid during the call. */
   receive(sender: string, message: PublishedMessage): void {
     const { pubsub } = this.parts;
+    if (message.kind === 'channel' && !pubsub.hasListeners) return;
     if (this.hasBudget && !this.queues.has(sender) && !pubsub.isBackedUp(message)) {
       this.deliver(message);
     } else if (pubsub.countHere(message) > 0) {

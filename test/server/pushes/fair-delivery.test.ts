@@ -112,7 +112,7 @@ it('a full queue is delivered at once rather than dropped', { tags: 'slow' }, as
   const node = await startNode();
   const { peerMessages, pubsub } = node.server;
   const delivered: number[] = [];
-  pubsub.countHere = () => 1;
+  await subscribe(node, 'news');
   pubsub.deliver = pubsub.deliverInTurn = ({ payload }) => delivered.push(payload[0]!);
   const payload = new Uint8Array(2 ** 20);
   for (const at of range(50)) {
