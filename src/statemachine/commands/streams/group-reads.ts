@@ -132,7 +132,11 @@ function replyPending(
     }
     return;
   }
-  const owners = consumer === null ? groups.busyConsumers(group) : [consumer];
+  // The reply outlives the command's arguments, so it needs its own copy of the name.
+  const owners =
+    consumer === null
+      ? groups.busyConsumers(group)
+      : [{ ...consumer, name: groups.nameOf(group, consumer.number) }];
   const names = new Map(owners.map(({ number, name }) => [number, name]));
   const hold = () => {
     tree.seekAt(items.from);
