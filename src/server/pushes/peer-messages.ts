@@ -52,7 +52,7 @@ export class PeerMessages {
     if (message.kind === 'channel' && !pubsub.hasListeners) return;
     if (this.hasBudget && !this.queues.has(sender) && !pubsub.isBackedUp(message)) {
       this.deliver(message);
-    } else if (pubsub.countHere(message) > 0) {
+    } else if (!this.hasBudget || this.hasSubscribers(message)) {
       this.enqueue(sender, { ...message, payload: new Uint8Array(message.payload) });
     }
     if (!this.hasBudget || this.queues.size > 0) this.schedule();
@@ -61,6 +61,15 @@ export class PeerMessages {
   private get hasBudget(): boolean {
     const { turnMsMax, peerMessageBytesPerTurnMax } = serverLimits;
     return this.spentMs < turnMsMax && this.spentBytes < peerMessageBytesPerTurnMax;
+  }
+
+  /** Matching many patterns takes time too, so it counts toward the turn. */
+  private hasSubscribers(message: PublishedMessage): boolean {
+    const { clock, pubsub } = this.parts;
+    const begunMs = clock.monotonicMs();
+    const count = pubsub.countHere(message);
+    this.spentMs += clock.monotonicMs() - begunMs;
+    return count > 0;
   }
 
   private deliver(message: PublishedMessage): void {

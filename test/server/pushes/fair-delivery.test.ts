@@ -108,6 +108,25 @@ it('a burst for a busy node arrives whole, while other publishers go on', {
   expect(leader.server.broadcast.dropped).toBe(0);
 });
 
+it("the time for matching other nodes' messages counts toward the turn", async () => {
+  const node = await startNode();
+  const subscriber = await subscribe(node, 'news');
+  const { peerMessages, pubsub } = node.server;
+  slowDown(node, 4);
+  const countHere = pubsub.countHere.bind(pubsub);
+  pubsub.countHere = (message) => {
+    node.sim.works(4);
+    return countHere(message);
+  };
+  const startMs = node.sim.now;
+  for (const at of range(100)) {
+    peerMessages.receive('n2', { kind: 'channel', channel: 'news', payload: Buffer.from(`${at}`) });
+  }
+  expect(node.sim.now - startMs).toBeLessThan(serverLimits.turnMsMax + 4);
+  await until(() => subscriber.pushes.length === 100);
+  expect(numbersOf(subscriber)).toEqual(range(100));
+});
+
 it('a full queue is delivered at once rather than dropped', { tags: 'slow' }, async () => {
   const node = await startNode();
   const { peerMessages, pubsub } = node.server;
