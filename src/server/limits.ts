@@ -12,7 +12,7 @@ export const serverLimits = {
    * The time for which one connection's commands run before others get their turn. Writing messages
    * to subscribers has the same budget, and so has delivering those of other nodes.
    */
-  turnMsMax: 10,
+  turnMsMax: 5,
   /**
    * Maximum expected running time of one client's unanswered commands. Other clients' writes may
    * have to wait for them.
