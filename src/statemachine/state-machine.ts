@@ -134,6 +134,7 @@ export class StateMachine {
     this.useLevel(levelIn(this.settings.get(levelSetting)));
     // The state already is as this setting requires.
     keyspace.names.usePrefixes(this.protectedPrefixes);
+    keyspace.names.usePatterns(this.evictableQueues);
     this.useSettings();
   }
 
@@ -469,6 +470,10 @@ export class StateMachine {
     return this.level < Level.protectedKeys ? '' : (this.settings.get('keep-prefixes') ?? '');
   }
 
+  private get evictableQueues(): string {
+    return this.level < Level.evictableQueues ? '' : (this.settings.get('evictable-queues') ?? '');
+  }
+
   private useLevel(level: number): void {
     this.keyspace.level = level;
     this.scripts.level = level;
@@ -493,6 +498,7 @@ export class StateMachine {
       memoryHeadroom: number(memoryHeadroomSetting),
     });
     this.keyspace.protectPrefixes(this.protectedPrefixes);
+    this.keyspace.releaseQueues(this.evictableQueues);
     this.applyContext.defaultTtlMs = number('default-ttl') * 1000;
     this.applyContext.databaseCount = Number(this.settings.get('databases') ?? DATABASES_MAX);
     this.applyContext.maxTtlMs = number('max-ttl') * 1000;
