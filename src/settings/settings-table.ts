@@ -726,6 +726,13 @@ const clientRows: readonly Row[] = [
       'Cluster does.',
   },
   {
+    name: 'http-idle-timeout',
+    default: '65',
+    schema: time('s', 1, 86_400),
+    fixed: true,
+    doc: "Seconds after which idle HTTP connections are closed; must exceed a proxy's own timeout.",
+  },
+  {
     name: 'http-allow-origin',
     default: '',
     schema: origins,

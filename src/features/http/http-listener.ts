@@ -82,7 +82,6 @@ export class HttpListener implements ClientListener {
       headersTimeout: httpLimits.httpHeadersMsMax,
       requestTimeout: httpLimits.httpRequestMsMax,
       connectionsCheckingInterval: httpLimits.httpSlowCheckMs,
-      keepAliveTimeout: httpLimits.httpIdleMsMax,
     },
     (request, response) => this.take(request, response),
   );
@@ -104,6 +103,7 @@ export class HttpListener implements ClientListener {
     private readonly server: Server,
     private readonly options: HttpListenerOptions,
   ) {
+    this.http.keepAliveTimeout = 1000 * Number(server.settings.redisValue('http-idle-timeout'));
     this.router = new Router(options.routes);
     this.bodies = new Bodies(server.clock);
     this.access = new Access(server, new Set(options.names));

@@ -23,7 +23,7 @@ export const httpLimits = {
   httpHeadersMsMax: 10_000,
   httpRequestMsMax: 300_000,
   httpSlowCheckMs: 10_000,
-  /** Maximum pause between two parts of a body, and time that an idle connection is kept. */
+  /** Maximum pause between two parts of a body. */
   httpIdleMsMax: 65_000,
   /** Maximum size of a reply of /v1/command. */
   commandReplyBytesMax: 2 * MiB,
