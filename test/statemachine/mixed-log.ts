@@ -110,6 +110,7 @@ export class MixedLog {
     this.sendEverything(count);
     this.configure({ maxmemory: '150000' });
     this.useLinks(count / 4);
+    this.configure({ 'evictable-queues': 'l[01]' });
     this.useShards(count / 4);
   }
 
