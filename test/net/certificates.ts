@@ -21,6 +21,8 @@ export interface CertificateWishes {
   readonly usages?: readonly ('serverAuth' | 'clientAuth')[];
   /** Days from now. A negative number gives an expired certificate. */
   readonly days?: number;
+  /** Text for a private extension. */
+  readonly note?: string;
 }
 
 /** PEM texts. */
@@ -71,6 +73,7 @@ export async function makeAuthority(
         new x509.BasicConstraintsExtension(false),
         new x509.SubjectAlternativeNameExtension(alternativeNames(wishes)),
         ...(usages ? [new x509.ExtendedKeyUsageExtension(usages)] : []),
+        ...(wishes.note ? [new x509.Extension('1.2.3.4', false, Buffer.from(wishes.note))] : []),
       ],
     });
     return { cert: `${certificate.toString('pem')}\n`, key: await pemOfKey(own) };

@@ -355,6 +355,13 @@ describe('renewal', () => {
     await Promise.all([once(socket, 'close'), trust(other)]);
   });
 
+  it("doesn't mistake a trusted certificate in an extension for the connection's own", async () => {
+    await trust(authority, other);
+    const socket = await openConnection(await other.issue({ note: `\n${ada.cert}` }));
+    expect(await echo(socket)).toBe('echo hello');
+    await Promise.all([once(socket, 'close'), trust(authority)]);
+  });
+
   it('closes a connection that relied on an intermediate CA that was removed', async () => {
     const intermediate = await makeAuthority('Intermediate', { issuer: authority });
     await trust(authority, intermediate);

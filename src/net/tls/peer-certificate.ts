@@ -18,7 +18,11 @@ export function hasPeerCertificate(socket: TLSSocket): boolean {
 /** Returns the certificate without its issuers, or undefined if the other side presented none. */
 export function peerCertificate(socket: TLSSocket): X509Certificate | undefined {
   const raw = encodingOf(socket);
-  return raw && new X509Certificate(raw);
+  if (raw === undefined) return undefined;
+  // The parser looks for PEM first. Given DER, it would return a certificate that is only quoted in
+  // an extension, and anyone can quote a trusted one.
+  const lines = raw.toString('base64').replace(/.{1,64}/g, '$&\n');
+  return new X509Certificate(`-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`);
 }
 
 /**
