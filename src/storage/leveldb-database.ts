@@ -290,6 +290,8 @@ export class LevelDb {
 
   async close(): Promise<void> {
     await this.writes;
+    // A merge that is waiting for these reads must start before the database counts as closed.
+    await Promise.allSettled(this.reads);
     await this.reopening;
     this.#failed ??= new TgError('STORAGE_FAILED', `${this.path} is closed`);
     await this.db.close();

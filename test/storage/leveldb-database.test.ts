@@ -140,6 +140,14 @@ it('frees the space of data that was deleted during a read', async () => {
   await database.close();
 });
 
+it('closes without failing a merge that is waiting for a read', async () => {
+  const database = await LevelDb.open(dir, true);
+  const [first, last] = [Buffer.from('1'), Buffer.from('2')];
+  await database.batch([{ type: 'put', key: first, value: first }], false);
+  const all = [database.pairs(first, last), database.reclaim(first, last), database.close()];
+  expect(await Promise.all(all)).toHaveLength(3);
+});
+
 it('writes larger tables while the database is large, and loses nothing at a change', async () => {
   onTestFinished(useLimits({ tableBytesMin: 64 * KiB, tableBytesMax: 256 * KiB, tablesWanted: 4 }));
   const database = await LevelDb.open(dir, true);
