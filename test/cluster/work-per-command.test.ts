@@ -47,12 +47,12 @@ it('a SET', async () => {
 
 it('a GET', async () => {
   expect(await countsOf(['GET', 'k'])).toMatchInlineSnapshot(
-    `"2.5 messages, 0.0 writes, 0.4 timers, 10.5 stages, 0.0 immediates"`,
+    `"2.6 messages, 0.0 writes, 0.3 timers, 10.5 stages, 0.0 immediates"`,
   );
 });
 
 it('a GET under a lease', async () => {
   expect(await countsOf(['GET', 'k'], { 'read-consistency': 'lease' })).toMatchInlineSnapshot(
-    `"0.1 messages, 0.0 writes, 0.2 timers, 3.8 stages, 0.0 immediates"`,
+    `"0.1 messages, 0.0 writes, 0.1 timers, 3.8 stages, 0.0 immediates"`,
   );
 });
