@@ -95,9 +95,11 @@ export class Prober {
       if (opened === timedOut) throw new Error(`no answer within ${ms} ms`);
       return opened;
     };
-    if (await shared.ping(open)) return;
     // Whatever has silenced the spare connection may have happened before this one was opened.
-    if (openedAtMs > shared.aliveAtMs && (await shared.ping(open))) return;
+    const isDoubted = openedAtMs > shared.aliveAtMs;
+    if (await shared.ping(open, isDoubted)) return;
+    // Another client's ping may have been running already.
+    if (isDoubted && (await shared.ping(open))) return;
     throw new Error('no answer in time');
   }
 

@@ -14,6 +14,9 @@ import { inputCommand, shouldRestart, type Upload } from './upload-check.js';
 /** The time in ms that a node has for an answer. */
 export const answerMsMax = 1000;
 
+/** The time in ms after which a spare connection that may have been forgotten is replaced. */
+const doubtedMsMax = 250;
+
 const probes = new Map<unknown, SharedProbe>();
 
 export class SharedProbe {
@@ -46,9 +49,12 @@ export class SharedProbe {
     this.close();
   }
 
-  /** Resolves with false if the spare connection has gone silent, and rejects if none opens. */
-  ping(open: () => Promise<Connection>): Promise<boolean> {
-    this.pinging ??= this.reach(open).finally(() => {
+  /**
+   * Resolves with false if the spare connection has gone silent, and rejects if none opens. If its
+   * silence would prove nothing, pass `isDoubted`, so that it is replaced after a short wait.
+   */
+  ping(open: () => Promise<Connection>, isDoubted = false): Promise<boolean> {
+    this.pinging ??= this.reach(open, isDoubted).finally(() => {
       this.pinging = null;
     });
     return this.pinging;
@@ -72,15 +78,15 @@ export class SharedProbe {
     });
   }
 
-  private async reach(open: () => Promise<Connection>): Promise<boolean> {
+  private async reach(open: () => Promise<Connection>, isDoubted: boolean): Promise<boolean> {
     // A ping that is queued behind a hanging read would make a live node look dead.
     await this.reading;
     if (this.connection?.isLost === false) {
       // Unlike PING, this command needs no permission. An error reply is a sign of life too.
       const ping = Promise.allSettled([this.connection.send(['HELLO'])]);
-      if ((await bounded(ping, { ms: answerMsMax })) === timedOut) {
+      if ((await bounded(ping, { ms: isDoubted ? doubtedMsMax : answerMsMax })) === timedOut) {
         this.close();
-        return false;
+        if (!isDoubted) return false;
       }
     }
     if (this.users > 0 && this.connection?.isLost !== false) await this.reopen(open);

@@ -46,6 +46,16 @@ it('a forgotten connection is replaced within two seconds, each time', async () 
   }
 });
 
+it('it is replaced as quickly if a spare connection from before it was forgotten too', async () => {
+  const { node } = await started();
+  const worker = await connectTo(node);
+  await worker.blPop('jobs', 2);
+  const client = await connectTo(node);
+  await client.get('k');
+  forgetConnections();
+  expect(await timed(client.get('k'))).toEqual(['v', 1]);
+});
+
 const page = 'x'.repeat(400_000);
 
 it.each(['open', 'closed'])(
