@@ -14,17 +14,24 @@ interface KeyvSite {
   readonly type: string | null | undefined;
 }
 
+type HasMany = (keys: readonly string[]) => Promise<boolean[]>;
+
 export class HasHider {
   private readonly sites: KeyvSite[] = [];
   private nextType: KeyvSite['type'];
   private readonly prototype: object;
+  /** True once Keyv's `hasMany` has passed a key without the namespace. */
+  private omitsNamespace = false;
 
   /**
    * Keyv checks whether a store is a Map before it attaches it, in a method that reveals its class,
    * even a minified one. Until then, a proxy of the prototype watches for that check. An accessor
    * on the store would do too, but tools that stub its methods would stumble over it.
    */
-  constructor(private readonly store: object) {
+  constructor(
+    private readonly store: object,
+    private readonly namespace: () => string | null,
+  ) {
     this.prototype = Object.getPrototypeOf(store);
     const getPrototypeOf = (): object => {
       const isCheck = (site: NodeJS.CallSite) =>
@@ -64,13 +71,24 @@ export class HasHider {
         const [caller] = callersOf(get, 1);
         const site = caller?.getFunctionName() === name ? this.siteOf(caller) : undefined;
         if (site === undefined) return method;
-        return name === 'hasMany' && hasBrokenHasMany(site.version) ? method : undefined;
+        const isBroken = name === 'hasMany' && hasBrokenHasMany(site.version);
+        return isBroken ? this.replacementFor(method as HasMany) : undefined;
       };
       const set = (replacement: unknown) => {
         method = replacement;
       };
       Object.defineProperty(store, name, { configurable: true, get, set });
     }
+  }
+
+  /** Keyv's broken `hasMany` works if it adds no namespace, and it honors `throwOnErrors`. */
+  private replacementFor(hasMany: HasMany): HasMany | undefined {
+    const namespace = this.namespace();
+    if (!namespace || this.omitsNamespace) return undefined;
+    return (keys) => {
+      this.omitsNamespace ||= keys.some((key) => !key.startsWith(`${namespace}:`));
+      return hasMany.call(this.store, keys);
+    };
   }
 
   private siteOf(caller: NodeJS.CallSite): KeyvSite | undefined {

@@ -117,7 +117,7 @@ export class KeyvStore extends EventEmitter {
     }
     // A guarded store answers `has` itself, because its `get` would expect a fill.
     this.throwsInHas = throwOnErrors ?? (guardFills ? false : null);
-    this.hider = this.throwsInHas === null ? new HasHider(this) : null;
+    this.hider = this.throwsInHas === null ? new HasHider(this, () => this.name) : null;
     this.canDropValues = guardFills || others.retryInvalidations === true;
     if (prefix === '') {
       throw new TypeError(

@@ -69,6 +69,21 @@ it.each(versions.keyv)('Keyv %s stores, finds and deletes keys', async (version)
   expect(await keyv.get('b')).toBeUndefined();
 });
 
+it.each([{ useKeyPrefix: false }, { namespace: undefined }])(
+  "Keyv 5.5.1's hasMany honors throwOnErrors with %o",
+  async (options) => {
+    const own = await connect({ servers: [url] });
+    const { Keyv } = load('keyv', '5.5.1');
+    const keyv = new Keyv({ store: keyvStore(own), throwOnErrors: true, ...options });
+    onTestFinished(() => keyv.disconnect());
+    keyv.on('error', () => {});
+    await keyv.set('unprefixed', 1);
+    expect(await keyv.hasMany(['unprefixed'])).toEqual([true]);
+    own.destroy();
+    await expect(keyv.hasMany(['never read'])).rejects.toThrow();
+  },
+);
+
 it.each(versions['cache-manager'])('cache-manager %s wraps a loader', async (version) => {
   const stores = [newKeyv('5', `manager${version}`)];
   const cache = load('cache-manager', version).createCache({ stores, ttl: 60_000 });
