@@ -28,6 +28,9 @@ const quietMsMax: ReadonlyMap<string, number> = new Map([
 /** Another attempt may be somewhat slower than the first one. */
 const retryMargin = 1.2;
 
+/** A shorter upload mostly measures latency rather than a rate, and a restart loses very little. */
+const measuredMsMin = 1000;
+
 /** Reads the reply to `inputCommand`. Returns null if the server doesn't support it. */
 export async function handleIn(answer: Promise<unknown>): Promise<string | null> {
   try {
@@ -50,9 +53,11 @@ export async function shouldRestart(
   const [state, quietMs] = listOf(await ask());
   const hasStalled = Number(quietMs) >= (quietMsMax.get(String(state)) ?? Number.POSITIVE_INFINITY);
   if (!hasStalled || state !== 'partial') return hasStalled;
+  const activeMs = elapsedMs - Number(quietMs);
+  if (activeMs < measuredMsMin) return true;
   // A 0.12.0 node doesn't report the bytes. The time so far is then the least that we need again.
   const [, , arrivedBytes = bytes] = listOf(await ask('WITHBYTES'));
-  const neededMs = ((elapsedMs - Number(quietMs)) * bytes) / Math.max(1, Number(arrivedBytes));
+  const neededMs = (activeMs * bytes) / Math.max(1, Number(arrivedBytes));
   return neededMs * retryMargin <= leftMs;
 }
 
