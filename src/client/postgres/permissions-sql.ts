@@ -62,7 +62,8 @@ const isWithheldByDefault = `EXISTS (SELECT FROM pg_default_acl
 
 /**
  * Makes the grants that the old `allow` left out, if the owner's default privileges withhold new
- * functions from PUBLIC. Otherwise, a missing grant means that an administrator has revoked it.
+ * functions from PUBLIC. Otherwise, or if a role may run some of the functions, a missing grant
+ * is an administrator's choice.
  */
 export const completeOldAllows = `
 FOR item IN SELECT signature, grantee::regrole
@@ -71,7 +72,10 @@ FOR item IN SELECT signature, grantee::regrole
     aclexplode((SELECT relacl FROM pg_class
       WHERE relnamespace = ${ourSchema} AND relname = 'outbox'))
   WHERE privilege_type = 'INSERT' AND grantee <> 0
-  AND NOT has_function_privilege(grantee, signature, 'EXECUTE')
+  AND NOT EXISTS (SELECT FROM ${ourPublicFunctions}
+    AND has_function_privilege(grantee, oid, 'EXECUTE'))
+  -- Sorting finds all rows before the first grant changes the condition.
+  ORDER BY grantee
 LOOP
   EXECUTE format('GRANT EXECUTE ON FUNCTION %s TO %s', item.signature, item.grantee);
 END LOOP;`;

@@ -218,6 +218,15 @@ describe('where PUBLIC has no privileges', () => {
     },
   );
 
+  it('an upgrade adds nothing to a role that was only granted some functions', async () => {
+    const { shop, boss } = await start('0.11.0');
+    await boss.query(
+      "SELECT tgcache.allow('app'); GRANT EXECUTE ON FUNCTION tgcache_invalidate TO app",
+    );
+    await current.postgres(boss).install();
+    expect(await shop.sql(canClear('app'))).toEqual([false]);
+  });
+
   it.each(['0.10.0', '0.11.0'])('the library of %s works with the current SQL', async (release) => {
     const [{ shop, boss, app, warnings }, node] = [await start('current'), await startNode()];
     const library = libraries[release]!;
