@@ -15,16 +15,16 @@ let nodeJs: string | undefined;
 /** Returns the path of Node.js. The tests may run under Bun, but a node can't. */
 export function findNodeJs(): string {
   if (process.versions.bun === undefined) return process.execPath;
-  // A version manager's shim may run Node.js as a child, which our signals wouldn't reach.
-  nodeJs ??= execFileSync(findOnPath(), ['--print', 'process.execPath'], {
-    env: environment(),
-    encoding: 'utf8',
-    windowsHide: true,
-  })
-    .trim()
-    .split('\n')
-    .at(-1)!;
+  nodeJs ??= resolveShim(findOnPath());
   return nodeJs;
+}
+
+/** A version manager's shim may run Node.js as a child, which our signals wouldn't reach. */
+function resolveShim(file: string): string {
+  const options = { env: environment(), encoding: 'utf8', windowsHide: true } as const;
+  const output = execFileSync(file, ['--print', "'execPath=' + process.execPath"], options);
+  // The shim may print messages of its own.
+  return /execPath=(.+)/.exec(output)?.[1] ?? file;
 }
 
 function findOnPath(): string {

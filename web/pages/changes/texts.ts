@@ -30,7 +30,7 @@ export function whatHappened({ event }: ShownChange): readonly [icon: string, wo
   return words[event] ?? ['edit', event];
 }
 
-/** Returns a duration without parts that are zero: 1 h instead of 1 h 00 m. */
+/** Returns a duration without parts that are zero: 1h instead of 1h 0m. */
 function shortSpan(ms: number): string {
   return ms < 1000 ? `${Math.ceil(ms)} ms` : span(ms).replace(/ 0\w$/, '');
 }

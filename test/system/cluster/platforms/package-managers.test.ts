@@ -91,6 +91,7 @@ describe.each([
 it.each([
   ['replaces itself', 'exec manager "$@"'],
   ['starts a child', 'manager "$@"; exit $?'],
+  ['prints a message', 'manager "$@"; echo "A new version is available"'],
 ])('under Bun, a killed run stops its node if the node shim %s', async (name, script) => {
   const shims = path.join(tools.dir, `shim that ${name}`);
   mkdirSync(shims);
