@@ -170,5 +170,6 @@ function nodesOf(shard: Shard): readonly ShardNodeStatus[] {
 function differences(lists: readonly SettingPairs[]): readonly string[] {
   const all = lists.map((users) => new Map(users));
   const names = new Set(lists.flat().map(([name]) => name));
-  return [...names].filter((name) => all.some((users) => users.get(name) !== all[0]!.get(name)));
+  // A shard at an older level leaves out the settings that it doesn't have.
+  return [...names].filter((name) => new Set(all.map((each) => each.get(name) ?? '')).size > 1);
 }

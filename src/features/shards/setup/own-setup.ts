@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { SettingPairs } from '../../../group/group.js';
 import { commandLimits, evictableQueues, sharedValue } from '../../../group/shared-values.js';
+import { Level } from '../../../levels.js';
 import type { Server } from '../../../server/server.js';
 import { commonSettings, comparable } from '../../../settings/shard-settings.js';
 
@@ -29,8 +30,11 @@ function commonSetup({ group, sharedSettings, settings }: SetupParts): Setup {
     (settings.isClusterWide(name) ? sharedValue(sharedSettings, name) : null) ??
     settings.redisValue(name) ??
     '';
+  // A shard that runs 0.12.0 would report an empty value as a difference from its own settings.
+  const isKnown = (name: string) =>
+    name !== evictableQueues || group.level >= Level.evictableQueues || inForce(name) !== '';
   return {
-    settings: commonSettings.map((name) => [name, comparable(name, inForce(name))]),
+    settings: commonSettings.filter(isKnown).map((name) => [name, comparable(name, inForce(name))]),
     libraries: group.state.scripts.store.allLibraries.map((library) => {
       if (!libraryDigests.has(library)) libraryDigests.set(library, digestOf(library.source));
       return [library.name, libraryDigests.get(library)!];

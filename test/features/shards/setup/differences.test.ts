@@ -6,6 +6,8 @@ import {
   equalize,
 } from '../../../../src/admin/shards/equalize.js';
 import { missingLimit, shardStatus } from '../../../../src/admin/shards/shards.js';
+import { ownSetup } from '../../../../src/features/shards/setup/own-setup.js';
+import { Level } from '../../../../src/levels.js';
 import { hostApplications } from '../../../harness/scenario/applications.js';
 import { type Cluster, pass, startCluster } from '../../../harness/scenario/index.js';
 import { addShard, agreed, moveSlots, startShards } from '../../../harness/scenario/shards.js';
@@ -93,6 +95,16 @@ it('the order of keep-prefixes is no difference, also for a move', {
   expect([await remarks(a), await differingShards(a)]).toEqual([[], 0]);
   expect(await equalize(nodesOf(a), 'a', async () => true)).toEqual([]);
   await moveSlots(a, b, [0, 99]);
+});
+
+it('a setting that an older shard lacks is no difference while it is empty', async () => {
+  const [a] = await startShards(1, { ...one, level: Level.evictableQueues - 1 });
+  const b = await startCluster({ ...one, seed: 2 });
+  await addShard(a, b, 'b');
+  await agreed([a, b]);
+  const reported = ownSetup(a.leader.server).settings.map(([name]) => name);
+  expect(reported).not.toContain('evictable-queues');
+  expect(await remarks(b)).toEqual([]);
 });
 
 it('a new shard gets the loaded scripts, and a warning if it has no maxmemory', {
