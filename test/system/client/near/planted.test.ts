@@ -34,7 +34,7 @@ const bugs: readonly Bug[] = [
   [
     1,
     'the deletion of an absent key does not count',
-    5,
+    6,
     replace(Keyspace, 'invalidate', doNothing),
   ],
   [
@@ -48,7 +48,7 @@ const bugs: readonly Bug[] = [
     ),
   ],
   [1, 'a fence does nothing', 111, replace(RemovalHistory, 'fence', doNothing)],
-  [1, 'each load is confirmed', 30, replace(GuardedFill, 'confirm', () => async () => true)],
+  [1, 'each load is confirmed', 55, replace(GuardedFill, 'confirm', () => async () => true)],
   [
     2,
     'signals are ignored',
@@ -72,10 +72,10 @@ const bugs: readonly Bug[] = [
   ],
   [1, 'packed changes are left out', 24, replace(FeedRead, 'pack', () => () => 1)],
   [3, 'a batch does not wait for its keys', 4, replace(BatchSource, 'preparing', doNothing)],
-  [3, 'queued fills are dropped', 3, replace(FillQueue, 'add', doNothing)],
+  [3, 'queued fills are dropped', 5, replace(FillQueue, 'add', doNothing)],
   [1, 'caughtUp does not wait', 76, replace(NearStore, 'caughtUp', doNothing)],
-  [1, 'failed invalidations are forgotten', 20, replace(PendingInvalidations, 'add', doNothing)],
-  [2, 'batches wait for each other', 11, replace(LoaderNode, 'canWaitFor', () => () => true)],
+  [1, 'failed invalidations are forgotten', 22, replace(PendingInvalidations, 'add', doNothing)],
+  [2, 'batches wait for each other', 18, replace(LoaderNode, 'canWaitFor', () => () => true)],
   [
     2,
     'tagged writes take a round trip each',
