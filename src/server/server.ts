@@ -253,6 +253,7 @@ function createParts(options: ServerOptions) {
     usage,
     answerTimes: metrics.answerTimes,
     deliveries: basics.deliveries,
+    publishers,
     activeClients: basics.activeClients,
     states: [
       basics.activeClients,
@@ -354,13 +355,14 @@ function createPushes(
   broadcast.onRelief(() => publishers.wakeSoon());
   deliveries.onProgress = () => publishers.wakeSoon();
   const listeners = new KeyListeners(group);
-  const keyEvents = new KeyEvents({ pubsub, clock, live, listeners });
+  const peerMessages = new PeerMessages({ clock, pubsub });
+  const keyEvents = new KeyEvents({ pubsub, peerMessages, clock, live, listeners });
   keyEvents.follow();
   live.onRefresh(() => keyEvents.follow());
   return {
     pubsub,
     publishers,
-    peerMessages: new PeerMessages({ clock, pubsub }),
+    peerMessages,
     /** Tells parts about the changes to keys that are applied here. */
     listeners,
     tracking: new Tracking({ group, clock, live, clients, listeners }),

@@ -12,6 +12,7 @@ import type { Extensions } from './extensions.js';
 import { serverLimits } from './limits.js';
 import type { ServerStats } from './metrics/stats.js';
 import type { PeriodicChecks } from './periodic-checks.js';
+import type { PeerMessages } from './pushes/peer-messages.js';
 import type { Tracking } from './pushes/tracking.js';
 
 interface ShutdownParts {
@@ -24,6 +25,7 @@ interface ShutdownParts {
   readonly maintenance: Maintenance;
   readonly checks: PeriodicChecks;
   readonly stats: ServerStats;
+  readonly peerMessages: PeerMessages;
   readonly tracking: Tracking;
   readonly clock: Clock;
   readonly extensions: Extensions;
@@ -66,8 +68,11 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   );
   const waitedMs = await grace.waitFor([...spared]);
   await dismissAtPauses(parts, [...spared], dismiss);
+  parts.peerMessages.drain();
   for (const client of clients.values()) dismiss(client);
   await maintenance.drain(waitedMs);
+  // More may have arrived for the subscribers that were given time to move.
+  parts.peerMessages.drain();
   await finishAll(parts);
   const cancel = parts.clock.after(drainMs, () => {
     for (const client of [...clients.values()]) client.close();

@@ -108,6 +108,7 @@ export interface ClientParts {
   readonly dispatcher: { dispatch(client: Client, args: Args): Stall | null };
   readonly clientScheduler: { flushSoon(client: Client): void };
   readonly deliveries: Pick<Deliveries, 'add'>;
+  readonly publishers: { has(client: Client): boolean };
   readonly usage: { usualMs(spec: SpecBase): number };
   readonly answerTimes: { forget(client: Client): void };
   readonly budget: Pick<ClientsBudget, 'input' | 'output' | 'pushes' | 'unreadBytesMax'>;
@@ -304,6 +305,12 @@ export class Client implements Origin, Subscriber, Recipient {
           !this.time.isBooked &&
           this.memory.hasSpace)
     );
+  }
+
+  /** Whether its next command is being held back so that other clients can be served. */
+  get isWaitingForTurn(): boolean {
+    if (this.time.isResting || (this.time.isBooked && this.pending > 0)) return true;
+    return this.stall === 'wait' && this.parts.publishers.has(this);
   }
 
   /** Whether the client accepts no more commands. */
@@ -736,11 +743,16 @@ export class Client implements Origin, Subscriber, Recipient {
     this.scheduleFlush();
   }
 
+  /** Drops its unsent replies and all later ones. */
+  discardReplies(): void {
+    this.hasLostReplies ||= this.outputBytes > 0;
+    this.replies.close();
+  }
+
   close(): void {
     if (this.closed) return;
     this.closed = true;
-    this.hasLostReplies ||= this.outputBytes > 0;
-    this.replies.close();
+    this.discardReplies();
     this.session.blocked?.end();
     this.link.close();
     this.memory.close();

@@ -63,6 +63,10 @@ export class HeldPublishers {
     });
   }
 
+  has(client: Client): boolean {
+    return this.waiting.has(client);
+  }
+
   forget(client: Client): void {
     this.waiting.delete(client);
   }

@@ -9,9 +9,11 @@ import type { EventClass, KeyListener } from '../../statemachine/api/keys.js';
 import { serverLimits } from '../limits.js';
 import type { LiveSettings } from '../live-settings.js';
 import type { KeyListeners } from './key-listeners.js';
+import type { PeerMessages } from './peer-messages.js';
 import type { PubSub } from './pubsub.js';
 
 export interface KeyEventsParts {
+  readonly peerMessages: Pick<PeerMessages, 'deliverAfterQueued'>;
   readonly pubsub: PubSub;
   readonly clock: Pick<Clock, 'endOfIteration'>;
   readonly live: Pick<LiveSettings, 'keyEvents'>;
@@ -178,7 +180,7 @@ export class KeyEvents implements KeyListener {
   }
 
   private give(channel: string, payload: string): void {
-    this.parts.pubsub.deliver({
+    this.parts.peerMessages.deliverAfterQueued({
       kind: 'channel',
       channel,
       payload: Buffer.from(payload, 'latin1'),

@@ -58,6 +58,22 @@ export class PeerMessages {
     if (!this.hasBudget || this.queues.size > 0) this.schedule();
   }
 
+  /**
+   * Delivers a message that comes from the log, such as a script's. It must not overtake those that
+   * the same client published earlier on another node.
+   */
+  deliverAfterQueued(message: PublishedMessage): void {
+    const { pubsub } = this.parts;
+    if (this.queues.size > 0 && pubsub.countHere(message) > 0) this.drain();
+    pubsub.deliver(message);
+  }
+
+  /** Passes all queued messages to their subscribers, regardless of the time budget. */
+  drain(): void {
+    // A sender that has more messages moves to the end of the map, so the loop visits it again.
+    for (const [sender, queue] of this.queues) this.parts.pubsub.deliver(this.shift(sender, queue));
+  }
+
   private get hasBudget(): boolean {
     const { turnMsMax, peerMessageBytesPerTurnMax } = serverLimits;
     return this.spentMs < turnMsMax && this.spentBytes < peerMessageBytesPerTurnMax;

@@ -19,6 +19,7 @@ import { rightsOf, senderIn } from '../acl/script-rights.js';
 import type { CommandTable } from '../command-table.js';
 import type { ServerStats } from '../metrics/stats.js';
 import type { Monitors } from './monitors.js';
+import type { PeerMessages } from './peer-messages.js';
 import type { PubSub } from './pubsub.js';
 
 interface Outside {
@@ -26,6 +27,7 @@ interface Outside {
   readonly clock: Clock;
   readonly group: Group;
   readonly monitors: Monitors;
+  readonly peerMessages: PeerMessages;
   readonly pubsub: PubSub;
   readonly stats: ServerStats;
   readonly table: CommandTable;
@@ -79,12 +81,12 @@ export class ServerScriptHost implements ScriptHost {
   }
 
   private readonly deliver = () => {
-    const { pubsub, group } = this.server;
+    const { pubsub, peerMessages, group } = this.server;
     const messages = this.waiting;
     this.waiting = [];
     for (const { kind, channel, payload } of messages) {
       const message = { kind, channel, payload: Buffer.from(payload, 'latin1') };
-      pubsub.deliver(message);
+      peerMessages.deliverAfterQueued(message);
       if (kind === 'channel' && group.isLeader) pubsub.toOtherShards?.(message);
     }
   };

@@ -40,9 +40,14 @@ import { HeldInput } from './held-input.js';
 const lingerSilenceMsMax = 1000;
 /**
  * Maximum number of commands that run for one client before other clients are served. The commands
- * of one read from its socket always run together.
+ * of one read from its socket run together, unless they exceed the client's time budget.
  */
 const connectionCommandsPerIterationMax = 4096;
+/**
+ * Maximum input that is read ahead while a client is out of time. A reset discards what is
+ * still in the socket, and this is as much as one event loop iteration reads without any wait.
+ */
+const preemptedInputBytesMax = 2 * 1024 * 1024;
 /** Maximum size of the messages that a socket gets at once if it reports later what it has sent. */
 const pushBurstBytesMax = 4 * 1024 * 1024;
 
@@ -84,6 +89,10 @@ export class RespConnection implements ClientLink {
    * exceeded.
    */
   private overSoftSinceMs = 0;
+  /** True if the input that is left has had to wait for other clients' turns. */
+  private wasPreempted = false;
+  /** True if the socket has closed, but the remaining commands still run. */
+  private isDisconnected = false;
   /** True if the connection ends with an error that the client must receive. */
   private endsBroken = false;
   /** The error that ends the connection although its input is valid. */
@@ -113,9 +122,29 @@ export class RespConnection implements ClientLink {
     socket.on('error', ({ syscall }: NodeJS.ErrnoException) => {
       this.client.hasFailed = true;
       this.client.hasLostReplies ||= syscall === 'write';
-      this.client.close();
+      this.disconnected();
     });
-    socket.on('close', () => this.client.close());
+    socket.on('close', () => this.disconnected());
+  }
+
+  /**
+   * A program may send a pipeline and exit without reading. The first replies then cause a reset,
+   * which must not discard the commands that were only waiting for their turn.
+   */
+  private disconnected(): void {
+    const { client } = this;
+    if (this.isDisconnected || client.closed) return;
+    this.notePreemption();
+    if (!this.wasPreempted || client.isEnding || client.stall === 'busy') return client.close();
+    client.discardReplies();
+    this.isDisconnected = true;
+    client.left();
+  }
+
+  private notePreemption(): void {
+    const { client } = this;
+    const hasCommands = this.inputBytes > 0 || client.stall !== null;
+    this.wasPreempted = hasCommands && (this.wasPreempted || client.isWaitingForTurn);
   }
 
   get certificateUser(): string | null {
@@ -175,6 +204,9 @@ export class RespConnection implements ClientLink {
       if (bytes === null) break;
       this.feed(bytes);
     }
+    this.notePreemption();
+    // Nobody would get the result of a command that blocks.
+    if (this.isDisconnected && this.client.stall === 'busy') this.client.close();
     if (!this.parser.failed && !this.client.closed) this.adjustInput();
   }
 
@@ -222,9 +254,13 @@ export class RespConnection implements ClientLink {
   private adjustInput(): void {
     const { memory, stall } = this.client;
     const bytes = this.held.byteLength;
+    // The input of a publisher that is being held back would take memory from its subscribers.
+    const mayReadAhead = this.wasPreempted && stall === null && bytes < preemptedInputBytesMax;
     let isFull: boolean;
     if (stall === 'unread') isFull = !this.hasInputRoom || !memory.reserveBacklog(bytes);
-    else {
+    else if (mayReadAhead && memory.reserveSpare(bytes)) {
+      isFull = memory.isWaiting;
+    } else {
       memory.shrinkBacklog(bytes);
       // To read ahead of commands that wait for memory would only take more of it.
       const isAhead = stall === null && !memory.hasSpace && this.inputBytes > 0;
@@ -252,6 +288,7 @@ export class RespConnection implements ClientLink {
 
   send(): void {
     const { output } = this.client;
+    if (this.isDisconnected) return this.client.discardReplies();
     if (output.isEmpty) return this.recycle();
     if (this.client.pending === 0) this.server.answerTimes.answered(this.client);
     // An I/O process is there to spare the node this system call.
@@ -298,7 +335,7 @@ export class RespConnection implements ClientLink {
    */
   writePiece(): boolean {
     const { client } = this;
-    if (client.closed || this.isFull) return false;
+    if (client.closed || this.isDisconnected || this.isFull) return false;
     this.makePiece();
     if (client.output.nextLate !== null) return true;
     if (!client.closed) client.scheduleFlush();
@@ -380,7 +417,7 @@ export class RespConnection implements ClientLink {
   }
 
   get unsentBytes(): number {
-    return this.socket.writableLength;
+    return this.isDisconnected ? 0 : this.socket.writableLength;
   }
 
   whenSent(done: (isSent: boolean) => void): void {
@@ -431,7 +468,8 @@ export class RespConnection implements ClientLink {
    */
   end(): void {
     const { client, socket } = this;
-    if (!this.endsBroken || client.hasLeft) socket.destroySoon();
+    if (this.isDisconnected) client.close();
+    else if (!this.endsBroken || client.hasLeft) socket.destroySoon();
     else if (!this.lingers) {
       client.markActive();
       this.lingersSinceMs = client.lastActiveMs;

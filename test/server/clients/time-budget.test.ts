@@ -1,4 +1,5 @@
 /** A pipeline of slow commands must not keep other clients or the node's peers waiting. */
+import { once } from 'node:events';
 import { expect, it } from 'vitest';
 import {
   type Cluster,
@@ -7,6 +8,7 @@ import {
   pass,
   type ScenarioNode,
   startCluster,
+  until,
 } from '../../harness/scenario/index.js';
 
 const allowedMs = 250;
@@ -141,4 +143,54 @@ it('a pipeline of fast ZADDs needs no more log entries than one of SETs', async 
     return cluster.leader.group.appliedIndex - before;
   };
   expect(await entriesFor(['ZADD', 'scores', 1, 'a'])).toBe(await entriesFor(['SET', 'k', 'v']));
+});
+
+/** Sends the commands, and resets the connection when the first reply arrives. */
+async function sendAndVanish(node: ScenarioNode, commands: readonly string[]): Promise<void> {
+  const { socket } = await node.connect();
+  socket.write(commands.map((command) => `${command}\r\n`).join(''));
+  await once(socket, 'data');
+  socket.resetAndDestroy();
+  await until(() => node.server.clients.size === 0);
+}
+
+it.each(['n1', 'n2'])('a reset on %s loses no command that waited for its turn', async (id) => {
+  const node = (await startCluster()).node(id);
+  slowDown(node, 'zincrby', 2);
+  await sendAndVanish(node, [...times(100, 'ZINCRBY scores 1 a'), 'PUBLISH c m', 'SET last v']);
+  expect([await node.command('ZSCORE', 'scores', 'a'), await node.command('GET', 'last')]).toEqual([
+    '100',
+    'v',
+  ]);
+});
+
+it('a long pipeline is read ahead while it waits, so that a reset keeps its end', async () => {
+  const { leader } = await startCluster();
+  slowDown(leader, 'zincrby', 2);
+  const commands = [
+    ...times(500, 'ZINCRBY scores 1 a'),
+    ...times(300, `APPEND k ${'x'.repeat(1000)}`),
+  ];
+  const input = commands.map((command) => `${command}\r\n`).join('');
+  const { socket } = await leader.connect();
+  socket.write(input);
+  await until(() => leader.server.clients.size === 1);
+  const [sender] = leader.server.clients.values();
+  await until(() => sender!.receivedBytes >= input.length);
+  expect(sender!.commands).toBeLessThan(500);
+  socket.resetAndDestroy();
+  await until(() => leader.server.clients.size === 0);
+  expect(await leader.command('STRLEN', 'k')).toBe(300_000);
+});
+
+it('after a reset, a pipeline ends at a blocking command and takes no job', async () => {
+  const { leader } = await startCluster();
+  slowDown(leader, 'zincrby', 2);
+  const commands = ['RPUSH jobs j', ...times(100, 'ZINCRBY scores 1 a'), 'BLPOP jobs 0', 'SET k v'];
+  await sendAndVanish(leader, commands);
+  await pass(1000);
+  expect([await leader.command('LLEN', 'jobs'), await leader.command('GET', 'k')]).toEqual([
+    1,
+    null,
+  ]);
 });

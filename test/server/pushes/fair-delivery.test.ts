@@ -171,3 +171,30 @@ it('nodes of different releases get all of each other’s messages', async () =>
     }
   }
 });
+
+/** Publishes messages on the leader, which then wait in the queue of a subscriber's node. */
+async function queueOnFollower(count: number) {
+  const cluster = await startCluster();
+  const follower = cluster.node('n2');
+  const subscriber = await subscribe(follower, 'news');
+  slowDown(follower, serverLimits.turnMsMax);
+  const publisher = await cluster.leader.connect();
+  await publisher.pipeline(messages(count, 10));
+  await until(() => follower.server.peerMessages.bytes > 0);
+  return { follower, subscriber, publisher };
+}
+
+it("a script's message doesn't overtake its client's queued messages", async () => {
+  const { subscriber, publisher } = await queueOnFollower(200);
+  await publisher.call('EVAL', "redis.call('PUBLISH', 'news', 200)", 0);
+  await until(() => subscriber.pushes.length === 201);
+  expect(numbersOf(subscriber)).toEqual(range(201));
+});
+
+it('a stopping node delivers the messages that it has queued', async () => {
+  const { follower, subscriber } = await queueOnFollower(1000);
+  await until(() => !follower.sim.paused);
+  await follower.stop();
+  await pass(100);
+  expect(numbersOf(subscriber)).toEqual(range(1000));
+});

@@ -206,6 +206,11 @@ export class ClientMemory {
     return true;
   }
 
+  /** Like reserveBacklog(), but only while the pool is at most half full, so it never waits. */
+  reserveSpare(bytes: number): boolean {
+    return this.pools.output.hasSpare(bytes + limits.clientReadBytes) && this.reserveBacklog(bytes);
+  }
+
   /** Called with the size of those commands when they no longer wait for the client. */
   shrinkBacklog(bytes: number): void {
     const { output } = this;

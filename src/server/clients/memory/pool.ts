@@ -87,6 +87,11 @@ export class Pool {
     return beyond < 0 || beyond < this.free;
   }
 
+  /** Returns whether half of the pool would still be free after another reservation of `bytes`. */
+  hasSpare(bytes: number): boolean {
+    return this.waiting.size === 0 && this.used + bytes <= this.size / 2;
+  }
+
   /** Sets the memory that the account uses apart from its reservation. */
   charge(account: Account, bytes: number): void {
     const growth = bytes - account.charged;
