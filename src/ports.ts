@@ -33,6 +33,8 @@ export interface LogStore {
   accept?(): Promise<void>;
   /** Reports the level of the cluster. No older release needs to open this log any more. */
   useLevel?(level: number): void;
+  /** Reports how much free disk space the rest of the node may need. */
+  reserveSpace?(bytes: number): void;
   /** The slow entry during which the previous process died, or 0. Read it before any is applied. */
   readonly applying?: LogIndex;
   /** Records that this slow entry is being applied, or with 0 that it is done. */
@@ -151,8 +153,16 @@ export interface UndoStore {
   freeBytes(): Promise<number>;
 }
 
+/** Reusable memory for a large command or message, which may become a log entry in place. */
+export interface CommandMemory {
+  /** Returns unshared memory with unknown contents, or null if this size isn't pooled. */
+  takeAlone(bytes: number): Buffer | null;
+  /** Allows reuse of memory that hasn't gone to the log. Memory from elsewhere is ignored. */
+  giveBack(bytes: Uint8Array): void;
+}
+
 /** Memory for received messages, which is used again when the log is done with their entries. */
-export interface MessageMemory {
+export interface MessageMemory extends CommandMemory {
   /** Returns memory with unknown contents, or null if this size should get a buffer of its own. */
   take(bytes: number): Buffer | null;
   /** Passes the bytes from which these messages were decoded to the log. */
@@ -268,12 +278,12 @@ export interface Transport {
   setPeers(members: readonly PeerPlace[]): void;
   /**
    * Never waits or throws, and may drop messages. Messages of one event loop iteration leave in one
-   * write per peer. Entries that are needed after that iteration must be kept (keepBytes).
+   * write per peer. Entries that are needed after that iteration must be borrowed (lendBytes).
    */
   send(to: NodeId, messages: readonly Message[]): void;
   /**
    * Works like send(). Returns false if the message was certainly not sent. The parts of `payload`
-   * must not change afterwards.
+   * must not change afterwards, except through EntryMemory once the message has arrived.
    */
   sendApplication(to: NodeId, group: GroupId, ...payload: readonly Uint8Array[]): boolean;
   /** Resolves when the snapshot is durable at the peer. */

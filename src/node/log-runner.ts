@@ -299,6 +299,7 @@ export class LogRunner {
       this.recorder.check(this.driver.core);
       this.raiseLevel();
       this.options.logStore.useLevel?.(parts.state.machine.level);
+      this.options.logStore.reserveSpace?.(this.undo.neededBytes);
       this.capacity.check();
       this.correction.check();
       this.verifier.check();

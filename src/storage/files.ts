@@ -1,6 +1,7 @@
 /** Helpers for files and directories: length, content, free space and sync. */
 import { fdatasync, fstatSync, fsync, read, type StatsFs } from 'node:fs';
-import { type FileHandle, open, stat, statfs } from 'node:fs/promises';
+import { type FileHandle, open, stat, statfs, truncate } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { readFailed } from '../errors.js';
 
 /**
@@ -9,6 +10,9 @@ import { readFailed } from '../errors.js';
  */
 const readBytes = 1024 * 1024;
 const nothing = Buffer.alloc(0);
+/** shorten() frees this much at a time, with this pause after each step. */
+const shortenedBytes = 8 * 1024 * 1024;
+const shortenRestMs = 10;
 
 /** Throws if the file cannot be checked, because it may exist. */
 export async function exists(file: string): Promise<boolean> {
@@ -29,6 +33,25 @@ export async function lengthOf(file: string): Promise<number> {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0;
     throw error;
   }
+}
+
+/**
+ * Removes the bytes after this length, in steps. While a file system frees the blocks of a large
+ * file, other files' syncs wait, especially if it also discards them. Returns false if `mayContinue`
+ * has ended it early.
+ */
+export async function shorten(
+  file: string,
+  bytes: number,
+  mayContinue = () => true,
+): Promise<boolean> {
+  for (let length = await lengthOf(file); length > bytes; ) {
+    if (!mayContinue()) return false;
+    length = Math.max(bytes, length - shortenedBytes);
+    await truncate(file, length);
+    if (length > bytes) await sleep(shortenRestMs);
+  }
+  return true;
 }
 
 /**

@@ -1,8 +1,9 @@
 /** Sets the length of the journal file in advance, so that later writes do not change it. */
 import { constants } from 'node:fs';
-import { open, truncate } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import path from 'node:path';
-import { freeBytes, lengthOf, syncDirectory, syncFile } from './files.js';
+import { freeBytes, syncDirectory, syncFile } from './files.js';
+import { isAmple } from './journal-space.js';
 
 /** The file is extended with zeros in pieces of this size. */
 const pieceBytes = 1024 * 1024;
@@ -11,8 +12,6 @@ const pieceBytes = 1024 * 1024;
  * that created it, and counts a whole block as written by the process whenever one record changes.
  */
 const writeBytes = 64 * 1024;
-/** The ring grows only if the disk has this many times the additional space. */
-const spaceParts = 8;
 export const fileMode = 0o644;
 
 /**
@@ -47,12 +46,7 @@ export async function lengthen(
   await syncDirectory(path.dirname(file));
 }
 
-/** Removes the bytes after this length. */
-export async function shorten(file: string, bytes: number): Promise<void> {
-  if ((await lengthOf(file)) > bytes) await truncate(file, bytes);
-}
-
 /** Returns whether the disk has enough free space for this many more bytes. */
 export async function hasSpaceFor(file: string, bytes: number): Promise<boolean> {
-  return (await freeBytes(path.dirname(file))) >= spaceParts * bytes;
+  return isAmple(await freeBytes(path.dirname(file)), bytes);
 }

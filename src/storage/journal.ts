@@ -5,14 +5,14 @@
  * Several writes can be in flight, but they are reported in the order in which they started. After
  * a failed write, the file's state is unknown, so all later writes fail too. A record that is too
  * large for the ring extends the file temporarily, because LevelDB would copy it several times and
- * block the node.
+ * block the node. So does hold(), which makes space for a long log under heavy load.
  */
 import { closeSync, constants, fdatasync, openSync, writev } from 'node:fs';
 import { decodeEntry, encodeEntry } from '../codec/log-record.js';
 import { assert, readFailed, TgError, writeFailed } from '../errors.js';
 import type { Entry, LogIndex } from '../raft/types.js';
-import { FileBytes, lengthOf, readAt, withoutFirst } from './files.js';
-import { fileMode, hasSpaceFor, lengthen, shorten } from './journal-file.js';
+import { FileBytes, lengthOf, readAt, shorten, withoutFirst } from './files.js';
+import { fileMode, hasSpaceFor, lengthen } from './journal-file.js';
 import {
   blockBytes,
   encodeJournalRecord,
@@ -75,11 +75,18 @@ export class Journal {
   private generations: readonly Generation[] = [];
   /** The records that must not be overwritten, oldest first. The first is the ring's tail. */
   private readonly kept: Kept[] = [];
+  /** The total size of those records. */
+  keptBytes = 0;
   private readonly writes: Write[] = [];
   private failed: TgError | null = null;
   private mayGrow = true;
-  /** The ring's temporary length while it holds a large record, and otherwise 0. */
+  /** The ring's temporary length while it holds a large record or a backlog, and otherwise 0. */
   private extended = 0;
+  /** Whether the extension lasts until endHold(), even without a large record. */
+  isHeld = false;
+  /** The end of the last block that has been written beyond `capacity`, or 0. */
+  private reached = 0;
+  private isShortening = false;
   /**
    * Whether the file may be longer than `capacity`. This outlasts `extended`, because the file
    * can't be shortened while any record that we need lies beyond the normal end.
@@ -87,8 +94,8 @@ export class Journal {
   private isFileExtended = false;
   private shortening: Promise<void> = Promise.resolve();
   private growing: Promise<void> = Promise.resolve();
-  /** Interrupts grow() after its current piece, so that a large record needn't wait for it. */
-  private growthWaits = false;
+  /** Extensions that are waiting. Growing and shortening stop for them after the current step. */
+  private waitingExtensions = 0;
   /**
    * Set once the log has passed its checks. Until then, we don't resize the file, because that
    * could cut off records that an operator needs to recover a damaged log.
@@ -98,7 +105,8 @@ export class Journal {
   private constructor(
     private readonly options: JournalOptions,
     private readonly fd: number,
-    private capacity: number,
+    /** The ring's normal length. */
+    public capacity: number,
   ) {}
 
   /** With `onlyReads`, call accept() before the first write. */
@@ -113,6 +121,7 @@ export class Journal {
       const fd = openSync(file, fsync ? flags | syncFlag : flags, fileMode);
       const journal = new Journal(options, fd, capacity);
       journal.isFileExtended = bytes > capacity;
+      if (journal.isFileExtended) journal.reached = bytes;
       if (!onlyReads) await journal.accept();
       return journal;
     } catch (error) {
@@ -141,6 +150,7 @@ export class Journal {
     let through = last;
     for (const { spans, ...record } of await this.recordsAfter(generations, last)) {
       this.kept.push({ ...record, durable: true, released: false });
+      this.keptBytes += record.bytes;
       this.head = endOf(record);
       if (this.isFileExtended) this.extended = Math.max(this.extended, this.head);
       for (const span of spans) found.push(...within(span, through, record.lastIndex));
@@ -169,12 +179,28 @@ export class Journal {
   get usedBytes(): number {
     const tail = this.kept[0]?.at;
     if (tail === undefined) return 0;
-    return this.head > tail ? this.head - tail : Math.max(0, this.end - tail) + this.head;
+    return this.head > tail ? this.head - tail : Math.max(0, this.length - tail) + this.head;
+  }
+
+  /** The space that new records can use before the oldest one has to go. */
+  get roomBytes(): number {
+    const tail = this.kept[0]?.at;
+    if (tail === undefined) return this.length;
+    return this.head > tail ? Math.max(0, this.length - this.head) + tail : tail - this.head;
+  }
+
+  /** The disk space that the file uses beyond its normal length. */
+  get borrowedBytes(): number {
+    return Math.max(0, this.reached - this.capacity);
+  }
+
+  get isExtended(): boolean {
+    return this.isFileExtended;
   }
 
   /** The used part of the ring, between 0 and 1. */
   get usedShare(): number {
-    return this.usedBytes / this.end;
+    return this.usedBytes / this.length;
   }
 
   /**
@@ -196,13 +222,19 @@ export class Journal {
     assert(this.writes.length === 0, 'the journal restarts during a write');
     this.generations = generations;
     while ((this.kept[this.kept.length - 1]?.firstIndex ?? 0) > through) {
-      this.kept.pop()!.released = true;
+      this.drop(this.kept.pop()!);
     }
     const last = this.kept[this.kept.length - 1];
     if (last !== undefined) last.lastIndex = Math.min(last.lastIndex, through);
   }
 
-  private get end(): number {
+  private drop(record: Kept): void {
+    record.released = true;
+    this.keptBytes -= record.bytes;
+  }
+
+  /** The ring's current length. */
+  get length(): number {
     return Math.max(this.capacity, this.extended);
   }
 
@@ -242,33 +274,83 @@ export class Journal {
    * around the end of the ring and the oldest ones must be moved first. So a ring for records that
    * should stay gets at least `leastBytes`.
    */
-  async extendFor(entries: readonly Entry[], leastBytes = 0): Promise<boolean> {
-    this.growthWaits = true;
-    await this.growing;
-    await this.shortening;
-    this.growthWaits = false;
-    const bytes = journalRecordBytes(entries);
-    if (!this.isStraight || !(this.isLong(bytes) || this.beginsLong)) return false;
-    if (this.kept.length === 0) this.head = 0;
-    // Half of the space stays free for further records. Unwritten parts of the file use no disk
-    // space.
-    this.extended = Math.max(2 * (this.head + bytes), leastBytes);
-    this.isFileExtended = true;
-    return true;
+  extendFor(entries: readonly Entry[], leastBytes = 0): Promise<boolean> {
+    return this.whenResized(() => {
+      const bytes = journalRecordBytes(entries);
+      if (!this.isStraight || !(this.isLong(bytes) || this.beginsLong)) return false;
+      if (this.kept.length === 0) this.head = 0;
+      // Half of the space stays free for further records.
+      this.extend(Math.max(2 * (this.head + bytes), leastBytes));
+      return true;
+    });
   }
 
-  /**
-   * Restores the normal length of the ring, and then that of the file, when no long record is left.
-   */
+  /** Extends the ring to this length until endHold(). */
+  hold(bytes: number): Promise<void> {
+    return this.whenResized(() => {
+      this.isHeld = true;
+      this.extend(Math.ceil(bytes / blockBytes) * blockBytes);
+    });
+  }
+
+  /** Holds the last process's extension, if the recovered records don't fit the normal ring. */
+  holdBacklog(): void {
+    this.isHeld = this.isFileExtended && this.keptBytes > this.capacity;
+    if (this.isHeld) this.extend(this.reached);
+  }
+
+  /** Makes the written part of the extension permanent, as far as the ring may grow. */
+  keepGrowth(): void {
+    if (!this.isHeld) return;
+    this.capacity = Math.max(this.capacity, Math.min(this.reached, this.options.capacityMax));
+  }
+
+  endHold(): void {
+    this.isHeld = false;
+    this.endExtension();
+  }
+
+  /** The new part isn't preallocated, so it uses no disk space until records are written there. */
+  private extend(bytes: number): void {
+    this.extended = Math.max(this.extended, bytes);
+    this.isFileExtended = true;
+  }
+
+  /** Runs `change` once nothing can zero or cut off the part of the file beyond the ring. */
+  private async whenResized<T>(change: () => T): Promise<T> {
+    this.waitingExtensions++;
+    let growing: Promise<void>;
+    let shortening: Promise<void>;
+    do {
+      [growing, shortening] = [this.growing, this.shortening];
+      await growing;
+      await shortening;
+    } while (growing !== this.growing || shortening !== this.shortening);
+    this.waitingExtensions--;
+    return change();
+  }
+
+  /** Restores the ring's normal length, and then the file's, once nothing needs the extension. */
   private endExtension(): void {
-    if (!this.isFileExtended || !this.isAccepted) return;
+    if (!this.isFileExtended || !this.isAccepted || this.isHeld) return;
     if (this.kept.some(({ bytes }) => this.isLong(bytes))) return;
     this.extended = 0;
     if (this.kept.some((record) => endOf(record) > this.capacity)) return;
     this.isFileExtended = false;
-    this.shortening = shorten(this.options.file, this.capacity).catch(() => {
-      // The file is shortened after the next long record.
-    });
+    this.shortening = this.shortenFile();
+  }
+
+  private async shortenFile(): Promise<void> {
+    const { file } = this.options;
+    this.isShortening = true;
+    try {
+      const isDone = await shorten(file, this.capacity, () => this.waitingExtensions === 0);
+      this.reached = isDone ? 0 : await lengthOf(file);
+      this.isFileExtended = !isDone;
+    } catch {
+      // The file is shortened after the next extension.
+    }
+    this.isShortening = false;
   }
 
   hasRoom(entries: readonly Entry[]): boolean {
@@ -290,7 +372,9 @@ export class Journal {
     const lastIndex = entries[entries.length - 1]!.index;
     const record = { at, bytes, firstIndex, lastIndex, salt, durable: false, released: false };
     this.kept.push(record);
+    this.keptBytes += bytes;
     this.head = at + bytes;
+    if (this.head > this.capacity) this.reached = Math.max(this.reached, this.head);
     const pieces = encodeJournalRecord(salt, entries);
     return new Promise((resolve, reject) => {
       const write = { done: false, record, resolve, reject };
@@ -314,17 +398,35 @@ export class Journal {
         if (entry.index < from) continue;
         bytes += entry.data.length;
         if (entries.length > 0 && bytes > maxBytes) return entries;
-        entries.push(entry);
+        entries.push(withoutBuffer(entry, buffers[at]!));
       }
     }
     return entries.length === 0 ? null : entries;
+  }
+
+  /**
+   * Like read(), but returns whole records, as views of `memory`. Returns null if not even the
+   * first one fits.
+   */
+  async readInto(memory: Buffer, from: LogIndex): Promise<Entry[] | null> {
+    const run: Kept[] = [];
+    for (const record of this.recordsFrom(from, memory.length)) {
+      const isNext = run.length === 0 || endOf(run.at(-1)!) === record.at;
+      if (!isNext || endOf(record) - (run[0] ?? record).at > memory.length) break;
+      run.push(record);
+    }
+    if (run.length === 0) return null;
+    const bytes = await this.readRun(run, memory);
+    if (run.some(({ released }) => released)) return null;
+    const entries = run.flatMap((record) => this.entriesOf(record, bytes, run[0]!.at));
+    return entries.filter(({ index }) => index >= from);
   }
 
   /** Releases the entries up to this one, so that their space can be used again. */
   release(through: LogIndex): void {
     const keptFrom = this.kept.findIndex(({ lastIndex }) => lastIndex > through);
     const gone = this.kept.splice(0, keptFrom < 0 ? this.kept.length : keptFrom);
-    for (const record of gone) record.released = true;
+    for (const record of gone) this.drop(record);
     this.endExtension();
   }
 
@@ -333,8 +435,8 @@ export class Journal {
    * help.
    */
   get canGrow(): boolean {
-    const { mayGrow, isStraight, isFileExtended } = this;
-    return mayGrow && isStraight && !isFileExtended && this.capacity < this.options.capacityMax;
+    const isNormal = !this.isFileExtended && !this.isShortening;
+    return this.mayGrow && this.isStraight && isNormal && this.capacity < this.options.capacityMax;
   }
 
   /** Whether no records wrap around the end of the ring. */
@@ -383,7 +485,7 @@ export class Journal {
   private async lengthened(bytes: number): Promise<boolean> {
     this.capacity = bytes;
     await new Promise((resolve) => setTimeout(resolve, growthRestMs));
-    return this.mayGrow && !this.growthWaits;
+    return this.mayGrow && this.waitingExtensions === 0;
   }
 
   close(): void {
@@ -398,7 +500,7 @@ export class Journal {
    * record that does not fit at the end is written at the beginning.
    */
   private placeFor(bytes: number): number | null {
-    const { head, end } = this;
+    const { head, length: end } = this;
     const fits = head + bytes <= end;
     const tail = this.kept[0]?.at;
     if (tail === undefined) return fits ? head : bytes <= end ? 0 : null;
@@ -454,10 +556,11 @@ export class Journal {
     return records;
   }
 
-  private readRun(run: readonly Kept[]): Promise<Buffer> {
+  private readRun(run: readonly Kept[], memory?: Buffer): Promise<Buffer> {
     const from = run[0]!.at;
     const bytes = run[run.length - 1]!.at + run[run.length - 1]!.bytes - from;
-    return readAt(this.fd, Buffer.allocUnsafeSlow(bytes), from).catch((error: unknown) => {
+    const buffer = memory?.subarray(0, bytes) ?? Buffer.allocUnsafeSlow(bytes);
+    return readAt(this.fd, buffer, from).catch((error: unknown) => {
       throw this.unreadable(error);
     });
   }
@@ -465,13 +568,7 @@ export class Journal {
   private entriesOf(record: Kept, run: Buffer, runAt: number): Entry[] {
     const entries = recordEntries(run, record.at - runAt, record.salt);
     if (entries === null) throw this.unreadable(`entry ${record.firstIndex} is damaged`);
-    const counting = entries.filter(({ index }) => index <= record.lastIndex);
-    return counting.map((entry) => {
-      const bytes = encodeEntry(entry);
-      // A small view would keep the whole buffer in memory, so small entries are copied.
-      const isMost = bytes.length > run.length / 2;
-      return isMost ? entry : decodeEntry(new Uint8Array(bytes), false);
-    });
+    return entries.filter(({ index }) => index <= record.lastIndex);
   }
 
   private unreadable(cause: unknown): TgError {
@@ -485,6 +582,12 @@ function within(span: EntrySpan, after: LogIndex, through: LogIndex): EntrySpan[
   if (span.first > after && span.last <= through) return [span];
   const [first, last] = [Math.max(span.first, after + 1), Math.min(span.last, through)];
   return first > last ? [] : [{ ...span, first, last, bytes: 0 }];
+}
+
+/** Copies a small entry, because a view would keep the whole buffer in memory. */
+function withoutBuffer(entry: Entry, buffer: Buffer): Entry {
+  const bytes = encodeEntry(entry);
+  return bytes.length > buffer.length / 2 ? entry : decodeEntry(new Uint8Array(bytes), false);
 }
 
 function endOf({ at, bytes }: JournalRecord): number {

@@ -1,19 +1,18 @@
 /**
- * The log of one group. Entries become durable in the journal. With the layout `leveldb` they move
- * on to LevelDB in batches; with `files` they stay until the log is compacted, unless the journal
- * is full. LevelDB also stores everything that is not an entry. At any time it contains the log up
- * to some entry, and the journal contains the rest, in the generations that are listed in LevelDB.
- * A write that invalidates records of the journal also stores new generations in the same batch.
+ * The log of one group. Entries become durable in the journal, and journal-mover.ts decides when
+ * they move on to LevelDB. LevelDB also stores everything that isn't an entry. At any time, it has
+ * the log up to some entry, and the journal has the rest, in the generations that LevelDB lists. A
+ * write that invalidates journal records stores the new generations in the same batch.
  */
 import { randomBytes } from 'node:crypto';
 import { seal, unseal } from '../codec/sealed.js';
 import { assert, TgError } from '../errors.js';
 import { Level } from '../levels.js';
-import { limits } from '../limits.js';
 import type { LogStore } from '../ports.js';
 import type { LogWrite } from '../raft/effects.js';
 import type { Entry, LogIndex, RestoredLog, SnapshotMeta } from '../raft/types.js';
 import { Journal } from './journal.js';
+import { JournalMover } from './journal-mover.js';
 import { type Generation, saltBytes } from './journal-record.js';
 import type { BatchOperation } from './leveldb-database.js';
 import { journalKey } from './leveldb-keys.js';
@@ -21,20 +20,11 @@ import { LevelDbLogStore, type LevelDbLogStoreOptions } from './leveldb-log-stor
 import { checkTables, type OnChecked } from './leveldb-tables.js';
 import { storageLimits } from './limits.js';
 import { LogOutline, noSalt, type TermStart } from './log-outline.js';
-import { RecentEntries } from './recent-entries.js';
 
 export interface JournaledLogStoreOptions extends LevelDbLogStoreOptions {
   readonly journalFile: string;
   readonly outlineFile: string;
 }
-
-/** With `files` the journal grows when this part of it is used. */
-const growsFrom = 1 / 2;
-/**
- * If the journal cannot grow, entries move to LevelDB when this part of it is used, until only
- * `growsFrom` is used.
- */
-const movesFrom = 3 / 4;
 
 /**
  * Stored before the generations by versions that keep an outline of the log. Older versions take it
@@ -45,12 +35,10 @@ const outlineMark = Buffer.from('outline');
 /** Versions that support only one generation must not open a log with several. */
 const generationsVersion = 3;
 
-/** Number of batches that one flush makes durable. */
-const flushedBatches = 4;
-
 export class JournaledLogStore implements LogStore {
   private readonly log: LevelDbLogStore;
   private journal: Journal | null = null;
+  private mover: JournalMover | null = null;
   private outline: LogOutline | null = null;
   /** Operations on LevelDB run one after the other. */
   private turn: Promise<void> = Promise.resolve();
@@ -58,19 +46,12 @@ export class JournaledLogStore implements LogStore {
   private waiting: Promise<void> = Promise.resolve();
   private waitingCount = 0;
   private lastAppend: Promise<void> = Promise.resolve();
-  /** Moves or growth that free space in the journal before it is needed. */
-  private makingRoom: Promise<void> | null = null;
   /** Whether the journal is only a buffer before LevelDB. */
   private readonly isBuffer: boolean;
-  private readonly recent = new RecentEntries();
-  /** Starts the move of entries that are too few for a batch. */
-  private moveTimer: NodeJS.Timeout | null = null;
-  /** The entries up to this one have waited long enough for a batch. */
-  private overdueThrough: LogIndex = 0;
   /** False while the log was only inspected. */
   private isAccepted = false;
   private mayFlush = false;
-  private closing = false;
+  private reservedBytes = 0;
   /** The removal of compacted entries. */
   private removal: Promise<void> = Promise.resolve();
   private failed: unknown = null;
@@ -119,17 +100,21 @@ export class JournaledLogStore implements LogStore {
     if (this.isAccepted) return;
     await this.options.database.endTrial();
     await this.options.identity.saveLayout();
+    this.journal!.holdBacklog();
     await this.journal!.accept();
     await this.log.removeAfterGap();
     await this.beginAfterStart();
     await this.log.removeLeftovers();
-    // The journal has entries after a crash, and the whole log after a change of the layout.
-    while (this.isBuffer && !this.beginsTooLong && (await this.move()));
+    await this.mover!.start();
     this.isAccepted = true;
   }
 
   useLevel(level: number): void {
     this.mayFlush = this.isBuffer && this.options.fsync && level >= Level.unsyncedLogDatabase;
+  }
+
+  reserveSpace(bytes: number): void {
+    this.reservedBytes = bytes;
   }
 
   get applying(): LogIndex {
@@ -141,7 +126,7 @@ export class JournaledLogStore implements LogStore {
   }
 
   get copiedThrough(): LogIndex {
-    return this.isBuffer ? this.log.last : Number.POSITIVE_INFINITY;
+    return this.mover!.copiedThrough;
   }
 
   write(write: LogWrite): Promise<void> {
@@ -165,6 +150,7 @@ export class JournaledLogStore implements LogStore {
       const superfluous = await this.log.compact(through, snapshot, termOf);
       this.journal!.release(this.log.last);
       this.outline!.forget(this.log.first - 1);
+      this.mover!.keepRoom();
       return superfluous;
     });
     // The removal runs in parallel with other writes, because no new entry uses these keys.
@@ -195,17 +181,16 @@ export class JournaledLogStore implements LogStore {
 
   async close(): Promise<void> {
     if (this.journal === null) return;
-    this.closing = true;
-    if (this.moveTimer !== null) clearTimeout(this.moveTimer);
+    const moverStops = this.mover!.stop();
     const journalStays = this.journal.stopGrowing();
     await this.waiting;
     await this.lastAppend;
-    await this.makingRoom;
+    await moverStops;
     await this.turn;
     await this.removal.catch(() => {});
     await journalStays;
     try {
-      while (this.isAccepted && this.isBuffer && this.failed === null && (await this.move()));
+      if (this.isAccepted && this.failed === null) await this.mover!.drainAtStop();
     } finally {
       // Entries that are not in LevelDB stay in the journal for the next start.
       await this.journal.stopGrowing();
@@ -230,8 +215,7 @@ export class JournaledLogStore implements LogStore {
     const done = durable.then(() => {
       if (entries.length > 0) durableIndex.advance(entries[entries.length - 1]!.index);
       if (hardState !== null) durableIndex.recordCommit(hardState.commit);
-      if (this.isBuffer) this.recent.add(entries);
-      this.keepRoom();
+      this.mover!.appended(entries);
     });
     this.lastAppend = done.catch((error: unknown) => this.fail(error));
     return done;
@@ -242,84 +226,6 @@ export class JournaledLogStore implements LogStore {
     const last = this.journal!.last ?? this.log.last;
     if (first === last + 1) return this.journal!.append(entries);
     return Promise.reject(new TgError('INVARIANT', `entry ${first} after ${last}`));
-  }
-
-  private keepRoom(): void {
-    if (this.closing || this.failed !== null) return;
-    if (this.isBuffer) this.watchDelay();
-    if (this.makingRoom !== null) return;
-    const made = this.isBuffer ? this.moveBatches() : this.growOrMove();
-    if (made === null) return;
-    // The next write reports the error.
-    this.makingRoom = made
-      .catch(() => {})
-      .then(() => {
-        this.makingRoom = null;
-      });
-  }
-
-  /** Returns null if the journal has enough free space. */
-  private growOrMove(): Promise<void> | null {
-    const journal = this.journal!;
-    if (journal.usedShare < (journal.canGrow ? growsFrom : movesFrom)) return null;
-    if (journal.canGrow) return journal.grow();
-    return this.moveWhile(() => journal.usedShare > growsFrom && !journal.beginsLong);
-  }
-
-  /** Returns null if no batch is due. */
-  private moveBatches(): Promise<void> | null {
-    return this.isBatchDue() ? this.moveWhile(() => this.isBatchDue()) : null;
-  }
-
-  private get moveBytes(): number {
-    return storageLimits.journalMoveBytes * (this.mayFlush ? flushedBatches : 1);
-  }
-
-  private isBatchDue(): boolean {
-    const isFull = this.journal!.usedBytes >= this.moveBytes;
-    return (isFull || this.log.last < this.overdueThrough) && !this.beginsTooLong;
-  }
-
-  /** Whether the oldest record would take too much time or memory while LevelDB copies it. */
-  private get beginsTooLong(): boolean {
-    const { oldestBytes, oldestEntryBytes, usedBytes } = this.journal!;
-    const { movedRecordBytesMax, unmovedBytesMax } = storageLimits;
-    if (oldestBytes > movedRecordBytesMax) return true;
-    return oldestEntryBytes > limits.movedEntryBytesMax && usedBytes < unmovedBytesMax;
-  }
-
-  /** Makes the entries of the journal overdue after some time. */
-  private watchDelay(): void {
-    if (this.moveTimer !== null || this.journal!.last === null) return;
-    this.moveTimer = setTimeout(() => {
-      this.moveTimer = null;
-      this.overdueThrough = this.journal!.last ?? 0;
-      this.keepRoom();
-    }, storageLimits.journalDelayMs).unref();
-  }
-
-  private async moveWhile(isWanted: () => boolean): Promise<void> {
-    while (isWanted() && !this.closing && (await this.move()));
-  }
-
-  /**
-   * Moves the oldest entries of the journal to LevelDB, if that is still wanted after earlier
-   * moves. Returns false if it moved none.
-   */
-  private move(isWanted = () => true): Promise<boolean> {
-    return this.inTurn(async () => {
-      if (!isWanted()) return false;
-      const [from, bytes] = [this.log.last + 1, this.moveBytes];
-      const entries = this.recent.take(from, bytes) ?? (await this.journal!.read(from, bytes));
-      if (entries === null) return false;
-      // Less than a batch is not worth a table of its own.
-      const movedBytes = entries.reduce((sum, { data }) => sum + data.length, 0);
-      if (this.mayFlush && movedBytes > storageLimits.journalMoveBytes)
-        await this.log.addFlushed(entries);
-      else await this.log.add(entries);
-      this.journal!.release(this.log.last);
-      return true;
-    });
   }
 
   // The methods below handle all other writes.
@@ -333,18 +239,11 @@ export class JournaledLogStore implements LogStore {
     const hardState = appends ? write.hardState : null;
     const journal = this.journal!;
     if (!journal.takes(entries)) {
-      while (await this.move());
-      this.recent.clear();
+      await this.mover!.moveAll();
       const rest = { ...write, hardState, truncateFrom: null };
       return this.inTurn(() => this.log.write(rest));
     }
-    while (!journal.hasRoom(entries)) {
-      const { usedBytes } = journal;
-      const leastBytes = this.isBuffer && this.beginsTooLong ? storageLimits.unmovedBytesMax : 0;
-      // After a move that is in progress, the oldest record may be a long one, which should stay.
-      if (!(await journal.extendFor(entries, leastBytes)))
-        await this.move(() => journal.usedBytes === usedBytes);
-    }
+    while (!journal.hasRoom(entries)) await this.mover!.makeRoomFor(entries);
     return this.append({ ...write, hardState });
   }
 
@@ -400,6 +299,17 @@ export class JournaledLogStore implements LogStore {
       fsync: this.options.fsync,
     };
     this.journal = await Journal.open(options, true);
+    this.mover = new JournalMover({
+      journal: this.journal,
+      journalFile: options.file,
+      log: this.log,
+      isBuffer: this.isBuffer,
+      mayFlush: () => this.mayFlush,
+      reservedBytes: () => this.reservedBytes,
+      inTurn: (work) => this.inTurn(work),
+      hasFailed: () => this.failed !== null,
+      fail: (error) => this.fail(error),
+    });
     return this.journal;
   }
 
@@ -445,10 +355,10 @@ export class JournaledLogStore implements LogStore {
     const key = journalKey(this.options.group);
     await this.outline!.change({ salt, terms }, () => write([{ type: 'put', key, value }]));
     this.journal!.begin(generations, through);
-    this.recent.clear();
-    this.overdueThrough = 0;
+    this.mover!.forgetRecent();
     // A record is released even if LevelDB contains only a part of it.
     this.journal!.release(this.log.last);
+    this.mover!.keepRoom();
   }
 
   /** Yields the entries that only the journal contains. They are read in pieces. */

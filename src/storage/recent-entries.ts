@@ -10,6 +10,11 @@ export class RecentEntries {
   private entries: Entry[] = [];
   private bytes = 0;
 
+  /** The index of the oldest entry, or infinity if there is none. */
+  get first(): LogIndex {
+    return this.entries[0]?.index ?? Number.POSITIVE_INFINITY;
+  }
+
   /** The entries must follow those that were added before. */
   add(entries: readonly Entry[]): void {
     for (const entry of entries) {
@@ -25,7 +30,7 @@ export class RecentEntries {
    */
   take(from: LogIndex, maxBytes: number): Entry[] | null {
     const { entries } = this;
-    const first = from - (entries[0]?.index ?? Number.POSITIVE_INFINITY);
+    const first = from - this.first;
     if (first < 0) return null;
     let end = first;
     for (let bytes = 0; end < entries.length; end++) {

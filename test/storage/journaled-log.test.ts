@@ -5,7 +5,7 @@
  */
 import { cpSync, fdatasyncSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { LogStore } from '../../src/ports.js';
 import type { Entry, RestoredLog } from '../../src/raft/types.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
@@ -55,11 +55,26 @@ vi.mock('node:fs', async (original) => {
   return { ...fs, writev, fdatasyncSync: vi.fn(fs.fdatasyncSync) };
 });
 
+vi.mock('../../src/storage/files.js', async (original) => ({
+  ...(await original<typeof import('../../src/storage/files.js')>()),
+  diskSpace: async () => null,
+}));
+
 const options = { nodeId: 'n1', durability: 'fsync' } as const;
 const ring = {
   journalBytes: 8 * blockBytes,
   journalBytesMax: 16 * blockBytes,
   journalMoveBytes: 2 * blockBytes,
+};
+/** The load changes between heavy and light within a few steps. */
+const changingLoad = {
+  loadPeriodMs: 1,
+  heavyWriteBytesMin: 0,
+  heavyPeriodBytes: 1,
+  heavyPeriodsMin: 1,
+  quietPeriodsMin: 8,
+  holdStepBytes: 8 * blockBytes,
+  heldJournalBytesMax: 64 * blockBytes,
 };
 const real = currentLimits();
 const seeds = byTier({ quick: 2, usual: 6, full: 200 });
@@ -139,7 +154,9 @@ class Killed {
 
   /** Keeps any of the sectors of the writes that were in flight. */
   private tear(ring: string, writes: readonly RingWrite[]): void {
-    const bytes = readFileSync(ring);
+    const found = readFileSync(ring);
+    const ends = writes.map(({ at, bytes }) => (this.random(2) === 0 ? at + bytes.length : 0));
+    const bytes = Buffer.concat([found], Math.max(found.length, ...ends));
     for (const write of writes) {
       for (let from = 0; from < write.bytes.length; from += sectorBytes) {
         if (this.random(3) > 0) write.bytes.copy(bytes, write.at + from, from, from + sectorBytes);
@@ -270,23 +287,32 @@ class Killed {
 }
 
 describe('a log behind a journal', () => {
-  it(`is what was written, whenever it was killed (${seeds} seeds)`, async () => {
-    for (let seed = 1; seed <= seeds; seed++) {
-      const random = generator(seed);
-      disk.random = random;
-      const node = new Killed(random, layouts[seed % layouts.length]!);
-      try {
-        await node.start();
-        for (let step = 0; step < stepsPerSeed; step++) {
-          await node.step();
-          if (random(6) === 0) await node.kill();
+  it.each([
+    ['', {}],
+    [', while it grows and shrinks with the load', changingLoad],
+  ])(
+    `is what was written, whenever it was killed (${seeds} seeds)%s`,
+    async (_, load) => {
+      setLimits(load);
+      onTestFinished(() => setLimits({ ...real, ...ring }));
+      for (let seed = 1; seed <= seeds; seed++) {
+        const random = generator(seed);
+        disk.random = random;
+        const node = new Killed(random, layouts[seed % layouts.length]!);
+        try {
+          await node.start();
+          for (let step = 0; step < stepsPerSeed; step++) {
+            await node.step();
+            if (random(6) === 0) await node.kill();
+          }
+          await node.end();
+        } catch (error) {
+          throw new Error(`seed ${seed}`, { cause: error });
         }
-        await node.end();
-      } catch (error) {
-        throw new Error(`seed ${seed}`, { cause: error });
       }
-    }
-  }, 600_000);
+    },
+    600_000,
+  );
 
   it('refuses to start without what the journal alone had', async () => {
     const dir = newDir();

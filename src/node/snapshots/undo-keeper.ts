@@ -287,9 +287,16 @@ export class UndoKeeper {
 
   /** The next snapshot, its spool and the log come first. */
   private async hasSpace(bytes: number): Promise<boolean> {
-    const { undoStore, state } = this.options;
-    const reserved = 2 * state.machine.keyspace.usedBytes + nodeLimits.undoSpareBytes;
-    return (await undoStore.freeBytes()) >= bytes + reserved;
+    return (await this.options.undoStore.freeBytes()) >= bytes + this.reservedBytes;
+  }
+
+  private get reservedBytes(): number {
+    return 2 * this.options.state.machine.keyspace.usedBytes + nodeLimits.undoSpareBytes;
+  }
+
+  /** The free space with which all copies stay, even while a snapshot and a new copy are written. */
+  get neededBytes(): number {
+    return this.reservedBytes + 2 * this.options.state.machine.keyspace.usedBytes;
   }
 
   private async prune(): Promise<void> {

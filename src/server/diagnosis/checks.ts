@@ -4,6 +4,7 @@ import { duration, finding, unreachable } from '../../group/findings.js';
 import type { Group, GroupReport } from '../../group/group.js';
 import type { CertificateFacts, Finding } from '../../group/node-reports.js';
 import { canStore } from '../../group/node-status.js';
+import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { MachineUsage } from '../metrics/machine-usage.js';
 import type { ServerStats } from '../metrics/stats.js';
@@ -20,7 +21,6 @@ export interface CheckedParts {
 
 /** A disk of this latency is slow, even if those of the other nodes are no better. */
 const slowDiskMs = 100;
-const freeDiskPercentMin = 15;
 const clockMsMax = 2000;
 /** A follower is unreachable after this silence, although its connection is open. */
 const silentMsMax = 3000;
@@ -113,7 +113,8 @@ function memoryLimit({ nodeId, report }: CheckedParts): Finding[] {
 }
 
 function diskSpace({ nodeId, machineUsage: { disk } }: CheckedParts): Finding[] {
-  if (disk === null || disk.freeBytes * 100 >= disk.totalBytes * freeDiskPercentMin) return [];
+  if (disk === null || disk.freeBytes * 100 >= disk.totalBytes * limits.freeDiskPercentMin)
+    return [];
   const percent = Math.floor((100 * disk.freeBytes) / disk.totalBytes);
   return [finding('full-disk', nodeId, `${nodeId}'s disk has only ${percent}% free space.`)];
 }

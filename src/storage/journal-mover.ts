@@ -1,0 +1,326 @@
+/**
+ * Keeps space free in the journal, by moving its oldest entries to LevelDB or by making it longer.
+ *
+ * With the `leveldb` layout, entries normally move in batches soon after they are written. With
+ * `files`, they only move when the journal is nearly full. Under sustained heavy load, both layouts
+ * *hold* entries in a temporarily extended journal, because the next snapshot will probably replace
+ * them. Once the load is light or the disk needs the space, the backlog drains and the file shrinks.
+ */
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { readFailed } from '../errors.js';
+import { limits } from '../limits.js';
+import type { Entry, LogIndex } from '../raft/types.js';
+import { diskSpace } from './files.js';
+import type { Journal } from './journal.js';
+import { journalRecordBytes } from './journal-record.js';
+import { borrowableBytes, hasSpaceToDrain, type Space } from './journal-space.js';
+import type { LevelDbLogStore } from './leveldb-log-store.js';
+import { storageLimits } from './limits.js';
+import { RecentEntries } from './recent-entries.js';
+import { WriteLoad } from './write-load.js';
+
+export interface JournalMoverOptions {
+  readonly journal: Journal;
+  readonly journalFile: string;
+  readonly log: Pick<LevelDbLogStore, 'last' | 'add' | 'addFlushed'>;
+  /** True with the `leveldb` layout, where the journal is normally just a buffer. */
+  readonly isBuffer: boolean;
+  /** Whether batches may skip their sync, and be flushed to tables together. */
+  readonly mayFlush: () => boolean;
+  /** The disk space that the rest of the node may need. */
+  readonly reservedBytes: () => number;
+  /** Runs work after all earlier operations on LevelDB. If it fails, the store has failed. */
+  readonly inTurn: <T>(work: () => Promise<T>) => Promise<T>;
+  readonly hasFailed: () => boolean;
+  readonly fail: (error: unknown) => void;
+}
+
+/** With `files`, the journal grows once this share of it is in use. */
+const growsFrom = 1 / 2;
+/** If it can't grow, entries move to LevelDB from this share on, until it's back at `growsFrom`. */
+const movesFrom = 3 / 4;
+/** Number of batches that one flush makes durable. */
+const flushedBatches = 4;
+/**
+ * A journal that holds entries is this much longer than their peak size, because snapshots don't
+ * come at even intervals. It may also exceed its share of the disk by this factor before it drains.
+ */
+const slack = 5 / 4;
+
+export class JournalMover {
+  private readonly journal: Journal;
+  private readonly recent = new RecentEntries();
+  /** The first entry of the move in progress, if that uses the bytes of `recent`. */
+  private borrowedFrom: LogIndex = Number.POSITIVE_INFINITY;
+  /** The buffer into which a backlog is read, one batch after another. */
+  private backlogMemory: Buffer | null = null;
+  /** The move or growth in progress in the background. */
+  private makingRoom: Promise<void> | null = null;
+  /** Starts the move of entries that are too few for a batch. */
+  private moveTimer: NodeJS.Timeout | null = null;
+  /** The entries up to this one have waited long enough for a batch. */
+  private overdueThrough: LogIndex = 0;
+  private load = new WriteLoad(false);
+  private periodTimer: NodeJS.Timeout | null = null;
+  private checkingSpace: Promise<void> | null = null;
+  /** `draining` lasts from the end of `holding` until the file has its normal length again. */
+  private mode: 'normal' | 'holding' | 'draining' = 'normal';
+  /** The length that the disk had space for at the last check. */
+  private lengthMax = 0;
+  private isRunning = false;
+
+  constructor(private readonly options: JournalMoverOptions) {
+    this.journal = options.journal;
+  }
+
+  /** See LogStore.copiedThrough. Entries that aren't in `recent` are read back from the journal. */
+  get copiedThrough(): LogIndex {
+    return Math.min(this.recent.first, this.borrowedFrom) - 1;
+  }
+
+  /** Moves what the last process left behind, or holds it for now if that would delay the start. */
+  async start(): Promise<void> {
+    if (this.journal.isHeld) {
+      this.mode = 'holding';
+      this.load = new WriteLoad(true);
+    } else while (this.options.isBuffer && !this.beginsTooLong && (await this.move()));
+    this.isRunning = true;
+    this.watchLoad();
+  }
+
+  /** Resolves when no background work is in progress any more. */
+  async stop(): Promise<void> {
+    this.isRunning = false;
+    for (const timer of [this.moveTimer, this.periodTimer]) if (timer !== null) clearTimeout(timer);
+    await this.checkingSpace;
+    await this.makingRoom;
+  }
+
+  /** Moves entries for a limited time before the node exits. The next start finds the rest. */
+  async drainAtStop(): Promise<void> {
+    const endMs = performance.now() + storageLimits.stopDrainMsMax;
+    if (this.journal.isHeld && !this.mayDrain(await this.readSpace())) return;
+    while (this.options.isBuffer && performance.now() < endMs && (await this.move()));
+    this.returnSpace();
+  }
+
+  /** Call it when entries have become durable in the journal. */
+  appended(entries: readonly Entry[]): void {
+    this.load.add(entries.reduce((sum, { data }) => sum + data.length, 0));
+    const movesSoon = this.options.isBuffer && this.mode !== 'holding' && !this.journal.isHeld;
+    if (movesSoon) this.recent.add(entries);
+    else this.recent.clear();
+    this.keepRoom();
+  }
+
+  /** Call it when the log no longer continues from the entries that were appended last. */
+  forgetRecent(): void {
+    this.recent.clear();
+    this.overdueThrough = 0;
+  }
+
+  /** Starts whatever background work is due. */
+  keepRoom(): void {
+    if (!this.isRunning || this.options.hasFailed()) return;
+    this.watchLoad();
+    if (this.mode === 'normal' && this.journal.isHeld) this.mode = 'draining';
+    if (this.mode === 'draining') this.returnSpace();
+    if (this.options.isBuffer && this.mode !== 'holding') this.watchDelay();
+    if (this.makingRoom !== null) return;
+    const made = this.nextWork();
+    if (made === null) return;
+    // The next write reports the error.
+    this.makingRoom = made
+      .catch(() => {})
+      .then(() => {
+        this.makingRoom = null;
+      });
+  }
+
+  /** Takes one step towards space for these entries. No append may be in progress. */
+  async makeRoomFor(entries: readonly Entry[]): Promise<void> {
+    const { journal } = this;
+    const { usedBytes } = journal;
+    // After a move that is in progress, the oldest record may be a large one, which should stay.
+    if (!(await this.extendFor(entries))) await this.move(() => journal.usedBytes === usedBytes);
+  }
+
+  private async extendFor(entries: readonly Entry[]): Promise<boolean> {
+    const { movedRecordBytesMax, unmovedBytesMax } = storageLimits;
+    const mustStay = this.options.isBuffer && this.beginsTooLong;
+    // Doubling a journal that already holds this much would ignore the limit on its disk space.
+    const isFull = this.journal.isHeld && this.journal.keptBytes >= unmovedBytesMax;
+    if (isFull && !mustStay && journalRecordBytes(entries) <= movedRecordBytesMax) return false;
+    return this.journal.extendFor(entries, mustStay ? unmovedBytesMax : 0);
+  }
+
+  /** Empties the journal. */
+  async moveAll(): Promise<void> {
+    while (await this.move());
+    this.recent.clear();
+  }
+
+  /** Returns null if nothing needs to be done. */
+  private nextWork(): Promise<void> | null {
+    const { journal } = this;
+    if (this.mode === 'holding' && this.shouldExtend) {
+      return journal.hold(
+        Math.min(this.lengthMax, this.wantedLength + storageLimits.holdStepBytes),
+      );
+    }
+    if (this.mode !== 'normal' || this.options.isBuffer) {
+      return this.isMoveDue() ? this.moveWhile(() => this.isMoveDue()) : null;
+    }
+    if (journal.usedShare < (journal.canGrow ? growsFrom : movesFrom)) return null;
+    if (journal.canGrow) return journal.grow();
+    return this.moveWhile(
+      () => this.mode === 'normal' && journal.usedShare > growsFrom && !journal.beginsLong,
+    );
+  }
+
+  private get wantedLength(): number {
+    return this.journal.keptBytes * slack + storageLimits.holdStepBytes;
+  }
+
+  private get shouldExtend(): boolean {
+    return this.journal.length < Math.min(this.wantedLength, this.lengthMax);
+  }
+
+  private isMoveDue(): boolean {
+    const { journal, options } = this;
+    if (this.beginsTooLong) return false;
+    if (this.mode === 'holding') {
+      // An extension doesn't help while the ring is wrapped, so we may have to move entries first.
+      return journal.roomBytes < Math.min(journal.length / 4, storageLimits.holdStepBytes / 2);
+    }
+    if (this.mode === 'draining') return true;
+    if (!options.isBuffer) return false;
+    return journal.usedBytes >= this.moveBytes || options.log.last < this.overdueThrough;
+  }
+
+  private get moveBytes(): number {
+    return storageLimits.journalMoveBytes * (this.options.mayFlush() ? flushedBatches : 1);
+  }
+
+  /** Whether the oldest record would take too much time or memory while LevelDB copies it. */
+  private get beginsTooLong(): boolean {
+    const { oldestBytes, oldestEntryBytes, usedBytes } = this.journal;
+    const { movedRecordBytesMax, unmovedBytesMax } = storageLimits;
+    if (oldestBytes > movedRecordBytesMax) return true;
+    return oldestEntryBytes > limits.movedEntryBytesMax && usedBytes < unmovedBytesMax;
+  }
+
+  /** Makes the journal's entries overdue after some time. */
+  private watchDelay(): void {
+    if (this.moveTimer !== null || this.journal.last === null) return;
+    this.moveTimer = setTimeout(() => {
+      this.moveTimer = null;
+      this.overdueThrough = this.journal.last ?? 0;
+      this.keepRoom();
+    }, storageLimits.journalDelayMs).unref();
+  }
+
+  private async moveWhile(isWanted: () => boolean): Promise<void> {
+    while (isWanted() && this.isRunning) {
+      const startMs = performance.now();
+      if (!(await this.move())) return;
+      if (this.mode === 'holding' && this.shouldExtend) return;
+      if (this.mode !== 'draining') continue;
+      this.returnSpace();
+      // A backlog isn't urgent under light load, so it leaves half of the time to clients.
+      if (this.journal.isHeld && !this.load.isHeavy) await sleep(performance.now() - startMs);
+    }
+  }
+
+  /**
+   * Moves the journal's oldest entries to LevelDB, if that is still wanted after earlier moves.
+   * Returns false if it moved none.
+   */
+  private move(isWanted = () => true): Promise<boolean> {
+    const { log, inTurn, mayFlush } = this.options;
+    return inTurn(async () => {
+      if (!isWanted()) return false;
+      const from = log.last + 1;
+      const recent = this.recent.take(from, this.moveBytes);
+      if (recent !== null) this.borrowedFrom = from;
+      const entries = recent ?? (await this.readBack(from));
+      if (entries === null) return false;
+      // Less than a batch isn't worth its own table.
+      const bytes = entries.reduce((sum, { data }) => sum + data.length, 0);
+      if (mayFlush() && bytes > storageLimits.journalMoveBytes) await log.addFlushed(entries);
+      else await log.add(entries);
+      this.borrowedFrom = Number.POSITIVE_INFINITY;
+      this.journal.release(log.last);
+      return true;
+    });
+  }
+
+  private async readBack(from: LogIndex): Promise<Entry[] | null> {
+    const { journal, moveBytes } = this;
+    if (!journal.isHeld) return journal.read(from, moveBytes);
+    if (this.backlogMemory?.length !== moveBytes) {
+      this.backlogMemory = Buffer.allocUnsafeSlow(moveBytes);
+    }
+    return (await journal.readInto(this.backlogMemory, from)) ?? journal.read(from, moveBytes);
+  }
+
+  // The methods below switch between the modes.
+
+  private watchLoad(): void {
+    const isIdle = this.load.isIdle && this.mode === 'normal' && this.makingRoom === null;
+    if (this.periodTimer !== null || isIdle) return;
+    this.periodTimer = setTimeout(() => {
+      this.checkingSpace = this.endPeriod().catch(this.options.fail);
+    }, storageLimits.loadPeriodMs).unref();
+  }
+
+  private async endPeriod(): Promise<void> {
+    this.load.endPeriod();
+    if (this.load.isHeavy || this.mode === 'holding') this.chooseMode(await this.readSpace());
+    this.periodTimer = null;
+    this.keepRoom();
+  }
+
+  private async readSpace(): Promise<Space> {
+    const directory = path.dirname(this.options.journalFile);
+    const space = await diskSpace(directory).catch((error: unknown) => {
+      throw readFailed(directory, error);
+    });
+    const unknown = { freeBytes: Number.POSITIVE_INFINITY, totalBytes: 0 };
+    return { ...(space ?? unknown), reservedBytes: this.options.reservedBytes() };
+  }
+
+  private chooseMode(space: Space): void {
+    const { journal } = this;
+    const { heldJournalBytesMax, holdStepBytes } = storageLimits;
+    const borrowable = borrowableBytes(space, journal.borrowedBytes);
+    this.lengthMax = Math.min(heldJournalBytesMax, journal.capacity + borrowable);
+    const isWorthwhile = this.load.isHeavy && borrowable >= holdStepBytes;
+    if (this.mode !== 'holding') {
+      if (isWorthwhile && journal.borrowedBytes <= borrowable) this.mode = 'holding';
+      return;
+    }
+    const mayStay = isWorthwhile && journal.borrowedBytes <= borrowable * slack;
+    if (mayStay || !this.mayDrain(space)) return;
+    this.mode = 'draining';
+    if (!this.load.isHeavy) journal.keepGrowth();
+  }
+
+  private mayDrain(space: Space): boolean {
+    const { keptBytes, capacity, borrowedBytes } = this.journal;
+    return keptBytes <= capacity || hasSpaceToDrain(space, keptBytes, borrowedBytes);
+  }
+
+  /**
+   * Ends the extension once the backlog fits the normal ring with space to spare. Any earlier, new
+   * writes could have to wait for hundreds of MiB to move.
+   */
+  private returnSpace(): void {
+    const { journal } = this;
+    if (journal.keptBytes > journal.capacity * growsFrom) return;
+    journal.endHold();
+    this.backlogMemory = null;
+    if (!journal.isExtended) this.mode = 'normal';
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * Decides how much disk space the journal may borrow. Holding entries there only saves work, so it
+ * must never take space that something else needs, not even while the entries are in both the
+ * journal and LevelDB on their way back.
+ */
+import { limits } from '../limits.js';
+
+/** The journal takes at most this share of the space that would be free without it. */
+const freeShareMax = 1 / 8;
+/** The journal stays this many percentage points away from the `full-disk` finding. */
+const marginPercent = 5;
+
+export interface Space {
+  readonly freeBytes: number;
+  /** 0 if the file system doesn't report its size. */
+  readonly totalBytes: number;
+  /** What snapshots and undo history may need. */
+  readonly reservedBytes: number;
+}
+
+/** Returns whether a permanent growth by this many bytes leaves ample space. */
+export function isAmple(freeBytes: number, bytes: number): boolean {
+  return bytes <= freeBytes * freeShareMax;
+}
+
+/** Returns how far the file may extend beyond its normal length, given how far it does now. */
+export function borrowableBytes(space: Space, borrowedBytes: number): number {
+  // The second third is for moving the entries to LevelDB, and the last is time to react.
+  const ofSpare = (spareBytes(space) + borrowedBytes) / 3;
+  return Math.max(0, Math.min(ofSpare, (space.freeBytes + borrowedBytes) * freeShareMax));
+}
+
+/**
+ * Returns whether a backlog may move to LevelDB. The journal only shrinks afterwards, so the move
+ * takes space at first. If space is short, it's only worthwhile when it frees more than it takes.
+ */
+export function hasSpaceToDrain(
+  space: Space,
+  backlogBytes: number,
+  borrowedBytes: number,
+): boolean {
+  if (backlogBytes <= spareBytes(space)) return true;
+  return 2 * backlogBytes <= Math.min(borrowedBytes, space.freeBytes);
+}
+
+function spareBytes({ freeBytes, totalBytes, reservedBytes }: Space): number {
+  const healthyBytes = (totalBytes * (limits.freeDiskPercentMin + marginPercent)) / 100;
+  return freeBytes - Math.max(healthyBytes, reservedBytes);
+}
