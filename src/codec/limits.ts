@@ -9,9 +9,14 @@ export const codecLimits = {
   smallEntryBytesMin: 128,
   /** A page holds two full batches. */
   entryPageBytes: 2 * MiB + 128 * KiB,
-  /** Maximum number of pages that wait for their release, and of free ones. */
+  /**
+   * Without any share of the memory plan, this many pages may wait for their release, and the
+   * second number may be free.
+   */
   entryPagesMax: 12,
-  spareEntryPagesMax: 3,
+  spareEntryPagesMin: 3,
+  /** Maximum size of a reused buffer for one large command or message. */
+  pooledEntryBytesMax: 16 * MiB,
   /** Tests have this much of a released page overwritten at once, so that a late reader fails. */
   entryPoisonBytes: 0,
 } as const;

@@ -6,6 +6,7 @@
  */
 
 import type { HostPort } from '../net/host-port.js';
+import type { CommandMemory } from '../ports.js';
 import type { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
 import type { KeyListener, StreamedView } from '../statemachine/api/keys.js';
@@ -463,6 +464,8 @@ export interface OwnHealth {
 export interface Group extends Operations, Applied, Leadership {
   readonly hooks: GroupHooks;
   readonly health: OwnHealth;
+  /** The memory in which large commands should be collected, so that the log can take it over. */
+  readonly commandMemory: CommandMemory;
   /** What this node may do now, and why not. */
   readonly status: NodeStatus;
 }

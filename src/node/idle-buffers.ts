@@ -12,10 +12,11 @@ import { nodeLimits } from './limits.js';
 export function releaseIdleBuffers(
   clock: Pick<Clock, 'every'>,
   core: () => Pick<RaftCore, 'lastLogIndex' | 'shrinkWindow'> | null,
-  buffers: readonly { shrink(): void }[],
+  buffers: readonly { shrink(): void; trim?(): void }[],
 ): () => void {
   let lastIndex = -1;
   return clock.every(limits.idleBuffersMs, () => {
+    for (const each of buffers) each.trim?.();
     const log = core();
     if (log === null) return;
     if (log.lastLogIndex === lastIndex) {

@@ -388,7 +388,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const { memory, state } = this.parts;
     const { logger, heap = null } = hooks;
     const derivedBytes = () => server.derivedBytes();
-    return new Governor({ clock, logger, memory, state, heap, derivedBytes });
+    const { entryMemory } = this.parts;
+    return new Governor({ clock, logger, memory, entryMemory, state, heap, derivedBytes });
   }
 
   private makeLogOpener(stores: Stores): LogOpener {

@@ -128,6 +128,8 @@ export class PeerEvents implements TransportHandler {
         return this.options.health.received(from, reader);
       default:
         this.runner?.application(from, kind, reader);
+        // By now, the commands have been copied, refused or passed to the log.
+        if (kind === ApplicationKind.forwardBatch) this.entryMemory.giveBack(payload);
     }
   }
 

@@ -6,6 +6,7 @@
  * string must end with CRLF, while Redis skips any two bytes. Inline commands are supported too.
  */
 import { limits } from '../limits.js';
+import type { CommandMemory } from '../ports.js';
 import { Args, type ArgsOwner } from './args.js';
 import { splitInline } from './inline.js';
 import { respLimits } from './limits.js';
@@ -47,6 +48,11 @@ export class RequestParser implements ArgsOwner {
   private buffer: Buffer = nothing;
   /** Whether the parser allocated the buffer and may write to it. */
   private owned = false;
+  /**
+   * Whether the buffer may go back to `memory`. A large one may not once it has held a complete
+   * command, which is free to keep a view of it.
+   */
+  private isReusable = false;
   /** The position at which the current command begins. */
   private from = 0;
   private at = 0;
@@ -55,6 +61,8 @@ export class RequestParser implements ArgsOwner {
   private scanned = 0;
   private argumentsLeft = 0;
   private bulkBytes = noBulk;
+
+  constructor(private readonly memory: CommandMemory | null = null) {}
 
   /** Bytes in the buffer that are not part of a returned command. */
   get buffered(): number {
@@ -122,6 +130,7 @@ export class RequestParser implements ArgsOwner {
   letGo(): void {
     const rest = Buffer.from(this.buffer.subarray(this.at, this.end));
     this.buffer = rest;
+    this.isReusable = false;
     this.from = 0;
     this.at = 0;
     this.scanned = 0;
@@ -129,6 +138,8 @@ export class RequestParser implements ArgsOwner {
   }
 
   private use(chunk: Buffer): void {
+    if (this.isReusable) this.memory!.giveBack(this.buffer);
+    this.isReusable = false;
     this.buffer = chunk;
     this.owned = false;
     this.from = 0;
@@ -161,7 +172,11 @@ export class RequestParser implements ArgsOwner {
     // A long command becomes a log entry without a copy (BatchWriter), which needs free space
     // before it.
     const front = room < limits.takenBytesMin ? 0 : limits.takenRoomBytes;
-    this.moveTo(Buffer.allocUnsafe(front + room), front);
+    const { buffer, isReusable, memory } = this;
+    const pooled = room < limits.pooledCommandBytesMin ? null : memory?.takeAlone(front + room);
+    this.moveTo(pooled ?? Buffer.allocUnsafe(front + room), front);
+    if (isReusable) memory!.giveBack(buffer);
+    this.isReusable = pooled != null;
   }
 
   private moveTo(target: Buffer, front: number): void {
@@ -222,6 +237,7 @@ export class RequestParser implements ArgsOwner {
       this.argumentsLeft--;
     }
     if (this.owned) this.args.owner = this;
+    this.isReusable &&= this.buffer.length < limits.takenBytesMin;
     return true;
   }
 

@@ -3,13 +3,14 @@
  * sent, so small frames can go in between: heartbeats do not wait for a value of 512 MB. The
  * payloads keep their order. The caller must bound `bytes`.
  */
-import { keepBytes } from '../codec/entry-memory.js';
+import { lendBytes } from '../codec/entry-memory.js';
 import type { FrameSocket } from './frame-socket.js';
 
 interface Payload {
   readonly type: number;
   readonly parts: readonly Uint8Array[];
   readonly bytes: number;
+  readonly loans: readonly ReturnType<typeof lendBytes>[];
 }
 
 export class BulkLane {
@@ -36,8 +37,7 @@ export class BulkLane {
   }
 
   push(type: number, parts: readonly Uint8Array[], bytes: number): void {
-    for (const part of parts) keepBytes(part);
-    this.#queue.push({ type, parts, bytes });
+    this.#queue.push({ type, parts, bytes, loans: parts.map(lendBytes) });
     this.#bytes += bytes;
     if (this.#queue.length === 1) void this.#run();
   }
@@ -49,6 +49,7 @@ export class BulkLane {
   async #run(): Promise<void> {
     for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
       await this.#frames.writeSlowly(next.type, next.parts);
+      for (const endLoan of next.loans) endLoan?.();
       this.#queue.shift();
       this.#bytes -= next.bytes;
     }

@@ -4,12 +4,14 @@
  * afterwards.
  */
 import type { Socket } from 'node:net';
-import { keepBytes } from '../codec/entry-memory.js';
+import { lendBytes } from '../codec/entry-memory.js';
 import { announcedBytes } from '../codec/messages.js';
 import { type ErrorCode, TgError } from '../errors.js';
+import { limits } from '../limits.js';
 import { serverProblem } from '../net/tls/causes.js';
 import { tlsAtPlainPort, tlsFirstByte } from '../net/tls/is-encrypted.js';
 import { partsAfter, writeNow } from '../net/write-now.js';
+import type { MessageMemory } from '../ports.js';
 import { cutFrames, FrameReader, frame, frameType } from './frame.js';
 import { transportLimits } from './limits.js';
 
@@ -22,8 +24,8 @@ const faultsOfPeer: ReadonlySet<ErrorCode> = new Set(['PROTOCOL', 'CORRUPT', 'UN
 export interface FrameSocketEvents {
   /** A TgError that this method throws closes the connection with its message. */
   onFrame(type: number, payload: Uint8Array): void;
-  /** Returns the memory for a frame with Raft messages, or null if it should get a new buffer. */
-  memoryFor(bytes: number): Uint8Array | null;
+  /** Returns the memory in which entries and forwarded commands should arrive, if there is any. */
+  memory(): MessageMemory | undefined;
   /** Called when a part of a long payload has arrived. */
   onPart(): void;
   onClose(reason: string): void;
@@ -64,8 +66,8 @@ export class FrameSocket {
       messageBytesMax: helloBytesMax,
       announced: (type, begin) =>
         type === frameType.messages || type === frameType.bulk ? announcedBytes(begin) : 0,
-      memoryFor: (type, bytes) =>
-        type === frameType.messages && this.#isTrusted ? events.memoryFor(bytes) : null,
+      memoryFor: (type, bytes, isWhole) => this.#memoryFor(type, bytes, isWhole),
+      giveBack: (bytes) => events.memory()?.giveBack(bytes),
       onPart: () => events.onPart(),
       onFrame: (type, payload) => events.onFrame(type, payload),
     });
@@ -73,6 +75,17 @@ export class FrameSocket {
     socket.on('end', () => this.close('closed by the peer'));
     socket.on('error', (error) => this.close(serverProblem(error) ?? error.message));
     socket.on('close', () => this.close('closed by the peer'));
+  }
+
+  #memoryFor(type: number, bytes: number, isWhole: boolean): Uint8Array | null {
+    const memory = this.#isTrusted ? this.#events.memory() : undefined;
+    if (memory === undefined) return null;
+    if (type === frameType.messages || type === frameType.bulk) {
+      return isWhole ? memory.take(bytes) : memory.takeAlone(bytes);
+    }
+    // Of the other messages, only forwarded commands are often this large.
+    const isLarge = type === frameType.application && bytes >= limits.pooledCommandBytesMin;
+    return isLarge ? memory.takeAlone(bytes) : null;
   }
 
   get closed(): boolean {
@@ -154,10 +167,7 @@ export class FrameSocket {
 
   #stream(parts: readonly Uint8Array[]): void {
     this.#socket.cork();
-    for (const part of parts) {
-      keepBytes(part);
-      this.#socket.write(outsidePool(part));
-    }
+    for (const part of parts) this.#socket.write(outsidePool(part), lendBytes(part));
     this.#socket.uncork();
   }
 

@@ -49,6 +49,8 @@ const CONTINUES = 0x80;
 const newestType = frameType.proof;
 /** Bytes of a payload that must have arrived before its total length can be read from it. */
 const announcementBytes = 64;
+/** A payload of unknown length gets this many times the memory that it needs so far. */
+const estimateGrowth = 2.5;
 /** Payloads up to this size are copied into one buffer with their header. */
 const joinedBytesMax = 1024;
 /** Small frames of a large payload are collected in blocks of at least this size. */
@@ -127,8 +129,12 @@ export interface FrameReaderOptions {
    * if it is not known.
    */
   readonly announced?: (type: number, begin: Uint8Array) => number;
-  /** Returns the memory for a payload of one frame, or null if it should get a new buffer. */
-  readonly memoryFor?: (type: number, bytes: number) => Uint8Array | null;
+  /**
+   * Returns reusable memory of this size, or null if the payload should get a new buffer. Unless it
+   * is for a whole payload of one frame, the size is an estimate and the memory may be given back.
+   */
+  readonly memoryFor?: (type: number, bytes: number, isWhole: boolean) => Uint8Array | null;
+  readonly giveBack?: (bytes: Uint8Array) => void;
   /** Called after each frame whose payload continues in another one. */
   readonly onPart?: () => void;
   /** The receiver owns `payload`. If this method throws, it is not called again. */
@@ -153,7 +159,7 @@ export class FrameReader {
   /** Whether memory for the whole continued payload was allocated, or is not necessary. */
   #measured = false;
   #stopped = false;
-  readonly #continued = new PieceList(sharedBlockBytes);
+  readonly #continued = new PieceList(sharedBlockBytes, (bytes) => this.#options.giveBack?.(bytes));
   readonly #single = new PieceList(0);
   /** The list to which the current frame belongs. */
   #pieces = this.#single;
@@ -207,7 +213,8 @@ export class FrameReader {
     if (this.#pieces.bytes + bytes > this.#messageBytesMax) refuse('a message above the limit');
     // Empty frames would never complete the payload, and a peer could send them forever.
     if (continues && bytes === 0) refuse('an empty frame that continues');
-    const memory = this.#pieces === this.#single ? this.#options.memoryFor?.(type, bytes) : null;
+    const memory =
+      this.#pieces === this.#single ? this.#options.memoryFor?.(type, bytes, true) : null;
     if (memory != null) this.#single.use(memory);
     this.#missing = bytes;
     this.#sum = crc32OfRange(this.#header, 0, sumAt);
@@ -230,8 +237,13 @@ export class FrameReader {
    */
   #measure(): void {
     const { bytes, begin } = this.#continued;
-    if (begin.length < announcementBytes) return;
-    const said = this.#options.announced?.(this.#header[typeAt]! & ~CONTINUES, begin) ?? 0;
+    const needed = bytes + this.#missing;
+    if (begin.length < announcementBytes || this.#continued.hasBorrowedFor(needed)) return;
+    const type = this.#header[typeAt]! & ~CONTINUES;
+    const said = this.#options.announced?.(type, begin) ?? 0;
+    const estimate = said >= needed ? said : Math.ceil(needed * estimateGrowth);
+    const memory = this.#options.memoryFor?.(type, estimate, false);
+    if (memory != null) return this.#continued.borrow(memory);
     if (said === 0 && bytes < limits.wholeRoomFromBytes) return;
     this.#measured = true;
     const max = this.#messageBytesMax;

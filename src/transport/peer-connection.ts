@@ -12,7 +12,7 @@ import { readHostPort, withoutMapping } from '../net/host-port.js';
 import { PeerProof } from '../net/peer-proof.js';
 import { nameLookups } from '../net/sockets.js';
 import { isEncrypted } from '../net/tls/is-encrypted.js';
-import type { Clock, PeerHello } from '../ports.js';
+import type { Clock, MessageMemory, PeerHello } from '../ports.js';
 import type { NodeId } from '../raft/types.js';
 import { BulkLane } from './bulk-lane.js';
 import { frameType } from './frame.js';
@@ -30,7 +30,7 @@ export interface PeerConnectionEvents {
   /** The peer has sent a changed hello. */
   onRenewed(connection: PeerConnection): void;
   /** See FrameSocketEvents. */
-  memoryFor(bytes: number): Uint8Array | null;
+  memory(): MessageMemory | undefined;
   onFrame(connection: PeerConnection, type: number, payload: Uint8Array): void;
   /** The peer is alive, but busy with a long message. */
   onAlive(connection: PeerConnection): void;
@@ -96,7 +96,7 @@ export class PeerConnection {
       socket,
       {
         onFrame: (type, payload) => this.#take(type, payload),
-        memoryFor: (bytes) => options.events.memoryFor(bytes),
+        memory: () => options.events.memory(),
         onPart: () => this.#alive(),
         onClose: (reason) => this.#ended(reason),
       },

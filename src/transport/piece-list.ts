@@ -1,10 +1,10 @@
 /**
- * Collects the received pieces of one payload for the frame reader. The pieces are copied from the
- * buffer that the sockets of all peers share. A payload of one block is copied only once. Each
- * payload ends in memory of exactly its size, because it may live as long as a log entry. Whatever
- * the size of the pieces and frames, the memory exceeds the received bytes by at most one block. A
- * long payload gets one block for all its bytes, because joining blocks would block this node for
- * too long. Announced bytes that have not arrived use no physical memory.
+ * Collects the received pieces of one payload for the frame reader, copying them out of the buffer
+ * that all peers' sockets share. A payload may live as long as a log entry, so unless it is in
+ * reusable memory, it ends up in a buffer of exactly its size. Whatever the size of the pieces and
+ * frames, the memory exceeds the received bytes by at most one block. A large payload gets one block
+ * for all of its bytes, because joining blocks would stall this node. Announced bytes that haven't
+ * arrived use no physical memory.
  */
 import { transportLimits } from './limits.js';
 
@@ -20,12 +20,16 @@ export class PieceList {
   #fullBytes = 0;
   #block: Uint8Array = noBlock;
   #used = 0;
+  /** The reusable memory that holds the first bytes, if there is any. */
+  #borrowed: Uint8Array | null = null;
+  readonly #giveBack: (bytes: Uint8Array) => void;
 
   /**
    * `blockBytesMin` is the minimum size of a block. It is for payloads of many frames, which may be
-   * small.
+   * small. `giveBack` gets borrowed memory that the payload has outgrown.
    */
-  constructor(blockBytesMin: number) {
+  constructor(blockBytesMin: number, giveBack: (bytes: Uint8Array) => void = () => {}) {
+    this.#giveBack = giveBack;
     this.#blockBytesMin = blockBytesMin;
   }
 
@@ -54,8 +58,20 @@ export class PieceList {
 
   /** Allocates memory for a payload of `total` bytes. */
   expect(total: number): void {
-    if (total <= this.bytes) return;
-    const block = allocate(total);
+    if (total > this.bytes) this.#moveTo(allocate(total));
+  }
+
+  /** Continues in this reusable memory, which may be larger than the payload. */
+  borrow(block: Uint8Array): void {
+    this.#moveTo(block);
+    this.#borrowed = block;
+  }
+
+  hasBorrowedFor(total: number): boolean {
+    return this.#borrowed !== null && total <= this.#borrowed.length;
+  }
+
+  #moveTo(block: Uint8Array): void {
     const used = this.#joinInto(block);
     this.#full = [];
     this.#fullBytes = 0;
@@ -74,6 +90,7 @@ export class PieceList {
     if (this.#full.length > 0) this.#full = [];
     this.#fullBytes = 0;
     this.#block = noBlock;
+    this.#borrowed = null;
     this.#used = 0;
     return payload;
   }
@@ -89,7 +106,8 @@ export class PieceList {
   #join(): Uint8Array {
     if (this.#full.length === 0) {
       if (this.#used === this.#block.length) return this.#block;
-      if (this.#block.length > blockBytesMax) return this.#block.subarray(0, this.#used);
+      const mayHaveSlack = this.#borrowed !== null || this.#block.length > blockBytesMax;
+      if (mayHaveSlack) return this.#block.subarray(0, this.#used);
     }
     const joined = allocate(this.bytes);
     this.#joinInto(joined);
@@ -103,6 +121,8 @@ export class PieceList {
       at += block.length;
     }
     whole.set(this.#block.subarray(0, this.#used), at);
+    if (this.#borrowed !== null) this.#giveBack(this.#borrowed);
+    this.#borrowed = null;
     return at + this.#used;
   }
 }

@@ -271,7 +271,7 @@ export class TcpTransport implements Transport {
   ): PeerConnectionEvents {
     return {
       hello: () => this.#live().hello(),
-      memoryFor: (bytes) => this.#live().entryMemory?.take(bytes) ?? null,
+      memory: () => this.#live().entryMemory,
       helloSequence: () => this.#helloSequence,
       admit: (peer) => this.#admit(peer),
       onRenewed: (connection) => this.#renewed(connection),

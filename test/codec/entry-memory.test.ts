@@ -1,7 +1,7 @@
 /** Pages of entries are used again, but never while one of their entries has an owner. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { EntryMemory, keepBytes } from '../../src/codec/entry-memory.js';
+import { EntryMemory, keepBytes, lendBytes } from '../../src/codec/entry-memory.js';
 import { codecLimits } from '../../src/codec/limits.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
 
@@ -10,7 +10,8 @@ beforeAll(() =>
   setLimits({
     pagedEntryBytesMin: 4,
     entryPageBytes: 100,
-    entryPoisonBytes: 100,
+    entryPoisonBytes: 1000,
+    pooledEntryBytesMax: 300,
     smallEntryBytesMin: 2,
     unpagedBytesMax: 6,
   }),
@@ -31,8 +32,8 @@ it('needs no new page once the log releases as much as it takes', () => {
 
 it('leaves very small and very large entries to the caller', () => {
   const memory = new EntryMemory();
-  const taken = [3, 4, 100, 101].map((bytes) => memory.take(bytes)?.length);
-  expect(taken).toEqual([undefined, 4, 100, undefined]);
+  const taken = [3, 4, 100, 300, 301].map((bytes) => memory.take(bytes)?.length);
+  expect(taken).toEqual([undefined, 4, 100, 300, undefined]);
 });
 
 it('gives pages to small entries only while they keep coming', () => {
@@ -70,23 +71,87 @@ it('keeps entries together, however many other messages come between them', () =
   expect(entries).toEqual([1, 2, 3].map((index) => Buffer.alloc(10, index)));
 });
 
-it('changes no bytes that are unplaced, kept, or after the released index', () => {
+it('reuses a few buffers for large entries of varying sizes, within the limit of the plan', () => {
+  const memory = new EntryMemory();
+  memory.limitSpare(2000);
+  const buffers = new Set<ArrayBufferLike>();
+  for (let index = 1; index < 1000; index++) {
+    const bytes = memory.take(101 + ((index * 37) % 200))!;
+    buffers.add(bytes.buffer);
+    memory.place(bytes, index);
+    memory.release(index - 3);
+  }
+  expect(buffers.size).toBeLessThan(15);
+  const burst = Array.from({ length: 50 }, () => memory.takeAlone(300)!);
+  for (const bytes of burst) memory.giveBack(bytes);
+  const reused = burst.filter(() => {
+    const { buffer } = memory.takeAlone(300)!;
+    return burst.some((bytes) => bytes.buffer === buffer);
+  });
+  expect(reused).toHaveLength(4);
+});
+
+it('lets go of free buffers that nothing has needed between two checks', () => {
+  const memory = new EntryMemory();
+  memory.limitSpare(2000);
+  const [unneeded, needed] = [memory.takeAlone(300)!, memory.takeAlone(300)!];
+  for (const bytes of [unneeded, needed]) memory.giveBack(bytes);
+  memory.trim();
+  memory.giveBack(memory.takeAlone(300)!);
+  memory.trim();
+  expect(memory.takeAlone(300)!.buffer).toBe(needed.buffer);
+  expect(memory.takeAlone(300)!.buffer).not.toBe(unneeded.buffer);
+});
+
+it('keeps a widened message until both of its owners are done', () => {
+  const memory = new EntryMemory();
+  memory.limitSpare(2000);
+  const message = memory.takeAlone(200)!.fill(1);
+  expect(memory.widen(message, 65, 0)).toBeNull();
+  const entry = memory.widen(message, 50, 20)!;
+  expect([entry.length, memory.widen(message, 50, 20)]).toEqual([270, null]);
+  memory.place(entry, 7);
+  memory.release(7);
+  memory.giveBack(message);
+  expect(message).toEqual(Buffer.alloc(200, 1));
+  memory.release(7);
+  expect(memory.takeAlone(200)!.buffer).toBe(message.buffer);
+  expect(memory.widen(memory.take(50)!, 0, 0)).toBeNull();
+});
+
+it('reuses lent bytes once the loan has ended, unless it has failed', () => {
+  for (const error of [null, new Error('reset')]) {
+    const memory = new EntryMemory();
+    memory.limitSpare(2000);
+    const bytes = memory.take(200)!;
+    const endLoan = lendBytes(bytes)!;
+    memory.place(bytes, 1);
+    expect(memory.canRelease(1)).toBe(false);
+    endLoan(error);
+    memory.release(1);
+    expect(memory.take(200)!.buffer === bytes.buffer).toBe(error === null);
+  }
+});
+
+it('changes no bytes that are unplaced, lent, kept, or after the released index', () => {
   const step = fc.record({
-    bytes: fc.integer({ min: 4, max: codecLimits.entryPageBytes }),
-    fate: fc.constantFrom('placed', 'placed', 'placed', 'refused', 'unplaced', 'kept'),
+    bytes: fc.integer({ min: 4, max: codecLimits.pooledEntryBytesMax }),
+    fate: fc.constantFrom('placed', 'placed', 'placed', 'refused', 'unplaced', 'lent', 'kept'),
     ahead: fc.nat(8),
     released: fc.nat(2),
   });
   const property = fc.property(fc.array(step, { maxLength: 100, size: 'max' }), (steps) => {
     const memory = new EntryMemory();
+    memory.limitSpare(1000);
     const owned: { bytes: Uint8Array; mark: number; lastIndex: number }[] = [];
     let through = 0;
     for (const [mark, { fate, ahead, released, ...step }] of steps.entries()) {
       const bytes = memory.take(step.bytes)!.fill(mark);
       const index = fate === 'refused' ? 0 : through + ahead;
-      if (fate !== 'unplaced') memory.place(bytes, index);
       if (fate === 'kept') keepBytes(bytes);
-      const isForGood = fate === 'kept' || fate === 'unplaced';
+      if (fate === 'lent') lendBytes(bytes);
+      if (fate !== 'unplaced') memory.place(bytes, index);
+      const isForGood = fate !== 'placed' && fate !== 'refused';
       owned.push({ bytes, mark, lastIndex: isForGood ? Number.POSITIVE_INFINITY : index });
       through += released;
       memory.release(through);

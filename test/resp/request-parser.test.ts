@@ -284,3 +284,39 @@ it('parses a pipeline in one buffer that is little longer than a read', () => {
   expect(found).toEqual(values);
   expect([...buffers].map(({ length }) => length < 100_000)).toEqual([true]);
 });
+
+it('gives each reusable buffer back once, unless a large command may still use it', () => {
+  const lengths = fc.array(fc.integer({ min: 0, max: 700_000 }), { minLength: 1, maxLength: 4 });
+  const property = fc.property(lengths, fc.integer({ min: 9000, max: 65_536 }), (sizes, step) => {
+    const lent = new Set<ArrayBufferLike>();
+    const parser = new RequestParser({
+      takeAlone(bytes) {
+        const buffer = Buffer.allocUnsafeSlow(bytes);
+        lent.add(buffer.buffer);
+        return buffer;
+      },
+      giveBack: (bytes) => expect(lent.delete(bytes.fill(0xdb).buffer)).toBe(true),
+    });
+    const values = sizes.map((size, at) => Buffer.alloc(size, `${at}value`));
+    const input = Buffer.concat(
+      values.flatMap((value) => [
+        Buffer.from(`*1\r\n$${value.length}\r\n`),
+        value,
+        Buffer.from('\r\n'),
+      ]),
+    );
+    const found: Uint8Array[] = [];
+    for (let at = 0; at < input.length; at += step) {
+      parser.feed(input.subarray(at, at + step));
+      while (parser.next()) {
+        const isLarge = parser.args.bytes.length >= 256 * 1024;
+        if (isLarge) lent.delete(parser.args.bytes.buffer);
+        found.push(isLarge ? parser.args.view(0) : Buffer.from(parser.args.view(0)));
+      }
+      parser.keep();
+    }
+    expect(values.map((value, at) => value.equals(found[at]!))).not.toContain(false);
+    expect(lent.size).toBe(0);
+  });
+  fc.assert(property, { numRuns: 30, seed: 1 });
+});

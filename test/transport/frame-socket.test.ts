@@ -10,7 +10,7 @@ import { FrameSocket } from '../../src/transport/frame-socket.js';
 function stalledSocket() {
   const socket = new Socket();
   const write = vi.spyOn(socket, 'write').mockReturnValue(false);
-  const events = { onFrame() {}, onPart() {}, onClose() {}, memoryFor: () => null };
+  const events = { onFrame() {}, onPart() {}, onClose() {}, memory: () => undefined };
   return { write, frames: new FrameSocket(socket, events, 2 ** 20) };
 }
 
@@ -28,6 +28,18 @@ it.each(['socket', 'bulk lane'])('an entry that waits in the %s keeps its bytes'
   memory.release(1);
   memory.take(codecLimits.entryPageBytes)!.fill(2);
   expect(entry.includes(2)).toBe(false);
+});
+
+it("an entry's memory is reused once the socket has sent it", () => {
+  const { write, frames } = stalledSocket();
+  const memory = new EntryMemory();
+  const entry = memory.take(codecLimits.entryPageBytes + 1)!;
+  memory.place(entry, 1);
+  frames.write(frameType.messages, [entry]);
+  expect(memory.canRelease(1)).toBe(false);
+  for (const [, onSent] of write.mock.calls as unknown as [unknown, (() => void)?][]) onSent?.();
+  memory.release(1);
+  expect(memory.take(entry.length)!.buffer).toBe(entry.buffer);
 });
 
 it('a short message that waits keeps no pool of Buffer in memory', () => {

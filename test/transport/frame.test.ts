@@ -53,6 +53,32 @@ describe('frames', () => {
     }
   });
 
+  it('of a long payload move through reusable memory, which they give back when they outgrow it', () => {
+    const lengths = fc.integer({ min: 300, max: 9000 });
+    const property = fc.property(lengths, fc.nat(9000), lengths, (length, told, pooledMax) => {
+      const payload = Buffer.alloc(length, 'long');
+      const lent = new Set<ArrayBufferLike>();
+      const payloads: Uint8Array[] = [];
+      const reader = new FrameReader({
+        frameBytesMax: 200,
+        messageBytesMax: 10_000,
+        announced: () => (told % 3 === 0 ? 0 : told % 3 === 1 ? length : told),
+        memoryFor(_, bytes) {
+          const memory = bytes > pooledMax ? null : new Uint8Array(bytes);
+          if (memory !== null) lent.add(memory.buffer);
+          return memory;
+        },
+        giveBack: (bytes) => expect(lent.delete(bytes.fill(0xdb).buffer)).toBe(true),
+        onFrame: (_, whole) => payloads.push(whole),
+      });
+      const random = generator(length);
+      pushCut(reader, bytesOf(frameType.bulk, payload, 200), () => random(300));
+      expect(payload.equals(payloads[0]!)).toBe(true);
+      expect([...lent].filter((buffer) => buffer !== payloads[0]!.buffer)).toEqual([]);
+    });
+    fc.assert(property, { numRuns: 200, seed: 1 });
+  });
+
   it('come back whole however they were cut and joined', () => {
     const cuts = fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 20 });
     const run = (sent: [number, Uint8Array][], lengths: number[], frameBytesMax: number) => {

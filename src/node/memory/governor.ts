@@ -1,4 +1,5 @@
 /** Keeps a node within its memory plan, and warns about what cannot fit. */
+import type { EntryMemory } from '../../codec/entry-memory.js';
 import type { MemoryShares } from '../../group/node-reports.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
@@ -6,6 +7,7 @@ import type { Heap } from '../../runtime/heap.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import { Garbage } from './garbage.js';
 import type { NodeMemory } from './node-memory.js';
+import { spareBuffersBytesMax } from './plan.js';
 import { SurplusMemory } from './surplus-memory.js';
 
 export interface GovernorOptions {
@@ -16,6 +18,7 @@ export interface GovernorOptions {
     AppliedState,
     'machine' | 'loading' | 'loadingProgress' | 'onKeysReleased' | 'onReplaced'
   >;
+  readonly entryMemory: Pick<EntryMemory, 'limitSpare'>;
   /** Returns the size of the search indexes. */
   readonly derivedBytes: () => number;
   /** Null if the node shares its process, as in tests. */
@@ -66,6 +69,7 @@ export class Governor {
     if (nowMs - this.plannedMs >= planMs) {
       this.plannedMs = nowMs;
       this.shares = memory.shares;
+      this.options.entryMemory.limitSpare(spareBuffersBytesMax(this.shares));
       this.derivedBytes = derivedBytes();
       if (!state.loading && state.machine.settingsInitialised) this.warn(memory.warning, nowMs);
     }

@@ -25,6 +25,8 @@ const stringRounding = 9 / 8;
 const memberRounding = 3 / 2;
 export const clientsBytesMin = 32 * MiB;
 export const searchesBytesMax = 128 * MiB;
+/** More free buffers than this wouldn't be reused, as only so many large commands are in flight. */
+const spareBuffersBytesLimit = 64 * MiB;
 /** The least that gaps, snapshots and garbage get together, if the limit has that much. */
 const workingBytesMin = 48 * MiB;
 /** A few short commands, such as COPY, can add this much data while a snapshot is written. */
@@ -133,4 +135,9 @@ export function cowBytesMax({ snapshots, data }: MemoryShares, dataBytes: number
 /** Returns the size of the commands in flight. Each leaves several copies as garbage. */
 export function inputBytesMax({ garbage }: MemoryShares): number {
   return Math.max(2 * limits.batchBytesMax, Math.floor((garbage - 32 * MiB) / 4));
+}
+
+/** Returns how much of the garbage share may be free buffers, which are reused instead. */
+export function spareBuffersBytesMax({ garbage }: MemoryShares): number {
+  return Math.min(spareBuffersBytesLimit, Math.floor(garbage / 4));
 }

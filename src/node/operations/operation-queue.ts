@@ -19,13 +19,12 @@
  *   connections' operations pass them, which is safe because a confirmed read may run at any later
  *   time. Only a batch that may hold the same connection's writes has to wait.
  */
-import type { EntryMemory } from '../../codec/entry-memory.js';
 import { assert } from '../../errors.js';
 import type { Origin, SessionReadSpec } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { LogIndex, Term } from '../../raft/types.js';
 import { Args } from '../../resp/args.js';
-import type { BatchWriter } from '../../statemachine/api/entries.js';
+import type { BatchWriter, PayloadMemory } from '../../statemachine/api/entries.js';
 import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 import { nodeLimits } from '../limits.js';
 import { DeferredOps, type Postpone, type Prefetch } from './deferred-ops.js';
@@ -293,10 +292,14 @@ export class OperationQueue {
   }
 
   /** Adds commands of another node's clients, which a BatchWriter encoded, to the forming batch. */
-  pushReceived(commands: ReceivedCommands, bytes: Uint8Array): void {
-    const { count, sender, message, mayTakeLong } = commands;
+  pushReceived(
+    commands: ReceivedCommands,
+    bytes: Uint8Array,
+    memory: PayloadMemory | null = null,
+  ): void {
+    const { count, mayTakeLong } = commands;
     assert(!this.forming.isForwarded, 'commands of another node would be forwarded again');
-    this.writer.appendEncoded(bytes, count, sender, message);
+    this.writer.appendEncoded(bytes, commands, memory);
     this.forming.received.push(commands);
     this.forming.receivedBytes += bytes.length;
     this.forming.mayTakeLong ||= mayTakeLong;
@@ -369,7 +372,7 @@ export class OperationQueue {
   }
 
   /** Returns the encoded entry of the forming batch. Call batchLogged() afterwards. */
-  finishBatch(stampMs: number, seed: number, memory: EntryMemory | null = null): Uint8Array {
+  finishBatch(stampMs: number, seed: number, memory: PayloadMemory | null = null): Uint8Array {
     return this.writer.finish(stampMs, seed, memory);
   }
 

@@ -5,11 +5,16 @@
  */
 import type { EntryMemory } from '../../codec/entry-memory.js';
 import type { Origin } from '../../group/group.js';
+import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { RoleChange } from '../../raft/effects.js';
 import type { Args } from '../../resp/args.js';
 import { specByOpcode } from '../../statemachine/api/commands.js';
-import { batchRoomBytes, PayloadReader } from '../../statemachine/api/entries.js';
+import {
+  batchRoomBytes,
+  type PayloadMemory,
+  PayloadReader,
+} from '../../statemachine/api/entries.js';
 import { type KeyspaceSpec, mayTakeLong } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
@@ -35,6 +40,9 @@ export interface ProposerOptions {
   readonly readTime: Pick<ReadTime, 'floor'>;
 }
 
+/** A large command starts a new batch, because only then can its buffer become the entry. */
+const isLarge = (args: Args) => args.owner !== null && args.byteLength >= limits.takenBytesMin;
+
 export class Proposer {
   private readonly queue: OperationQueue;
   private readonly reads: WaitingReads;
@@ -45,6 +53,11 @@ export class Proposer {
    * forwarded with the batch, so that a follower that lags behind can't use revoked permissions.
    */
   private unsentUsers: CheckedUsers = { mark: 0, index: 0 };
+  /** A forwarded batch may wait for a leader, so it can't share a page with entries. */
+  private readonly sentMemory: PayloadMemory = {
+    take: (bytes) =>
+      bytes < limits.pooledCommandBytesMin ? null : this.options.entryMemory.takeAlone(bytes),
+  };
   private iterationWillEnd = false;
   private readonly endIterationNow = () => this.endIteration();
 
@@ -61,6 +74,7 @@ export class Proposer {
    */
   write(origin: Origin, spec: KeyspaceSpec, args: Args): boolean {
     const { scripts } = this.options.state.machine;
+    if (isLarge(args)) this.proposeGathered();
     this.queue.pushWrite(origin, spec, args, mayTakeLong(spec, args, scripts));
     const isFull = this.queue.batchIsFull;
     if (isFull) this.proposeBatch();
@@ -71,7 +85,7 @@ export class Proposer {
   /** Adds writes of another node's clients. */
   writeReceived(commands: ReceivedCommands, bytes: Uint8Array): void {
     this.reads.readBatch.run();
-    this.queue.pushReceived(commands, bytes);
+    this.queue.pushReceived(commands, bytes, this.options.entryMemory);
     const { triggers } = this.options.hooks;
     // As in write(), nothing can follow a long command in the same batch.
     if (this.queue.batchIsFull) this.proposeBatch();
@@ -90,7 +104,7 @@ export class Proposer {
    * it and can only refuse whole batches.
    */
   sendWrite(origin: Origin, spec: KeyspaceSpec, args: Args, raisesLevel: boolean): void {
-    if (raisesLevel && this.queue.hasUnsent) this.sendBatch();
+    if ((raisesLevel || isLarge(args)) && this.queue.hasUnsent) this.sendBatch();
     if (!this.queue.hasUnsent) this.unsentUsers = this.sent.users;
     this.queue.pushWrite(origin, spec, args, false, true);
     if (raisesLevel || this.queue.batchIsFull) this.sendBatch(raisesLevel);
@@ -139,7 +153,7 @@ export class Proposer {
 
   private sendBatch(raisesLevel = false): void {
     // The timestamp and seed are placeholders. The leader chooses them for the whole entry.
-    const payload = this.queue.finishBatch(0, 0);
+    const payload = this.queue.finishBatch(0, 0, this.sentMemory);
     this.sent.add(this.queue.batchSent(), payload, this.unsentUsers, raisesLevel);
   }
 

@@ -8,6 +8,7 @@ import { type BatchHead, encodeBatchRefusal, readBatchHead } from '../../codec/f
 import type { Refusal } from '../../group/group.js';
 import type { GroupView } from '../../group/nodes.js';
 import { refusalText, usersChanging } from '../../group/refusals.js';
+import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
 import { Args } from '../../resp/args.js';
@@ -30,7 +31,7 @@ import type { ReplicatedGroup } from './replicated-group.js';
 export interface ReceivedBatchesOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly consensus: Consensus;
-  readonly proposer: Pick<Proposer, 'writeReceived'>;
+  readonly proposer: Pick<Proposer, 'writeReceived' | 'proposeGathered'>;
   readonly group: GroupView & Pick<ReplicatedGroup, 'isNewestLevel' | 'raiseLevel'>;
   readonly level: Pick<ClusterLevel, 'writeRefusal'>;
   readonly state: Pick<AppliedState, 'machine'>;
@@ -82,6 +83,8 @@ export class ReceivedBatches {
     this.newest.set(from, head);
     const refuse = (error: string | null) => this.refuse(from, head, error);
     const isInTerm = () => consensus.isLeader && consensus.core!.term === head.term;
+    // Large commands start a new batch, because only then can their buffer become the entry.
+    if (reader.remaining >= limits.takenBytesMin) proposer.proposeGathered();
     if (!isInTerm()) return refuse(null);
     const refusal = this.options.refusal();
     if (refusal !== null) return refuse(this.textOf(refusal));

@@ -12,7 +12,7 @@ import type {
   SessionReadSpec,
 } from '../../group/group.js';
 import type { NodeStatus } from '../../group/node-status.js';
-import type { Clock } from '../../ports.js';
+import type { Clock, CommandMemory } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { Settings } from '../../settings/settings.js';
 import type { StreamedView } from '../../statemachine/api/keys.js';
@@ -50,6 +50,7 @@ export interface ReplicatedGroupOptions {
   readonly hooks: Hooks;
   readonly freshness: Freshness;
   readonly health: Health;
+  readonly commandMemory: CommandMemory;
   readonly view: ClusterView;
   readonly level: ClusterLevel;
   readonly users: Pick<CurrentUsers, 'mark' | 'known'>;
@@ -291,6 +292,10 @@ export class ReplicatedGroup implements Group {
 
   get isLeader(): boolean {
     return this.options.consensus.isLeader;
+  }
+
+  get commandMemory(): CommandMemory {
+    return this.options.commandMemory;
   }
 
   get forwardedBytes(): number {

@@ -26,7 +26,7 @@ import type { ByteReader } from '../../codec/byte-cursor.js';
 import { encodeForwardBatch, readBatchRefusal } from '../../codec/forwarding.js';
 import { assert } from '../../errors.js';
 import { usersChanging } from '../../group/refusals.js';
-import type { Clock } from '../../ports.js';
+import type { Clock, CommandMemory } from '../../ports.js';
 import type { Entry, LogIndex, NodeId, Term } from '../../raft/types.js';
 import {
   type BatchMark,
@@ -64,6 +64,7 @@ export interface SentBatchesOptions {
   readonly users: Pick<CurrentUsers, 'mark'>;
   readonly clock: Pick<Clock, 'endOfIteration'>;
   readonly randomU32: () => number;
+  readonly memory: Pick<CommandMemory, 'giveBack'>;
   readonly isConnected: (node: NodeId) => boolean;
   /** Returns false if the message was certainly not sent. */
   readonly send: (to: NodeId, ...payload: readonly Uint8Array[]) => boolean;
@@ -301,7 +302,10 @@ export class SentBatches {
     const at = this.batches.findIndex((batch) => batch.message === message);
     // It was answered already, because there was no progress for too long.
     if (at < 0) return;
-    this.options.queue.batchFound(this.batches[at]!.segment, entry, first);
+    const { segment, payload } = this.batches[at]!;
+    this.options.queue.batchFound(segment, entry, first);
+    // Only a batch that has arrived is certain not to be waiting for the transport.
+    this.options.memory.giveBack(payload);
     for (const earlier of this.batches.slice(0, at)) {
       this.options.queue.batchFailed(earlier.segment, unlogged);
     }

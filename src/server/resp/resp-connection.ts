@@ -53,7 +53,7 @@ const pushBurstBytesMax = 4 * 1024 * 1024;
 
 /** The parts of the server that a connection uses. */
 export interface RespConnectionParts {
-  readonly group: Pick<Group, 'keyspace'>;
+  readonly group: Pick<Group, 'keyspace' | 'commandMemory'>;
   readonly clock: Pick<Clock, 'monotonicMs' | 'nextIteration' | 'wallMs'>;
   readonly connections: Pick<Connections, 'admit'>;
   readonly live: Pick<LiveSettings, 'bulkBytesMax' | 'queryBytesMax' | 'certificateUserPart'>;
@@ -74,7 +74,7 @@ export class RespConnection implements ClientLink {
   private readonly remote: RemoteSocket | null;
   /** Contains the pieces of streamed replies until they are sent. */
   private piece: ReplyPiece | null = null;
-  private readonly parser = new RequestParser();
+  private readonly parser: RequestParser;
   /** Input that the parser hasn't seen yet, usually because it arrived during a stall. */
   private readonly held = new HeldInput();
   private inputPaused = false;
@@ -112,6 +112,7 @@ export class RespConnection implements ClientLink {
     readonly socket: Socket,
     private readonly server: RespConnectionParts,
   ) {
+    this.parser = new RequestParser(server.group.commandMemory);
     this.replyMemory = server.streamedReplies.memory;
     this.certificateUsers = certificateUsers(socket);
     this.remote = socket instanceof RemoteSocket ? socket : null;

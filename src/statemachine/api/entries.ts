@@ -18,6 +18,7 @@ export {
   levelSetting,
   opcodeOf,
   PayloadKind,
+  type PayloadMemory,
   PayloadReader,
   payloadHeaderBytes,
   restampBatch,

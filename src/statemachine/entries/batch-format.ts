@@ -105,11 +105,15 @@ export interface KeyLocator {
 
 export interface PayloadMemory {
   take(bytes: number): Uint8Array | null;
+  /** Returns the same memory with more bytes before and after it, or null if that isn't possible. */
+  widen?(bytes: Uint8Array, before: number, after: number): Uint8Array | null;
 }
 
 /** Encodes the commands of one event loop iteration as a batch. */
 export class BatchWriter {
-  private buffer: Uint8Array = new Uint8Array(initialBytes);
+  /** The writer's own buffer, which `buffer` is unless a long command has brought one. */
+  private own: Uint8Array = new Uint8Array(initialBytes);
+  private buffer = this.own;
   /** Offset in the buffer at which the payload begins. */
   private from = batchRoomBytes;
   private used = batchRoomBytes + payloadHeaderBytes;
@@ -130,13 +134,13 @@ export class BatchWriter {
   /** Releases the buffer if it has grown and holds no batch. */
   shrink(): void {
     if (!this.isEmpty || this.buffer.length === initialBytes) return;
-    this.buffer = new Uint8Array(initialBytes);
+    this.own = new Uint8Array(initialBytes);
+    this.buffer = this.own;
   }
 
   begin(): void {
-    if (this.isTaken || this.buffer.length > keptBytesMax) {
-      this.buffer = new Uint8Array(initialBytes);
-    }
+    if (this.own.length > keptBytesMax) this.own = new Uint8Array(initialBytes);
+    this.buffer = this.own;
     this.from = batchRoomBytes;
     this.used = batchRoomBytes + payloadHeaderBytes;
     this.isTaken = false;
@@ -165,14 +169,21 @@ export class BatchWriter {
   /**
    * Adds commands that a BatchWriter of another node encoded, and the mark that identifies them.
    */
-  appendEncoded(commands: Uint8Array, count: number, sender: number, message: number): void {
+  appendEncoded(
+    commands: Uint8Array,
+    { count, sender, message }: { count: number; sender: number; message: number },
+    memory: PayloadMemory | null = null,
+  ): void {
     assert(!this.isTaken, 'commands follow one whose bytes became the batch');
-    if (this.isEmpty && commands.length >= limits.takenBytesMin) {
-      // finish() would copy them a second time.
-      this.isTaken = true;
-      this.buffer = new Uint8Array(this.used + commands.length + markBytes);
-    } else this.reserve(commands.length);
-    this.buffer.set(commands, this.used);
+    this.isTaken = this.isEmpty && commands.length >= limits.takenBytesMin;
+    // Large commands become the batch where they are, or are at least not copied again by finish().
+    const inPlace = this.isTaken ? memory?.widen?.(commands, this.used, markBytes) : null;
+    if (inPlace != null) this.buffer = inPlace;
+    else {
+      if (this.isTaken) this.buffer = new Uint8Array(this.used + commands.length + markBytes);
+      else this.reserve(commands.length);
+      this.buffer.set(commands, this.used);
+    }
     this.used += commands.length;
     this.marks.push({ sender, message, first: this.commandCount });
     this.commandCount += count;
@@ -229,6 +240,7 @@ export class BatchWriter {
     const from = args.start(1) - head - payloadHeaderBytes;
     if (from < batchRoomBytes || !hasGaps(args)) return false;
     args.owner.letGo();
+    args.owner = null;
     this.buffer = args.bytes;
     this.from = from;
     this.used = from + payloadHeaderBytes;
@@ -284,6 +296,7 @@ export class BatchWriter {
     const wider = new Uint8Array(Math.max(needed, this.buffer.length * 2));
     wider.set(this.buffer.subarray(0, this.used));
     this.buffer = wider;
+    this.own = wider;
   }
 }
 

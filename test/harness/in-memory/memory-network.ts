@@ -7,6 +7,7 @@
  */
 import { decodeMessages, encodeMessages } from '../../../src/codec/messages.js';
 import { assert } from '../../../src/errors.js';
+import { limits } from '../../../src/limits.js';
 import type { PeerHello, TransportHandler } from '../../../src/ports.js';
 import type { Message } from '../../../src/raft/messages.js';
 import type { GroupId, NodeId } from '../../../src/raft/types.js';
@@ -178,7 +179,8 @@ export class MemoryNetwork {
   #hand(packet: Packet, handler: TransportHandler): void {
     const { kind, from, to } = packet;
     if (kind === 'messages') handler.onMessages(from, this.#pass(packet, handler));
-    else if (kind === 'application') handler.onApplication(from, packet.group, packet.payload);
+    else if (kind === 'application')
+      handler.onApplication(from, packet.group, received(packet.payload, handler));
     else if (kind === 'snapshot') packet.run(handler);
     else if (handler.admit(packet.hello) === null) handler.onPeerUp(packet.hello);
     else this.disconnect(from, to);
@@ -190,9 +192,9 @@ export class MemoryNetwork {
   ): readonly Message[] {
     if (this.#options.codec !== true) return messages;
     const sent = Buffer.concat(encodeMessages(messages));
-    const received = entryMemory?.take(sent.length)?.fill(sent) ?? sent;
-    const decoded = decodeMessages(received, from, to);
-    entryMemory?.placeMessages(received, decoded);
+    const bytes = entryMemory?.take(sent.length)?.fill(sent) ?? sent;
+    const decoded = decodeMessages(bytes, from, to);
+    entryMemory?.placeMessages(bytes, decoded);
     return decoded;
   }
 
@@ -242,4 +244,10 @@ function path(from: NodeId, to: NodeId): string {
 
 function pair(one: NodeId, other: NodeId): string {
   return one < other ? path(one, other) : path(other, one);
+}
+
+/** Like the real transport, receives a large application message into reusable memory. */
+function received(payload: Uint8Array, { entryMemory }: TransportHandler): Uint8Array {
+  if (payload.length < limits.pooledCommandBytesMin) return payload;
+  return entryMemory?.takeAlone(payload.length)?.fill(payload) ?? payload;
 }

@@ -286,6 +286,7 @@ function limitsOf(random: Random): Record<string, number> {
     entryPageBytes: 1000,
     entryPoisonBytes: 1000,
     entryPagesMax: 50,
+    pooledCommandBytesMin: 64,
     ...(random(2) === 0 ? { ...tinyPages, compactionStepsMax: pick(100, 20_000, 200_000) } : {}),
     healthPeriodMs: pick(20, nodeLimits.healthPeriodMs),
   };

@@ -23,10 +23,18 @@ describe('commands of another node in a batch', () => {
   const writer = new BatchWriter();
   writer.begin();
   writer.append(specOf('del').opcode, argsOf('del', 'a'));
-  writer.appendEncoded(encoded('set b 1', 'del c').subarray(payloadHeaderBytes), 2, sender, 7);
-  writer.appendEncoded(new Uint8Array(0), 0, 5, 1);
+  writer.appendEncoded(encoded('set b 1', 'del c').subarray(payloadHeaderBytes), {
+    count: 2,
+    sender,
+    message: 7,
+  });
+  writer.appendEncoded(new Uint8Array(0), { count: 0, sender: 5, message: 1 });
   writer.append(specOf('del').opcode, argsOf('del', 'd'));
-  writer.appendEncoded(encoded('del e').subarray(payloadHeaderBytes), 1, sender, 2 ** 40);
+  writer.appendEncoded(encoded('del e').subarray(payloadHeaderBytes), {
+    count: 1,
+    sender,
+    message: 2 ** 40,
+  });
   const payload = writer.finish(1000, 9);
   const reader = new PayloadReader();
 

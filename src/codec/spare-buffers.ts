@@ -1,0 +1,64 @@
+/**
+ * A bounded pool of free buffers of mixed sizes. New buffers come in four sizes per doubling, and a
+ * request accepts a somewhat larger one, so that values of varying sizes can share a few buffers.
+ */
+import { codecLimits } from './limits.js';
+
+/** A buffer is reused for requests down to this share of its length. */
+const usedShareMin = 2 / 3;
+
+export class SpareBuffers {
+  /** The buffer that was released last comes last. */
+  private buffers: Buffer[] = [];
+  private bytes = 0;
+  /** The buffers before this position haven't been needed since the last trim(). */
+  private unneeded = 0;
+  /** The memory plan's limit for the free buffers. */
+  plannedBytes = 0;
+
+  get bytesMax(): number {
+    const { spareEntryPagesMin, entryPageBytes } = codecLimits;
+    return Math.max(this.plannedBytes, spareEntryPagesMin * entryPageBytes);
+  }
+
+  /** Returns a free buffer of at least this length, or null. Its contents are arbitrary. */
+  take(bytes: number): Buffer | null {
+    for (let at = this.buffers.length - 1; at >= 0; at--) {
+      const { length } = this.buffers[at]!;
+      if (length >= bytes && length * usedShareMin <= bytes) return this.remove(at);
+    }
+    return null;
+  }
+
+  /** Nothing may use the buffer any more. If the pool is full, the oldest ones make space. */
+  give(buffer: Buffer): void {
+    this.buffers.push(buffer);
+    this.bytes += buffer.length;
+    while (this.bytes > this.bytesMax) this.remove(0);
+  }
+
+  /** Releases the buffers that have been free since the last call. */
+  trim(): void {
+    while (this.unneeded > 0) this.remove(0);
+    this.unneeded = this.buffers.length;
+  }
+
+  clear(): void {
+    this.buffers = [];
+    this.bytes = 0;
+    this.unneeded = 0;
+  }
+
+  private remove(at: number): Buffer {
+    const [buffer] = this.buffers.splice(at, 1) as [Buffer];
+    this.bytes -= buffer.length;
+    if (at < this.unneeded) this.unneeded--;
+    return buffer;
+  }
+}
+
+/** Rounds a length up to the next size in which new buffers come. */
+export function roundedBytes(bytes: number): number {
+  const step = 2 ** Math.max(0, 29 - Math.clz32(bytes - 1));
+  return Math.ceil(bytes / step) * step;
+}
