@@ -3,11 +3,10 @@
  * Redis that syncs each write (Linux).
  */
 
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Runner } from '../../test/harness/processes/shared/runner.js';
 import { inBatches } from '../lib/load/fill.js';
-import { cpuSeconds, median } from '../lib/load/load-result.js';
+import { cpuSeconds, median, writtenBytes } from '../lib/load/load-result.js';
 import { encodeCommand, keyName } from '../lib/load/loads.js';
 import { type ClusterOptions, startCluster } from '../lib/peers/cluster.js';
 import { ask } from '../lib/peers/peer.js';
@@ -89,7 +88,7 @@ async function measure(
   const sets = each * connections;
   const figures = {
     'CPU for a SET, µs': (1e6 * cpuSeconds([runner.pid], true)) / sets,
-    'bytes written for each byte': writtenBytes(runner.pid) / sets / bytes,
+    'bytes written for each byte': writtenBytes([runner.pid]) / sets / bytes,
   };
   const [afterLoad, live] = await restart(server);
   await secondsUntil(isSaved);
@@ -127,11 +126,4 @@ async function secondsUntil(isReached: () => Promise<boolean>): Promise<number> 
     await sleep(100);
   }
   return seconds();
-}
-
-/** Files that were deleted before they reached the disk do not count. */
-function writtenBytes(pid: number): number {
-  const text = readFileSync(`/proc/${pid}/io`, 'latin1');
-  const [, written, cancelled] = /^write_bytes: (\d+)\ncancelled_write_bytes: (\d+)/m.exec(text)!;
-  return Number(written) - Number(cancelled);
 }

@@ -136,6 +136,17 @@ export function cpuSeconds(pids: readonly number[], withEndedChildren = false): 
   return ticks / ticksPerSecond;
 }
 
+/** What processes have written to disk, without files that were deleted before they reached it. */
+export function writtenBytes(pids: readonly number[]): number {
+  let bytes = 0;
+  for (const pid of pids) {
+    const text = readFileSync(`/proc/${pid}/io`, 'latin1');
+    const [, written, cancelled] = /^write_bytes: (\d+)\ncancelled_write_bytes: (\d+)/m.exec(text)!;
+    bytes += Number(written) - Number(cancelled);
+  }
+  return bytes;
+}
+
 export function coresOf({ cpuSecondsPerMillion, opsPerSecond }: LoadResult): number {
   return (cpuSecondsPerMillion * opsPerSecond) / 1e6;
 }

@@ -7,8 +7,8 @@ import { cpuSeconds } from '../../lib/load/load-result.js';
 import { startCluster } from '../../lib/peers/cluster.js';
 import type { Peer } from '../../lib/peers/peer.js';
 import { appendfsyncAlways, startReplicated, versionOf } from '../../lib/peers/redis.js';
+import { printComparison } from '../../lib/results/comparison.js';
 import { takeTurns } from '../../lib/results/turns.js';
-import { printComparison } from './comparison.js';
 import { drive, type Running, type Workload } from './workloads.js';
 
 export interface LibrariesOptions {

@@ -1,6 +1,6 @@
 /** Prints what one system measured, and how that compares with others. */
-import { median } from '../../lib/load/load-result.js';
-import { pairedRatio, ratioText } from '../../lib/results/ratio.js';
+import { median } from '../load/load-result.js';
+import { pairedRatio, ratioText } from './ratio.js';
 
 /** Prints the median of each figure. The first system is compared with each of the others. */
 export function printComparison<Result>(
