@@ -1,15 +1,15 @@
 /**
- * Derives states from reads of lists. If each element is appended only once, a list that was read
- * shows the state in which each of its elements was appended. Without this the search would try all
- * their orders.
+ * Prunes the search for keys that hold lists. If each element is appended only once, a read reveals
+ * the order of the appends: reading [a, b] shows that b was appended to [a], and a to the empty
+ * list. Each append is tied to that state, so the search doesn't have to try every order.
  */
 
 import { absent, none, type StateId, type StateTable } from './states.js';
 import type { Prefix, Step } from './steps.js';
 
-/** What reads show about the states of a key. */
+/** What the reads of a key reveal about how its states (its values) came about. */
 export interface Traces {
-  /** States whose origin is known: only these steps produce them. */
+  /** The states whose origin is known, so that only steps with that `makes` can produce them. */
   readonly exact: Set<StateId>;
   /** False if no order of the operations explains the results. */
   possible: boolean;
@@ -24,7 +24,9 @@ export function tie(step: Step, before: StateId, after: StateId, traces: Traces)
   traces.exact.add(after);
 }
 
-/** Returns the elements that steps add, each with its step, or null if several steps add it. */
+/**
+ * Maps each appended element or suffix to the step that adds it, or to null if several steps do.
+ */
 export function byAddition(steps: readonly Step[], f: 'append' | 'sappend') {
   const adding = new Map<string, Step | null>();
   for (const step of steps) {
@@ -34,6 +36,7 @@ export function byAddition(steps: readonly Step[], f: 'append' | 'sappend') {
   return adding;
 }
 
+/** Walks back through each list that was read, and ties every element to the step that added it. */
 export function traceLists(states: StateTable, prefix: Prefix, traces: Traces): void {
   const appending = byAddition([...prefix.known, ...prefix.unknown], 'append');
   const seen = new Set<StateId>([absent]);

@@ -1,20 +1,27 @@
 /**
- * Derives states from reads of strings that grow by suffixes. If a string that was read can be
- * composed of an initial value and known suffixes in only one way, this is how it was created.
+ * Prunes the search for keys whose strings grow with APPEND. If a string that was read can be split
+ * into a starting value and known suffixes in only one way, the split reveals the order of the
+ * appends. For example, reading ",v1,v2" shows that ",v2" was appended to ",v1".
  */
 import { byAddition, type Traces, tie } from './appended-lists.js';
 import { absent, none, type StateId, type StateTable } from './states.js';
 import type { Prefix, Step } from './steps.js';
 
+/** The pieces from which a key's strings can be built. */
 interface Parts {
-  /** The possible beginnings of strings: initial, written and counted values. */
+  /** The values that a string can start from: the initial value, and those set by other steps. */
   readonly beginnings: readonly string[];
   readonly suffixes: ReadonlyMap<string, Step | null>;
+  /** The distinct lengths of the suffixes. */
   readonly lengths: readonly number[];
   /** The state before the first suffix, if the suffix is the whole string. */
   readonly empty: StateId;
 }
 
+/**
+ * Returns null if nothing is appended, or if the pieces can't be determined because a suffix is
+ * empty or an increment has an unknown result.
+ */
 function partsOf(states: StateTable, prefix: Prefix): Parts | null {
   const steps = [...prefix.known, ...prefix.unknown];
   const suffixes = byAddition(steps, 'sappend');
@@ -38,7 +45,10 @@ function sharedLength(a: string, b: string): number {
   return at;
 }
 
-/** Counts the ways in which each prefix of a string can be composed, by length. */
+/**
+ * Solves the word break problem by dynamic programming. `ways[n]` is the number of ways to build
+ * the first n characters of `text` from a beginning followed by suffixes.
+ */
 class Assembly {
   private text = '';
   private ways: number[] = [];
@@ -46,8 +56,8 @@ class Assembly {
   constructor(private readonly parts: Parts) {}
 
   /**
-   * Returns the number of ways, where 2 means several. This is fast if `text` begins like the
-   * previous one.
+   * Returns the number of ways to build `text`, where 2 or more only means that there are several.
+   * The counts for the prefix that it shares with the previous text are reused.
    */
   countWays(text: string): number {
     const kept = this.ways.length === 0 ? -1 : sharedLength(this.text, text);
@@ -68,7 +78,10 @@ class Assembly {
     return ways[text.length]!;
   }
 
-  /** Returns the last suffix of the prefix of this length, or null if there is none. */
+  /**
+   * Returns the suffix that was appended last to build the first `end` characters of the text, or
+   * null if these characters are a beginning.
+   */
   lastSuffix(end: number): string | null {
     const fits = (length: number) =>
       (this.ways[end - length] ?? 0) > 0 &&
@@ -78,6 +91,7 @@ class Assembly {
   }
 }
 
+/** Ties each append to its state, for every observed string that can be built in only one way. */
 export function traceStrings(states: StateTable, prefix: Prefix, traces: Traces): void {
   const parts = partsOf(states, prefix);
   if (parts === null) return;

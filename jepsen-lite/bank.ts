@@ -1,6 +1,6 @@
 /**
- * The workload `bank`: transfers between accounts by MULTI/EXEC. Each read of all accounts must
- * show the same sum.
+ * The `bank` workload checks that transactions are atomic. Clients transfer money between accounts
+ * with MULTI/EXEC, and every read of all accounts must show the same total.
  */
 import { type Client, type Outcome, outcomeOf, pause } from './client.js';
 import {

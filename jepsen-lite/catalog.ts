@@ -43,10 +43,12 @@ const plain: Readonly<Record<string, MakeWorkload>> = {
   'near-caches': nearCaches(),
 };
 
+/** A cluster configuration, and the workloads that run on it. */
 export interface Kind {
   readonly name: string;
   readonly settings: readonly string[];
   readonly workloads: readonly MakeWorkload[];
+  /** True if followers forward writes to the leader instead of redirecting clients. */
   readonly forward: boolean;
 }
 
@@ -60,10 +62,14 @@ export const workloadNames: readonly string[] = [
 ];
 
 /**
- * Returns the kinds of cluster that the workloads need. Eviction would delete the keys of other
- * workloads, so it has a cluster of its own. `forward` runs all of them through followers, with
- * reads after READONLY that are never stale, and through I/O processes. `leases-io` does the same
- * with reads from the memory of each node, and `leases` without I/O processes.
+ * Returns the kinds of cluster that the named workloads need.
+ *
+ * - `eviction` needs its own cluster, because it would evict the other workloads' keys.
+ * - `forward` runs the plain workloads through followers and I/O processes. Clients send READONLY,
+ *   but their reads must still never be stale.
+ * - `leases-io` does the same, except that each node serves reads from its own memory under a
+ *   lease.
+ * - `leases` is `leases-io` without I/O processes.
  */
 export function kindsFor(names: readonly string[]): Kind[] {
   const named = names.flatMap((name) => plain[name] ?? []);

@@ -21,7 +21,7 @@ export interface Failure {
 export interface KeyAnswer {
   readonly history: KeyHistory;
   readonly answer: Answer;
-  /** The number of operations, in order of return, that some order is known to explain. */
+  /** How many operations, counted in order of return, the search found a valid order for. */
   readonly explained: number;
 }
 
@@ -31,8 +31,9 @@ export function checkKey(states: StateTable, history: KeyHistory, budget: Budget
 }
 
 /**
- * Finds the lowest number of returns that fails. The searches use later reads and stop early, so
- * their progress only shows where to start.
+ * Finds the shortest failing prefix by galloping search: the stride doubles while prefixes pass,
+ * but never goes past the midpoint of the remaining range. The failed search's progress is only a
+ * lower bound, because a search uses later reads to give up early.
  */
 export function failureOf(states: StateTable, answer: KeyAnswer, budget: Budget): Failure {
   const { history } = answer;

@@ -27,8 +27,8 @@ export const defaultBounds: Bounds = {
 };
 
 /**
- * The number of operations to try for each key before any key gets more, so that a difficult key
- * does not hide a wrong one.
+ * The step limit for a first, quick pass over all keys. It keeps one hard key from using up the
+ * time before a violation on another key is found.
  */
 const firstStepsMax = 200_000;
 

@@ -1,7 +1,7 @@
 /**
- * A client of a workload. It sends each operation once to one node and records it.
- * docs/guarantees.md defines what a reply promises: refused operations certainly had no effect,
- * while a broken connection, a timeout or UNCERTAIN leaves the result unknown.
+ * A workload's client, which sends each operation to one node exactly once and records it in the
+ * history. docs/guarantees.md defines what each reply promises: a refused operation definitely had
+ * no effect, while a broken connection, a timeout or UNCERTAIN leaves the outcome unknown.
  */
 
 import type { Prng } from '../src/statemachine/api/bytes.js';
@@ -27,18 +27,20 @@ export interface ClientOptions {
   readonly otherShard?: NodeCluster | undefined;
   readonly history: Recorder;
   readonly random: Prng;
-  /** Error replies that should never occur. */
+  /** Collects error replies that should never occur. Each one is reported as a violation. */
   readonly strange: string[];
+  /** The ID of the node that the client connects to first. */
   readonly home: string;
   /**
-   * True if the client leaves its node only when that is removed. Otherwise it follows MOVED and
-   * changes the node after errors.
+   * True if the client stays on its node unless that node is removed from the cluster. Otherwise it
+   * follows MOVED and switches nodes after errors.
    */
   readonly stays: boolean;
+  /** True to send READONLY on every new connection. */
   readonly readonly: boolean;
-  /** The client for reads, which has a node of its own. */
+  /** A separate client for reads, which stays on its node while this one follows redirects. */
   readonly reader?: Client;
-  /** The time limit for an answer in ms. After it the result is unknown. */
+  /** The reply timeout, after which an operation's outcome is unknown. */
   readonly patienceMs: number;
 }
 
@@ -50,9 +52,9 @@ export function pause(ms: number): Promise<void> {
 }
 
 export class Client {
-  /** The node that it sends commands to. */
+  /** The ID of the node that the client currently sends commands to. */
   node: string;
-  /** True while MOVED has sent it to the other shard. */
+  /** True while the client is following a MOVED redirect to the other shard. */
   private isAway = false;
   private process: number;
   private connection: Connection | null = null;
@@ -63,8 +65,9 @@ export class Client {
   }
 
   /**
-   * Runs and records an operation. `body` sends the commands and returns the result. Returns null
-   * if no node could be reached.
+   * Runs an operation and records it with key `k`, function `f` and argument `a`, as in the history
+   * format. `body` sends the commands and returns the result. Returns null, and records nothing, if
+   * the client couldn't connect.
    */
   async operation(
     k: string,
@@ -135,8 +138,8 @@ export class Client {
   }
 
   /**
-   * Connects to the node. Returns false if it does not answer, and the next attempt uses another
-   * node.
+   * Connects if necessary. Returns false if the node is unreachable, in which case the next attempt
+   * may use another node.
    */
   async connect(): Promise<boolean> {
     if (this.connection !== null && !this.connection.isClosed) return true;
@@ -171,7 +174,8 @@ export class Client {
     const errors = replies.filter((reply) => reply instanceof Error);
     if (errors.length === 0) return { kind: 'done', replies };
     for (const { message } of errors) this.checkMessage(message);
-    // The last reply decides about a transaction, if it was one from the beginning.
+    // A refusal of the last command only proves that nothing happened if every command failed, or
+    // if the first reply shows that MULTI opened a transaction.
     const last = replies.at(-1);
     const refused = last instanceof Error && refusal.test(last.message);
     if (refused && (replies[0] === 'OK' || errors.length === replies.length)) {
@@ -194,13 +198,15 @@ export class Client {
       this.isAway = otherShard.addresses[0]!.port === Number(port);
       return;
     }
-    // This client only reads, or its node forwards all commands to the leader.
+    // A client that stays on its node should never be redirected: either it only reads, or its node
+    // forwards commands to the leader.
     if (stays) strange.push(text);
     const leader = cluster.places.find(({ clientPort }) => clientPort === Number(port));
     if (leader === undefined) strange.push(text);
     else if (!stays) this.node = leader.id;
   }
 
+  /** Disconnects and picks a random node, unless the client must stay on its current one. */
   private moveOn(): void {
     this.leave();
     const { cluster, stays, random } = this.options;

@@ -1,6 +1,7 @@
 /**
  * A raw client connection. It sends each command once and waits for the reply, without retries,
- * redirects or reconnects (requirement 68). After any doubt it is closed for good.
+ * redirects or reconnects (requirement 68). It closes permanently as soon as a reply is late or
+ * unexpected.
  */
 
 import type { HostPort } from '../src/net/host-port.js';

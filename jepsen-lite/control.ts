@@ -1,7 +1,6 @@
 /**
- * A control with a known error (requirement 68): reads of a follower that is cut off from its
- * leader, recorded as if they were linearizable. A checker that accepts this history is useless.
- * Returns null if no write or no read succeeded, so that the history proves nothing.
+ * Controls are deliberate violations that a run must detect (requirement 68). If one goes
+ * undetected, a passing run proves nothing.
  */
 
 import { waitFor } from '../test/harness/processes/shared/wait-for.js';
@@ -13,6 +12,11 @@ import { Recorder } from './recorder.js';
 const writes = 5;
 const key = 'control';
 
+/**
+ * Records reads from a follower that is cut off from its leader as if they were linearizable. The
+ * checker must reject the resulting history. Returns null if no write or no read succeeded after
+ * the cut, because such a history proves nothing.
+ */
 export async function staleReadControl({ cluster, links }: FaultTargets): Promise<Recorder | null> {
   const history = new Recorder();
   const leader = await cluster.leader();
@@ -31,12 +35,12 @@ export async function staleReadControl({ cluster, links }: FaultTargets): Promis
   await run(writer, p, 'write', ['SET', key, 'before']);
   await cluster.equalDigest();
   await reader.ask([['READONLY']]);
-  // The follower may have just restarted, and answers once it knows how old its state is.
+  // If the follower has just restarted, it refuses reads until it knows how stale its state is.
   await waitFor('stale reads', async () => {
     const [reply] = (await reader.ask([['GET', key]])) ?? [];
     return reply === 'before' || null;
   });
-  // Only this link is cut, which is fast: a follower that is cut off soon refuses stale reads too.
+  // Cut just this one link to save time, because an isolated follower soon refuses stale reads too.
   links.cut(leader, follower);
   for (let count = 0; count < writes; count++) {
     await run(writer, p, 'write', ['SET', key, `after ${count}`]);
@@ -54,8 +58,8 @@ const writesBeforePowerLoss = 500;
 const comeBackMsMax = 8000;
 
 /**
- * With `durability os` a power loss on all nodes loses acknowledged writes. If it does not, the
- * power losses of this run prove nothing. Returns the number of lost writes.
+ * Cuts the power to all nodes and returns the number of acknowledged writes that were lost. With
+ * `durability os` some must be lost. If none are, this run's simulated power losses prove nothing.
  */
 export async function powerLossControl(harm: FaultTargets): Promise<number> {
   const { cluster } = harm;

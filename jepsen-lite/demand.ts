@@ -1,6 +1,8 @@
 /**
- * Tracks which states are still needed and which steps can still produce them. The search would
- * find out by itself that it left a state too early, but only much later.
+ * Lets the search detect dead ends early. For each state (a value of the key), it counts the
+ * remaining steps that need the state and those that can produce it. For example, if a remaining
+ * read returned "a" and no remaining step writes "a", then overwriting "a" now can't lead to a
+ * valid order. The search would discover that by itself, but only much later.
  */
 
 import { type Traces, traceLists } from './appended-lists.js';
@@ -13,21 +15,20 @@ export class Demand {
   /** False if no operation can have caused one of the results. */
   readonly possible: boolean;
   /**
-   * True if every step overwrites the value or is possible in one state only, so that values can be
-   * distinguished.
+   * True if every step either overwrites the value or is possible in only one state. The `wanted`
+   * counts then cover every step that could observe a value.
    */
   readonly isSimple: boolean;
-  /**
-   * For each state: the number of remaining steps that need it, and of those that need it and must
-   * happen.
-   */
+  /** For each state, the number of remaining steps that need it. */
   private readonly wanted: Int32Array;
+  /** Like `wanted`, but only counts the steps that are certain to have happened. */
   private readonly must: Int32Array;
   /**
-   * For each state: the number of remaining steps that can produce it. Steps that can produce any
-   * state are not counted.
+   * For each state, the number of remaining steps that produce it. Steps whose result depends on
+   * the previous state, such as an append that isn't tied to one, aren't counted.
    */
   private readonly makers: Int32Array;
+  /** For each state, 1 if `makers` includes every step that could produce it. */
   private readonly exact: Uint8Array;
 
   constructor(states: StateTable, prefix: Prefix) {
@@ -46,17 +47,19 @@ export class Demand {
     this.possible = traces.possible && !this.must.some(isMissing);
   }
 
+  /** Removes a step from the counts when the search adds it to the order. */
   take(step: Step): void {
     this.count(step, -1);
   }
 
+  /** Undoes `take` when the search backtracks. */
   giveBack(step: Step): void {
     this.count(step, 1);
   }
 
   /** Returns true if the state is needed and cannot be reached again once it is left. */
   isLost(state: StateId): boolean {
-    // No step needs the states that the search discovered later.
+    // No step needs a state that was first created during the search.
     if (state >= this.must.length) return false;
     return this.must[state]! > 0 && this.makers[state] === 0 && this.exact[state] === 1;
   }
@@ -82,13 +85,17 @@ export class Demand {
 }
 
 /**
- * Keys with lists are excluded, because some steps that overwrite strings do not overwrite lists.
+ * List operations are never simple, because some steps that overwrite a string, such as GETDEL,
+ * fail on a list.
  */
 function isSimpleStep({ operation: { action }, need, blind }: Step): boolean {
   return action.f !== 'append' && action.f !== 'lread' && (blind || need !== none);
 }
 
-/** Contains 1 for each state whose possible origins are all counted. */
+/**
+ * Returns 1 for each state that only steps with that `makes` can produce. This rules out lists and
+ * strings that an untraced append could build, and integers that an unknown increment could reach.
+ */
 function exactStates(states: StateTable, steps: readonly Step[], traces: Traces): Uint8Array {
   const grows = steps.some(({ operation }) => operation.action.f === 'sappend');
   const counted = steps.some(({ operation, known }) => operation.action.f === 'incr' && !known);

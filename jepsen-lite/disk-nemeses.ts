@@ -1,4 +1,6 @@
-/** Nemeses of disks: full and hung disks, write errors, and the loss of unsynced data. */
+/**
+ * Nemeses that target disks: full disks, hung disks, write errors and the loss of unsynced data.
+ */
 
 import { hangMs, type SlowDisks } from '../test/harness/processes/shared/slow-disks.js';
 import { type FaultTargets, hold, minority, type Nemesis } from './nemesis.js';
@@ -42,7 +44,10 @@ const errors: Nemesis = {
   },
 };
 
-/** Loses power on all nodes at once. Acknowledged writes must be on the disks of a majority. */
+/**
+ * Cuts the power to all nodes simultaneously. An acknowledged write must survive, because it was
+ * synced to a majority's disks.
+ */
 export async function losePowerEverywhere({
   cluster,
   disks,

@@ -1,7 +1,11 @@
 /**
- * Gives each node a disk of its own, as root on Linux: an ext4 file system on a loop device whose
- * sparse image is on a tmpfs. A power loss keeps what has reached the image. The image can be
- * filled from inside (no space) and cut off from memory below (write errors).
+ * Gives each node its own disk, so that disk faults can be injected. This requires root on Linux. A
+ * disk is an ext4 file system on a loop device, whose sparse image file is stored on a tmpfs.
+ *
+ * - Filling the ext4 file system simulates a full disk.
+ * - Filling the tmpfs keeps the sparse image from growing, which causes write errors.
+ * - Reverting to a copy of the image simulates a power loss, because the copy lacks any data that
+ *   was still in the page cache.
  */
 import { spawnSync } from 'node:child_process';
 import {
@@ -32,19 +36,19 @@ function format(image: string): void {
 }
 
 /**
- * Repairs the file system, as at the start of a machine. Returns false if that needs a decision by
- * an operator.
+ * Repairs the file system as it would be repaired at boot. Returns false if the damage needs an
+ * operator's decision.
  */
 function repair(image: string): boolean {
   const { status } = spawnSync('e2fsck', ['-f', '-p', image]);
-  // 0: sound, 1: repaired (e2fsck(8)).
+  // e2fsck(8) exits with 0 if it found no errors, and with 1 if it corrected them.
   return status === 0 || status === 1;
 }
 
 interface Disk {
-  /** The mounted ext4. */
+  /** The mount point of the ext4 file system. */
   readonly top: string;
-  /** The tmpfs that holds its image. */
+  /** The mount point of the tmpfs that holds the image. */
   readonly below: string;
   readonly image: string;
   mounted: boolean;
@@ -60,7 +64,7 @@ export class Disks {
 
   private constructor(private readonly dir: string) {}
 
-  /** Creates the disks. Returns a text with the reason if this machine does not support them. */
+  /** Creates the disks, or returns the reason why this machine doesn't support them. */
   static make(dir: string, ids: readonly string[]): Disks | string {
     if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'needs root on Linux';
     const disks = new Disks(dir);
@@ -90,14 +94,15 @@ export class Disks {
   }
 
   /**
-   * Pauses the node and loses all data that was not synced. Call `restore` after the node was
-   * killed.
+   * Saves a copy of what has reached the disk so far. Pause the node first. Afterwards, kill it and
+   * call `restore`, which reverts to the copy and so discards the unsynced data.
    */
   losePower(id: string): void {
     const { image } = this.disk(id);
-    // If the counters are equal before and after the copy, the kernel has not written in between.
+    // Repeat until the copy equals the image, which shows that the kernel didn't write meanwhile.
     for (;;) {
-      // This must be fast, because data that the kernel writes in the meantime is not lost.
+      // The copy must be fast, because whatever the kernel flushes meanwhile survives the power
+      // loss.
       tool('cp', '--sparse=always', image, `${image}.kept`);
       if (readFileSync(image).equals(readFileSync(`${image}.kept`))) return;
     }
@@ -112,8 +117,9 @@ export class Disks {
   }
 
   /**
-   * Frees space. After write errors the file system is repaired and mounted again once `end` has
-   * stopped the node. Returns true if the repair failed, so that the node has a new, empty disk.
+   * Undoes `fill` or `breakWrites`. After write errors, it calls `end` to stop the node, and then
+   * repairs and remounts the file system. Returns true if the repair failed, in which case the node
+   * gets a new, empty disk.
    */
   async heal(id: string, end: () => Promise<unknown>): Promise<boolean> {
     const disk = this.disk(id);

@@ -1,6 +1,7 @@
 /**
- * The workload `eviction`: more keys than the cluster has memory for. Replicas must evict the same
- * keys, which the equal digests at the end of each phase show. Each value must belong to its key.
+ * The `eviction` workload writes more keys than fit in the cluster's memory. All nodes must evict
+ * the same keys, which is verified by comparing their digests after each phase. Every value that is
+ * read must also belong to its key.
  */
 import type { Client } from './client.js';
 import {
@@ -16,7 +17,7 @@ const valueBytesMax = 400;
 const keysReadAtTheEnd = 100;
 const clientsCount = 6;
 
-/** This limit allows about a quarter of the keys. */
+/** About a quarter of the keys fit within this limit. */
 export const evictionSettings = ['maxmemory=300kb'];
 
 export function eviction(context: WorkloadContext): Workload {

@@ -59,7 +59,7 @@ const text: Read<string> = (value) =>
 const textOrNull: Read<Text> = (value) => (value === null ? null : text(value));
 const oneOrZero: Read<0 | 1> = (value) => (value === 0 || value === 1 ? value : undefined);
 const length: Read<number> = (value) => (Number(whole(value)) > 0 ? whole(value) : undefined);
-/** A reply that the client may not have recorded. */
+/** Makes a result optional, for replies that the client may not have recorded. */
 const reported = <T>(read: Read<T>): Read<T | null> => {
   return (value) => (value === null || value === undefined ? null : read(value));
 };

@@ -1,9 +1,13 @@
 /**
- * What became of the jobs in queues, for jepsen-lite and the simulator: each acknowledged job must
- * reach a worker, none may reach two without a reason, and the jobs of a queue keep their order.
+ * Checks how queues delivered their jobs, for both jepsen-lite and the simulator. Every
+ * acknowledged job must reach a worker. Unless a fault explains it, no job may reach two workers,
+ * and each queue must deliver its jobs in order.
  */
 
-/** A time in which a node could not log that its clients had received their jobs. */
+/**
+ * A period in which a fault may have kept a node from confirming, in the Raft log, that its clients
+ * received their jobs. Unconfirmed jobs are put back in their queue.
+ */
 export interface Disturbance {
   readonly node: string;
   /** True if the node was the leader, or may have been. */
@@ -12,7 +16,7 @@ export interface Disturbance {
   readonly untilMs: number;
 }
 
-/** A command, from its call to its reply. */
+/** The time from a command's call to its reply. */
 interface Interval {
   readonly fromMs: number;
   readonly untilMs: number;
@@ -26,7 +30,7 @@ interface Push extends Interval {
 
 interface Delivery extends Interval {
   readonly node: string;
-  /** True if the worker uses TGCACHE ONCE, so that no other one may ever get the job. */
+  /** True if the worker uses TGCACHE ONCE, in which case no fault excuses a second delivery. */
   readonly isNumbered: boolean;
 }
 
@@ -40,8 +44,8 @@ export class JobHistory {
 
   constructor(
     /**
-     * A node may be lost before it has logged that a reply has left, and needs some elections until
-     * it logs that after a fault.
+     * The margin added to both ends of a disturbance. A node can fail before it has confirmed a
+     * recent delivery, and after a fault it may take several elections before it can confirm one.
      */
     private readonly settleMs: number,
   ) {}
@@ -54,7 +58,7 @@ export class JobHistory {
     }
   }
 
-  /** Call when a worker has received a job. `time` is that of its command. */
+  /** Call when a worker has received a job. `time` is the interval of the worker's pop. */
   delivered(job: string, node: string, time: Interval, isNumbered = false): void {
     const delivery = { node, isNumbered, ...time };
     this.open.delete(job);
@@ -76,7 +80,7 @@ export class JobHistory {
     return [...this.open];
   }
 
-  /** Returns what must not happen, one problem per line. */
+  /** Describes each duplicate or out-of-order delivery that the disturbances don't explain. */
   problems(disturbances: readonly Disturbance[]): string[] {
     return [...this.unexcused(disturbances), ...this.overtaken(disturbances)];
   }
@@ -96,8 +100,9 @@ export class JobHistory {
   }
 
   /**
-   * Finds jobs that a worker began to wait for only after another one had received a later job.
-   * Jobs that were on their way to a lost client return, and then come after later ones.
+   * Finds jobs that were delivered out of order: a later job had already been received before the
+   * pop that returned this job was even sent. Jobs whose time in the queue overlaps a disturbance
+   * are exempt, because a job that was in flight to a lost client is put back and delivered late.
    */
   private overtaken(disturbances: readonly Disturbance[]): string[] {
     const received = [...this.deliveries].flatMap(([job, delivery]) => {

@@ -8,7 +8,7 @@ const checkMsMax = 30_000;
 
 export interface Judgement {
   readonly verdict: 'linearizable' | 'not linearizable' | 'unknown';
-  /** The errors or the undecided keys. Empty if the history is correct. */
+  /** Describes the violation or lists the undecided keys. Empty if the history is linearizable. */
   readonly text: string;
   readonly report: Report;
 }

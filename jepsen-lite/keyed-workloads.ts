@@ -1,7 +1,7 @@
 /**
- * Workloads whose operations use one key each, so that the checker checks them key by key. Every
- * written value is unique. After a limited number of operations a new key replaces the old one,
- * because unknown results accumulate and make a long history hard to check.
+ * Workloads whose operations each touch a single key, so the checker can verify them key by key.
+ * Every written value is unique. Each key is retired after a limited number of operations, because
+ * unknown outcomes accumulate and make a long history hard to check.
  */
 import { afterTroubleMs, type Client, outcomeOf, pause, type Result } from './client.js';
 import type { Reply } from './connection.js';
@@ -17,7 +17,7 @@ import {
 
 const clientsPerWorkload = 5;
 const activeKeys = 2;
-/** Maximum number of attempts for a write, which last longer than any fault. */
+/** Maximum number of attempts in `untilAnswered`, which is enough to outlast any fault. */
 const triesMax = 1000;
 
 interface Key {
@@ -55,10 +55,14 @@ class Keys {
   }
 }
 
+/** Runs one operation. `dice` is a random number from 0 to 99, and `unique` is an unused value. */
 type Step = (client: Client, key: Key, dice: number, unique: string) => Promise<unknown>;
 
 interface KeyedOptions {
-  /** False if keys change without writes, so that local reads may be stale. */
+  /**
+   * False if keys can change without a write, as they do when they expire. The workload's own
+   * clients then do the final reads, instead of a new client on every node.
+   */
   readonly settles?: boolean;
   /** Reads a key. The default is GET. */
   readonly readKey?: (client: Client, key: Key) => Promise<unknown>;
@@ -115,8 +119,8 @@ function compareAndSet(client: Client, key: Key, from: string, to: string) {
     }
     const set = await exchange(['MULTI'], ['SET', key.name, to], ['EXEC']);
     if (set.kind !== 'done') return outcomeOf(set);
-    // The transaction was aborted because another client has changed the key. This does not show
-    // its value.
+    // A null reply means that another client changed the key and EXEC was aborted. That reveals
+    // nothing about the key's value, so the operation counts as failed.
     return set.replies[2] === null ? { st: 'fail' } : { st: 'ok', r: true };
   });
 }
@@ -133,9 +137,7 @@ export const counter = keyed('counter', 80, () => async (client, key, dice) => {
   return client.command(key.name, 'incr', delta, ['INCRBY', key.name, String(delta)]);
 });
 
-/**
- * Sends a command to one node after the other. Returns null if none has answered for a long time.
- */
+/** Resends a command until it succeeds. Returns null after `triesMax` attempts. */
 async function untilAnswered(client: Client, words: readonly string[]): Promise<Reply | null> {
   for (let tries = 0; tries < triesMax; tries++) {
     if (!(await client.connect())) continue;
@@ -146,7 +148,7 @@ async function untilAnswered(client: Client, words: readonly string[]): Promise<
   return null;
 }
 
-/** Like the counter, but each write has a number and is sent again until it is answered. */
+/** Like `counter`, but each write is numbered with TGCACHE ONCE and resent until it is answered. */
 export const once = keyed('once', 80, () => {
   const sessions = new WeakMap<Client, { readonly name: string; number: number }>();
   return async (client, key, dice) => {
@@ -183,7 +185,7 @@ export const append = keyed('append', 60, () => async (client, key, dice, unique
   return client.command(key.name, 'sappend', `,${unique}`, ['APPEND', key.name, `,${unique}`]);
 });
 
-/** Lost, repeated and reordered elements all show in the elements of a list. */
+/** Reads the whole list, which exposes any lost, duplicated or reordered element. */
 const readList = (client: Client, { name }: Key) =>
   client.reader.command(name, 'lread', undefined, ['LRANGE', name, '0', '-1']);
 
@@ -197,7 +199,10 @@ export const list = keyed(
   { readKey: readList },
 );
 
-/** Counts with the score of a member, or with a field of a hash, among others that also change. */
+/**
+ * Creates a counter workload whose counter is a sorted set member's score or a hash field. `add`
+ * may also insert the unique value `other`, so that the collection changes around the counter.
+ */
 function countsWithin(
   name: string,
   add: (key: string, delta: string, other: string) => readonly string[],
@@ -214,7 +219,7 @@ function countsWithin(
   return keyed(name, 80, () => step, { readKey });
 }
 
-/** The members that are added with the same script make the value grow to several nodes. */
+/** Also adds a new member each time, so that the sorted set's tree grows beyond a single node. */
 const addScore = `
   redis.call('ZADD', KEYS[1], #ARGV[2], ARGV[2])
   return redis.call('ZINCRBY', KEYS[1], ARGV[1], 'count')`;
@@ -232,22 +237,25 @@ export const field = countsWithin(
 );
 
 /**
- * The limits for the lifetime of a key. The rate of the log's clock is accurate to 1 %, and its
- * timestamp is taken between call and return. No read that is sent later than this after the expiry
- * returns the key.
+ * The tolerances for a key's expiry. The log's clock may run up to 1% fast or slow (`slew`), and a
+ * write gets its timestamp between its call and its return. Beyond that, a key may expire at most
+ * `earlyMs` early or `lateMs` late.
  */
 const slew = 0.01;
 const earlyMs = 5;
 const lateMs = 50;
 /**
- * The number of reads that all clients send first after a failed write, because a write would log
- * the time.
+ * After a failed write, the clients only read until this many reads have succeeded. A write would
+ * advance the log's clock, and so hide a bug that returns expired keys while that clock is behind.
  */
 const readsAfterTrouble = 30;
 
 const getScript = "return redis.call('GET', KEYS[1])";
 
-/** Reads a key in one of all possible ways. Commands that may write are sent to the leader. */
+/**
+ * Reads a key in one of six ways. Commands that could write use the client that follows redirects
+ * to the leader.
+ */
 function readSomehow(client: Client, { name }: Key, dice: number): Promise<Result | null> {
   const { reader } = client;
   const get = ['GET', name];
@@ -273,6 +281,10 @@ function readSomehow(client: Client, { name }: Key, dice: number): Promise<Resul
   }
 }
 
+/**
+ * The `ttl` workload. Each write with a TTL also adds an `expire` operation to the history, whose
+ * call and return are the earliest and latest times at which the value may expire.
+ */
 export const timeToLive: MakeWorkload = (context) => {
   const { history, random } = context;
   /** When each value expires, as measured by the client that wrote it. */

@@ -1,6 +1,6 @@
 /**
- * Nemeses that change members and transfer leadership while clients work, as operators do with
- * `tgcache-node member` and `start --join`, also at bad moments.
+ * Nemeses that change the cluster's membership and transfer leadership under load. They do what an
+ * operator does with `tgcache-node member` and `start --join`, including at awkward moments.
  */
 
 import { askLeader } from '../src/admin/client/leader-client.js';
@@ -8,14 +8,14 @@ import { waitFor } from '../test/harness/processes/shared/wait-for.js';
 import { pause } from './client.js';
 import { type FaultTargets, hold, type Nemesis, shuffled } from './nemesis.js';
 
-/** The number of slots for nodes in a cluster. A slot without a member is a spare node. */
+/** The number of node addresses in a cluster. Those that no member uses are spares. */
 export const membersMax = 5;
 const membersMin = 3;
-/** The time limit for a change in ms, including temporary obstacles. */
+/** The timeout for a membership change, including retries while it is temporarily refused. */
 const changeMsMax = 15_000;
 /**
- * The maximum time in ms before a joining node is killed. A start takes less, and a start with a
- * catch-up about as much.
+ * The longest delay before a joining node is killed. It is about as long as starting and catching
+ * up take, so the kill can land in either stage.
  */
 const joinMsMax = 1500;
 const betweenMsMax = 400;
@@ -40,7 +40,7 @@ function without(ids: readonly string[], ...some: readonly string[]): string[] {
   return ids.filter((id) => !some.includes(id));
 }
 
-/** A way to add a spare node, which becomes a voter later. */
+/** One way to add a spare node to the cluster, where it eventually becomes a voter. */
 type Join = (harm: FaultTargets, id: string) => Promise<void>;
 
 /** Starts the node with an empty directory and `--join`. */
@@ -77,7 +77,7 @@ const join: Join = async (harm, id) => {
   await votes(harm, id);
 };
 
-/** Kills the node while it joins. Then it continues, or is removed and starts from scratch. */
+/** Kills the node while it is joining. It is then either restarted, or removed and added again. */
 const joinKilled: Join = async (harm, id) => {
   const { cluster, random } = harm;
   await among([byItself, addedFirst], harm)(harm, id);
@@ -100,7 +100,7 @@ async function votes({ cluster }: FaultTargets, id: string): Promise<void> {
   });
 }
 
-/** A way to remove a member, which then ends by itself. */
+/** One way to remove a member. The removed node must exit by itself. */
 type Removal = (harm: FaultTargets) => Promise<void>;
 
 async function remove(harm: FaultTargets, id: string, via: readonly string[]): Promise<void> {
@@ -128,7 +128,7 @@ const whileAnotherIsPaused: Removal = async (harm) => {
   await cluster.ready();
 };
 
-/** The node does not notice its removal, and must do no harm when it resumes. */
+/** Removes a node while it is paused and can't notice. It must do no harm when it resumes. */
 const whilePaused: Removal = async (harm) => {
   const { cluster, random } = harm;
   const victim = among(cluster.ids, harm);
@@ -164,7 +164,7 @@ async function transfer(harm: FaultTargets): Promise<void> {
   await change(harm, ['TRANSFER-LEADER', ...target]);
 }
 
-/** Reports a change that was not possible in time as a finding, without ending the run. */
+/** Wraps a nemesis so that a failed change is reported as a violation without ending the run. */
 function telling(
   run: (harm: FaultTargets) => Promise<void>,
 ): (harm: FaultTargets) => Promise<void> {
@@ -197,7 +197,9 @@ const transfers: Nemesis = {
   }),
 };
 
-/** The leader is cut off from all others and gets requests to remove them (requirement 53). */
+/**
+ * Isolates the leader and asks it to remove all other members, which must fail (requirement 53).
+ */
 const island: Nemesis = {
   name: 'island-removals',
   hits: 'minority',

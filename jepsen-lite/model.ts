@@ -1,24 +1,26 @@
 /**
- * Defines the effect of each operation on the value of its key, as in Redis. An operation that
- * Redis answers with an error (INCRBY on a text, GET on a list) changes nothing and has no result,
- * so an operation with a result cannot have been one of these.
+ * The sequential specification that histories are checked against: how each operation changes its
+ * key's value in Redis. A command that Redis rejects, such as INCRBY on text or GET on a list,
+ * changes nothing and has no result. An operation that has a result is therefore impossible in any
+ * state in which Redis would reject it.
  */
 import type { Action, Text } from './history.js';
 import { absent, none, type StateId, type StateTable } from './states.js';
 
+/** An operation's effect on the key's state, with properties that help to prune the search. */
 export interface Transition {
   /**
    * Returns the next state, or `none` if the operation with its result is not possible in this
    * state.
    */
   readonly step: (state: StateId) => StateId;
-  /** The only state in which it is possible, or `none` if there are several. */
+  /** The only state in which the operation is possible, or `none` if there are several. */
   readonly need: StateId;
-  /** The only state that it can produce from another one, or `none` if there are several. */
+  /** The only state that the operation can change the key to, or `none` if there isn't just one. */
   readonly makes: StateId;
-  /** True if it changes no state. */
+  /** True if the operation never changes the state, like a read. */
   readonly pure: boolean;
-  /** True if it is possible in every state and the next state does not depend on it. */
+  /** True for a blind write, which overwrites the value regardless of what it was. */
   readonly blind: boolean;
 }
 
@@ -32,6 +34,7 @@ function overwrite(makes: StateId): Transition {
   return { step: () => makes, need: none, makes, pure: false, blind: true };
 }
 
+/** A transition that can change the state and depends on it, so it is neither pure nor blind. */
 function mixed(makes: StateId, step: Transition['step']): Transition {
   return { step, need: none, makes, pure: false, blind: false };
 }
@@ -99,8 +102,9 @@ function overwriteString(states: StateTable, makes: StateId): Transition {
 }
 
 /**
- * Returns the effect of an action with its result. Without a result its outcome is unknown, and the
- * effect is optional. Returns null if there is no observable effect.
+ * Returns an action's transition. If `known` is false, the action's result is ignored, and the
+ * transition describes what happens if it takes effect. Returns null for a read with an unknown
+ * result, which has no observable effect.
  */
 export function transitionOf(
   states: StateTable,

@@ -1,7 +1,8 @@
 /**
- * Runs each node in its own network namespace, as root on Linux. Each pair of nodes is connected by
- * a virtual cable (veth) whose ends drop, delay or throttle packets. Unlike with relays, packets
- * are lost and TCP has to handle it. Clients reach each node over another cable.
+ * Runs each node in its own network namespace, so that faults cause real packet loss that TCP has
+ * to cope with. This requires root on Linux. Each pair of nodes is connected by a virtual cable (a
+ * veth pair) whose ends can drop, delay or throttle packets. Clients reach each node over a
+ * separate cable.
  */
 
 import { spawnSync } from 'node:child_process';
@@ -26,8 +27,8 @@ const tagsCount = 250;
 const triesMax = 5;
 
 /**
- * Returns a free number for the names of this run, because another run on this machine may use the
- * random one.
+ * Returns a tag that no other run on this machine is using, searching upwards from a random one.
+ * Returns null if all are taken.
  */
 function freeTag(random: number): number | null {
   for (let more = 0; more < tagsCount; more++) {
@@ -44,18 +45,16 @@ process.on('exit', () => {
 
 export class Namespaces {
   private canDelay = true;
-  /** The names of the created namespaces. Those of other runs are not changed. */
+  /** The namespaces that this run created, which are the only ones that it may delete. */
   private readonly built: string[] = [];
 
   private constructor(
     private readonly ids: readonly string[],
-    /** The third part of all addresses, which is also part of all names. */
+    /** Distinguishes concurrent runs. It is each address's third octet, and part of each name. */
     private readonly tag: number,
   ) {}
 
-  /**
-   * Creates the namespaces. Returns a text with the reason if this machine does not support them.
-   */
+  /** Creates the namespaces, or returns the reason why this machine doesn't support them. */
   static make(ids: readonly string[], random: number): Namespaces | string {
     if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'needs root on Linux';
     let problem = 'other runs take all addresses';
@@ -70,7 +69,7 @@ export class Namespaces {
       } catch (error) {
         made.remove();
         problem = (error as Error).message.trim();
-        // Another run has created it first.
+        // Retry only if another run claimed the same tag first.
         if (!problem.includes('File exists')) break;
       }
     }
@@ -82,8 +81,8 @@ export class Namespaces {
   }
 
   /**
-   * Returns the arguments that run a command in the namespace of a node. This is not `ip netns
-   * exec`, which copies all mounts: no disk of a node could be unmounted while it runs.
+   * Returns the command prefix that runs a program in a node's namespace. It avoids `ip netns
+   * exec`, which copies all mounts and would keep the nodes' disks from being unmounted.
    */
   launcher(id: string): readonly string[] {
     return ['nsenter', `--net=${spacesDir}/${this.space(id)}`];
@@ -176,8 +175,8 @@ export class Namespaces {
   }
 
   /**
-   * Checks which rules for packets the kernel supports. Without packet loss the namespaces are
-   * useless.
+   * Probes which traffic control rules the kernel supports. Throttling can stand in for delays, but
+   * this throws if the kernel can't drop packets, because the namespaces are useless without that.
    */
   private tryRules(): void {
     const [a, b] = this.ids as [string, string];

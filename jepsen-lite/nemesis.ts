@@ -1,4 +1,7 @@
-/** The interface of nemeses. They only cause faults, and `healAll` heals all of them. */
+/**
+ * Defines a nemesis, which injects one kind of fault. A nemesis doesn't have to clean up after
+ * itself, because `healAll` removes every kind of fault.
+ */
 
 import type { Prng } from '../src/statemachine/api/bytes.js';
 import type { Clocks } from '../test/harness/processes/shared/clocks.js';
@@ -16,9 +19,9 @@ export interface FaultTargets {
   readonly clocks: Clocks;
   /** The disks of the nodes. Null if this machine does not support them. */
   readonly disks: Disks | null;
-  /** A text says why writes cannot be delayed. */
+  /** Delays the nodes' disk writes. If that is unavailable, this is a string with the reason. */
   readonly slowDisks: SlowDisks | string;
-  /** Descriptions of nodes that ended unexpectedly. */
+  /** Collects unexpected events, such as a node exiting, to be reported as violations. */
   readonly surprises: string[];
   readonly random: Prng;
   /** The duration of a fault in ms. */
@@ -28,12 +31,12 @@ export interface FaultTargets {
 export interface Nemesis {
   readonly name: string;
   /**
-   * The affected part of the cluster, which determines how long writes may be interrupted: two
-   * maximum election timeouts and a second for a minority, ten election timeouts for an unusual
-   * network, and without limit for a majority.
+   * What the fault affects, which determines how long writes may be unavailable. The bound is two
+   * maximum election timeouts plus a second for `minority`, and ten election timeouts for
+   * `network`. There is no bound for `majority`.
    */
   readonly hits: 'minority' | 'network' | 'majority';
-  /** Set if nodes may end by themselves. */
+  /** Set if the fault may make nodes exit. */
   readonly endsNodes?: true;
   /** Returns the reason why the nemesis is not possible here, or null if it is. */
   impossible?(harm: FaultTargets): string | null;

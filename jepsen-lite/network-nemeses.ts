@@ -1,4 +1,4 @@
-/** Nemeses of the network, with cut, slow and lossy links, and of wall clocks that are wrong. */
+/** Nemeses that cut or slow down links between nodes, make them lossy, or shift wall clocks. */
 import { pause } from './client.js';
 import { type FaultTargets, hold, minority, type Nemesis, shuffled } from './nemesis.js';
 
@@ -18,7 +18,10 @@ const halves: Nemesis = {
   },
 };
 
-/** After this time, TCP alone would retry much later than nodes do (requirement 57). */
+/**
+ * Lasts long enough for TCP's retransmission backoff to grow far beyond the nodes' own retry
+ * interval, so a quick recovery can't rely on TCP (requirement 57).
+ */
 const long: Nemesis = {
   name: 'partition-long',
   hits: 'minority',
@@ -41,10 +44,7 @@ function others({ cluster }: FaultTargets, id: string): string[] {
   return cluster.ids.filter((other) => other !== id);
 }
 
-/**
- * The other nodes do not receive messages of the leader: it must not stay the leader (requirement
- * 16).
- */
+/** Drops the leader's outgoing messages. It must lose its leadership (requirement 16). */
 const leaderMute: Nemesis = {
   name: 'one-way-leader-mute',
   hits: 'minority',
@@ -77,9 +77,7 @@ const followerDeaf: Nemesis = {
   },
 };
 
-/**
- * Each node reaches only its two neighbours, so each sees a bare majority, and all of these differ.
- */
+/** Each node reaches only its two neighbors, so every node sees a different bare majority. */
 const ring: Nemesis = {
   name: 'partition-ring',
   hits: 'network',
@@ -96,7 +94,7 @@ const ring: Nemesis = {
   },
 };
 
-/** Two groups that share one node. */
+/** Splits the cluster into two groups, with one node in the middle that can reach both. */
 const bridge: Nemesis = {
   name: 'partition-bridge',
   hits: 'network',
@@ -108,7 +106,7 @@ const bridge: Nemesis = {
   },
 };
 
-/** The cut changes about every second. */
+/** Cuts another random link about once a second, and occasionally restores all links. */
 const flapping: Nemesis = {
   name: 'partition-flapping',
   hits: 'majority',

@@ -1,6 +1,7 @@
 /**
- * Runs one nemesis on a running cluster: load, fault, healing, agreement, a last read of every key,
- * and the checks.
+ * Runs one phase, which tests one nemesis on a running cluster. It starts the clients, injects and
+ * removes the fault, and waits for the nodes to agree. It then reads every key a last time and runs
+ * the workloads' checks.
  */
 
 import { waitFor } from '../test/harness/processes/shared/wait-for.js';
@@ -12,7 +13,7 @@ import type { MakeWorkload, Workload } from './workload.js';
 
 /** The time limit in ms for agreement after healing (requirement 57). */
 const agreeMsMax = 10_000;
-/** The additional time in ms to wait for agreement, to distinguish a late one from none. */
+/** How long to keep waiting for agreement, to tell a slow recovery from one that never happens. */
 const agreePatienceMs = 60_000;
 const beforeHarmMs = 1000;
 /** The maximum pause in ms between two operations of a client. */
@@ -22,7 +23,7 @@ export interface PhaseOptions {
   readonly nemesis: Nemesis;
   readonly workloads: readonly MakeWorkload[];
   readonly harm: FaultTargets;
-  /** Part of the names of its keys. */
+  /** The phase's name, which is included in its keys to keep them apart from other phases' keys. */
   readonly name: string;
   readonly forward: boolean;
   readonly electionTimeoutMs: number;
@@ -36,7 +37,7 @@ export interface PhaseResult {
   readonly operations: number;
   /** The longest time in ms without an acknowledged write during the fault. */
   readonly gapMs: number;
-  /** The limit for it, or null if there is none. */
+  /** The limit for `gapMs`, or null if there is none. */
   readonly gapMsMax: number | null;
   /** The time in ms from healing until all nodes had the same digest. */
   readonly agreeMs: number;
@@ -87,7 +88,10 @@ export async function runPhase(options: PhaseOptions): Promise<PhaseResult> {
 
 type Times = Pick<PhaseResult, 'gapMs' | 'gapMsMax' | 'agreeMs'>;
 
-/** Causes the fault, heals it, and waits for agreement, which may come too late. */
+/**
+ * Injects the fault, removes it, and waits for the nodes to agree. `late` holds the error if they
+ * never did.
+ */
 async function hurt(
   { nemesis, harm, electionTimeoutMs }: PhaseOptions,
   load: Load,
@@ -113,8 +117,9 @@ function tooLong({ gapMs, gapMsMax, agreeMs }: Times): string[] {
 }
 
 /**
- * Replaces the directories of nodes whose disk has lost synced data. Such a node detects this at
- * its start, ends, and asks the operator to delete its directory. It then returns as a learner.
+ * Restarts nodes until all of them know a leader. A node whose disk lost synced data detects this
+ * at start-up, asks the operator to delete its data directory, and exits. This function deletes the
+ * directory, so that the node rejoins as a learner.
  */
 async function replaceLostDirectories({ cluster }: FaultTargets): Promise<void> {
   await waitFor('the nodes to start', async () => {
@@ -124,7 +129,7 @@ async function replaceLostDirectories({ cluster }: FaultTargets): Promise<void> 
       if (lastLine.includes('rejoins as a learner')) cluster.wipe(id);
       cluster.restart(id);
     }
-    // A node that is still loading answers too, but may yet end.
+    // A node that is still loading also replies but may yet exit, so wait until it knows a leader.
     const infos = await Promise.all(cluster.ids.map((id) => cluster.raft(id)));
     return infos.every((info) => info.get('leader_id')) || null;
   });
@@ -157,7 +162,7 @@ async function termOf({ cluster }: FaultTargets): Promise<number> {
 
 function unexpected({ surprises }: FaultTargets, nemesis: Nemesis): string[] {
   const ends = surprises.splice(0);
-  // Requirement 4: a node without a working disk ends with exit code 3 and prints the reason.
+  // A node whose disk fails is expected to print the reason and exit with code 3 (requirement 4).
   return nemesis.endsNodes ? ends.filter((end) => !end.includes(' ended with 3: ')) : ends;
 }
 

@@ -1,14 +1,15 @@
 /**
- * Creates an HTML page with the result: a line for each process, a bar from call to return for each
- * operation, the offending one in red, and the position of each operation in an order that explains
- * the others. It is a single file without scripts, and all data of the history is escaped.
+ * Draws a check's result as an HTML timeline, with one row per process and a bar from each
+ * operation's call to its return. The offending operation is red, and the others are numbered in an
+ * order that explains their results. The page is a single file without scripts, and everything
+ * taken from the history is escaped.
  */
 import type { Report } from './check.js';
 import type { Failure } from './check-key.js';
 import type { Operation } from './history.js';
 import { describeOperation, summaryLines } from './summary.js';
 
-/** Maximum number of operations to draw. Of longer prefixes only the last ones are drawn. */
+/** Maximum number of operations to draw. A longer prefix is cut down to its last operations. */
 const drawnMax = 1000;
 const moment = { width: 34, left: 90 } as const;
 const row = { height: 40, bar: 28, top: 10 } as const;
@@ -32,7 +33,10 @@ text { font: 11px ui-monospace, monospace; } .process { fill: #555; }
 rect { fill: #cfe3f7; stroke: #4a7fb5; } .unknown rect { fill: #f3ead0; stroke: #b59a4a; }
 .offending rect { fill: #f7c6c6; stroke: #c22; stroke-width: 2; } line { stroke: #eee; }`;
 
-/** Ranks calls and returns. Only their order matters, and long pauses would hide it. */
+/**
+ * Maps each timestamp to its rank. Only the order matters, and drawing to scale would let long
+ * pauses crowd out everything else.
+ */
 function ranksOf(operations: readonly Operation[]): Map<number, number> {
   const times = new Set(operations.flatMap(({ call, ret }) => [call, ret]));
   times.delete(Number.POSITIVE_INFINITY);

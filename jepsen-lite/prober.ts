@@ -1,7 +1,6 @@
 /**
- * Writes through every node continuously, including nodes that join later, and records when writes
- * are acknowledged. The longest time without an acknowledgement is how long the cluster was
- * unavailable.
+ * Measures how long the cluster is unavailable for writes. The prober writes continuously through
+ * every node, including nodes that join later, and tracks the longest gap between acknowledgements.
  */
 
 import type { HostPort } from '../src/net/host-port.js';
@@ -25,16 +24,18 @@ export class Prober {
   }
 
   /**
-   * Starts to measure from now, or from the last acknowledgement before. With `rests` nothing more
-   * is written, because no write can succeed while a majority is affected. Each write logs the
-   * time, and would hide reads of keys that expired while nothing could be logged.
+   * Starts a measurement, whose first gap counts from the latest acknowledgement. Pass `rests` to
+   * stop writing when the fault affects a majority, so that no write can succeed. A write advances
+   * the log's clock, which would hide reads of keys that expired during the outage.
    */
   begin(rests: boolean): void {
     this.longestMs = 0;
     this.rests = rests;
   }
 
-  /** Returns the longest time in ms without an acknowledgement, including the present one. */
+  /**
+   * Returns the longest gap between acknowledgements in ms, including the gap that is still open.
+   */
   end(): number {
     return Math.max(this.longestMs, performance.now() - this.lastAckMs);
   }

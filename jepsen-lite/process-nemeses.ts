@@ -92,7 +92,7 @@ const rollingRestart: Nemesis = {
   },
 };
 
-/** Kills a node repeatedly at random moments, also during its start (requirement 58). */
+/** Kills a node repeatedly at random moments, including during start-up (requirement 58). */
 const crashLoop: Nemesis = {
   name: 'crash-loop',
   hits: 'minority',
@@ -108,7 +108,7 @@ const crashLoop: Nemesis = {
   },
 };
 
-/** Kills I/O processes while their nodes run on. Each node replaces ten of them in a minute. */
+/** Kills I/O processes but not their nodes. A node respawns at most ten of them per minute. */
 const killIoProcesses: Nemesis = {
   name: 'kill-io-processes',
   hits: 'minority',

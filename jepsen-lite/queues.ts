@@ -1,6 +1,6 @@
 /**
- * The workload `queues`: clients push jobs, and workers wait for them with BLPOP at all nodes.
- * JobHistory says what must hold.
+ * The `queues` workload checks job delivery. Producers push jobs, workers wait for them with BLPOP
+ * on all nodes, and `JobHistory` checks the deliveries.
  */
 import { Client } from './client.js';
 import { type Disturbance, JobHistory } from './job-history.js';
@@ -11,13 +11,15 @@ const producersCount = 3;
 const workersCount = 5;
 const queuesCount = 2;
 const jobsMax = 3;
-/** In seconds. Workers wait again and again, as those of most libraries do. */
+/** The BLPOP timeout in seconds. Workers call BLPOP in a loop, as in most queue libraries. */
 const timeout = '0.5';
-/** A worker that gives up could lose a job that is on its way to it. */
+/** The reply timeout is long, because a worker that gave up could lose a job that is in flight. */
 const workerPatienceMs = 120_000;
-/** See JobHistory. A busy machine needs longer than the simulator. */
+/**
+ * The margin that `JobHistory` adds around faults. A busy machine needs more than the simulator.
+ */
 const settleMs = 3000;
-/** Maximum time in ms for the last jobs after all nodes agree. */
+/** How long to wait for the remaining jobs to be delivered once all nodes agree. */
 const lastJobsMsMax = 30_000;
 
 export const queues = (context: WorkloadContext): Workload => new Queues(context);
@@ -37,7 +39,7 @@ class Queues implements Workload {
 
   constructor(private readonly context: WorkloadContext) {
     const { cluster, phase, forward } = context;
-    // These operations have no place in the history of single keys.
+    // The linearizability checker doesn't cover queues, so the clients get a throwaway history.
     const options = { ...context, history: new Recorder() };
     this.producers = makeClients(options, producersCount);
     this.workers = Array.from({ length: workersCount }, (_, at) => {
@@ -109,7 +111,10 @@ class Queues implements Workload {
     return [...lost, ...this.jobs.problems(await this.disturbances())];
   }
 
-  /** The faults of this phase. They may have hit the leader if there is another one now. */
+  /**
+   * Returns this phase's faults. If the term has changed, the leader is assumed to have been
+   * affected for the whole phase.
+   */
   private async disturbances(): Promise<Disturbance[]> {
     const untilMs = performance.now();
     const all = [...this.disturbedMs].map(([node, fromMs]) => {

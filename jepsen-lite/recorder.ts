@@ -1,7 +1,7 @@
 /**
- * Records the operations of the clients, one line per operation, in the format of the checker.
- * Times are in ns of the monotonic clock of this process: `call` before the first byte is sent, and
- * `ret` after the reply was parsed.
+ * Records the clients' operations in the checker's history format. Timestamps are in ns on this
+ * process's monotonic clock. `call` is taken before the first byte is sent, and `ret` after the
+ * reply is parsed.
  */
 export interface RecordedOperation {
   readonly id: number;
@@ -23,7 +23,7 @@ export class Recorder {
     return Math.round(performance.now() * 1e6);
   }
 
-  /** Returns a new process number. A client continues with one after an unknown result. */
+  /** Returns a new process number. A client takes a new one after each unknown outcome. */
   newProcess(): number {
     return this.nextProcess++;
   }

@@ -1,4 +1,4 @@
-/** A cluster together with all targets of faults: links, clocks and disks. */
+/** Sets up a cluster together with the network links, clocks and disks that nemeses manipulate. */
 
 import { mkdirSync, rmSync } from 'node:fs';
 import type { Prng } from '../src/statemachine/api/bytes.js';
@@ -33,7 +33,7 @@ export interface RigOptions {
 
 export interface Rig {
   readonly harm: FaultTargets;
-  /** The network that is used. */
+  /** The network in use, which falls back to relays if namespaces are unavailable. */
   readonly network: Network;
   /** The reason why there are no disks although they were requested, otherwise null. */
   readonly noDisks: string | null;
@@ -45,7 +45,7 @@ export interface Rig {
 
 interface Wires {
   readonly links: Links;
-  /** The settings of the cluster. */
+  /** Extra node settings that this kind of network requires. */
   readonly set: readonly string[];
   readonly options: Pick<NodeClusterOptions, 'host' | 'launcher' | 'relay' | 'httpPort'>;
   readonly problem: string | null;
@@ -67,7 +67,8 @@ async function relays(
   const remove = async () => {
     await Promise.all(made.map((each) => each.close()));
   };
-  // HTTP is not used with namespaces: without a password only local requests are accepted.
+  // Only relays get HTTP ports. Without a password a node accepts only local HTTP requests, and
+  // with namespaces the clients aren't local.
   const httpPorts = await freePorts(ids.length);
   const httpPort = (id: string) => httpPorts[ids.indexOf(id)]!;
   return { links, set: [], options: { relay, httpPort }, problem, remove };

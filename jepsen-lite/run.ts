@@ -1,6 +1,7 @@
 /**
- * A run: one cluster after the other, and on each a control and then phases, until the time is
- * over. For each finding the history and the logs and data of the nodes are kept.
+ * Drives a whole run. It starts one cluster after another and takes each through its controls and
+ * phases, until the time is up. For every violation it keeps the history and the nodes' logs and
+ * data.
  */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -43,11 +44,9 @@ export interface RunOptions {
 
 const electionTimeoutMs = 1000;
 const phasesPerCluster = 8;
-/**
- * Maximum number of attempts for a control. One without a successful read and write proves nothing.
- */
+/** Maximum number of attempts at a control, which is repeated if it was inconclusive. */
 const controlTriesMax = 5;
-/** Maximum number of broken clusters, after which the run ends. */
+/** The run is aborted once this many clusters have failed to start or recover. */
 const brokenMax = 5;
 
 function lengthOf({ minutes, rounds }: RunOptions): string {
@@ -156,8 +155,7 @@ export class Run {
     for (let phase = 0; phase < phasesPerCluster && (phase === 0 || !this.isOver); phase++) {
       const nemesis = this.next(rig.harm);
       if (nemesis === null) break;
-      // After a failure the cluster is not used again, because the same failure could hide its
-      // traces.
+      // Stop using a cluster after a violation, because further phases could destroy the evidence.
       if (!(await this.phase(`${round}.${phase}`, nemesis, kind, rig))) return false;
     }
     return true;
@@ -220,7 +218,7 @@ export class Run {
     return phase.isFine;
   }
 
-  /** Keeps the history and a page that shows its error. */
+  /** Saves the history and, if it isn't linearizable, an HTML timeline of the violation. */
   private keep(name: string, recorder: Recorder, report: Report): void {
     const file = path.join(this.dir, `${name}.jsonl`);
     writeFileSync(file, recorder.toJsonl());
@@ -232,8 +230,8 @@ export class Run {
   }
 
   /**
-   * Runs the control for power losses, once per run. It has several attempts, because data that the
-   * kernel has just written is not lost.
+   * Runs the power loss control, once per run. It may take several attempts, because nothing is
+   * lost if the kernel happens to have just flushed its cache.
    */
   private async powerControl(): Promise<void> {
     if (!this.options.nemeses.some(({ name }) => name === 'power-loss')) return;
@@ -270,7 +268,8 @@ export class Run {
   }
 
   /**
-   * Runs the control. Returns true if the checker detected that stale reads are not linearizable.
+   * Runs the stale read control. Returns false if the checker failed to reject the stale reads, and
+   * true if it rejected them or the control was inconclusive.
    */
   private async control(harm: FaultTargets): Promise<boolean> {
     let history: Recorder | null = null;

@@ -1,14 +1,20 @@
 /**
- * Is there an order that explains a prefix? The search of Wing and Gong with the memory of Lowe:
- * take, one after another, operations that were called before the next return, until all known
- * ones are taken; go back where that leads nowhere, and never to the same place twice. What
- * keeps it short, each of it without loss:
- * - an operation that changes nothing is taken as soon as it can be;
- * - of operations that do the same only the one that returns first is tried;
- * - an overwriting is taken just before another one, with all that can see it, if these are open;
- * - no state is left that is needed again and cannot come again (demand.ts);
- * - an unknown operation is only taken to change something that is then seen, and with visited.ts
- *   no more of them than needed.
+ * Decides whether a prefix of one key's history is linearizable, using Wing and Gong's backtracking
+ * search with Lowe's memoization. The search builds an order by repeatedly taking an operation that
+ * was called before the next return, until it has taken every operation with a known result. It
+ * backtracks at dead ends, and never revisits a configuration (a set of taken operations together
+ * with the key's state).
+ *
+ * An operation is "open" if it has been called but hasn't returned at the search's current point. A
+ * "place" is an index into `steps`. These rules prune the search without changing the verdict:
+ *
+ * - An operation that changes nothing, such as a read, is taken as soon as it is possible.
+ * - Among identical operations, only the one that returns first is tried.
+ * - If a blind write and all operations that observe its value are open, they are taken together,
+ *   just before another blind write (see `closedGroup`).
+ * - The search never leaves a state that is still needed and can't be produced again (demand.ts).
+ * - An operation with an unknown outcome is taken only if it makes a change that can be observed. A
+ *   configuration is skipped if it was already reached with fewer such operations (visited.ts).
  */
 import { Demand } from './demand.js';
 import type { StateId, StateTable } from './states.js';
@@ -19,42 +25,48 @@ import { type Windows, windowsOf } from './windows.js';
 
 export type Answer = 'yes' | 'no' | 'unknown';
 
-/** What a check may cost; shared by all searches of one key. */
+/** Limits the steps, memory and time of a check. Consecutive searches can share one budget. */
 export interface Budget {
   stepsLeft: number;
   readonly bytesMax: number;
-  /** Asked now and then; true ends the search. */
+  /** Called periodically. The search gives up when it returns true. */
   readonly isOver: () => boolean;
 }
 
-/** Steps between two looks at the clock. */
+/** The number of steps between checks of the time and memory limits. */
 const stepsPerLook = 4096;
 
-/** A place to come back to, and what to try from there. */
+/** A choice point to backtrack to. */
 interface Branch {
+  /** The places of the steps to try from here. `next` is the index of the first untried one. */
   readonly moves: readonly number[];
   next: number;
+  /** The length of the trail at this point. */
   readonly trail: number;
   readonly state: StateId;
 }
 
-/** In the trail, in place of a step: the next known operation returned. */
+/** A trail entry that records that the search moved past the next known operation's return. */
 const returned = -1;
 
 export class Search {
+  /** The known steps in order of return, followed by the unknown steps in order of call. */
   private readonly steps: readonly Step[];
   private readonly knownCount: number;
   private readonly windows: Windows;
   private readonly demand: Demand;
   private readonly visited: Visited;
+  /** A bit set of the taken steps: first the open known steps, and then the unknown ones. */
   private readonly bits: Int32Array;
+  /** The position in `bits` of the first unknown step. */
   private readonly unknownBits: number;
+  /** The undo log, which holds the places of the taken steps and `returned` markers. */
   private readonly trail: number[] = [];
   private readonly branches: Branch[] = [];
-  /** The known operation that returns next. */
+  /** The place of the known operation that returns next. */
   private at = 0;
   private state: StateId;
-  /** How many known operations, in order of return, could be explained. */
+  /** The furthest that `at` has advanced, so a valid order exists for this many returns. */
   deepest = 0;
 
   constructor(
@@ -89,7 +101,7 @@ export class Search {
     return 'no';
   }
 
-  /** The order that was found. */
+  /** Returns the order that was found, after `run` has returned `yes`. */
   order(): Step[] {
     return this.trail.filter((place) => place !== returned).map((place) => this.steps[place]!);
   }
@@ -101,7 +113,10 @@ export class Search {
     return this.visited.bytes + this.states.bytes > budget.bytesMax || budget.isOver();
   }
 
-  /** At a new place: true if it is the end, otherwise notes what to try from here. */
+  /**
+   * Returns true if the order is complete. Otherwise adds a choice point for the current
+   * configuration, unless it has been visited before.
+   */
   private arrive(): boolean {
     this.deepest = Math.max(this.deepest, this.at);
     if (this.at === this.knownCount) return true;
@@ -112,6 +127,7 @@ export class Search {
     return false;
   }
 
+  /** Returns the places of the steps that are worth trying next. */
   private moves(): number[] {
     const moves: number[] = [];
     const isUseless = this.endsUnseen();
@@ -136,7 +152,10 @@ export class Search {
     return moves;
   }
 
-  /** The last step is an unknown one. To overwrite it now is the same as to leave it out. */
+  /**
+   * Returns true if the last step taken has an unknown outcome and nothing has observed it yet.
+   * Overwriting its value now would be the same as never taking it.
+   */
   private endsUnseen(): boolean {
     return (this.trail.at(-1) ?? returned) >= this.knownCount;
   }
@@ -146,7 +165,7 @@ export class Search {
     return step.step(this.state) !== none;
   }
 
-  /** False if that was a mistake for certain. */
+  /** Appends a step to the order. Returns false if that is certain to lead to a dead end. */
   private take(place: number): boolean {
     const step = this.steps[place]!;
     const before = this.state;
@@ -166,8 +185,10 @@ export class Search {
   }
 
   /**
-   * An overwriting and what must follow it, up to a state that nobody needs; null if not all of it
-   * is open. It can be put before any other overwriting, and makes no difference there.
+   * Returns the blind write at `place` with the chain of steps that depend on it, up to a state
+   * that no other step needs. An example is write(a), read(a), cas(a, b), read(b). Such a group can
+   * go just before any other blind write without affecting the rest of the order. Returns null if
+   * the step isn't a blind write, some of the group isn't open, or the chain forks.
    */
   private closedGroup(place: number): number[] | null {
     const first = this.steps[place]!;
@@ -187,7 +208,10 @@ export class Search {
     }
   }
 
-  /** Lets return what is taken, and takes what changes nothing. */
+  /**
+   * Makes all moves that need no choice: takes the possible steps that change nothing, and advances
+   * past the returns of steps that are already taken.
+   */
   private settle(): void {
     this.takePure();
     while (this.at < this.knownCount && this.isTaken(this.at)) {
@@ -227,7 +251,7 @@ export class Search {
     return this.unknownBits + place - this.knownCount;
   }
 
-  /** For places that have not returned. */
+  /** Only valid for steps that haven't returned yet, because a step's bit is reused afterwards. */
   private isTaken(place: number): boolean {
     const bit = this.bitOf(place);
     return ((this.bits[bit >>> 5]! >>> (bit & 31)) & 1) === 1;

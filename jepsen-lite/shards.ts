@@ -1,6 +1,7 @@
 /**
- * Makes the cluster one of two shards. The slots of the workloads move back and forth all the time,
- * so each nemesis hits both a source and a target.
+ * The `shards` workload makes the cluster under test one of two shards. The other workloads' slots
+ * migrate back and forth continuously, so each nemesis hits the cluster both as a migration's
+ * source and as its target.
  */
 
 import path from 'node:path';
@@ -35,14 +36,14 @@ export async function startOtherShard({ cluster, surprises }: FaultTargets): Pro
   }
 }
 
-/** Gives each workload a slot of its own, and adds the one that moves these slots. */
+/** Puts each workload's keys in a separate slot, and adds a workload that migrates these slots. */
 export function inMovingSlots(workloads: readonly MakeWorkload[]): MakeWorkload[] {
   const tagged = workloads.map(
     (make, slot): MakeWorkload =>
       (context) =>
         make({ ...context, phase: `${tagOfSlot(slot)}${context.phase}` }),
   );
-  // The slots return before the other workloads read their keys through every node.
+  // `SlotMoves` comes first, so that it brings the slots back before the others' final reads.
   return [(context) => new SlotMoves(context, workloads.length), ...tagged];
 }
 
@@ -50,7 +51,7 @@ class SlotMoves {
   readonly name = 'shards';
   readonly steps = [() => this.moveOne()];
   private readonly other: NodeCluster;
-  /** For each slot, the shard that has accepted the last order, and so was its owner. */
+  /** For each slot, the shard that accepted the last migration request, and so owned it then. */
   private readonly owners: NodeCluster[];
   private moves = 0;
 
@@ -70,7 +71,7 @@ class SlotMoves {
     await pause(betweenOrdersMs);
   }
 
-  /** Returns false if the order was refused, or a shard has not answered. */
+  /** Requests a slot migration. Returns false if it was refused or a shard didn't reply. */
   private async order(slot: number, from: NodeCluster, to: NodeCluster): Promise<boolean> {
     const id = await this.ask(to, 'CLUSTER', 'MYID');
     if (typeof id !== 'string') return false;
@@ -94,7 +95,7 @@ class SlotMoves {
     return Array.isArray(moves) && !moves.flat().includes('running');
   }
 
-  /** Every move must end, and no key may stay in the other shard when all slots have left it. */
+  /** Migrates all slots back. Every migration must finish and leave no key in the other shard. */
   async finish(): Promise<void> {
     const { other, context } = this;
     const { cluster } = context;

@@ -1,5 +1,6 @@
 /**
- * Runs programs in parallel with jepsen-lite that need no real nodes, each in a process of its own.
+ * Runs the soak test's other programs, such as the simulator, in child processes alongside
+ * jepsen-lite, and collects their results.
  */
 
 import { spawn } from 'node:child_process';
@@ -11,7 +12,7 @@ import { compiled } from '../test/harness/processes/shared/compiled.js';
 export interface SideProgram {
   /** The prefix of its output lines. */
   readonly name: string;
-  /** The program. The last line of its output is JSON. */
+  /** The path of the compiled program. It must print its coverage as a final line of JSON. */
   readonly file: string;
   readonly flags: Readonly<Record<string, number | boolean>>;
 }
@@ -24,7 +25,7 @@ export interface SideProgramReport {
   readonly hasFailures: boolean;
 }
 
-/** The low priority of these processes. The real nodes have deadlines. */
+/** The programs' nice value. They yield the CPU to the real nodes, which have deadlines to meet. */
 const priority = 10;
 
 /** @throws Error if the program is not built or ends without a result */

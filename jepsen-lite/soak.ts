@@ -1,8 +1,11 @@
 /**
- * `npm run soak -- --minutes N`: runs jepsen-lite on clusters of three and five nodes, and in
- * parallel the simulator, and generated scripts and commands, compared with redis-server. Prints
- * what was covered. Then it runs the long tests, unless `--no-tests` is given. With `--rounds N`
- * only jepsen-lite runs. Exit codes as those of `run`; a failed seed or test is a violation too.
+ * The soak test, `npm run soak -- --minutes N`. It runs jepsen-lite on three-node and five-node
+ * clusters. In parallel, it runs the simulator and compares generated scripts and commands with
+ * redis-server. It then prints what was covered and runs the long tests, unless `--no-tests` is
+ * given. With `--rounds N`, only jepsen-lite runs.
+ *
+ * The exit codes are the same as for `jepsen-lite run`. A failing seed or test also counts as a
+ * violation.
  */
 
 import { spawnSync } from 'node:child_process';

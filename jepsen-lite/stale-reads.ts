@@ -1,7 +1,7 @@
 /**
- * Reads after READONLY with `replica-reads local`, which may be stale: on one connection a value
- * never goes back, and it is at most so old as `max-staleness-ms` and the time a deposed leader
- * needs to notice allow.
+ * The `stale` workload checks the two guarantees for reads after READONLY with `replica-reads
+ * local`. A connection never sees a counter go backwards, and no value is staler than
+ * `max-staleness-ms` plus the time that a deposed leader needs to notice.
  */
 import type { HostPort } from '../src/net/host-port.js';
 import { Connection } from './connection.js';
@@ -9,11 +9,11 @@ import { Recorder } from './recorder.js';
 import { makeClients, type Workload, type WorkloadContext } from './workload.js';
 
 const setMs = 2000;
-/** This is shorter than a fault, so that a node must not serve its old state after one. */
+/** The staleness limit is shorter than a fault, so an affected node must stop serving its state. */
 export const staleReadSettings = ['replica-reads=local', `max-staleness-ms=${setMs}`];
 /**
- * A follower may follow a leader that is cut off from the others for one election timeout. The
- * rest is for busy machines.
+ * The staleness that counts as a violation. It adds one election timeout, during which a follower
+ * may still follow a leader that has lost its majority, and two seconds for busy machines.
  */
 const staleMsMax = setMs + 1000 + 2000;
 const readersPerNode = 2;
@@ -27,8 +27,8 @@ export function staleReads(context: WorkloadContext): Workload {
     Array.from({ length: readersPerNode }, () => new Reader(cluster.address(id), id, key)),
   );
   /**
-   * The time in ns at which the increment to each number was acknowledged, or Infinity if it is
-   * unknown.
+   * For each counter value, the time in ns at which its INCR was acknowledged, or Infinity if it
+   * never was.
    */
   const acknowledged: number[] = [0];
   const wrong: string[] = [];

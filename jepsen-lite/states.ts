@@ -1,7 +1,7 @@
 /**
- * The possible values of a key. Each is represented by a small number, so that the search can
- * compare, store and count them fast. A list consists of its predecessor and one more element, so
- * appending takes the same time for any length.
+ * Interns a key's possible values (its states) as small integers, so that the search can compare,
+ * store and count them quickly. Lists form a trie: each is stored as a shorter list plus one
+ * element, so appending takes constant time.
  */
 export type StateId = number;
 

@@ -17,7 +17,7 @@ export interface RunReport {
   readonly skipped: ReadonlyMap<string, string>;
   readonly notReached: readonly string[];
   readonly controls: number;
-  /** The number of controls whose error was not detected. The run proves nothing then. */
+  /** The number of controls that went undetected. If there are any, the run proves nothing. */
   readonly deafControls: number;
   /** The number of clusters that did not start, or did not recover for the next phase. */
   readonly broken: number;
@@ -34,9 +34,9 @@ export interface NemesisStatistics {
   readonly phases: number;
   /** The longest time without an acknowledged write (requirement 56). */
   readonly noWriteMs: Spread;
-  /** The limit for it, or null if there is none. */
+  /** The limit for `noWriteMs`, or null if there is none. */
   readonly noWriteMsMax: number | null;
-  /** From healing until all digests are equal (requirement 57). */
+  /** The time from removing the fault until all digests match (requirement 57). */
   readonly agreeMs: Spread;
   readonly violations: number;
 }

@@ -1,4 +1,7 @@
-/** The operations of one key up to some moment, in the form that the search uses. */
+/**
+ * Prepares a prefix of one key's history for the search, by turning each operation into a step that
+ * carries its effect on the key's state.
+ */
 import type { Operation, Text } from './history.js';
 import { type Transition, transitionOf } from './model.js';
 import type { StateId, StateTable } from './states.js';
@@ -17,12 +20,16 @@ export interface Step extends Omit<Transition, 'need' | 'makes'> {
   readonly operation: Operation;
   /** True if the step happened with a known result. Otherwise it may not have happened. */
   readonly known: boolean;
+  /**
+   * As in `Transition`, but `need` and `makes` are narrowed when reads reveal an append's state.
+   */
   need: StateId;
   makes: StateId;
   /** True if the step happened in every history that explains the results. */
   must: boolean;
-  /** Identifies the effect and result. It is equal for steps that do the same. */
+  /** Identifies the function and its arguments, so that identical operations can be recognized. */
   readonly effect: string;
+  /** Like `effect`, but also includes the result if it is known. */
   readonly kind: string;
 }
 
@@ -44,7 +51,10 @@ export interface Prefix {
   readonly unknown: readonly Step[];
 }
 
-/** What was to be seen when the operation `count` in order of return had just returned. */
+/**
+ * Returns the history as it stood just after the first `count` operations had returned. Operations
+ * that were still in flight are treated as having an unknown outcome.
+ */
 export function prefixOf(states: StateTable, history: KeyHistory, count: number): Prefix {
   const end = history.known[count - 1]?.ret ?? 0;
   const make = (known: boolean) => (operation: Operation) =>

@@ -1,11 +1,20 @@
 /**
- * Where the search has been: a hash table of equally long records in one array of integers. A
- * place is also covered by one that is equal but for having used fewer of the unknown operations,
- * since these can be left out for ever.
+ * Remembers the configurations that the search has visited, so that none is explored twice. A
+ * configuration consists of the number of operations that have returned, the key's state, and bit
+ * sets of the known and unknown operations that were taken. They are stored as fixed-size records
+ * in a chained hash table.
+ *
+ * A configuration also counts as visited if an earlier one differs only in having taken a subset of
+ * its unknown operations. Unknown operations never have to be taken, so the earlier one had at
+ * least the same options.
  */
 import type { StateId } from './states.js';
 
-/** A record: the next one with that hash, returned, state, known bits, unknown bits. */
+/**
+ * The number of integers before a record's bit sets. The layout is:
+ *
+ *     next record in the bucket | returned | state | known bits... | unknown bits...
+ */
 const header = 3;
 const recordsMin = 256;
 
@@ -28,7 +37,7 @@ export class Visited {
     return this.records.byteLength + this.heads.byteLength;
   }
 
-  /** False if this place, or one that can do as much, was added before. */
+  /** Adds a configuration. Returns false if it, or one that covers it, was added before. */
   add(returned: number, state: StateId, bits: Int32Array): boolean {
     const hash = this.hash(returned, state, bits);
     const head = hash & (this.heads.length - 1);
@@ -51,6 +60,7 @@ export class Visited {
     return true;
   }
 
+  /** Ignores the unknown bits, so that a configuration shares a bucket with those that cover it. */
   private hash(returned: number, state: StateId, bits: Int32Array): number {
     let hash = Math.imul(returned, 0x9e3779b1) ^ Math.imul(state, 0x85ebca6b);
     for (let word = 0; word < this.knownWords; word++) {

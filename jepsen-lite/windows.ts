@@ -1,18 +1,24 @@
 /**
- * When each known operation can take effect: while the one that returns next has not returned,
- * each of those that are open at its return. Each has a bit among the open ones; a bit is used
- * again when its operation has returned, so sets of taken operations stay as small as the number
- * of clients.
+ * Precomputes which operations the search can choose from at each point in a history. Known
+ * operations are numbered in order of return. Just before operation i returns, the candidates are
+ * the "open" operations, which have been called but haven't returned:
+ *
+ *     0:  |-----|             open[0] = [0, 1]
+ *     1:     |--------|       open[1] = [1, 2]
+ *     2:           |------|   open[2] = [2]
+ *
+ * Each operation is also assigned a bit in the search's set of taken operations. The bit is reused
+ * once the operation has returned, so the set only needs one bit per concurrent client.
  */
 import type { Step } from './steps.js';
 
 export interface Windows {
-  /** By place in order of return: the places of those open at that return, ascending. */
+  /** `open[i]` lists the known operations that are open when operation i returns, in order. */
   readonly open: readonly (readonly number[])[];
-  /** By place in order of return. */
+  /** `bits[i]` is the position of the bit that is assigned to known operation i. */
   readonly bits: readonly number[];
   readonly bitCount: number;
-  /** By place in order of return: how many of the unknown ones were called until then. */
+  /** `unknown[i]` is the number of unknown operations called by the time operation i returns. */
   readonly unknown: readonly number[];
 }
 

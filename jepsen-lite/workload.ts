@@ -12,6 +12,7 @@ export interface WorkloadContext {
   /** The history for the checker. */
   readonly history: Recorder;
   readonly random: Prng;
+  /** Collects error replies that should never occur. Each one is reported as a violation. */
   readonly strange: string[];
   /** Distinguishes the keys of this phase from those of others. */
   readonly phase: string;
@@ -25,9 +26,9 @@ export interface Workload {
   prepare?(): Promise<void>;
   /** Each function runs the next step of one client, and is called repeatedly. */
   readonly steps: readonly (() => Promise<void>)[];
-  /** Reads every key through every node. All nodes agree then, and no client writes. */
+  /** Does the final reads. It is called once the clients have stopped and all nodes agree. */
   finish?(): Promise<void>;
-  /** Operations that are not in the history. */
+  /** Returns the number of operations that were run but not recorded in the history. */
   unrecorded?(): number;
   /** Returns additional measurements, one per line. */
   measurements?(): readonly string[];
@@ -39,14 +40,15 @@ export interface Workload {
 export type MakeWorkload = (context: WorkloadContext) => Workload;
 
 /**
- * The patient ones hear what a node says in the end (it parks commands for 3 s while no leader is
- * known); the others try elsewhere in the meantime.
+ * The reply timeouts that clients choose from. A node holds commands for up to 3 s while it knows
+ * no leader, so only the longest timeout sees its eventual reply. The other clients give up earlier
+ * and carry on.
  */
 const patiencesMs = [500, 4000, 1200];
 
 /**
- * Clients spread over the nodes. Each reads at its own node; it writes there too where nodes carry
- * writes to the leader, else it follows MOVED.
+ * Creates clients that are spread evenly over the nodes. Each one reads from its own node. It also
+ * writes there if nodes forward writes to the leader, and otherwise follows MOVED.
  */
 export function makeClients(
   context: WorkloadContext,

@@ -1,6 +1,7 @@
 /**
- * One instance of an application, in a process of its own: it reads keys through a near cache and a
- * replica all the time, and records the values that it received. Its parent sends it messages.
+ * An application process for the `near-caches` workload. It continuously reads keys through a near
+ * cache and a replica, and records every value that it receives. When its parent sends it a
+ * message, it replies with a report and exits.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,36 +13,40 @@ import type { Given } from './staleness.js';
 
 export type ClientKind = 'connect' | 'node-redis' | 'ioredis';
 
+/** The options that the parent passes as JSON on the command line. */
 export interface Orders {
   readonly client: ClientKind;
-  /** The address through which it reaches each node, by the advertised address of the node. */
+  /** Maps each node's advertised address to the relay through which the application reaches it. */
   readonly ways: Readonly<Record<string, { readonly host: string; readonly port: number }>>;
   readonly prefix: string;
   readonly keys: readonly string[];
+  /** The near cache's `maxStaleness`. */
   readonly promiseMs: number;
+  /** A bug to plant in the near cache, to show that the workload detects it. */
   readonly fault: Fault | null;
-  /** True if its own keys may be evicted too. */
+  /** True if the cluster may evict any key, including those that this process writes. */
   readonly evicts: boolean;
 }
 
 export interface Report {
+  /** Every value that a read returned. */
   readonly given: readonly Given[];
   readonly hits: number;
   readonly misses: number;
-  /** Errors of calls that are retried. */
+  /** The distinct errors of failed reads and writes. They aren't violations in themselves. */
   readonly errors: readonly string[];
-  /** Own writes that were not seen. */
+  /** Describes each write by this process that its next read didn't reflect. */
   readonly unseen: readonly string[];
 }
 
 const turnMs = 20;
 const keysPerIteration = 6;
 const ownPauseMs = 20;
-/** Maximum number of reads without an answer, because a node may be paused. */
+/** Maximum number of pending reads. Without a limit they would pile up while a node is paused. */
 const waitingMax = 50;
 const firstHitMsMax = 30_000;
 
-/** Time in ns by a clock that all processes of the machine share. */
+/** Returns the time in ns on the monotonic clock that all processes on this machine share. */
 const now = () => Number(process.hrtime.bigint());
 
 const orders = JSON.parse(process.argv[2]!) as Orders;
@@ -109,7 +114,10 @@ async function caughtUp(key: string): Promise<number | undefined> {
   return copy.get(key);
 }
 
-/** What this process wrote it must see; a key whose write failed may still change, and is left. */
+/**
+ * Checks that this process reads its own writes. A failed write may still take effect later, so the
+ * loop switches to new keys after an error.
+ */
 async function writeOwn(): Promise<void> {
   for (let count = 0; ; count++) {
     const key = `own:${process.pid}:${count % 10}:${errors.size}`;
@@ -126,7 +134,7 @@ async function writeOwn(): Promise<void> {
   }
 }
 
-/** Returns false if the condition has not come true in time. */
+/** Polls until the condition is true. Returns false if that takes longer than `firstHitMsMax`. */
 async function comesTrue(holds: () => boolean): Promise<boolean> {
   const endMs = performance.now() + firstHitMsMax;
   while (!holds() && performance.now() < endMs) await sleep(turnMs);
@@ -144,15 +152,15 @@ setInterval(() => {
 }, turnMs);
 
 process.on('disconnect', () => process.exit(0));
-// The faults begin only once this instance holds values that they could make stale. If keys are
-// evicted, the shared ones may be gone already.
+// Don't report ready, which lets the faults begin, until the cache holds a value that could go
+// stale. With eviction the shared keys may already be gone, so any cache hit will do.
 const isNear = () =>
   orders.evicts ? cache.stats.hits > 0 : keys.some((key) => cache.peek(key) !== undefined);
 if (!(await comesTrue(isNear))) throw new Error(`nothing was near: ${[...errors].join('; ')}`);
 
 const hitsBefore = cache.stats.hits;
 process.on('message', async () => {
-  // The faults may have left this instance no moment with a working connection until now.
+  // The faults may have kept this process disconnected until now, so give it time to get a hit.
   await comesTrue(() => cache.stats.hits > hitsBefore);
   const { hits, misses } = cache.stats;
   const report: Report = { given, hits: hits - hitsBefore, misses, errors: [...errors], unseen };

@@ -1,6 +1,7 @@
 /**
- * A relay between applications and the client port of one node. It can delay all bytes, like a
- * network that loses all packets while connections stay open, and it can break connections.
+ * A TCP proxy that injects faults between applications and one node's client port. It can hold back
+ * all traffic while connections stay open, as if the network dropped every packet, and it can break
+ * connections.
  */
 import net from 'node:net';
 import type { HostPort } from '../../src/net/host-port.js';

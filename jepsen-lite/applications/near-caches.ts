@@ -1,8 +1,8 @@
 /**
- * The workload `near-caches`: instances of an application, each a process with a near cache and a
- * replica, read keys that others write, delete and let expire. Their connections are paused and
- * broken, and the instances are stopped, in addition to the faults of the nodes. No value that they
- * receive may be older than promised.
+ * The `near-caches` workload checks that client-side caches never return a value that is staler
+ * than promised. Application processes, each with a near cache and a replica, read keys that other
+ * clients write, delete and let expire. On top of the nemesis's faults, the workload freezes and
+ * breaks the applications' connections, and pauses their processes.
  */
 
 import { type ChildProcess, fork } from 'node:child_process';
@@ -21,12 +21,17 @@ const promiseMs = 1000;
 const clientKinds = ['connect', 'node-redis', 'ioredis'] as const;
 const keysPerWriter = 4;
 const writersCount = 3;
-/** Long enough for cached values to become too old if connections were not checked. */
+/**
+ * The longest freeze or pause. It exceeds `promiseMs`, so a cache that failed to notice a silent
+ * connection would return values that are too stale.
+ */
 const troubleMsMax = 2000;
 
 export interface NearCachesOptions {
   readonly fault?: Fault;
-  /** True if the cluster has no space for all keys, so that any may be evicted at any time. */
+  /**
+   * True if the keys don't all fit in the cluster's memory, so any key may be evicted at any time.
+   */
   readonly evicts?: true;
 }
 
@@ -126,13 +131,16 @@ class NearCaches implements Workload {
     return (await writer.command(key, 'write', version, ['SET', key, version]))?.st === 'ok';
   }
 
-  /** Each writer has its own keys, and the first of them are never deleted. */
+  /**
+   * Runs one random operation on one of the writer's own keys. The first half of these keys are
+   * never deleted and never expire.
+   */
   private async write(writer: Client, at: number): Promise<void> {
     const { random } = this.context;
     const keys = this.keysOf(at);
     const nth = random.next() % keys.length;
     const key = this.prefix + keys[nth]!;
-    // The writer learns only from a read that a key did not exist.
+    // A read by the writer shows when a key has expired or been evicted.
     if (random.next() % 4 === 0) {
       await writer.command(key, 'look', undefined, ['GET', key]);
       return;
@@ -147,7 +155,10 @@ class NearCaches implements Workload {
     }
   }
 
-  /** One after the other, so that there is always a way to the cluster. */
+  /**
+   * Injects one fault into a random relay or application. These faults never overlap, so the other
+   * relays always provide a route to the cluster.
+   */
   private async trouble(): Promise<void> {
     const { random } = this.context;
     const relay = this.relays[random.next() % this.relays.length]!;
@@ -190,7 +201,10 @@ function ask(application: ChildProcess): Promise<Report> {
   });
 }
 
-/** From the clock of the machine to that of the recorder, in ns; the closest of some looks. */
+/**
+ * Returns the offset in ns that converts the machine's clock, which the applications use, to the
+ * recorder's clock. It takes 100 samples and uses the fastest, which is the most accurate.
+ */
 function clockDifference(): number {
   const looks = Array.from({ length: 100 }, () => {
     const before = Recorder.now();
@@ -200,6 +214,7 @@ function clockDifference(): number {
   return looks.reduce((best, look) => (look.took < best.took ? look : best)).difference;
 }
 
+/** Converts an application's read to the recorder's clock and to the key's full name. */
 function asOf(given: Given, difference: number, prefix: string): Given {
   return {
     ...given,

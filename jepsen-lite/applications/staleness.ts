@@ -1,8 +1,10 @@
 /**
- * Checks that the values which an application received are as new as promised. Each key has one
- * writer, which writes increasing versions one after the other. So what was acknowledged before
- * `askedAt - ageMs` must be visible, and older versions must not. An operation with an unknown
- * outcome may take effect at any time: its version is never too old, and explains a missing key.
+ * Checks that the values an application read are as fresh as promised. Each key has a single
+ * writer, which writes increasing versions one at a time. A read must therefore return the last
+ * version acknowledged before `askedAt - ageMs`, or a newer one.
+ *
+ * A write with an unknown outcome may take effect at any time. Its version is never too stale, and
+ * if it deletes the key or lets it expire, it can explain a missing key.
  */
 import type { RecordedOperation } from '../recorder.js';
 
@@ -13,13 +15,13 @@ export interface Given {
   readonly version: number | null;
   readonly askedAt: number;
   readonly givenAt: number;
-  /** Maximum age of the value at the time of the request. */
+  /** How stale the value was allowed to be at `askedAt`. */
   readonly ageMs: number;
-  /** The call that returned it. */
+  /** The kind of read that returned the value, such as `peek`, `get` or `replica`. */
   readonly by: string;
 }
 
-/** A change of a key by its writer. */
+/** A write to a key. `version` is null for a deletion, or if the writer found the key missing. */
 interface Deed {
   readonly version: number | null;
   readonly call: number;
@@ -29,7 +31,10 @@ interface Deed {
   readonly ends: boolean;
 }
 
-/** Describes the first problem of each kind of call. With `evicts` any key may be evicted. */
+/**
+ * Describes the first stale value for each kind of read. If `evicts` is true, any key may have been
+ * evicted.
+ */
 export function tooOld(
   operations: readonly RecordedOperation[],
   given: Iterable<Given>,
