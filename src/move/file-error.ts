@@ -1,6 +1,6 @@
-/** The file cannot be imported, or not the rest of it. The message says why. */
+/** An error that stops the import of a file, possibly partway through. The message says why. */
 export class FileError extends Error {}
 
-/** What to do instead of importing an append-only file. */
+/** Advice for someone who tries to import an append-only file, which isn't supported. */
 export const appendOnlyAdvice =
   "start Redis with its files, and use 'import follow', or save an RDB file with redis-cli --rdb";

@@ -2,36 +2,33 @@
 import { KiB, MiB } from '../limits.js';
 
 export const moveLimits = {
-  /** Maximum number of refused lines that the answer to an import explains. */
+  /** Maximum number of refused lines that an import's result lists with their reasons. */
   importRefusalsMax: 1000,
-  /**
-   * Maximum number of lost keys that the verdict of a move remembers by name, the length of the
-   * name and line it keeps, and how many lines of each kind it repeats in a report.
-   */
+  /** Maximum number of lost keys that a verdict remembers by name. */
   verdictNamesMax: 10_000,
+  /** Maximum length of a key name or message that a verdict stores. */
   verdictLineLengthMax: 1000,
+  /** Maximum number of losses of each kind that a verdict's report lists. */
   verdictShownMax: 20,
-  /** Maximum number of failed copies of all keys in a row. Each one makes the source fork. */
+  /** Maximum number of consecutive failed full syncs. Each attempt makes the source fork. */
   importFullCopiesMax: 5,
-  /**
-   * The large values whose changes an import repeats instead of copying them, and the size of the
-   * changes that wait for that.
-   */
+  /** Maximum number of large values for which a live import replays commands instead of copying. */
   importLargeValuesMax: 200_000,
+  /** Maximum total size of the commands that are waiting to be replayed. */
   importStepBytesMax: 256 * MiB,
-  /** Above this number of keys that differ, the remaining ones are not compared. */
+  /** A comparison stops once more than this many keys differ. */
   compareDifferencesMax: 100_000,
-  /** Maximum number and length of the rows in which an import looks for the names of columns. */
+  /** Maximum number and length of the rows that are searched for a CSV header. */
   importHeaderRowsMax: 20,
   importHeaderBytesMax: 64 * KiB,
-  /**
-   * Limits of the port for followers that speak PSYNC: connections, the size of one command, the
-   * bytes that are written to one of them at a time, and the pause after a failed copy of all keys.
-   */
+  /** Maximum number of connections to the port that serves PSYNC followers. */
   followersMax: 100,
+  /** Maximum size of a command that is sent to that port. */
   followerQueryBytesMax: 64 * KiB,
+  /** Maximum number of bytes in a single write to a follower's socket. */
   followerWriteBytes: 256 * KiB,
+  /** How long a follower has to wait after a failed full sync before it can retry. */
   followerRetryMs: 5000,
-  /** By default, this many bytes of the newest changes are kept for those followers. */
+  /** The default size of the replication backlog, which holds recent changes for followers. */
   followerBacklogBytes: 256_000_000,
 } as const;

@@ -1,6 +1,7 @@
 /**
- * The commands that another server can repeat, instead of getting a large value again. Each changes
- * one key, and its effect depends only on its arguments and on the value of that key.
+ * Lists the commands that live imports and exports can replay on another server, to avoid copying a
+ * large value again. Each changes one key, and its effect depends only on its arguments and that
+ * key's value.
  */
 
 import type { Args } from '../resp/args.js';
@@ -8,7 +9,7 @@ import type { Args } from '../resp/args.js';
 /** Values of at most this size are copied as a whole, which is simpler and as quick. */
 export const smallValueBytesMax = 16 * 1024;
 
-/** These can be repeated as clients send them. */
+/** Commands that can be replayed exactly as a client sent them. */
 export const repeatableAsSent: ReadonlySet<string> = new Set([
   'append',
   'setrange',
@@ -54,8 +55,8 @@ export const repeatableAsSent: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * These can be repeated as a master sends them to its replicas: with the IDs and times that it has
- * chosen, and after it has deleted the fields that have expired.
+ * Commands that can be replayed in the form that a master replicates: with IDs and times already
+ * resolved, and after expired fields have been explicitly deleted.
  */
 export const repeatableAsReplicated: ReadonlySet<string> = new Set([
   ...repeatableAsSent,
@@ -77,7 +78,7 @@ export const repeatableAsReplicated: ReadonlySet<string> = new Set([
   'xnack',
   'xidmprecord',
   'xcfgset',
-  // The script that repeats it makes sure that all scores are equal.
+  // The replay script in live-import/large-values.ts first checks that all scores are equal.
   'zremrangebylex',
   'pexpireat',
   'persist',
@@ -89,27 +90,28 @@ const plainPathBytesMax = 1024;
 const ofElement = (args: Args) => args.count > 2 && /\d\]$/.test(args.text(2));
 
 /**
- * Returns true for a command on a document whose effect differs between servers. They agree on
- * paths of names and positions, but not on filters and the like, nor on the precision of FPHA.
+ * Returns true for a JSON command whose effect may differ between servers. They agree on paths made
+ * of member names and array indexes, but not on filters and wildcards, or on the precision that
+ * JSON.SET's FPHA option gives.
  */
 export function differsBetweenServers(name: string, args: Args): boolean {
   if (!name.startsWith('json.') || args.count < 3) return false;
   if (name === 'json.set' && args.count > 5) return true;
-  // The path comes after this option.
+  // With FORMAT, the path isn't the second argument, so the check below doesn't apply.
   if (name === 'json.arrpop' && args.count > 3 && args.is(2, 'FORMAT')) return true;
   if (args.length(2) > plainPathBytesMax || !plainPath.test(args.text(2))) return true;
-  // Redis 8.8 rounds the result to the shortest type that holds all numbers of the array.
+  // Redis 8.8 rounds the result to the narrowest numeric type that fits the whole array.
   return name.startsWith('json.num') && ofElement(args);
 }
 
-/** Returns true for a command that Redis 8.8 may refuse, because it is for a number in an array. */
+/** Returns true for a write to an array element, which Redis 8.8 may refuse if that is a number. */
 export function mayFailInRedis(name: string, args: Args): boolean {
   return /^json\.(set|merge|clear)$/.test(name) && ofElement(args);
 }
 
 /**
- * Valkey clears strings and booleans too, makes an integer of a whole result, and takes negative
- * positions of a trim as 0.
+ * Commands that behave differently in Valkey. Its JSON.CLEAR also clears strings and booleans, its
+ * arithmetic turns whole results into integers, and its JSON.ARRTRIM treats negative indexes as 0.
  */
 export const differentInValkey: ReadonlySet<string> = new Set([
   'json.clear',

@@ -1,4 +1,7 @@
-/** Temporary files that the system deletes when they are closed, also if the process is killed. */
+/**
+ * Creates temporary files that are unlinked immediately, so that the operating system deletes them
+ * when they are closed, even if the process is killed.
+ */
 import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import path from 'node:path';
 

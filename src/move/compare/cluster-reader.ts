@@ -1,4 +1,6 @@
-/** Reads the keys of a cluster, or those of all its shards, as if one server had them. */
+/**
+ * Lets a comparison read a cluster like a single server, even if its keys are spread over shards.
+ */
 import { rankedNodes } from '../../admin/client/status.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
@@ -22,7 +24,10 @@ export class ClusterReader {
     return new ClusterReader(destination, await Promise.all(shards));
   }
 
-  /** Each command must have its key first, or be XINFO. */
+  /**
+   * Sends each command to the shard that owns its key, and returns the replies in order. The key
+   * must be the first argument, or the second for XINFO.
+   */
   async ask(database: number, commands: readonly (readonly Word[])[]): Promise<Reply[]> {
     const owners = commands.map((words) =>
       this.destination.ownerOf(words[words[0] === 'XINFO' ? 2 : 1]!),

@@ -1,4 +1,7 @@
-/** Compares a running server, or all masters of its Redis Cluster, with a cluster. */
+/**
+ * Implements `import compare`, which verifies a migration by comparing a cluster with a running
+ * server, or with all masters of that server's Redis Cluster.
+ */
 
 import { Choice } from '../import/choice.js';
 import { Destination } from '../import/destination.js';
@@ -12,7 +15,7 @@ import { Verdict } from '../verdict/verdict.js';
 import { ClusterReader } from './cluster-reader.js';
 import { Comparison } from './comparison.js';
 
-/** Prints each difference, and then throws CommandError. Otherwise it says that all is equal. */
+/** Prints each difference and then throws CommandError, or reports that all keys are equal. */
 export async function compareKeys(given: Source, order: ImportOrder): Promise<void> {
   const onWarning = warningLog(order.operator);
   const { sources, server } = await findSources(given, order, 'compare', onWarning);
@@ -39,7 +42,7 @@ export async function compareKeys(given: Source, order: ImportOrder): Promise<vo
       if (!new Choice(order).isAll) continue;
       for (const shard of cluster.shards) await compareFunctions(source, shard, verdict);
     }
-    // A Redis Cluster has one database, so the others may be in use for something else.
+    // A Redis Cluster only has database 0, so our other databases may hold unrelated data.
     for (const shard of server.isCluster ? [] : cluster.shards) {
       loseDatabases(await databasesOutside(shard, scope, order), 'in the cluster, and has keys');
     }

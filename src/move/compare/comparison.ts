@@ -1,4 +1,4 @@
-/** Compares all keys of a source with those of the cluster, and names each difference. */
+/** Compares all of one source's keys with the cluster's, and reports each difference. */
 
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../../admin/command-error.js';
@@ -12,12 +12,15 @@ import { isForbidden, type SourceReader } from '../source/source-reader.js';
 import { keyIn, type Verdict } from '../verdict/verdict.js';
 import { type Ask, type Parts, readerOf } from './value-readers.js';
 
-/** Values are read together up to this number. */
+/** The number of keys that are compared concurrently. */
 const keysAtOnce = 50;
-/** Keys that differ are compared again, because a change may just be on its way. */
+/** How often a key is compared before it is reported, because a change may still be in flight. */
 const triesMax = 5;
 const usualPauseMs = 1000;
-/** Redis before 7.0 only says how much time is left, which differs by the time of the answers. */
+/**
+ * The allowed difference between expiry times. Redis before 7.0 only reports the remaining TTL,
+ * which depends on when the reply was sent.
+ */
 const toleranceMs = 2000;
 
 type Side = Pick<SourceReader, 'ask' | 'names'>;
@@ -37,7 +40,7 @@ export interface ComparisonOptions {
   /** Whether the source knows PEXPIRETIME. */
   readonly hasExpireTime: boolean;
   readonly verdict: Verdict;
-  /** The time before keys that differ are compared again. */
+  /** The delay before keys that differ are compared again. */
   readonly pauseMs?: number;
 }
 
@@ -135,10 +138,10 @@ export class Comparison {
         : new CommandError(`the keys cannot be compared: ${error.message}`);
     });
     const type = String(head[0]);
-    // The cluster stores the latest times of Redis as this maximum.
+    // The cluster caps expiry times in the far future, so cap the source's as well.
     const ms = Math.min(Number(head[1]), FAR_DUE_MAX_MS);
     const parts = await readerOf(type)?.(ask, key).catch((error: Error) =>
-      // The key may just have got another type.
+      // The key's type may have just changed, so an error reply only counts as a difference.
       error instanceof CommandError ? Promise.reject(error) : error,
     );
     const dueMs = ms < 0 ? ms : nowMs + ms;
@@ -148,7 +151,7 @@ export class Comparison {
 
 const one = (type: string) => `${/^[aeiou]/.test(type) ? 'an' : 'a'} ${type}`;
 
-/** Returns a function for commands. Those of one event loop iteration are sent together. */
+/** Returns an `Ask` that pipelines all commands from the same event loop iteration. */
 function askerOf(side: Side, database: number): Ask {
   let commands: (readonly Word[])[] = [];
   let replies = Promise.resolve<readonly Reply[]>([]);
@@ -162,7 +165,7 @@ function askerOf(side: Side, database: number): Ask {
     }
     const at = commands.push(words) - 1;
     const reply = (await replies)[at]!;
-    // A value that this user may not read is not different.
+    // A missing permission is an error, and must not be reported as a difference.
     if (isForbidden(reply)) {
       const { message } = reply;
       throw new CommandError(`the keys cannot be compared: ${message}. The user also needs +@read`);

@@ -1,6 +1,7 @@
 /**
- * Reads all that belongs to a value, as texts that are equal on all servers for equal values. To
- * compare another type, add its reader to the table.
+ * Reads values in a canonical text form, so that equal values compare as equal even if Redis,
+ * Valkey and tgcache order or format them differently. To support another type, add its reader to
+ * `readers`.
  */
 
 import { createHash } from 'node:crypto';
@@ -9,16 +10,19 @@ import type { Word } from '../../resp/words.js';
 import { jsonOfDump } from '../json/collection-json.js';
 import { fieldsOf, isUnknown } from '../source/source-reader.js';
 
-/** Sends a command to one side. Rejects with an error reply. */
+/** Sends a command to the source or the cluster. Rejects if the reply is an error. */
 export type Ask = (...words: readonly Word[]) => Promise<Reply>;
 
-/** The text of each part of a value, by what is said of a key if that part differs. */
+/**
+ * The canonical text of each part of a value, keyed by the message to print if that part differs,
+ * such as "has different consumer groups".
+ */
 export type Parts = Readonly<Record<string, string>>;
 
 type ValueReader = (ask: Ask, key: Buffer) => Promise<Parts>;
 
 const value = 'has a different value';
-/** The number of fields or pending entries that one command asks for. */
+/** The number of hash fields whose expiry times one command asks for. */
 const atOnce = 1000;
 
 const readers = new Map<string, ValueReader>([
@@ -38,7 +42,10 @@ export function readerOf(type: string): ValueReader | null {
   return readers.get(type) ?? null;
 }
 
-/** PFCOUNT stores its result in the bytes 8 to 15 of a HyperLogLog, without an event. */
+/**
+ * Ignores bytes 8 to 15 of a HyperLogLog, where PFCOUNT caches its result without triggering a
+ * keyspace event.
+ */
 function stringText(reply: Reply): string {
   if (!Buffer.isBuffer(reply)) return 'none';
   const text = reply.toString('latin1');
@@ -62,14 +69,14 @@ async function readHash(ask: Ask, key: Buffer): Promise<Parts> {
 
 async function readSortedSet(ask: Ask, key: Buffer): Promise<Parts> {
   const pairs = pairsOf(await ask('ZRANGE', key, '0', '-1', 'WITHSCORES'));
-  // Servers write the same number in different ways.
+  // Servers format the same number differently, so scores are normalized.
   const score = (text: Reply) => String(Number(String(text).replace('inf', 'Infinity')) + 0);
   return { [value]: sorted(pairs.map(([member, text]) => [member, score(text)])) };
 }
 
 /**
- * The times of deliveries are left out, because they change with each read. So are consumers
- * without pending entries: a read that finds nothing creates one, which no replica gets.
+ * Ignores delivery times, because every read changes them. It also ignores consumers without
+ * pending entries, because a read that finds nothing creates a consumer that isn't replicated.
  */
 async function readStream(ask: Ask, key: Buffer): Promise<Parts> {
   const [entries, info, groups] = await Promise.all([
@@ -96,10 +103,12 @@ async function readStream(ask: Ask, key: Buffer): Promise<Parts> {
   };
 }
 
-/** The consumer of entries that have none in Redis, because XNACK has released them. */
+/** The consumer name that stands in for entries released by XNACK, which have no owner in Redis. */
 const released = 'released';
 
-/** JSON.GET of Redis 8.8 rounds some numbers of arrays, so it only serves if DUMP is refused. */
+/**
+ * Falls back to JSON.GET only if DUMP is refused, because Redis 8.8 rounds some numbers in arrays.
+ */
 async function readDocument(ask: Ask, key: Buffer): Promise<Parts> {
   const text = await ask('DUMP', key).then(
     (payload) => (Buffer.isBuffer(payload) ? jsonOfDump(payload) : null),
@@ -109,8 +118,9 @@ async function readDocument(ask: Ask, key: Buffer): Promise<Parts> {
 }
 
 /**
- * Redis moves a member when another one is deleted, so members are sorted. Servers write the same
- * fraction in different ways. Integers may be too long for a double.
+ * Returns a canonical form of a JSON document. Object members are sorted, because Redis reorders
+ * them on deletion, and fractions are normalized, because servers format them differently. Integers
+ * are kept as text, because they may not fit in a double.
  */
 function documentText(json: string): string {
   const open: string[][] = [[]];
@@ -125,7 +135,7 @@ function documentText(json: string): string {
   return open[0]!.join();
 }
 
-/** The parts in which a filter is read may have any length. */
+/** Hashes the concatenated BF.SCANDUMP chunks, because servers may split them differently. */
 async function readBloomFilter(ask: Ask, key: Buffer): Promise<Parts> {
   const digest = createHash('sha256');
   for (let cursor = '0'; ; ) {

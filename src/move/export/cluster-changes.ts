@@ -1,6 +1,7 @@
 /**
- * Reads all keys of a running cluster, and then every change, for followers that speak PSYNC. If
- * the node is lost, the changes continue at another one.
+ * Feeds a live export: it reads a snapshot of a running cluster's keys, and then polls TGCACHE
+ * EDITS for every change, on behalf of followers that speak PSYNC. If its node fails, it resumes
+ * from the same position on another node.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -16,27 +17,32 @@ import { type Edit, type EditBatch, readBatch, SentStates } from './edit-batch.j
 import { type ExportOrder, lostKeysText, readRdb } from './read-rdb.js';
 import { TargetCommands } from './target-commands.js';
 
-/** A reply may contain a value of hundreds of megabytes. */
+/** The reply timeout is long, because a reply may contain a value of hundreds of megabytes. */
 const answerMs = 120_000;
 const connectMs = 30_000;
-/** The pause after a reply with all changes. */
+/** The polling interval once there are no more changes to read. */
 const idleMs = 50;
 const checkMs = 5;
 const retryMs = 200;
-/** A shorter interruption is not reported, because another node takes over. */
+/** Shorter outages aren't reported, because another node normally takes over within this time. */
 const quietMs = 5000;
 const functionsEveryMs = 2000;
 
 export interface ChangesOrder extends Omit<ExportOrder, 'target'> {
-  /** If null, the keys are sent as the followers say that they can read them. */
+  /**
+   * The format to send keys in. If null, it is chosen from what the followers say they can read.
+   */
   readonly target: TargetName | null;
 }
 
-/** The changes that wait until it is known which of them a copy of all keys contains. */
+/**
+ * Changes that are held back while a snapshot is being read, until its log index shows which of
+ * them it already contains.
+ */
 interface Held {
   edits: Edit[];
   bytes: number;
-  /** Why the copy can no longer be placed among the changes. */
+  /** Why the snapshot can no longer be matched to a position in the stream of changes, or null. */
   failure: string | null;
 }
 
@@ -49,16 +55,16 @@ interface Opened {
 export class ClusterChanges implements KeysAndChanges {
   private sink: ChangeSink | null = null;
   private commands: TargetCommands | null = null;
-  /** The last batch. Null while the next change is not known. */
+  /** Where the last batch ended. Null before the first batch and after changes were lost. */
   private last: Pick<EditBatch, 'position' | 'index'> | null = null;
   private sent = new SentStates();
   private held: Held | null = null;
-  /** Null if the followers may have others than the cluster. */
+  /** The FUNCTION DUMP that the followers have. Null if it must be sent again. */
   private functions: Buffer | null = null;
   private functionsReadAtMs = 0;
   /** Every change that was acknowledged before this time was written to the sink. */
   private provenAtMs = Number.NEGATIVE_INFINITY;
-  /** Until that has reached this time, the nodes are asked without pauses. */
+  /** Polling speeds up until `provenAtMs` reaches this time, because `caughtUp` is waiting. */
   private wantedAtMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
 
@@ -105,13 +111,15 @@ export class ClusterChanges implements KeysAndChanges {
     const held: Held = { edits: [], bytes: 0, failure: null };
     const { target, verdict } = this.commands!;
     this.held = held;
-    // A copy that has failed is read to its end, but its keys may be in other databases by now.
+    // A failed snapshot is still read to the end. Ignore its losses, because those keys may be in
+    // other databases by now.
     const lose: typeof verdict.lose = (...loss) => {
       if (held.failure === null) verdict.lose(...loss);
     };
     try {
       const { index, indexes } = await readRdb({ ...this.order, target }, { lose }, save);
-      // They do not prevent the switch, because a replica cannot create them before it.
+      // Missing search indexes are reported but don't block the switch, because they can't be
+      // created on the target while it is still a replica.
       for (const line of indexes) this.order.operator.say(line);
       while ((this.last?.index ?? -1) < index && held.failure === null) await sleep(checkMs);
       if (held.failure !== null) throw new Error(held.failure);
@@ -152,7 +160,10 @@ export class ClusterChanges implements KeysAndChanges {
     this.sink?.restart();
   }
 
-  /** Connects to a node that has the changes after this position, and reads the first ones. */
+  /**
+   * Connects to a node that still has the changes after `position`, and reads the first batch. The
+   * position `$` means now.
+   */
   private async open(position: string): Promise<Opened> {
     const { addresses, ...login } = this.order.nodes.find();
     let failure: Error = new Error('no node responded');
@@ -163,7 +174,7 @@ export class ClusterChanges implements KeysAndChanges {
         const functions = await readFunctions(session);
         return { session, functions, batch: await read(session, position, []) };
       } catch (error) {
-        // A node that answers that the changes are lost counts more than one that is down.
+        // Prefer to report that changes were lost, rather than that a later node is down.
         if (!isLost(failure) || isUserRefused(error as Error)) failure = error as Error;
         session?.close();
         if (isUserRefused(failure)) break;
@@ -174,7 +185,7 @@ export class ClusterChanges implements KeysAndChanges {
 
   private async run(first: RespSession): Promise<void> {
     for (let session: RespSession | null = first; session !== null; session = await this.reopen()) {
-      // The next node says whether the changes can continue.
+      // Ignore the error. Reconnecting will show whether the stream can be resumed.
       await this.readAll(session).catch(() => {});
       session.close();
     }
@@ -208,7 +219,8 @@ export class ClusterChanges implements KeysAndChanges {
   private async readAll(session: RespSession): Promise<void> {
     while (!this.isClosed) {
       const sentAtMs = performance.now();
-      // While changes are held, those that were asked for have not been seen yet.
+      // Don't request keys while changes are held back, because the replies wouldn't be processed
+      // yet and the same keys would be requested repeatedly.
       const wanted =
         this.held === null ? this.commands!.wanted.slice(0, limits.editsAtOnceMax) : [];
       const words = wanted.flatMap(([database, key]) => [String(database), key]);
@@ -242,7 +254,10 @@ export class ClusterChanges implements KeysAndChanges {
     this.sink!.write(edits.map((edit) => [edit.database, commands.commandsFor(edit)]));
   }
 
-  /** Functions belong to no database, and are not among the changes. */
+  /**
+   * Sends the functions if they have changed. TGCACHE EDITS doesn't report them, so they are
+   * polled.
+   */
   private async writeFunctions(session: RespSession): Promise<void> {
     const functions = await readFunctions(session);
     this.functionsReadAtMs = performance.now();
@@ -252,7 +267,7 @@ export class ClusterChanges implements KeysAndChanges {
   }
 }
 
-/** About what a change takes in memory besides its key and value. */
+/** The approximate memory overhead of a held change, on top of its key and value. */
 const editBytes = 200;
 
 function bytesOf(reply: unknown): number {

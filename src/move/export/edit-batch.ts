@@ -3,7 +3,7 @@ import type { Reply } from '../../resp/reply.js';
 
 export interface Edit {
   readonly form: 'string' | 'dump' | 'gone' | 'edit' | 'flushdb' | 'flushall';
-  /** The log index after which the key is as this says. */
+  /** The log index that this edit brings the key up to. */
   readonly index: number;
   readonly database: number;
   /** Unix time in ms at which the key expires, or 0. */
@@ -13,11 +13,11 @@ export interface Edit {
 }
 
 export interface EditBatch {
-  /** Where reading continues. */
+  /** The position to pass to the next TGCACHE EDITS call. */
   readonly position: string;
   /** All changes up to this log index were read. */
   readonly index: number;
-  /** Whether this is all that was acknowledged before the request. */
+  /** True if the batch reaches the last change that was acknowledged before the request. */
   readonly isComplete: boolean;
   readonly edits: readonly Edit[];
 }
@@ -35,12 +35,15 @@ export function readBatch(reply: Reply): EditBatch {
   return { position, index: Number(index) - (place === undefined ? 0 : 1), isComplete, edits };
 }
 
-/** Leaves out the changes of a key that an earlier batch has already sent with its state. */
+/**
+ * Prevents changes from being applied twice. A key's full state can be newer than edits that arrive
+ * after it, and those edits must be dropped because the state already includes them.
+ */
 export class SentStates {
-  /** For each database, the log index of the state of each key, while changes before it follow. */
+  /** For each database and key, the log index of the state sent. Cleared once we catch up. */
   private readonly indexes = new Map<number, Map<string, number>>();
 
-  /** Call it for each batch, in order. */
+  /** Returns the edits that still need to be sent. Call it for every batch, in order. */
   newIn({ edits, isComplete }: EditBatch): Edit[] {
     const fresh = edits.filter((edit) => this.isNew(edit));
     if (isComplete) this.indexes.clear();

@@ -16,13 +16,13 @@ import { type ChangesOrder, ClusterChanges } from './cluster-changes.js';
 export interface LiveExportOrder extends ChangesOrder {
   /** The address to listen on, as the operator has typed it. */
   readonly listen: string;
-  /** What followers send as masterauth. If absent, it is the password for the nodes. */
+  /** The password that followers must send as `masterauth`. Defaults to the nodes' password. */
   readonly listenPassword?: string;
-  /** Bytes of the newest changes that are kept for followers. */
+  /** The size of the replication backlog in bytes. */
   readonly backlog?: number;
 }
 
-/** Calls `untilStopped` when it listens, and ends when that resolves. */
+/** Calls `untilStopped` once the port is open, and serves followers until its promise resolves. */
 export async function exportLive(
   options: LiveExportOrder,
   untilStopped: () => Promise<unknown>,
@@ -40,7 +40,7 @@ export async function exportLive(
   const { password } = options.nodes.find();
   const server = new FollowerServer({
     source: changes,
-    // The server may have a masteruser for its own replication.
+    // Accept any user name, because the follower may already have `masteruser` set.
     login: { user: null, password: options.listenPassword ?? password },
     backlogBytes: options.backlog ?? moveLimits.followerBacklogBytes,
     note: say,
@@ -60,7 +60,7 @@ export async function exportLive(
   changes.checkVerdict();
 }
 
-/** A port alone is one of this machine. */
+/** Parses HOST:PORT, or a bare port number, which means that port on 127.0.0.1. */
 export function listenAddress(text: string): HostPort {
   const value = /^\d+$/.test(text) ? `127.0.0.1:${text}` : text;
   return parseHostPort({ name: 'the address to listen on', value, from: 'the command line' });

@@ -1,6 +1,6 @@
 /**
- * Turns the keys of a running cluster at one log index into an RDB file. It reads them as a backup,
- * and holds all of them in memory, as a node does.
+ * Exports a running cluster's keys, as of one log index, as an RDB file. It reads a backup and
+ * loads it into a state machine, so it needs as much memory for the keys as a node does.
  */
 
 import { progress, readCluster } from '../../admin/backup/read-cluster.js';
@@ -17,7 +17,7 @@ import { keyIn, type Thing, type Verdict } from '../verdict/verdict.js';
 export interface ExportOrder {
   readonly nodes: NodeFinder;
   readonly operator: Operator;
-  /** The oldest server that reads the keys. */
+  /** The oldest server version that must be able to read the export. */
   readonly target: TargetName;
 }
 
@@ -26,13 +26,13 @@ const partsAdvice =
   'If the target runs Redis 8.8, use --for redis8.8 to export complete streams. Otherwise, let ' +
   'consumers claim the released entries, and wait until IDMP has forgotten its messages.';
 
-/** Identifies the loss of parts of a key. */
+/** Identifies, in a verdict, a key that was exported without some of its parts. */
 export const partsOfKey = (database: number, key: Uint8Array | string): Thing => ({
   ...keyIn(database, key),
   kind: 'part',
 });
 
-/** Records that the server gets a key without these parts. */
+/** Records that the target receives a key without these parts, such as newer stream features. */
 export function loseParts(
   verdict: Pick<Verdict, 'lose'>,
   database: number,
@@ -43,7 +43,7 @@ export function loseParts(
   verdict.lose(partsOfKey(database, key), line, partsAdvice);
 }
 
-/** Says how many keys a server lacks, or has only in part. */
+/** Describes how many keys the target is missing or has only in part. */
 export function lostKeysText(verdict: Verdict): string {
   const [keys, parts] = [verdict.count('key'), verdict.count('part')];
   const leftOut = keys === 0 ? [] : [`${keys} keys were left out`];
@@ -51,9 +51,9 @@ export function lostKeysText(verdict: Verdict): string {
 }
 
 /**
- * Passes the keys and functions of the cluster to `save` as an RDB file. Calls `save` again if a
- * node is lost meanwhile. The verdict gets the keys that the target cannot read. `indexes` has a
- * line for each search index, of which the file has none.
+ * Passes the cluster's keys and functions to `save` as an RDB file. If the node fails meanwhile,
+ * `save` is called again and must start over. Keys that the target can't read are recorded in the
+ * verdict. The file can't contain search indexes, so `indexes` has a message for each one.
  */
 export async function readRdb(
   { nodes, operator, target }: ExportOrder,
@@ -78,7 +78,7 @@ export async function readRdb(
   return result;
 }
 
-/** Returns a line for each search index, which an RDB file cannot have. */
+/** Returns a message for each search index, because indexes can't be exported to an RDB file. */
 export function indexLines(machine: StateMachine): string[] {
   return machine.clusterSettings(indexPrefix).map(([setting]) => {
     const shown = shownKey(Buffer.from(indexNameOf(setting), 'latin1'));

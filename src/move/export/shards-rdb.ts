@@ -1,6 +1,6 @@
 /**
- * Turns the keys of all shards at one moment into one RDB file. It reads one shard after the other,
- * so it needs the memory of the largest one.
+ * Exports all shards' keys, as of one moment, as a single RDB file. It loads one shard at a time,
+ * so it only needs enough memory for the largest.
  */
 import { progress } from '../../admin/backup/read-cluster.js';
 import type { Operator, Output } from '../../admin/operator.js';
@@ -14,11 +14,11 @@ export interface ShardsExport {
   readonly keys: number;
   readonly names: readonly string[];
   readonly atMs: number;
-  /** Has what the file lacks. */
+  /** Records everything that was left out of the file. */
   readonly verdict: Verdict;
 }
 
-/** The libraries that are in the file, by their names. */
+/** The function libraries already written to the file, by name, and the shard each came from. */
 type Libraries = Map<string, { readonly source: string; readonly shard: string }>;
 
 export async function readShardsRdb(

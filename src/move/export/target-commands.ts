@@ -1,4 +1,7 @@
-/** Turns changes into commands that a server can run, and knows what it had to leave out. */
+/**
+ * Translates the cluster's changes into commands that the target Redis or Valkey version can run,
+ * and keeps track of the keys that the target can't receive.
+ */
 import { newerParts, releasedConsumer } from '../../statemachine/api/payloads.js';
 import type { Command } from '../psync/keys-and-changes.js';
 import { leftOutLine, payloadOf } from '../rdb/rdb-writer.js';
@@ -19,7 +22,7 @@ export class TargetCommands {
   readonly verdict: Verdict;
   /** Keys whose edits are dropped until their whole state arrives. */
   private readonly needed = new Map<string, KeyName>();
-  /** Keys that were left out and have changed since. They may be readable now. */
+  /** Keys that were left out and have changed since, so the target may now be able to read them. */
   private readonly changedLeftOut = new Map<string, KeyName>();
 
   constructor(
@@ -29,20 +32,20 @@ export class TargetCommands {
     this.verdict = new Verdict(onLoss);
   }
 
-  /** The keys to ask for. */
+  /** The keys whose full state must be requested from the cluster. */
   get wanted(): readonly KeyName[] {
     return [...this.needed.values()];
   }
 
-  /** Call it when the server loses all keys, or those of one database. */
+  /** Call this when all of the target's keys, or those in one database, are deleted or replaced. */
   forgetLosses(database?: number): void {
     this.verdict.mendAll('key', database);
     this.verdict.mendAll('part', database);
   }
 
   /**
-   * Asks for the keys that were left out, if they have changed, and for those that lack a part,
-   * which may have expired. Returns whether there are any.
+   * Adds keys to `wanted` for another try: omitted keys that have changed since, and incomplete
+   * keys, whose missing parts may have expired. Returns true if any keys are wanted.
    */
   checkLeftOut(): boolean {
     for (const [database, name] of this.verdict.keys('part')) {
@@ -95,7 +98,7 @@ export class TargetCommands {
     return [];
   }
 
-  /** Returns the command as the target knows it, or null if it does not. */
+  /** Rewrites a command for the target. Returns null if the target has no equivalent. */
   private readable(database: number, words: readonly Buffer[]): readonly Command[] | null {
     const name = String(words[0]);
     const { isValkey, kindMax } = targetNamed(this.target)!;
@@ -104,7 +107,7 @@ export class TargetCommands {
       const expire = ['HPEXPIREAT', key!, time!, 'FIELDS', '1', field!];
       return kindMax >= expiringFieldsKind ? [['HSET', key!, field!, value!], expire] : null;
     }
-    // Older servers get streams as ValueType.olderDump() converts them.
+    // Downgrade stream commands for older servers in the same way as `ValueType.olderDump()`.
     if ((name === 'xidmprecord' || name === 'xnack') && kindMax < releasedEntriesKind) {
       loseParts(this.verdict, database, words[1]!, [newerParts[name]]);
       if (name === 'xidmprecord') return [];
@@ -112,7 +115,7 @@ export class TargetCommands {
       const delivery = ['TIME', '1', 'RETRYCOUNT', count!, 'FORCE', 'JUSTID'];
       return [['XCLAIM', key!, group!, releasedConsumer, '0', id!, ...delivery]];
     }
-    // The module of Valkey has other paths.
+    // Valkey's JSON module interprets paths differently.
     if (isValkey && name.startsWith('json.')) return null;
     return repeatableAsReplicated.has(name) ? [words] : null;
   }

@@ -1,4 +1,7 @@
-/** Finds out whether an imported file contains JSON or a table, and reads its records. */
+/**
+ * Detects whether a text file is JSON or CSV, and reads its records. Both parsers receive the input
+ * until one of them finds a JSON object or a CSV header row.
+ */
 
 import { FileError } from '../file-error.js';
 import { moveLimits } from '../limits.js';
@@ -21,10 +24,12 @@ for (const byte of [9, lineFeed, carriageReturn, 32]) notBlank[byte] = 0;
 export class AnyRecords implements RecordReader {
   private readonly json: JsonRecords;
   private readonly csv = new CsvRecords();
-  /** Null until the first object or the header of a table is found. Both readers look for them. */
+  /** The parser for the detected format, or null while the format is still unknown. */
   private reader: RecordReader | null = null;
   private isEmpty = true;
-  /** Lines above the first object. */
+  /**
+   * Errors for the lines before the first object. They are reported if the file proves to be JSON.
+   */
   private readonly above: FileRecord[] = [];
 
   constructor(base64: Base64Value) {
@@ -34,7 +39,7 @@ export class AnyRecords implements RecordReader {
   *read(piece: Buffer): Generator<FileRecord> {
     let rest = piece;
     while (this.reader === null && rest.length > 0) {
-      // Both get one line at a time, so that the first one decides, however the file is cut.
+      // Feed one line at a time, so that the result doesn't depend on how the input is chunked.
       const end = skipTo(lineEnds, rest, skipTo(notBlank, rest, 0)) + 1;
       yield* this.readLine(rest.subarray(0, end));
       rest = rest.subarray(end);
@@ -45,7 +50,7 @@ export class AnyRecords implements RecordReader {
   *end(): Generator<FileRecord> {
     if (this.isEmpty) throw new FileError('the file is empty');
     yield* this.records((reader) => reader.end());
-    // An empty array has no lines that cannot be read.
+    // An empty JSON array has neither objects nor bad lines, and is a valid file.
     if (this.reader === null && this.above.length > 0) throw this.csv.noHeader();
   }
 
@@ -54,7 +59,7 @@ export class AnyRecords implements RecordReader {
     if (this.isEmpty) {
       const text = line.toString('latin1').trim();
       this.isEmpty = text === '';
-      // Even if its first objects are broken, this is JSON.
+      // A file that starts with a brace is JSON, even if its first objects are malformed.
       if (text.startsWith('{')) this.reader = this.json;
     }
     yield* this.records((reader) => reader.read(line));
@@ -73,7 +78,7 @@ export class AnyRecords implements RecordReader {
     if (this.csv.hasHeader) this.reader = this.csv;
   }
 
-  /** Yields the records from the first object on, after the lines above it. */
+  /** Holds back errors until the first valid object, and then yields them and all later records. */
   private *objects(records: Iterable<FileRecord>): Generator<FileRecord> {
     for (const record of records) {
       if (this.reader === null && typeof record.fields === 'string') this.above.push(record);

@@ -1,16 +1,18 @@
 /**
- * Decodes a value in base64 while it arrives. So values of any length can be imported, although a
- * string of JavaScript could not contain them.
+ * Decodes a base64 value incrementally, so that an import can handle values whose encoding is too
+ * long for a JavaScript string.
  */
 import { RecordBytes } from './file-records.js';
 
 export class Base64Value {
   private readonly bytes: RecordBytes;
-  /** Characters that do not make whole bytes yet. */
+  /** Leftover characters that don't yet form a complete group of four. */
   private rest = '';
   private isValid = true;
 
-  /** `onGrow` is the same as for RecordBytes. */
+  /**
+   * `most` is the maximum decoded size. `onGrow` is told how many bytes are about to be allocated.
+   */
   constructor(most: number, onGrow: (bytes: number) => void) {
     this.bytes = new RecordBytes(most, onGrow);
   }
@@ -21,7 +23,7 @@ export class Base64Value {
     this.isValid = true;
   }
 
-  /** Some programs write / as \/ in JSON. */
+  /** Decodes more input. It also unescapes `\/`, which some JSON encoders write for a slash. */
   add(piece: Buffer, from: number, to: number): void {
     const text = (this.rest + piece.toString('latin1', from, to)).replaceAll('\\/', '/');
     const length = text.endsWith('\\') ? text.length - 1 : text.length;
@@ -35,7 +37,7 @@ export class Base64Value {
     this.bytes.add(Buffer.from(text, 'base64'));
   }
 
-  /** Returns the whole value, until the next call. Throws an Error if it cannot be used. */
+  /** Returns the value in a buffer that will be reused. Throws if it is invalid or too long. */
   end(): Buffer {
     this.decode(this.rest);
     if (!this.isValid) throw new Error('its value is not base64');

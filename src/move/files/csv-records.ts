@@ -1,6 +1,7 @@
 /**
- * Reads the records of a table: CSV with any usual separator. Its header names the columns and may
- * stand below a title. Each separator is tried until one of them gives a header.
+ * Reads records from a CSV file that is separated by commas, semicolons, tabs or pipes. A header
+ * row names the columns, and may come after a title. The separator is detected by trying each one
+ * until it yields a header.
  */
 
 import { FileError } from '../file-error.js';
@@ -13,15 +14,15 @@ const separators = [',', ';', '\t', '|'];
 
 interface Header {
   readonly line: number;
-  /** The names of the columns as they stand in the file. */
+  /** The column names as they are written in the file. */
   readonly cells: readonly string[];
-  /** The columns that are known. */
+  /** The canonical name and index of each recognized column. */
   readonly columns: readonly (readonly [name: string, at: number])[];
-  /** The columns that seem to be an expiry, but are not known. */
+  /** The indexes of unrecognized columns whose names suggest an expiry, such as `expires_at`. */
   readonly expiries: readonly number[];
 }
 
-/** Returns null if the row does not name the columns of a key and its value. */
+/** Parses a row as a header. Returns null unless it has both a key column and a value column. */
 function headerIn({ line, cells }: Row): Header | null {
   if (typeof cells === 'string') return null;
   const columns = cells.flatMap((cell, at) => {
@@ -35,13 +36,13 @@ function headerIn({ line, cells }: Row): Header | null {
   return { line, cells, columns, expiries };
 }
 
-/** The error for a table with unclear columns, which would give each key a wrong value. */
+/** Creates the error that stops an import when ambiguous columns could corrupt every key. */
 function unclear({ line, cells }: Row, why: string): FileError {
   const shown = typeof cells === 'string' ? cells : cells.join(' | ').slice(0, 200);
   return new FileError(`line ${line}: ${why}: ${shown}`);
 }
 
-/** The rows of a file, split at one of the separators. */
+/** An attempt to parse the file with one particular separator. */
 class Candidate {
   readonly rows: CsvRows;
   /** The rows above the header. */
@@ -55,7 +56,7 @@ class Candidate {
     return this.above.length < moveLimits.importHeaderRowsMax && !this.rows.hasLongRow;
   }
 
-  /** Takes rows up to the header. */
+  /** Consumes rows up to and including the header. Returns null if none has been found yet. */
   findHeader(rows: Iterator<Row>): Header | null {
     while (this.canHaveHeader) {
       const { done, value } = rows.next();
@@ -72,7 +73,7 @@ export class CsvRecords implements RecordReader {
   private candidates = separators.map((separator) => new Candidate(separator));
   private header: Header | null = null;
   private hasRecords = false;
-  /** The first row with a text. */
+  /** The first non-blank row, which is quoted in the error if there is no header. */
   private first: Row | null = null;
 
   get hasHeader(): boolean {
@@ -84,7 +85,7 @@ export class CsvRecords implements RecordReader {
     return this.candidates.length > 0;
   }
 
-  /** Returns the error for a file that contains no objects either. */
+  /** Returns the error for a file that has neither a header row nor JSON objects. */
   noHeader(): FileError {
     const why = 'the file has neither JSON objects nor a CSV header row, such as key,value,ttlMs';
     return unclear(this.first ?? { line: 1, cells: 'this line is too long' }, why);
@@ -122,7 +123,10 @@ export class CsvRecords implements RecordReader {
     candidate.rows.endHeader(header.cells.length);
   }
 
-  /** A title is one cell. Rows with more may be records, which must not get lost silently. */
+  /**
+   * Reports the rows above the header. A row with one cell is taken for a title, but a row with
+   * more could be a record, which must not be dropped silently.
+   */
   private *recordsAbove(rows: readonly Row[]): Generator<FileRecord> {
     const fields = 'it comes before the header row';
     for (const { line, cells } of rows) {
@@ -152,7 +156,7 @@ export class CsvRecords implements RecordReader {
     const expiry = expiries.find((at) => cells[at]);
     if (expiry !== undefined) throw unclear(row, otherExpiry(names[expiry]!));
     const fields = Object.fromEntries(columns.map(([name, at]) => [name, cells[at] || undefined]));
-    // An empty text is a value too, unless the row has one in base64.
+    // An empty cell is a valid empty value, unless the row has a base64 value instead.
     const value = columns.find(([name]) => name === 'value');
     if (value !== undefined && fields.base64 === undefined) fields.value = cells[value[1]];
     return fields;

@@ -1,6 +1,6 @@
 /**
- * Splits a table into rows and cells, also the rows above its records. Cells in quotes may contain
- * separators, line ends and doubled quotes (RFC 4180).
+ * A streaming CSV parser that splits input into rows and cells, including any title and header
+ * rows. As in RFC 4180, a quoted cell may contain separators, line breaks and doubled quotes.
  */
 import { moveLimits } from '../limits.js';
 import {
@@ -19,27 +19,31 @@ const space = 32;
 export interface Row {
   /** The line on which the row begins. */
   readonly line: number;
-  /** A string is the reason why the row cannot be read. */
+  /** The row's cells, or an error message if the row is malformed. */
   readonly cells: readonly string[] | string;
 }
 
 export class CsvRows {
-  /** Whether a space follows each separator of the last row. */
+  /** True if every separator in the last row was followed by a space, as in `key, value`. */
   private isSpaced = true;
-  /** Whether spaces before a cell are not part of it. They never are in a header. */
+  /**
+   * True to drop a cell's leading spaces. They are always dropped in the header, and in the records
+   * if the header had a space after each separator.
+   */
   private skipsSpaces = true;
-  /** Number of cells that have a column. The text of all others is one more cell. */
+  /** The number of columns. Anything beyond them is returned as a single extra cell. */
   private columns = Number.POSITIVE_INFINITY;
   private row = new RecordBytes(moveLimits.importHeaderBytesMax);
-  /** The position in a cell. Two quotes in a quoted cell close it and open it again. */
+  /** The parser's state within a cell. A doubled quote closes the cell and then reopens it. */
   private place: 'start' | 'plain' | 'quoted' | 'closed' = 'start';
   private readonly marks: Uint8Array;
-  /** Finds a text in several cells. */
+  /** Matches any character other than white space, quotes and separators. */
   private readonly text: RegExp;
   private hadLongRow = false;
   private line = 1;
   /** The line on which the row begins. */
   private startLine = 1;
+  /** The last byte of the previous piece, to recognize a CRLF that spans two pieces. */
   private before = 0;
 
   constructor(private readonly separator: string) {
@@ -47,19 +51,19 @@ export class CsvRows {
     this.marks = marked(separator.charCodeAt(0), quote, lineFeed, carriageReturn);
   }
 
-  /** Whether a row was longer than allowed, or the one that is being read already is. */
+  /** True if any row so far, including the one being read, has exceeded the length limit. */
   get hasLongRow(): boolean {
     return this.hadLongRow || this.row.isTooLong;
   }
 
-  /** Called with the header as the last row: the next rows are records. */
+  /** Call this right after the header row has been read. All later rows are records. */
   endHeader(columns: number): void {
     this.columns = columns;
     this.skipsSpaces = this.isSpaced;
     this.row = new RecordBytes();
   }
 
-  /** Rows without any text are skipped. */
+  /** Yields the rows that this piece of input completes, skipping blank ones. */
   *read(piece: Buffer): Generator<Row> {
     let from = 0;
     for (let at = 0; at < piece.length; at++) {
@@ -69,7 +73,7 @@ export class CsvRows {
       const byte = piece[at]!;
       if (endsLine(byte, at > 0 ? piece[at - 1]! : this.before)) this.line++;
       if (!this.isRowEnd(byte)) continue;
-      // Each CRLF ends an empty row too.
+      // Skip empty rows, such as the one between the CR and LF of a line break.
       if (at > from || !this.row.isEmpty) {
         this.row.add(piece, from, at);
         yield* this.endRow();

@@ -1,14 +1,17 @@
-/** Converts the text of an imported file to UTF-8. Windows and spreadsheets also write UTF-16. */
+/**
+ * Detects an imported text file's encoding and converts it to UTF-8, because Windows tools and
+ * spreadsheets often write UTF-16.
+ */
 import { appendOnlyAdvice, FileError } from '../file-error.js';
 
-/** Files that people choose by mistake, by their first bytes. */
+/** The magic numbers of unsupported files that people try to import by mistake, with advice. */
 const otherFiles: readonly (readonly [first: string, about: string])[] = [
   ['\x1f\x8b', 'is compressed with gzip: unpack it first'],
   ['PK\x03\x04', 'is a spreadsheet or an archive: save it as CSV in UTF-8, or unpack it'],
   ['\xd0\xcf\x11\xe0', 'is a spreadsheet: save it as CSV in UTF-8'],
 ];
 
-/** The beginning of an append-only file, with or without times, and of its manifest. */
+/** Matches the start of an append-only file, with or without timestamps, or of its manifest. */
 const appendOnly = /^(#TS:\d+\r\n|\*\d+\r\n\$\d+\r\n|file \S+ seq \d+ type [bih]\s)/;
 
 /** Returns the encoding if it is UTF-16, with or without a byte order mark. */
@@ -22,9 +25,9 @@ function utf16Of(first: Buffer): 'utf-16le' | 'utf-16be' | null {
 type Decode = (part?: Buffer) => Buffer;
 
 /**
- * Returns a function that converts the parts of a file, beginning with this one, to UTF-8 without a
- * byte order mark. Call it without a part at the end. Throws FileError if the file is not a
- * text.
+ * Detects the encoding from the file's first part. Returns a function that converts each part,
+ * starting with that one, to UTF-8 without a byte order mark. Call it with no argument at the end
+ * of the file. Throws FileError for a known non-text format or an append-only file.
  */
 export function decoderOf(first: Buffer): Decode {
   const start = first.toString('latin1', 0, 4);

@@ -1,4 +1,6 @@
-/** The names of the values in a record, as fields of JSON and as columns of a table. */
+/**
+ * Recognizes the names of JSON fields and CSV columns in imported files, in their common spellings.
+ */
 import type { Fields } from './file-records.js';
 
 const names = ['key', 'keyEncoding', 'value', 'base64', 'type', 'ttl', 'ttlMs'] as const;
@@ -12,7 +14,7 @@ const spellings: ReadonlyMap<string, string> = new Map([
   ['pttl', 'ttlMs'],
 ]);
 
-/** Returns a known name, whatever its letter case and punctuation are: "TTL (ms)" is ttlMs. */
+/** Returns the canonical name, ignoring case and punctuation ("TTL (ms)" is `ttlMs`), or null. */
 export function knownName(name: string): string | null {
   const plain = () =>
     name
@@ -22,7 +24,10 @@ export function knownName(name: string): string | null {
   return spellings.get(name) ?? spellings.get(plain()) ?? null;
 }
 
-/** Returns whether the name seems to be that of an expiry. Ignoring it would keep keys for ever. */
+/**
+ * Returns true for an unrecognized name that suggests an expiry, such as `expires_at`. Ignoring
+ * such a field would import keys that never expire.
+ */
 export function isOtherExpiry(name: string): boolean {
   return /^\W*p?(ttl|expir)/i.test(name) && knownName(name) === null;
 }
@@ -30,13 +35,16 @@ export function isOtherExpiry(name: string): boolean {
 export const otherExpiry = (name: string) =>
   `unknown field '${name.slice(0, 100)}': use ttl for seconds, or ttlMs for milliseconds`;
 
-/** Gives the fields their known names. Throws an Error if there is another expiry. */
+/**
+ * Renames fields to their canonical names and drops the rest. Throws if an unrecognized field looks
+ * like an expiry.
+ */
 export function withKnownNames(fields: Fields): Fields {
   const known: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(fields)) {
     const to = knownName(name);
     if (to === null && value !== null && isOtherExpiry(name)) throw new Error(otherExpiry(name));
-    // A field with exactly the known name counts more than one that is spelled like it.
+    // A field with the exact canonical name takes precedence over other spellings.
     if (to !== null && (to === name || !Object.hasOwn(fields, to))) known[to] = value;
   }
   return known;

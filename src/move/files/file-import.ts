@@ -1,13 +1,13 @@
-/** What the importers of all kinds of files have in common. */
+/** The options and interface that the RDB and text file importers share. */
 export interface ImportOptions {
   /** Maximum length of a value. */
   readonly valueBytesMax: number;
-  /** Called with the number of bytes before more memory is used. */
+  /** Called with the number of additional bytes before they are allocated. */
   readonly onGrow: (bytes: number) => void;
   readonly isWanted: (key: Uint8Array) => boolean;
   /**
-   * Returns the database for the keys of this database of the file, or null if they are not
-   * imported. This and the following apply to RDB files only.
+   * Maps a database in the file to its destination, or to null if it isn't imported. This and the
+   * following options are for RDB files. A text file's keys count as being in database 0.
    */
   readonly databaseOf: (database: number) => number | null;
   readonly takesFunctions: boolean;

@@ -1,4 +1,7 @@
-/** The records of an imported file: objects in JSON, or the rows of a table. */
+/**
+ * Types and scanning helpers that the JSON and CSV parsers share. A record is a JSON object or a
+ * CSV row that describes one key.
+ */
 
 import { limits } from '../../limits.js';
 import { utf8TextOf } from '../json/utf8-text.js';
@@ -9,7 +12,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 export interface FileRecord {
   /** The line on which the record begins. The first line is 1. */
   readonly line: number;
-  /** A string is the reason why the record cannot be read. */
+  /** The record's fields, or an error message if the record is malformed. */
   readonly fields: Fields | string;
 }
 
@@ -24,26 +27,29 @@ export const lineFeed = 10;
 export const carriageReturn = 13;
 export const quote = 34;
 
-/** Returns whether this byte ends a line. CRLF ends only one. */
+/** Returns true if this byte ends a line. A CRLF counts once, at its CR. */
 export function endsLine(byte: number, before: number): boolean {
   return byte === carriageReturn || (byte === lineFeed && before !== carriageReturn);
 }
 
-/** Marks the bytes that need attention, for skipTo(). */
+/** Builds a lookup table of the bytes at which `skipTo` stops. */
 export function marked(...bytes: readonly number[]): Uint8Array {
   const marks = new Uint8Array(256);
   for (const byte of bytes) marks[byte] = 1;
   return marks;
 }
 
-/** Returns the position of the next marked byte. Most bytes of a file are skipped this way. */
+/**
+ * Returns the position of the next marked byte, or the piece's length if there is none. This is the
+ * parsers' fast path.
+ */
 export function skipTo(marks: Uint8Array, piece: Buffer, from: number): number {
   let at = from;
   while (at < piece.length && marks[piece[at]!] === 0) at++;
   return at;
 }
 
-/** Throws an Error if the bytes are not UTF-8, because other characters would be stored. */
+/** Decodes UTF-8. Throws on invalid bytes, which would otherwise be silently replaced. */
 export function textOf(bytes: Buffer): string {
   const text = utf8TextOf(bytes);
   if (text !== null) return text;
@@ -55,7 +61,7 @@ export class RecordBytes {
   private bytes = Buffer.allocUnsafe(4096);
   private length = 0;
 
-  /** `onGrow` is called with the number of bytes before more memory is used. */
+  /** `most` is the size limit. `onGrow` is told how many more bytes are about to be allocated. */
   constructor(
     private readonly most = limits.httpJsonBytesMax,
     private readonly onGrow: (bytes: number) => void = () => {},
@@ -65,7 +71,7 @@ export class RecordBytes {
     return this.length === 0;
   }
 
-  /** The rest of a record that is too long is skipped. */
+  /** True once the record exceeds the limit. Further bytes are then discarded. */
   get isTooLong(): boolean {
     return this.length > this.most;
   }
@@ -88,7 +94,7 @@ export class RecordBytes {
     piece.copy(this.bytes, start, from, to);
   }
 
-  /** The bytes, until the next call of add(). */
+  /** The collected bytes, which are only valid until the next call to `add`. */
   get view(): Buffer {
     return this.bytes.subarray(0, this.length);
   }

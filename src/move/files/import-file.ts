@@ -1,14 +1,14 @@
-/** Imports a file of any kind that people have. Its first bytes say which one it is. */
+/** Imports an RDB, JSON or CSV file, detecting the format from its first bytes. */
 import { isRdb } from '../rdb/rdb-reader.js';
 import type { FileImport, ImportOptions } from './file-import.js';
 import type { KeySender } from './key-sender.js';
 import { RdbImport } from './rdb-import.js';
 import { TextImport } from './text-import.js';
 
-/** The first part needs this length, so that its kind is recognized. */
+/** The number of bytes that are needed to recognize the format. */
 const firstBytes = 9;
 
-/** Throws FileError if the file is refused, and any error of its parts. */
+/** Throws FileError if the file is invalid. Errors from reading `parts` are passed on. */
 export async function importFile(
   parts: AsyncIterable<Buffer>,
   sender: KeySender,

@@ -1,7 +1,7 @@
 /**
- * Finds the objects in a JSON file: one on each line, as an export writes them, or indented, or in
- * an array. This class only finds where an object begins and ends, and JSON.parse() does the rest.
- * After a broken object it continues with the next one.
+ * A streaming scanner that finds the objects in a JSON file, whether they are one per line (JSON
+ * Lines, as exports write them), indented, or in an array. It only finds each object's boundaries,
+ * and leaves the parsing to JSON.parse(). After a malformed object it continues with the next one.
  */
 import type { Base64Value } from './base64-value.js';
 import {
@@ -23,19 +23,22 @@ const [arrayStart, arrayEnd, objectStart, objectEnd] = [91, 93, 123, 125];
 const skipped = marked(9, 10, 13, 32, comma, arrayStart, arrayEnd, 0xef, 0xbb, 0xbf);
 const inString = marked(quote, backslash, lineFeed);
 
-/** Where the reader is. `other` is a line that does not begin an object. */
+/** The scanner's state. `other` means that it is skipping a line that doesn't start an object. */
 type Place = 'between' | 'object' | 'string' | 'base64' | 'other';
 
 const unclosed = 'it is not valid JSON: a quote or a brace is missing';
 const invalid = 'it is not valid JSON: check its quotes and commas';
 const notAnObject = 'it is neither a JSON object nor a CSV header row, such as key,value,ttlMs';
 
-/** Finds what encodePart() never writes: other characters, and escapes that are not needed. */
+/**
+ * Matches what an export's percent-encoding never produces: unescaped special characters, malformed
+ * escapes, and escapes of characters that don't need one.
+ */
 const notEncoded = /[^\w.~%-]|%(?![\dA-F]{2})|%(2[DE]|3\d|4[1-9A-F]|5[\dAF]|6[1-9A-F]|7[\dAE])/;
 
 /**
- * Returns whether release 0.3.0 exported this line. It encodes keys without saying so, and writes
- * the same fields in the same order.
+ * Returns true if the line looks like an export from release 0.3.0, which percent-encodes keys
+ * without writing `keyEncoding`. Such lines are recognized by their fixed order of fields.
  */
 function isExported(text: string, { key, type, ttlMs }: Fields): boolean {
   if (typeof key !== 'string' || !key.includes('%') || notEncoded.test(key)) return false;
@@ -91,7 +94,7 @@ export class JsonRecords implements RecordReader {
     return this.place === 'string' || this.place === 'base64';
   }
 
-  /** Returns the record that this byte completes. */
+  /** Consumes one byte. Returns the record that it completes, if any. */
   private take(byte: number, at: number): FileRecord | null {
     if (this.isString) return this.takeOfString(byte, at);
     if (endsLine(byte, at > 0 ? this.piece[at - 1]! : this.before)) {
@@ -104,7 +107,7 @@ export class JsonRecords implements RecordReader {
   }
 
   private takeOfString(byte: number, at: number): FileRecord | null {
-    // A string cannot contain a line end, so the next line may be a new object.
+    // JSON strings can't span lines, so give up on this object and resume on the next line.
     if (byte === lineFeed) {
       this.line++;
       return this.refuse(unclosed);
@@ -162,7 +165,7 @@ export class JsonRecords implements RecordReader {
     this.base64.clear();
   }
 
-  /** Stores the bytes up to here. */
+  /** Buffers the pending bytes before `to`. A base64 value goes straight to its decoder instead. */
   private store(to: number): void {
     const { from, piece } = this;
     if (this.place === 'base64') this.base64.add(piece, from, to);

@@ -1,6 +1,6 @@
 /**
- * Sends the commands that set imported keys, many at a time, and counts their results. Imports over
- * HTTP and those of the command line use it.
+ * Pipelines the commands that write imported keys, limits how many are in flight, and counts their
+ * outcomes. Both the HTTP API and the command line use it.
  */
 
 import { limits } from '../../limits.js';
@@ -9,19 +9,19 @@ import type { Word } from '../../resp/words.js';
 import { moveLimits } from '../limits.js';
 import { shownKey } from '../rdb/shown-key.js';
 
-/** Commands run and are answered in the order of the calls. */
+/** Sends a command. Commands must be executed and answered in the order they were sent. */
 export type Send = (command: readonly Word[]) => Promise<Reply>;
 
-/** Where a command comes from, for the reason of a refusal. */
+/** Where in the file a command came from, for use in error messages. */
 export interface Source {
   readonly line: number;
-  /** Given if the line says little, as in RDB files. */
+  /** Set for RDB files, in which `line` is only the key's ordinal number. */
   readonly key?: Uint8Array;
   /** The database of the key in an RDB file. */
   readonly database?: number;
 }
 
-/** A command that waits for its reply, or a key that was refused before. */
+/** A command awaiting its reply, or a key that was refused without being sent. */
 interface Sent {
   readonly source: Source;
   readonly reply: Promise<Reply> | Error;
@@ -37,13 +37,13 @@ export interface RefusedKey {
 /** The number of keys with each outcome, and the first refusals. */
 export interface ImportResult
   extends Readonly<Record<'set' | 'kept' | 'expired' | 'refused' | 'notKnown', number>> {
-  /** The reason of the first refusal. */
+  /** The first refusal's line and reason, or null if no key was refused. */
   readonly why: string | null;
   readonly refusals: readonly RefusedKey[];
 }
 
 export interface SenderOptions {
-  /** Keys that exist already are kept. */
+  /** True to keep existing keys instead of overwriting them. */
   readonly keepsKnown: boolean;
   /** The maximum number of keys that are set at the same time. */
   readonly keysAtOnce: number;
@@ -76,7 +76,7 @@ export class KeySender {
     let bytes = 0;
     for (const word of command) bytes += word.length;
     const reply = this.send(command);
-    // A failure is thrown when all earlier replies have come. Until then it counts as handled.
+    // `settle` rethrows a failure in order. Until then, avoid an unhandled rejection.
     reply.catch(() => {});
     return this.add({ source, bytes, reply });
   }
@@ -93,7 +93,10 @@ export class KeySender {
     while (this.sent.length >= keysAtOnce || this.bytes > limits.batchBytesMax) await this.settle();
   }
 
-  /** Sends a command that sets no key after all others. Returns why it was refused, or null. */
+  /**
+   * Waits for all pending replies, and then runs a command that isn't counted as a key, such as
+   * SELECT. Returns its error message, or null if it succeeded.
+   */
   async run(...command: readonly Word[]): Promise<string | null> {
     while (this.sent.length > 0) await this.settle();
     const reply = await this.send(command);
@@ -111,7 +114,7 @@ export class KeySender {
     const reply = await sent.reply;
     this.bytes -= sent.bytes;
     if (!(reply instanceof Error)) this.counts[reply === null ? 'kept' : 'set']++;
-    // RESTORE says this of a key that exists.
+    // RESTORE without REPLACE replies with BUSYKEY if the key exists.
     else if (reply.message.startsWith('BUSYKEY ')) this.counts.kept++;
     else if (reply.message.startsWith('UNCERTAIN ')) this.counts.notKnown++;
     else {

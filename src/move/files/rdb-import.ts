@@ -1,4 +1,6 @@
-/** Imports a file that Redis or Valkey saved. */
+/**
+ * Imports a Redis or Valkey RDB file by sending each key's serialized value in a RESTORE command.
+ */
 import { FAR_DUE_MAX_MS } from '../../agreed-limits.js';
 import { dumpOf } from '../../statemachine/api/payloads.js';
 import { typeOfKind } from '../../statemachine/api/values.js';
@@ -7,7 +9,7 @@ import { nameOfKind } from '../rdb/value-shapes.js';
 import type { FileImport, ImportOptions } from './file-import.js';
 import type { KeySender } from './key-sender.js';
 
-/** Returns why a key cannot be imported. */
+/** Returns why a key can't be imported, or null if its type is supported. */
 export function whyLeftOut({ kind, module }: RdbKey): string | null {
   if (typeOfKind(kind, module) !== null) return null;
   const what = module === null ? nameOfKind(kind) : `a value from the module ${module}`;
@@ -16,7 +18,7 @@ export function whyLeftOut({ kind, module }: RdbKey): string | null {
 
 export class RdbImport implements FileImport {
   private readonly reader: RdbReader;
-  /** The database of the file whose keys are being sent, and why they are refused, if so. */
+  /** The file's database whose keys are being sent. `refusal` is the error if SELECT failed. */
   private database = -1;
   private refusal: string | null = null;
   /** The number of the key in the file. */
@@ -54,7 +56,7 @@ export class RdbImport implements FileImport {
     const leftOut = whyLeftOut(record);
     if (leftOut !== null) return sender.refuse(source, leftOut);
     if (value === null) return sender.refuse(source, 'is longer than proto-max-bulk-len');
-    // The value is only valid now.
+    // Copy the value before any `await`, because the reader reuses its buffer.
     const payload = dumpOf(kind, [value], Buffer.allocUnsafe);
     if (database !== this.database) {
       this.refusal = await sender.run('SELECT', String(target));
@@ -64,7 +66,7 @@ export class RdbImport implements FileImport {
       return sender.refuse(source, `is in database ${target}: ${this.refusal}`);
     }
     const replace = sender.keepsKnown ? [] : ['REPLACE'];
-    // As doubles, the latest times of Redis are rounded up to one that RESTORE refuses.
+    // Cap the expiry time. As a double, Redis's maximum rounds up to a time that RESTORE rejects.
     const due = String(Math.min(dueMs, FAR_DUE_MAX_MS));
     await sender.set(source, ['RESTORE', key, due, payload, 'ABSTTL', ...replace]);
   }

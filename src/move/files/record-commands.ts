@@ -9,7 +9,7 @@ import { withKnownNames } from './field-names.js';
 import type { Fields } from './file-records.js';
 import { ttlMsIn } from './ttl.js';
 
-/** Lists the types with members, for messages. */
+/** Lists the types that can be written as JSON, for error messages. */
 function types(): string {
   const names = valueTypes.filter(({ json }) => json !== undefined).map(({ name }) => name);
   return `${names.slice(0, -1).join(', ')} or ${names.at(-1)}`;
@@ -31,7 +31,9 @@ function bytesIn(base64: unknown): Uint8Array {
   return Buffer.from(base64, 'base64');
 }
 
-/** Files of other programs do not encode keys. Exports say that they do. */
+/**
+ * Returns the key's bytes. Keys are literal unless `keyEncoding` says otherwise, as in our exports.
+ */
 function keyIn({ key, keyEncoding }: Fields): Word {
   if (typeof key !== 'string') throw new Error('its key is missing, or is not a string');
   const bytes = bytesOfText(key);
@@ -50,7 +52,9 @@ function typeIn({ type }: Fields): string {
   throw new Error(`its type is unknown: use string, ${types()}`);
 }
 
-/** A cell of a table contains the JSON of a collection as text. */
+/**
+ * Returns the payload for RESTORE. In a CSV file, a collection is a cell that contains JSON text.
+ */
 function payloadIn(type: string, { value, base64 }: Fields): Uint8Array {
   if (value === undefined) return bytesIn(base64);
   if (typeof value !== 'string' || typeNamed(type)!.json!.isText) return dumpOfJson(type, value);

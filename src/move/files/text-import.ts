@@ -1,4 +1,6 @@
-/** Imports a file of JSON or CSV. */
+/**
+ * Imports a JSON or CSV file by decoding it, splitting it into records and sending their commands.
+ */
 
 import { limits } from '../../limits.js';
 import { bytesOf } from '../../resp/words.js';
@@ -15,7 +17,7 @@ export class TextImport implements FileImport {
   private readonly records: AnyRecords;
   private readonly decode: (part?: Buffer) => Buffer;
 
-  /** Throws FileError if the file is not a text. */
+  /** Throws FileError if the file isn't text, or if database 0 isn't selected for import. */
   constructor(
     first: Buffer,
     private readonly sender: KeySender,

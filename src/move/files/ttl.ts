@@ -1,7 +1,14 @@
-/** Reads the TTL of a record. Its number may be written as spreadsheets save it. */
+/** Parses a record's TTL, accepting the localized number formats in which spreadsheets save it. */
 import type { Fields } from './file-records.js';
 
-/** Numbers with separators between thousands, which are also between lakhs in India, or without. */
+/**
+ * The accepted formats, each capturing the integer part and the fraction:
+ *
+ * - 1,234,567.0, or 12,34,567.0 with Indian digit grouping
+ * - 1.234.567,0
+ * - 1 234 567,0 or 1'234'567.0
+ * - 1234567.0 or 1234567,0
+ */
 const forms = [
   /^([1-9]\d{0,2}(?:,\d{2,3})*,\d{3})(?:\.(\d*))?$/,
   /^([1-9]\d{0,2}(?:\.\d{3})+)(?:,(\d*))?$/,
@@ -22,8 +29,8 @@ function numberIn(text: string): number {
 /** Returns undefined if the field is empty, and Infinity if the key does not expire. */
 function msIn(name: 'ttl' | 'ttlMs', given: unknown): number | undefined {
   if (typeof given === 'object' && given !== null) throw new Error(`${name} must be a number`);
-  // This replaces, among others, the narrow and no-break spaces between thousands, and the minus
-  // sign of Scandinavian spreadsheets.
+  // Normalize the narrow and no-break spaces that separate thousands, and the Unicode minus sign
+  // that Scandinavian spreadsheets write.
   const text = String(given ?? '')
     .slice(0, charsMax + 1)
     .normalize('NFKC')
@@ -44,8 +51,8 @@ function msIn(name: 'ttl' | 'ttlMs', given: unknown): number | undefined {
 }
 
 /**
- * Returns the TTL in ms, or null if the key does not expire. `ttl` is in seconds, and -1 is what
- * TTL and PTTL answer. Throws an Error that explains what is wrong.
+ * Returns the TTL in ms, or null if the key doesn't expire. The `ttl` field is in seconds. In
+ * either field -1 means no expiry, as in the replies of TTL and PTTL. Throws if a TTL is invalid.
  */
 export function ttlMsIn({ ttl, ttlMs }: Fields): number | null {
   const [rounded, exact] = [msIn('ttl', ttl), msIn('ttlMs', ttlMs)];

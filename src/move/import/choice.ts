@@ -1,7 +1,9 @@
-/** Which keys an import takes, and the databases that they go to. */
+/**
+ * Applies the `--match` and `--db` options, which select the keys to import and their databases.
+ */
 import { globMatches } from '../../statemachine/api/bytes.js';
 
-/** Keys of one database of the file, and the one that they go to. */
+/** Maps a database in the source to a database in the cluster. */
 export type DatabaseMove = readonly [from: number, to: number];
 
 export interface ChoiceOptions {
@@ -20,7 +22,10 @@ export class Choice {
     this.moves = new Map(db);
   }
 
-  /** Functions belong to no database and have no keys. */
+  /**
+   * True if nothing is filtered or remapped. Functions are only imported in that case, because they
+   * belong to no key or database.
+   */
   get isAll(): boolean {
     return this.pattern === null && this.moves.size === 0;
   }

@@ -1,4 +1,7 @@
-/** Has a OnceWriter for each shard of a destination, and gives each write to the right ones. */
+/**
+ * Routes an import's writes to the right shard. Each shard has a `OnceWriter`, which retries writes
+ * without applying them twice.
+ */
 import { OnceWriter, type WriterOptions } from '../../admin/client/once-writer.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
@@ -8,7 +11,7 @@ import type { Destination } from './destination.js';
 export class ClusterWriter {
   private constructor(
     readonly destination: Destination,
-    /** In the order of the destination. A cluster without shards has one. */
+    /** One writer per entry in `destination.shards`. An unsharded cluster has a single writer. */
     readonly shards: readonly OnceWriter[],
   ) {}
 
@@ -28,29 +31,37 @@ export class ClusterWriter {
     return new ClusterWriter(destination, shards);
   }
 
-  /** Returns the reply, which may be an error. A command must have its key first, or be EVAL. */
+  /**
+   * Returns the reply, which may be an error. FLUSHDB and FUNCTION go to all shards. Any other
+   * command is routed by its first argument, or by its first key if it is EVAL.
+   */
   write(words: readonly Word[]): Promise<Reply> {
     const [name] = words;
     if (name === 'FLUSHDB' || name === 'FUNCTION') return this.atAll((shard) => shard.write(words));
     return this.shards[this.destination.ownerOf(words[name === 'EVAL' ? 3 : 1]!)]!.write(words);
   }
 
-  /** Like write(), but SELECT selects the database of later writes. */
+  /** Like `write`, but also accepts SELECT, which sets the database for later writes. */
   run(words: readonly Word[]): Promise<Reply> {
     return words[0] === 'SELECT' ? this.select(String(words[1])) : this.write(words);
   }
 
-  /** Selects the database of later writes. Call it when all others are answered. */
+  /** Selects the database for later writes. All earlier writes must have been answered. */
   select(database: string): Promise<Reply> {
     return this.atAll((shard) => shard.select(database));
   }
 
-  /** Returns a text that only these shards know. */
+  /**
+   * Creates a TGCACHE ONCE session on each shard and returns their names. The result serves as a
+   * fingerprint by which `knows` can later recognize these shards.
+   */
   async newSessions(): Promise<string> {
     return (await Promise.all(this.shards.map((shard) => shard.newSession()))).join(' ');
   }
 
-  /** Returns whether these shards have created the sessions, and none was replaced since. */
+  /**
+   * Returns true if `text` came from `newSessions` on these shards, and none was replaced since.
+   */
   async knows(text: string): Promise<boolean> {
     const { destination, shards } = this;
     const sessions = text.split(' ');

@@ -1,6 +1,6 @@
 /**
- * Where an import writes: one cluster, or all shards. Scans and feeds of shards miss keys that
- * move, so an import needs the slots to stay where they are, and ends if they do not.
+ * Describes where an import writes: an unsharded cluster, or a set of shards. A shard's scans and
+ * feeds miss keys that migrate, so an import needs the slots to stay put, and stops if they don't.
  */
 import type { NodeFinder } from '../../admin/client/nodes.js';
 import { CommandError } from '../../admin/command-error.js';
@@ -16,7 +16,7 @@ import {
 import type { Word } from '../../resp/words.js';
 import { HASH_SLOTS, type SlotRanges, slotOf, tagOfSlot } from '../../statemachine/api/slots.js';
 
-/** A shard, or the whole of a cluster without shards, whose name is null. */
+/** A shard. An unsharded cluster counts as a single shard whose name is null. */
 export interface DestinationShard {
   readonly name: string | null;
   readonly nodes: NodeFinder;
@@ -62,12 +62,12 @@ export class Destination {
     return this.rows.length > 0;
   }
 
-  /** Returns the place in `shards` of the one that has this key. */
+  /** Returns the index in `shards` of the shard that owns this key. */
   ownerOf(key: Word): number {
     return this.isSharded ? this.owners[slotOfKey(key)]! : 0;
   }
 
-  /** Returns what a name must end with to be in the slot of this key. */
+  /** Returns a hash tag that puts another key in this key's slot, or '' if there are no shards. */
   readonly hashTagFor = (key: Word): string => {
     if (!this.isSharded) return '';
     const slot = slotOfKey(key);
@@ -75,7 +75,7 @@ export class Destination {
     return this.hashTags.get(slot)!;
   };
 
-  /** Throws CommandError if a shard was added or a move was ordered since find(). */
+  /** Throws CommandError if a shard was added or a slot migration was started since `find`. */
   readonly checkUnchanged = async (): Promise<void> => {
     if (await this.isUnchanged()) return;
     throw new CommandError(

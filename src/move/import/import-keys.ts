@@ -1,6 +1,7 @@
 /**
- * Sets the keys of a file in a running cluster. An RDB file is read twice: first to the end, so
- * that a damaged one is refused before anything is imported. Pipes can be read only once.
+ * Implements `import file`, which loads a file's keys into a running cluster. An RDB file is read
+ * twice, so that a damaged one is rejected before anything is imported. A pipe can only be read
+ * once, so it isn't checked in advance.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -27,7 +28,7 @@ const valueBytesMax = 512 * 1024 * 1024;
 const evictionAdvice =
   'Keys were evicted: raise maxmemory and maxkeys, and import again with --replace.';
 
-/** Throws CommandError unless the cluster has all that was chosen from the file. */
+/** Throws CommandError unless everything that was selected from the file reached the cluster. */
 export async function importKeys(file: Input, options: ImportOrder): Promise<void> {
   const { confirm, print, say } = options.operator;
   const choice = new Choice(options);
@@ -47,7 +48,8 @@ export async function importKeys(file: Input, options: ImportOrder): Promise<voi
     if (changes !== null) await confirm(changes);
     const verdict = new Verdict(print);
     const evictions = new Evictions(writer.shards, verdict, evictionAdvice);
-    // If the user may not ask, the operator has agreed above to settings that are not known.
+    // Without permission to count evictions, carry on. The operator has just confirmed an import
+    // with unknown settings.
     const canCount = (await evictions.begin().catch(() => null)) !== null;
     const result = await send(file, writer, choice, content === null, verdict, options);
     if (canCount) await evictions.check();
@@ -57,7 +59,7 @@ export async function importKeys(file: Input, options: ImportOrder): Promise<voi
   }
 }
 
-/** Returns the numbers of keys for people. Throws them as CommandError if anything is missing. */
+/** Returns a summary of the import, or throws it as a CommandError if anything is missing. */
 function summaryOf({ set, kept, expired, refused, notKnown }: ImportResult, verdict: Verdict) {
   const keptText = `${kept} already existed and were kept (use --replace to overwrite them)`;
   const unknownText = `${notKnown} may not have been imported (import again with --replace)`;
@@ -75,7 +77,10 @@ function summaryOf({ set, kept, expired, refused, notKnown }: ImportResult, verd
   return text;
 }
 
-/** Returns null if the file is not an RDB file. Throws CommandError if it is damaged. */
+/**
+ * Validates and summarizes a file without importing it. Returns null if it isn't an RDB file, and
+ * throws CommandError if it is damaged.
+ */
 export async function contentOf(
   file: Input,
   choice: Choice,
@@ -97,7 +102,7 @@ export async function contentOf(
     if (verdict !== null && choice.isAll) {
       for (const name of content.modules) loseModuleData(verdict, name);
     }
-    // The base of an append-only file since Redis 7. Its other files contain commands.
+    // Since Redis 7, an append-only file has an RDB base file, with later writes in other files.
     if (content.fields.get('aof-base') === '1') {
       say(
         'The file is missing any writes made since the append-only file was rewritten. To get ' +
@@ -126,7 +131,7 @@ async function send(
     onRefusal: ({ line, why }, { database, key }) => {
       const text = hasLines ? `line ${line}: ${why}` : why;
       if (key !== undefined) loseKey(verdict, database!, key, text);
-      // A line of a text counts as a key without a name, and so do functions and data of modules.
+      // A refused line, function library or module record has no key, so make up a unique name.
       else verdict.lose(keyIn(-1, `${line} ${why}`), text);
     },
   });

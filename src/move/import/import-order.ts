@@ -1,4 +1,4 @@
-/** What an operator asks of any import, from a file or from a running server. */
+/** The options that all imports share, whether they read a file or a running server. */
 
 import type { NodeFinder } from '../../admin/client/nodes.js';
 import type { Operator } from '../../admin/operator.js';

@@ -1,4 +1,6 @@
-/** Finds settings of the cluster that would change or evict imported keys. */
+/**
+ * Warns before an import if the cluster's settings would evict imported keys or change their TTLs.
+ */
 
 import { parseInfo } from '../../admin/client/info.js';
 import type { OnceWriter } from '../../admin/client/once-writer.js';
@@ -10,8 +12,8 @@ import type { RdbContent } from './rdb-content.js';
 const names = ['default-ttl', 'max-ttl', 'maxmemory', 'maxkeys'] as const;
 
 /**
- * Returns what would happen, or null if the keys stay as they are. `content` is null if the content
- * of the file is not known yet.
+ * Returns the warnings, or null if the keys would be unaffected. `content` is null if the file's
+ * contents aren't known in advance.
  */
 export async function changesBySettings(
   { destination, shards }: ClusterWriter,
@@ -24,7 +26,7 @@ export async function changesBySettings(
   return (await Promise.all(lines)).flat().join('\n') || null;
 }
 
-/** `share` is the part of the keys that this shard is expected to get. */
+/** Returns one shard's warnings. `share` is the fraction of the keys that it can expect to get. */
 async function changesIn(writer: OnceWriter, content: RdbContent | null, share: number) {
   const bytes = (content?.bytes ?? 0) * share;
   const keys = Math.round((content?.keys ?? 0) * share);

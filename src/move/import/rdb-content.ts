@@ -1,4 +1,4 @@
-/** Reads a whole RDB file and finds out what is in it, before anything is imported. */
+/** Validates a whole RDB file and collects statistics about it, before anything is imported. */
 
 import { typeOfKind } from '../../statemachine/api/values.js';
 import { whyLeftOut } from '../files/rdb-import.js';
@@ -11,6 +11,7 @@ import type { Verdict } from '../verdict/verdict.js';
 const keyBytes = 56;
 
 export class RdbContent {
+  /** The number of keys to import per database. `types` has the number per type. */
   readonly keysIn = new Map<number, number>();
   readonly types = new Map<string, number>();
   /** Fields that describe the file, such as `redis-ver`. */
@@ -20,11 +21,13 @@ export class RdbContent {
   keys = 0;
   libraries = 0;
   expired = 0;
+  /** The number of keys without a TTL. */
   lasting = 0;
   /** When the last key expires, in unix ms. */
   lastDueMs = 0;
   /** What the keys will count towards `maxmemory`, approximately. */
   bytes = 0;
+  /** The number of keys whose type isn't supported. */
   leftOut = 0;
   /** Receives each key that will be imported, without its value. */
   onKey: (key: RdbKey) => void = () => {};
@@ -33,7 +36,7 @@ export class RdbContent {
   constructor(
     private readonly isWanted: (database: number, key: Uint8Array) => boolean,
     private readonly nowMs: number,
-    /** Learns what cannot be imported. Null if the import itself reports that. */
+    /** Records the keys that can't be imported. Null if the import itself will report them. */
     private readonly verdict: Verdict | null,
   ) {}
 

@@ -1,9 +1,11 @@
-/** Explains what to import instead, if an operator names something that is no file with keys. */
+/**
+ * Gives helpful errors when `import file` is given a directory, a server address or a missing file.
+ */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { CommandError } from '../../admin/command-error.js';
 import { appendOnlyAdvice } from '../file-error.js';
 
-/** Throws CommandError unless the name is that of a file or a pipe. */
+/** Throws CommandError unless `name` is a file, a pipe, or `-` for standard input. */
 export function checkInputFile(name: string): void {
   if (name === '-') return;
   if (!existsSync(name)) throw new CommandError(whyMissing(name));
@@ -23,7 +25,7 @@ export function checkInputFile(name: string): void {
 function whyMissing(name: string): string {
   const asUrl =
     'specify a running server as redis://USER:PASSWORD@HOST:PORT, or use rediss:// for TLS';
-  // These may contain a password.
+  // Don't repeat the name in these two errors, because it may contain a password.
   if (name.includes('://')) return `this kind of URL is not supported: ${asUrl}`;
   if (/@.*:\d+(\/\d*)?$/.test(name)) return `there is no such file: ${asUrl}`;
   if (!/^[^/]+:\d+$|^localhost$|^[\d.]+$/.test(name)) return `there is no file ${name}`;

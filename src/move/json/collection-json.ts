@@ -1,7 +1,7 @@
 /**
- * Values with members as JSON, in exports and imports: `{"field": "text"}`, `["member"]`,
- * `{"member": 1.5}` and `["element"]`. Their types convert them from and to the payloads of DUMP
- * and RESTORE, so a whole value is read at one moment and stored at once, or not at all.
+ * Converts collections between JSON and DUMP payloads, for exports and imports. A hash is
+ * `{"field": "text"}`, a set `["member"]`, a sorted set `{"member": 1.5}` and a list `["element"]`.
+ * Going through DUMP and RESTORE means that a whole value is read or written atomically.
  */
 
 import { openDump } from '../../statemachine/api/payloads.js';
@@ -9,8 +9,8 @@ import { typeNamed, typeOfDump } from '../../statemachine/api/values.js';
 import { bytesOfText, utf8TextOf, wordJson } from './utf8-text.js';
 
 /**
- * Returns the value in a payload of DUMP, or null if it needs more than texts, because a string is
- * not UTF-8 or a field expires.
+ * Converts a DUMP payload to JSON. Returns null if JSON can't represent the value, because a string
+ * isn't UTF-8 or a hash field has an expiry.
  */
 export function jsonOfDump(payload: Uint8Array): object | string | null {
   let isText = true;
@@ -23,7 +23,10 @@ export function jsonOfDump(payload: Uint8Array): object | string | null {
   return isText ? (value as object | string | null) : null;
 }
 
-/** Returns all members in a payload of DUMP. `unixMs` is the time by the clock of its deadlines. */
+/**
+ * Returns all members in a DUMP payload. `unixMs` is the current time on the clock that the
+ * payload's expiry times refer to.
+ */
 export function membersOfDump(payload: Uint8Array, unixMs: number): readonly unknown[] {
   return typeOfDump(payload)!.json!.members(openDump(payload), wordJson, unixMs);
 }

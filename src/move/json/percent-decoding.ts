@@ -1,6 +1,9 @@
-/** Decodes percent-encoded bytes, which need not be UTF-8. Exports and URLs name keys this way. */
+/**
+ * Decodes the percent-encoded keys in exports and URLs. Unlike decodeURIComponent(), it accepts
+ * bytes that aren't valid UTF-8.
+ */
 
-/** Takes a text with one character for each byte. Throws an Error if the encoding is invalid. */
+/** `text` must be a latin1 string, with one character per byte. Throws on an invalid escape. */
 export function decodePercent(text: string): Buffer {
   if (/%(?![0-9a-f]{2})/i.test(text)) {
     throw new Error(`'${text.slice(0, 100)}' contains an invalid escape: write % as %25`);

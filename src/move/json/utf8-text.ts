@@ -1,4 +1,4 @@
-/** Converts between texts and their bytes in UTF-8 without losing any. */
+/** Converts between strings and UTF-8 bytes without silently replacing invalid input. */
 
 /** Returns the bytes as text, or null if they are not UTF-8, so that no byte is lost. */
 export function utf8TextOf(bytes: Uint8Array): string | null {
@@ -12,7 +12,7 @@ export function wordJson(bytes: Uint8Array): string | { readonly base64: string 
   return utf8TextOf(bytes) ?? { base64: Buffer.from(bytes).toString('base64') };
 }
 
-/** Throws an Error if the text has half of a character, which would be replaced by another one. */
+/** Encodes a string as UTF-8. Throws on an unpaired surrogate, which would become U+FFFD. */
 export function bytesOfText(text: string): Buffer {
   if (text.isWellFormed()) return Buffer.from(text);
   throw new Error('it contains an unpaired surrogate, such as \\ud83d: use base64 for binary data');

@@ -1,6 +1,7 @@
 /**
- * Brings the verdict of a live import up to date about all that is not a single key: functions,
- * users, databases, search indexes, evictions, and the slots of a Redis Cluster.
+ * Covers everything in a live import that isn't an individual key. It copies functions, users and
+ * search indexes, checks for unsupported databases, evictions and slot migrations in a source Redis
+ * Cluster, and records any resulting losses in the verdict.
  */
 
 import { z } from 'zod';
@@ -19,9 +20,9 @@ import { FunctionCopier } from './functions.js';
 import { IndexCopier } from './search-indexes.js';
 import { UserCopier } from './users.js';
 
-/** What the next import must know. It finds all else again. */
+/** The state that a resumed import needs. Everything else is rediscovered. */
 export const savedAuditSchema = z.object({
-  /** The evictions of the cluster and the slots of the sources when the keys were copied. */
+  /** The cluster's eviction count and the sources' slot assignment when the import began. */
   basis: z.string(),
   libraries: z.array(z.string()),
   indexes: z.array(z.tuple([z.string(), z.string()])).default([]),
@@ -46,7 +47,7 @@ export class Audit {
   private readonly functions: readonly FunctionCopier[];
   private readonly indexes: readonly IndexCopier[];
   private readonly evictions: Evictions;
-  /** Functions and users belong to no database, so they are only copied with all keys. */
+  /** True without `--match` and `--db`. Only then are functions, users and indexes copied. */
   private readonly isWhole: boolean;
   private slots = '';
   private basis = '';
@@ -67,7 +68,7 @@ export class Audit {
     this.evictions = new Evictions(shards, verdict, `Raise maxmemory and maxkeys, ${again}`);
   }
 
-  /** What the operator has to know about users. */
+  /** Messages about users and passwords that the operator must act on before the switch. */
   get notes(): string[] {
     return [...new Set(this.users.flatMap(({ note }) => note ?? []))];
   }
@@ -89,7 +90,10 @@ export class Audit {
     };
   }
 
-  /** Returns false if keys may have been lost since they were copied. */
+  /**
+   * Restores the saved state. Returns false if evictions or slot migrations since then may have
+   * lost keys.
+   */
   restore({ basis, libraries, users, indexes }: SavedAudit): boolean {
     for (const { copied } of this.indexes) {
       for (const [name, definition] of indexes) copied.set(name, definition);
@@ -110,7 +114,7 @@ export class Audit {
     );
   }
 
-  /** The followers call it, because they learn when functions change. */
+  /** Called by a source's `Follower`, which is what learns that functions have changed. */
   async copyFunctions(source: string, reader: SourceReader): Promise<void> {
     if (!this.isWhole) return;
     await this.inTurn(async () => {
@@ -136,7 +140,7 @@ export class Audit {
     });
   }
 
-  /** Runs the work after all earlier work. A failure belongs to the caller whose work it was. */
+  /** Runs `work` once all earlier work has finished. A failure only affects its own caller. */
   private inTurn(work: () => Promise<void>): Promise<void> {
     const done = this.last.then(work, work);
     this.last = done;
@@ -165,7 +169,10 @@ export class Audit {
     this.databases = databases;
   }
 
-  /** Changes of a key that is between two masters are lost, and new masters are not followed. */
+  /**
+   * Records a loss if the source's slots have migrated. Changes to a key in transit between two
+   * masters are missed, and new masters aren't followed.
+   */
   private async checkSlots(): Promise<void> {
     const slots = await this.readSlots();
     if (slots === this.slots && !slots.includes('[')) return;
@@ -178,7 +185,7 @@ export class Audit {
 
   private async readSlots(): Promise<string> {
     const { readers, server } = this.options;
-    // Each master knows its own slots before the others do.
+    // Ask every master, because each learns about changes to its own slots before the others do.
     const slots = server.isCluster ? await Promise.all(readers.map(slotsOf)) : [];
     return [...new Set(slots.flat())].sort().join();
   }

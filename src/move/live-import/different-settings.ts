@@ -1,4 +1,6 @@
-/** Finds settings on which applications may rely, and in which source and cluster differ. */
+/**
+ * Warns about settings that applications may rely on and that differ between source and cluster.
+ */
 import type { Reply } from '../../resp/reply.js';
 import type { ClusterWriter } from '../import/cluster-writer.js';
 import { allTypes } from '../source/events-setting.js';
@@ -17,7 +19,7 @@ const compared = [
   },
 ];
 
-/** Returns the warnings. Call it before the import changes the events of a source. */
+/** Returns the warnings. Call it before the import changes a source's `notify-keyspace-events`. */
 export async function differentSettings(
   sources: readonly Pick<SourceReader, 'ask'>[],
   { destination, shards }: ClusterWriter,

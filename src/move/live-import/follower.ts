@@ -1,7 +1,8 @@
 /**
- * Follows a source as its replica. One loop receives the full copy and the names of changed keys,
- * and another one copies both to the cluster. The source gets an acknowledgement only for what the
- * cluster has.
+ * Keeps the cluster up to date with one source, normally by acting as its replica. One loop
+ * receives the full copy (an RDB snapshot) and notes which keys change. A second loop loads the
+ * snapshot into the cluster, and then copies the changed keys in rounds. A replication offset is
+ * only acknowledged once the cluster has everything up to it.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -29,13 +30,13 @@ import type { SavedProgress } from './saved-progress.js';
 import { isAboutIndexes } from './search-indexes.js';
 import { Spool } from './spool.js';
 
-/** The pause before the next connection doubles with each one that fails. */
+/** The initial reconnect delay, which doubles after each failure. */
 const pauseMs = 500;
 const pauseMsMax = 8000;
 /** A source drops replicas that are silent for a minute. */
 const acknowledgeEveryMs = 1000;
 const saveEveryMs = 1000;
-/** After FAILOVER the source waits this long for an answer. */
+/** How long the cluster may take to catch up after FAILOVER, while the source waits for a reply. */
 const takeOverMs = 5000;
 const keysAtOnce = 1000;
 const valueBytesMax = 512 * 1024 * 1024;
@@ -46,35 +47,34 @@ export interface FollowerOptions {
   readonly keys: CommandKeys;
   readonly copier: KeyCopier;
   readonly large: LargeValues;
-  /** Sends a command of the full copy. */
+  /** Sends one of the commands that load the full copy into the cluster. */
   readonly send: Send;
   readonly progress: SavedProgress;
-  /** The mark of the cluster in the saved progress. */
+  /**
+   * The cluster's fingerprint, which is saved with the progress so that a later run recognizes it.
+   */
   readonly cluster: string;
-  /** Up to where the cluster has all changes. Null if all keys must be copied. */
+  /** The position up to which the cluster has all changes. Null if all keys must be copied. */
   readonly from: Position | null;
   /**
-   * Returns the address at which the source finds its new master, given the own address of a
-   * connection. Null if the source must be followed by its keyspace events.
+   * Given the replication connection's local address, returns the address that the source should
+   * connect to at FAILOVER. Null if the source must be followed through keyspace events instead.
    */
   readonly announce: ((localAddress: string) => Promise<HostPort>) | null;
-  /**
-   * Returns the present position of the source in its stream of changes. Throws CommandError if it
-   * has become a replica.
-   */
+  /** Returns the source's replication offset. Throws CommandError if it has become a replica. */
   readonly latestOffset: () => Promise<number>;
   /** Throws CommandError if the source may have lost changes before this position. */
   readonly checkHistory: (known: Position | null) => Promise<void>;
   readonly unreported: UnreportedChanges;
   readonly rate: number;
   /**
-   * Called before the first key is written, with what the source has if that is known. Throws
-   * CommandError to write nothing.
+   * Called before the first key is written, with a summary of the snapshot if there is one. It can
+   * throw CommandError to cancel the import.
    */
   readonly check: ((content: RdbContent | null) => Promise<void>) | null;
   /** Whether the cluster may have keys that the source lacks. */
   readonly hasOthers: boolean;
-  /** The losses of this source. */
+  /** Records what couldn't be copied from this source. */
   readonly verdict: Verdict;
   readonly onWarning: (message: string) => void;
 }
@@ -82,24 +82,25 @@ export interface FollowerOptions {
 interface FullCopy {
   readonly spool: Spool;
   readonly content: RdbContent;
-  /** The copy has exactly the changes up to here. */
+  /** The replication offset at which the snapshot was taken. */
   readonly offset: number;
 }
 
 export class Follower {
-  /** Null until the source has answered for the first time. */
+  /** Collects the changes for the next round. Null until the source has first responded. */
   private changes: Changes | null = null;
   /** The changes that are being copied. */
   private round: Changes | null = null;
   private copy: FullCopy | null = null;
   private link: ReplicaLink | EventLink | null = null;
   private isStreaming = false;
+  /** The position up to which the cluster has all of the source's changes. */
   private applied: Position | null;
   private savedAtMs = 0;
   private copied = 0;
   /** When keys were last read or copied. */
   private activeAtMs = 0;
-  /** The numbers of failed connections and of begun full copies since the source was followed. */
+  /** Connection failures and full copies started since the last round that succeeded. */
   private failures = 0;
   private fullCopies = 0;
   private isStopped = false;
@@ -110,11 +111,11 @@ export class Follower {
   private readonly switched = new Promise<'switched'>((resolve) => {
     this.onSwitched = () => resolve('switched');
   });
-  /** Where the source finds its new master. */
+  /** The address that was announced to the source for FAILOVER, or null if there is none. */
   address: HostPort | null = null;
-  /** What is being done, for people. */
+  /** The current activity, for progress messages. */
   state = 'connecting';
-  /** Whether the cluster has had all keys since the last full copy. */
+  /** True once the latest full copy and the first round of changes have reached the cluster. */
   isComplete = false;
 
   constructor(private readonly options: FollowerOptions) {
@@ -123,14 +124,14 @@ export class Follower {
     this.hasOthers = options.hasOthers;
   }
 
-  /** What the cluster does not have yet, for people. */
+  /** Describes how far the cluster is behind the source, for progress messages. */
   get behind(): string {
     const { changes, round } = this;
     if (changes?.isUnknown || round?.isUnknown) return 'comparing all keys';
     return `${(changes?.count ?? 0) + (round?.count ?? 0)} keys behind`;
   }
 
-  /** Whether the verdict lacks the losses of keys that are being compared or copied again. */
+  /** True while all keys are being copied or compared, so the verdict may still be incomplete. */
   get isUndecided(): boolean {
     return !this.isComplete || this.round?.isUnknown === true;
   }
@@ -142,7 +143,7 @@ export class Follower {
     return copied;
   }
 
-  /** Resolves after the switch. */
+  /** Follows the source, and resolves once it has handed over to the cluster with FAILOVER. */
   async run(): Promise<'switched'> {
     const timer = setInterval(() => this.acknowledge(), acknowledgeEveryMs);
     try {
@@ -159,8 +160,8 @@ export class Follower {
   }
 
   /**
-   * Ends when the cluster has all changes up to now, or has come no closer for this time. Returns
-   * whether it has them. Nothing more is copied then.
+   * Copies the remaining changes and stops following. Gives up after `timeoutMs` without progress.
+   * Returns true if the cluster has every change that was made before the call.
    */
   async finish(timeoutMs: number): Promise<boolean> {
     this.activeAtMs = performance.now();
@@ -177,7 +178,7 @@ export class Follower {
         },
       );
     }
-    // Offsets of another history, as after a restart of the source, say nothing.
+    // Offsets are only comparable under the same replication ID, which a source restart changes.
     const hasAll = () =>
       this.isComplete &&
       this.isStreaming &&
@@ -203,9 +204,9 @@ export class Follower {
   }
 
   /**
-   * Ends with the changes up to this offset, after which the source refuses writes. Throws if the
-   * cluster does not have all of them in time, or if `approve` throws. The source then accepts
-   * writes again.
+   * Handles FAILOVER: waits until the cluster has all changes up to `offset`, where the source
+   * paused its writes, and then stops following. Throws if the cluster doesn't catch up in time or
+   * `approve` throws, in which case the source accepts writes again.
    */
   async takeOver(id: string, offset: number, approve: () => Promise<void>): Promise<void> {
     const untilMs = performance.now() + takeOverMs;
@@ -218,7 +219,7 @@ export class Follower {
       await sleep(10);
     }
     await approve();
-    // What the old server sends from now on are changes of the cluster itself.
+    // From now on the old server would only echo the cluster's own changes.
     this.stop();
     this.onSwitched();
   }
@@ -269,7 +270,7 @@ export class Follower {
     this.failures = 0;
     if (this.changes === null) {
       this.changes = this.changesFrom(position);
-      // The cluster may take now what it has refused in an earlier run.
+      // Retry the keys that the cluster refused in an earlier run.
       for (const [database, name] of this.options.verdict.keys()) this.changes.note(database, name);
     } else if (this.changes.position.id !== position.id) this.changes.position = position;
   }
@@ -315,7 +316,7 @@ export class Follower {
     }
     const database = Math.max(0, Number(content.fields.get('repl-stream-db') ?? 0));
     const older = this.copy;
-    // No changes are copied between these two.
+    // Set both without yielding, so that these changes can't be copied before the snapshot.
     this.changes = this.changesFrom({ ...link.position, database });
     this.copy = { spool, content, offset: link.position.offset };
     await older?.spool.close();
@@ -343,7 +344,7 @@ export class Follower {
     this.changes = round.next();
     await this.options.copier.copyChanges(round, (keys) => this.count(keys));
     this.round = null;
-    // A full copy has arrived that is newer than these changes.
+    // A newer full copy arrived during this round, so the round's position is obsolete.
     if (this.copy !== null) return;
     this.applied = round.position;
     if (this.isStreaming) [this.failures, this.fullCopies] = [0, 0];
@@ -363,7 +364,7 @@ export class Follower {
   private async check(content: RdbContent | null): Promise<void> {
     await this.options.check?.(content);
     this.needsCheck = false;
-    // If the import is interrupted, the keys in the cluster are its own.
+    // Save now, so that a rerun after an interruption recognizes the cluster's keys as its own.
     this.options.progress.write(this.options.cluster, null);
   }
 
@@ -409,7 +410,10 @@ export class Follower {
     this.hasOthers = true;
   }
 
-  /** Keys for which the cluster lacks space are copied later, like changed ones. */
+  /**
+   * Returns the function that sends the full copy's commands. It records the offset of each large
+   * value, and queues keys that fail with OOM to be retried as if they had changed.
+   */
   private sendCopy(offset: number): Send {
     const { large, scope, send } = this.options;
     const sourceOf = (target: number) =>
@@ -444,7 +448,10 @@ export class Follower {
     }
   }
 
-  /** Until the cluster has all keys, the source must not count on this replica. */
+  /**
+   * Sends REPLCONF ACK. The offset is 0 until the cluster has all keys, so that the source doesn't
+   * consider this replica up to date.
+   */
   private acknowledge(): void {
     const { applied, changes, isStreaming, link } = this;
     if (!isStreaming || !(link instanceof ReplicaLink)) return;

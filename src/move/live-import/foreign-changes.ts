@@ -1,6 +1,7 @@
 /**
- * Notices when clients write to the cluster while it follows a source, or after that. To follow the
- * source any longer would then replace what they wrote, and not restore what they deleted.
+ * Detects client writes to the cluster during or after a live import, by reading the cluster's
+ * change feed. If the import continued after such a write, it would overwrite the client's data,
+ * and wouldn't restore keys that the client had deleted.
  */
 
 import type { NodeFinder } from '../../admin/client/nodes.js';
@@ -14,24 +15,24 @@ import { repeatMark } from './large-values.js';
 import type { Saved } from './saved-progress.js';
 
 const entriesMax = 10_000;
-/** A node that does not answer in this time is not asked about earlier changes. */
+/** The time after which an unresponsive node is skipped when looking for earlier changes. */
 const answerMs = 5000;
 /** Events that no client causes. */
 const withoutClients = new Set(['expired', 'hexpired', 'evicted']);
-/** What an import does itself. An application that writes also causes other events. */
+/** Events that the import causes too. An application that writes will also cause other events. */
 const ofImports = new Set(['restore', 'del', 'flushdb', ...withoutClients]);
 
 export class ForeignChanges {
   constructor(
     private readonly writer: OnceWriter,
     private readonly scope: Scope,
-    /** Clients have made no change up to this ID. Null if that is not known. */
+    /** The feed ID up to which no client has made a change. Null if that isn't known. */
     public since: string | null = null,
   ) {}
 
   /**
-   * Returns a change that a client has made while the import copies changes, or null. If the
-   * changes since the last call are no longer known, it continues after them.
+   * Returns a change that a client made since the last call, or null. If the feed no longer reaches
+   * back that far, it skips to the feed's end.
    */
   async next(): Promise<FeedEntry | null> {
     if (this.since !== null) {
@@ -43,18 +44,18 @@ export class ForeignChanges {
     return null;
   }
 
-  /** Continues after all present changes. */
+  /** Skips to the end of the feed. */
   async skip(): Promise<void> {
     this.since = await this.read('$').then(
       (entries) => entries.at(-1)!.id,
-      // This user may not read changes.
+      // The user may lack permission to read the feed.
       () => null,
     );
   }
 
   /**
-   * Returns a change that a client has made, or null. Throws CommandError if the changes since then
-   * are no longer known.
+   * Returns a change that a client made after `since`, or null. Throws CommandError if the feed no
+   * longer reaches back that far. With `isImporting`, events that an import causes are ignored.
    */
   async find(isImporting: boolean): Promise<FeedEntry | null> {
     const { databaseOf, databases, isWanted } = this.scope;
@@ -68,6 +69,8 @@ export class ForeignChanges {
       let isRepeated = false;
       for (let isComplete = false; !isComplete; ) {
         const entries = await this.read(id);
+        // Skip the commands that the import replayed, which lie between the SET and DEL of its
+        // marker.
         const others = entries.filter(({ event, key }) => {
           const isMark = key?.toString('latin1', 0, repeatMark.length) === repeatMark;
           if (isMark) isRepeated = event === 'set';
@@ -97,7 +100,7 @@ export class ForeignChanges {
   }
 }
 
-/** The same for all shards. Their IDs are joined by blanks. */
+/** Watches all shards for client writes. `since` joins their feed IDs with spaces. */
 export class AllForeignChanges {
   private readonly shards: readonly ForeignChanges[];
 
@@ -129,7 +132,7 @@ function newestOf(entries: readonly FeedEntry[]): FeedEntry[] {
   for (const entry of entries) {
     const { event, key } = entry;
     if (event === 'mark' || event === 'place') continue;
-    // After the deletion of all keys, it does not matter what was before.
+    // A flush makes all earlier changes irrelevant.
     if (key === null) newest.clear();
     newest.set(key === null ? '' : `:${key.toString('latin1')}`, entry);
   }
@@ -137,8 +140,8 @@ function newestOf(entries: readonly FeedEntry[]): FeedEntry[] {
 }
 
 /**
- * Returns whether an earlier import may continue, because clients have not changed the keys since.
- * If that is no longer known, the operator decides. Throws CommandError if that is not possible.
+ * Returns true if an earlier import can resume, because no client has changed its keys since. If
+ * that can't be determined, it asks the operator, and throws CommandError without a confirmation.
  */
 export async function mayContinue(
   { isEnded, lastChange }: Saved,
@@ -159,7 +162,7 @@ export async function mayContinue(
   return true;
 }
 
-/** Returns whether clients have left one shard alone, or null if none of its nodes knows that. */
+/** Returns true if no client has written to this shard, or null if none of its nodes can tell. */
 async function isUntouched(
   nodes: NodeFinder,
   scope: Scope,
@@ -167,7 +170,7 @@ async function isUntouched(
   isEnded: boolean,
 ) {
   const { addresses, ...login } = nodes.find();
-  // A node that has restarted since does not know.
+  // Try every node, because one that has restarted no longer has the feed's older entries.
   for (const address of since === undefined ? [] : addresses) {
     try {
       const writer = await OnceWriter.open([address], login, { retryMsMax: answerMs });

@@ -1,4 +1,4 @@
-/** Keeps the libraries of functions in the cluster as the sources have them. */
+/** Keeps the cluster's function libraries in sync with the sources' during a live import. */
 
 import type { OnceWriter } from '../../admin/client/once-writer.js';
 import { type Libraries, librariesIn, librariesOf, listLibraries } from '../source/libraries.js';
@@ -9,16 +9,18 @@ const advice = 'Change or delete these function libraries at the source.';
 const bytes = (text: string) => Buffer.from(text, 'latin1');
 
 export class FunctionCopier {
-  /** The names of the libraries that have come from a source. Others in the cluster are kept. */
+  /**
+   * The libraries that came from a source, by name. The cluster's other libraries are left alone.
+   */
   readonly copied = new Set<string>();
   private readonly found = new Map<string, Libraries>();
-  /** The names of the libraries that the verdict was asked to know. */
+  /** The libraries that the last call checked, whose losses must be cleared if they disappear. */
   private readonly judged = new Set<string>();
 
   constructor(
     private readonly writer: Pick<OnceWriter, 'ask' | 'write'>,
     private readonly verdict: Verdict,
-    /** Whether the libraries that the cluster has at first are deleted too. */
+    /** True to also delete the libraries that the cluster had before the import. */
     private replaces: boolean,
   ) {}
 
@@ -42,7 +44,7 @@ export class FunctionCopier {
     const list = await writer.ask(listLibraries).catch((error: Error) => error);
     if (list instanceof Error) return list;
     const present = librariesIn(list);
-    // All are deleted first, because a function may have moved to another library.
+    // Delete outdated libraries before loading any, because a function may have changed libraries.
     for (const [name, code] of present) {
       const isOfImport = this.replaces || copied.has(name) || wanted.has(name);
       if (!isOfImport || wanted.get(name) === code) continue;

@@ -1,6 +1,6 @@
 /**
- * Turns a reply of FT.INFO into the arguments of FT.CREATE. It passes on what it does not know, so
- * that the cluster refuses the index and names the reason.
+ * Reconstructs FT.CREATE arguments from an FT.INFO reply, so that a search index can be copied.
+ * Unknown options are passed through, so that the cluster rejects the index and explains why.
  */
 import type { Reply } from '../../resp/reply.js';
 
@@ -16,7 +16,7 @@ function pairsOf(reply: Reply | undefined): (readonly [string, Reply | undefined
   return list.flatMap((name, at) => (at % 2 === 0 ? [[textOf(name), list[at + 1]] as const] : []));
 }
 
-/** The options whose names in FT.INFO are not just those of FT.CREATE in lower case. */
+/** Maps FT.INFO's option names to FT.CREATE's, where they differ by more than letter case. */
 const renamed = new Map([
   ['key_type', 'ON'],
   ['prefixes', 'PREFIX'],

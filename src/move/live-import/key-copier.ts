@@ -1,4 +1,4 @@
-/** Copies the present state of keys from a source to the cluster. */
+/** Copies the current state of changed keys from a source to the cluster, with DUMP and RESTORE. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { OnceWriter } from '../../admin/client/once-writer.js';
@@ -22,11 +22,11 @@ import { keyIn, type Verdict } from '../verdict/verdict.js';
 import type { LargeValues } from './large-values.js';
 import { isAboutIndexes } from './search-indexes.js';
 
-/** At most this many keys are read at once, and fewer if they are long. */
+/** Maximum number of keys per batch. Batches of large values are limited by `bytesAtOnce`. */
 const keysAtOnce = 500;
 const bytesAtOnce = 8 * 1024 * 1024;
 const pauseMs = 1000;
-/** The cluster may accept the key later. */
+/** Matches temporary errors, after which the write is retried. */
 const lacksSpace = /^(OOM|BUSY) /;
 
 export interface CopierOptions {
@@ -40,19 +40,23 @@ export interface CopierOptions {
   readonly match: string | null;
   /** Whether no other source has keys in the same databases of the cluster. */
   readonly isOnlySource: boolean;
-  /** Learns which keys the cluster refuses, and when they are deleted or copied after all. */
+  /** Records the keys that the cluster refuses, until they are deleted or successfully copied. */
   readonly verdict: Verdict;
   readonly copyFunctions: () => Promise<void>;
   readonly onWarning: (message: string) => void;
 }
 
 export class KeyCopier {
+  /** The average value size in the last batch, which determines the size of the next. */
   private usualBytes = 0;
   private target = -1;
 
   constructor(private readonly options: CopierOptions) {}
 
-  /** Copies all changes. Call it once for them. `onCopied` gets a number of keys. */
+  /**
+   * Copies one round of changes, and must be called once per round. `onCopied` reports progress as
+   * a number of keys.
+   */
   async copyChanges(changes: Changes, onCopied: (keys: number) => void): Promise<void> {
     const { copyFunctions, verdict } = this.options;
     if (changes.haveFunctionsChanged) await copyFunctions();
@@ -85,8 +89,8 @@ export class KeyCopier {
       for await (const page of source.names(database, match)) {
         await this.copy(database, page, onCopied);
       }
-      // A key may have existed when it was compared, and have expired before it was copied. While
-      // the source holds writes, it reports no expired keys.
+      // Check again, because a key may have expired between the first check and the copy. A source
+      // that has paused its writes doesn't report expired keys.
       await this.deleteMissing(database, mayBeEmpty, onCopied);
     }
     const repeated = await this.repeat(database, [...steps], onCopied);
@@ -94,7 +98,7 @@ export class KeyCopier {
     await this.copy(database, others, onCopied);
   }
 
-  /** Repeats the changes of large values. Returns the keys for which that was possible. */
+  /** Replays the commands that changed large values. Returns the keys for which that succeeded. */
   private async repeat(
     database: number,
     all: readonly (readonly [string, readonly Step[]])[],
@@ -129,7 +133,7 @@ export class KeyCopier {
       const states = await this.options.source.states(database, some);
       await writing;
       writing = this.write(database, some, states).then(() => onCopied(some.length));
-      // If reading fails, this failure does not count.
+      // Avoid an unhandled rejection if the next read throws before this write is awaited.
       writing.catch(() => {});
       at += some.length;
     }
@@ -173,8 +177,9 @@ export class KeyCopier {
   }
 
   /**
-   * Deletes the keys that the source does not have. A source may have restarted without its files.
-   * So if it has no keys at all, and `mayBeEmpty` is false, this throws CommandError instead.
+   * Deletes the cluster's keys that the source doesn't have. If the source has no keys at all and
+   * `mayBeEmpty` is false, it throws CommandError instead, because the source may have restarted
+   * without its data files.
    */
   async deleteMissing(
     database: number,
@@ -203,7 +208,7 @@ export class KeyCopier {
     for (const shard of writer.shards) yield* scan((words) => shard.ask(words), match);
   }
 
-  /** Selects the database of the cluster for the keys of this database of the source. */
+  /** Selects the cluster database that this source database maps to. */
   private async select(database: number): Promise<void> {
     const target = this.options.scope.databaseOf(database)!;
     if (target === this.target) return;
@@ -212,13 +217,13 @@ export class KeyCopier {
     this.target = target;
   }
 
-  /** Others have used the writer. */
+  /** Call this after other code has used the writer, and may have selected another database. */
   forgetDatabase(): void {
     this.target = -1;
   }
 }
 
-/** RESTORE says of a value of an unknown kind only that its format is bad. */
+/** Explains a refusal. For an unsupported type, RESTORE would only say that the payload is bad. */
 function whyRefused(state: KeyState | null, { message }: Error): string {
   if (state === null || typeOfDump(state.payload) !== null) return `was refused: ${message}`;
   return `is ${nameOfKind(kindOfDump(state.payload, newestLevel()))}, which is not supported`;

@@ -1,7 +1,7 @@
 /**
- * Repeats the changes of large values in the cluster, instead of copying these again. That needs
- * the exact position in the stream of the source at which the cluster has each of them. Whenever
- * that is not certain, the value is copied.
+ * Replays the commands that change a large value, so that a live import doesn't have to copy the
+ * whole value after every change. This requires knowing exactly which of the source's commands the
+ * cluster's copy already includes. Whenever that is uncertain, the value is copied again.
  */
 import type { OnceWriter } from '../../admin/client/once-writer.js';
 import { newestLevel } from '../../levels.js';
@@ -14,16 +14,20 @@ import { differentInValkey, smallValueBytesMax } from '../repeatable-commands.js
 import type { KeyState, SourceReader } from '../source/source-reader.js';
 import type { Offsets, Step } from '../source/steps.js';
 
+/** A large value in the cluster. It was read at some point between the two replication offsets. */
 interface Copied {
   readonly offsets: Offsets;
   hasExpiringFields: boolean;
 }
 
 /**
- * Runs commands at one moment, each after the number of its words. After a negative number, the
- * command must find what it names: the cluster is behind the source, so a key or a field may have
- * expired here whose expiry the source has put off. What ZREMRANGEBYLEX removes among different
- * scores depends on the server. A Bloom filter that cannot grow has an error among its results.
+ * Atomically replays commands on KEYS[1]. ARGV holds each command preceded by its word count, as in
+ * `2 lpop key`. The script stops and returns false, so that the value is copied instead, if:
+ *
+ * - A command fails, or its last result is an error, as when a Bloom filter can't grow.
+ * - A command with a negative word count doesn't find its key or field. The cluster lags behind the
+ *   source, so something may have expired here even though the source extended its TTL.
+ * - ZREMRANGEBYLEX would run on members with different scores, where servers disagree.
  */
 const repeatScript = `local function isMissing(reply)
   for _, each in ipairs(type(reply) == 'table' and reply or {}) do
@@ -52,7 +56,10 @@ end
 redis.call('DEL', KEYS[2])
 return at > #ARGV`;
 
-/** This key exists only while the script runs. It shows which changes are not those of clients. */
+/**
+ * A marker key that the script sets first and deletes last. It lets foreign-changes.ts tell
+ * replayed commands from client writes in the change feed.
+ */
 export const repeatMark = 'tgcache:import-repeats';
 
 const ofFieldExpiry: ReadonlySet<Word> = new Set(['hpexpireat', 'hpersist', 'hsetex']);
@@ -62,18 +69,18 @@ const wordsAtOnce = 5000;
 const bytesAtOnce = 4 * 1024 * 1024;
 
 export class LargeValues {
-  /** By database and key. Null if it is not known which changes the cluster has. */
+  /** The large values by database and key. Null if it isn't known which changes one includes. */
   private readonly values = new Map<string, Copied | null>();
 
   constructor(
     private readonly source: Pick<SourceReader, 'ask'>,
     private readonly writer: Pick<OnceWriter, 'write'>,
     private readonly isValkey = false,
-    /** Returns the hash tag that takes the mark to the shard of a key. */
+    /** Returns the hash tag that puts the marker key in the same slot as the given key. */
     private readonly hashTagFor = (_key: Buffer) => '',
   ) {}
 
-  /** Returns whether the changes of this key are worth keeping. */
+  /** Returns true if the key is known to be large, so its commands should be kept for replay. */
   readonly has = (database: number, name: string): boolean =>
     this.values.size > 0 && this.values.has(`${database} ${name}`);
 
@@ -106,7 +113,8 @@ export class LargeValues {
     state: Pick<KeyState, 'payload' | 'offsets'> | null,
   ): void {
     const isKnown = this.has(database, name);
-    // A payload may be compressed, so a value that was large once is not judged by it.
+    // A value that was large once stays large, because its payload may only be small from
+    // compression.
     const isLarge = state !== null && (isKnown || state.payload.length > smallValueBytesMax);
     if (!isKnown && (!isLarge || this.values.size >= moveLimits.importLargeValuesMax)) return;
     const id = `${database} ${name}`;
@@ -115,7 +123,7 @@ export class LargeValues {
     this.values.set(id, { offsets: state.offsets, hasExpiringFields });
   }
 
-  /** Repeats all changes of one round. Returns false if the value must be copied instead. */
+  /** Replays one round's commands for a key. Returns false if the value must be copied instead. */
   async repeat(database: number, name: string, steps: readonly Step[]): Promise<boolean> {
     const value = this.values.get(`${database} ${name}`);
     if (value == null) return false;
@@ -137,8 +145,9 @@ export class LargeValues {
   }
 
   /**
-   * Redis before 7.2.5 does not replicate how many entries a group has read. Returns the commands
-   * that set this, or null if it cannot be read. A group that has read on gets them later.
+   * Returns commands that set the consumer groups' `entries-read` counters, which Redis before
+   * 7.2.5 doesn't replicate. Returns null if they can't be read. A group that has since read
+   * further is skipped, and gets its counter in a later round.
    */
   private async groupCounters(
     database: number,
@@ -168,7 +177,7 @@ export class LargeValues {
 
 const textOf = (word: Word | undefined) => Buffer.from(word ?? '').toString('latin1');
 
-/** Yields the arguments for the script. */
+/** Splits the commands into batches of ARGV for `repeatScript`, adding existence checks. */
 function* batchesOf(key: Buffer, commands: readonly (readonly Word[])[], value: Copied) {
   const exists = ['-2', 'EXISTS', key];
   let [words, bytes]: [Word[], number] = [[], 0];

@@ -1,6 +1,7 @@
 /**
- * Makes a cluster follow a running Redis or Valkey until it takes over. This file has the course of
- * an import, and says what the operator does next.
+ * Implements `import follow`, which makes a cluster follow a running Redis or Valkey server until
+ * it takes over. This file coordinates the stages of the import, and tells the operator what to do
+ * next.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -30,31 +31,31 @@ import { OnlyImport } from './only-import.js';
 import { SourceImport } from './source-import.js';
 import { Failover, pauseSteps, rightsFor, stopSteps } from './switch.js';
 
-/** The interval for reports when all keys are copied. */
+/** The interval between progress reports once the initial copy is complete. */
 const followingEveryMs = 15_000;
 const checkEveryMs = 100;
-/** The interval at which it is checked whether clients write to the cluster. */
+/** The interval between checks for client writes to the cluster. */
 const watchEveryMs = 1000;
 /** After Ctrl-C, the import gives up if it copies nothing for this time. */
 const finishMs = 30_000;
-/** The old server holds its writes while the verdict is checked, for at most this time. */
+/** The timeout for the final audit, during which the old server's writes are paused. */
 const approveMs = 10_000;
 
 const acceptAdvice = 'To switch anyway, press Ctrl-C and run the same command with --accept-loss.';
 
 export interface LiveImportOrder extends ImportOrder {
-  /** Where the source finds its new master at the switch, and what it sends there as masterauth. */
+  /** The address that the source connects to at FAILOVER, and the `masterauth` it must send. */
   readonly listen?: string;
   readonly listenPassword?: string;
   /** The file that keeps the progress. */
   readonly state?: string;
-  /** False follows the events of the source, also if it lets others replicate. */
+  /** If false, keyspace events are used even if the source allows replication. */
   readonly psync: boolean;
-  /** Allows the switch although something is left out. */
+  /** Allows the switch even if some data couldn't be copied. */
   readonly acceptLoss?: true;
 }
 
-/** Calls `untilStopped` when it begins to copy, and stops in order when that resolves. */
+/** Calls `untilStopped` once copying begins, and shuts down cleanly when its promise resolves. */
 export async function importLive(
   source: Source,
   options: LiveImportOrder,
@@ -75,7 +76,7 @@ class LiveImport {
   private readonly readers: readonly SourceReader[];
   private readonly verdict: Verdict;
   private audit: Audit | null = null;
-  /** The connection of the audit, and of other questions to the cluster. */
+  /** The connection for the audit and for other queries to the cluster. */
   private cluster: ClusterWriter | null = null;
   /** Commands that undo what the import has changed at the sources. */
   private readonly undo: string[] = [];
@@ -105,7 +106,7 @@ class LiveImport {
     );
   }
 
-  /** Whether all keys are copied. Otherwise the cluster cannot replace the old server. */
+  /** True without `--match` and `--db`. A partial import can't replace the old server. */
   private get isWhole(): boolean {
     return this.options.match === undefined && this.options.db.length === 0;
   }
@@ -177,7 +178,7 @@ class LiveImport {
           reader: readers[at]!,
           verdict: verdict.part(),
           replaces: options.replace === true,
-          // What holds for one master of a Redis Cluster holds for all.
+          // Check only once, because the answer is the same for all masters of a Redis Cluster.
           mayContinue: (saved) => (answer ??= mayContinue(saved, scope, destination, options)),
         }),
       );
@@ -223,7 +224,7 @@ class LiveImport {
   /** Throws CommandError if clients write to the cluster. */
   private async checkClients(): Promise<void> {
     const foreign = this.foreign!;
-    // Before all keys are copied, there are too many changes to read.
+    // During the initial copy, the import's own writes are too many to read through.
     if (!this.isComplete) await foreign.skip();
     const change = this.isComplete ? await foreign.next() : null;
     if (this.isEnded) return;
@@ -264,7 +265,7 @@ class LiveImport {
     return this.master;
   }
 
-  /** Returns whether the cluster has any keys where those of the source go. */
+  /** Returns true if the cluster already has keys in the databases and pattern being imported. */
   private async hasKeys({ databaseOf, databases }: Scope): Promise<boolean> {
     const writer = await openWriter(this.destination, this.onWarning);
     const { match } = this.options;
@@ -301,7 +302,7 @@ class LiveImport {
   /** Prints the progress, and how to switch as soon as that is possible. */
   private async report(): Promise<never> {
     let last = '';
-    /** Whether the verdict was empty when it was announced. Null while all keys are copied. */
+    /** Whether the verdict was empty at the last announcement. Null during a full copy. */
     let announced: boolean | null = null;
     for (let tick = 1; ; tick++) {
       await sleep(checkEveryMs);
@@ -340,7 +341,7 @@ class LiveImport {
     return !isUndecided && !this.isStopping && !this.isEnded;
   }
 
-  /** Says what the cluster has, and how to switch unless that would lose something. */
+  /** Reports whether the copy is complete, and how to switch unless that would lose data. */
   private async announce(): Promise<void> {
     const { name, verdict } = this;
     const { isEmpty } = verdict;
@@ -367,7 +368,9 @@ class LiveImport {
     this.say([...first, [`To switch ${how}:`, ...steps].join('\n  ')].join('\n'));
   }
 
-  /** Returns what clients may miss in the cluster, although nothing is lost. */
+  /**
+   * Returns what clients may need before they can use the cluster, even though no data was lost.
+   */
   private async notes(): Promise<string[]> {
     const { notes } = this.audit!;
     if (this.destination.isSharded)
@@ -381,7 +384,10 @@ class LiveImport {
     ];
   }
 
-  /** Throws if the old server must not hand over. It may use a command that was printed earlier. */
+  /**
+   * Throws if the old server must not hand over. The verdict is checked again, because the operator
+   * may run a FAILOVER command that was printed before a loss occurred.
+   */
   private async approve(): Promise<void> {
     try {
       await this.auditWithin(approveMs);
@@ -405,7 +411,7 @@ class LiveImport {
   private async switchSteps(): Promise<readonly string[]> {
     const [part] = this.parts;
     const { address } = part!.follower!;
-    // Without confirmed events, Ctrl-C copies all keys again, which could outlast a pause.
+    // If events may be disabled, Ctrl-C copies all keys again, which could outlast a write pause.
     if (address === null && (await Promise.all(this.readers.map(hasEvents))).includes(false)) {
       return stopSteps;
     }
@@ -431,7 +437,7 @@ class LiveImport {
       throw new CommandError(`stopped before the last changes were copied. ${next}`);
     }
     await this.auditWithin(finishMs);
-    // If clients have written since, the next import finds that out.
+    // Record how far the feed is free of client writes, so that a resumed import checks the rest.
     await this.foreign!.next();
     for (const { progress } of this.parts) {
       progress.seen(this.foreign!.since);
@@ -443,7 +449,7 @@ class LiveImport {
     );
   }
 
-  /** Serves the changes of the cluster to the old server, until the operator ends that. */
+  /** After the switch, replicates the cluster's changes to the old server until Ctrl-C. */
   private async lead(stopped: Promise<undefined>): Promise<void> {
     const { name } = this;
     const has = this.verdict.isEmpty

@@ -1,7 +1,8 @@
 /**
- * The port at which the old server finds its new master. After `FAILOVER` it holds its writes until
- * its replica has all of them, and then asks that replica to follow it. From then on it gets every
- * change of the cluster, so that its users can return.
+ * The port that acts as the old server's new master when a live import switches over. After
+ * `FAILOVER`, the old server pauses its writes until its replica, the import, has all of them. It
+ * then connects here as a replica and receives all of the cluster's changes, so that users can
+ * switch back.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -19,18 +20,20 @@ import { moveLimits } from '../limits.js';
 import { FollowerServer, type TakeOver } from '../psync/follower-server.js';
 
 export interface NextMasterOptions extends ExportOrder {
-  /** Where to listen. Null for any port at the address that the source sees. */
+  /**
+   * Where to listen. If null, a free port on the replication connection's local address is used.
+   */
   readonly address: HostPort | null;
   readonly listenPassword: string | undefined;
   /**
-   * Resolves when the cluster has all changes of the source up to this offset, and copies none
-   * afterwards. Null if the old server must not follow the cluster.
+   * Resolves once the cluster has all of the source's changes up to the offset, and the import has
+   * stopped copying. Null if the old server must not follow the cluster.
    */
   readonly takeOver: TakeOver | null;
 }
 
 export class NextMaster {
-  /** What the old server must send as masterauth. It is empty if no other machine can connect. */
+  /** The old server's `masterauth`. By default it is random, or empty on a loopback address. */
   password = '';
   private readonly changes: ClusterChanges;
   private server: FollowerServer | null = null;
@@ -40,7 +43,7 @@ export class NextMaster {
     this.changes = new ClusterChanges(options);
   }
 
-  /** Listens if it does not yet, and returns the address for the source. */
+  /** Opens the port if necessary, and returns the address that the source should connect to. */
   async addressFor(localAddress: string): Promise<HostPort> {
     const local = withoutMapping(localAddress);
     this.listening ??= this.listen(this.options.address ?? { host: local, port: 0 });
@@ -54,7 +57,7 @@ export class NextMaster {
     this.password = listenPassword ?? usual;
     const server = new FollowerServer({
       source: this.changes,
-      // The old server may have a masteruser for its own replication.
+      // Accept any user name, because the old server may already have `masteruser` set.
       login: { user: null, password: this.password },
       backlogBytes: moveLimits.followerBacklogBytes,
       note: this.options.operator.say,

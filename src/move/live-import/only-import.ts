@@ -1,6 +1,7 @@
 /**
- * Makes sure that no two imports copy the same keys into a cluster at once. Each one subscribes to
- * a channel that is named after its keys, and the cluster lists the channels of all nodes.
+ * Prevents two imports from copying the same keys into a cluster at the same time. A pub/sub
+ * subscription serves as an advisory lock: each import subscribes to a channel named after its
+ * keys, and PUBSUB CHANNELS lists the channels on all nodes.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,7 +14,7 @@ import type { Reply } from '../../resp/reply.js';
 
 const channelPrefix = 'tgcache:import:';
 const answerMs = 5000;
-/** The connection of an import that was killed may last a moment longer. */
+/** Retry for a while, because a killed import's subscription may linger briefly. */
 const triesMax = 10;
 const pauseMs = 300;
 
@@ -21,7 +22,7 @@ export class OnlyImport {
   private session: RespSession | null = null;
   private readonly channel: string;
 
-  /** `keys` says which keys are copied. */
+  /** `keys` identifies the sources and the selection of keys that this import copies. */
   constructor(
     private readonly nodes: NodeFinder,
     keys: string,
@@ -46,7 +47,7 @@ export class OnlyImport {
     const names = await writer
       .ask(['PUBSUB', 'CHANNELS', `${channelPrefix}*`])
       .catch((error: Error) => {
-        // A user who may not subscribe is not noticed by others either.
+        // A user without pub/sub permissions can't take part in the lock, and proceeds without it.
         if (/no permissions/i.test(error.message)) return [];
         throw error;
       });

@@ -1,6 +1,6 @@
 /**
- * A file with the position up to which the cluster has all changes of a source, so that an import
- * continues there after a restart.
+ * Saves a live import's progress in a JSON file, so that it can resume after a restart instead of
+ * copying all keys again.
  */
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { z } from 'zod';
@@ -16,17 +16,19 @@ const schema = z.object({
   about: z.string(),
   /** The source, and which of its keys are copied. */
   what: z.string(),
-  /** A session of TGCACHE ONCE for each shard, which only the one that created it knows. */
+  /**
+   * The cluster's fingerprint: one TGCACHE ONCE session per shard, which no other cluster knows.
+   */
   cluster: z.string(),
-  /** Null if all keys must be copied. */
+  /** The replication position that the cluster has reached. Null if all keys must be copied. */
   position: z.object({ id: z.string(), offset: z.number(), database: z.number() }).nullable(),
-  /** The process of the source (source-history.ts). */
+  /** The source's `run_id`, which source-history.ts uses to detect a restart. */
   source: z.string().nullable(),
-  /** Clients have changed nothing in the cluster up to this ID. Null if that is not known. */
+  /** The change feed ID up to which no client has written to the cluster. Null if unknown. */
   lastChange: z.string().nullable(),
   /** False if the import was interrupted, so that it may have written more since `lastChange`. */
   isEnded: z.boolean(),
-  /** What was left out. Files of 0.4.0 do not say it. */
+  /** What was left out, and the audit's state. Files written by release 0.4.0 lack this field. */
   findings: findingsSchema.optional(),
 });
 export type Saved = Readonly<z.infer<typeof schema>>;
@@ -36,7 +38,7 @@ const about = 'Progress of tgcache-node import. Delete it to copy all keys again
 export class SavedProgress {
   private saved: Saved | null = null;
   private lastChange: string | null = null;
-  /** Identifies the process of the source that was followed last. Null if that is not known. */
+  /** The `run_id` of the source process that was followed last. Null if it isn't known. */
   source: string | null = null;
 
   constructor(
@@ -45,7 +47,7 @@ export class SavedProgress {
     private readonly findings: () => Findings,
   ) {}
 
-  /** Returns the cluster of an earlier import of the same keys, or null. */
+  /** Returns the progress of an earlier import of the same keys, or null if there is none. */
   read(): Saved | null {
     let text: string;
     try {
@@ -78,13 +80,13 @@ export class SavedProgress {
     this.saved = next;
   }
 
-  /** Remembers up to where all changes of the cluster are those of the import. */
+  /** Saves the change feed ID up to which only the import has written to the cluster. */
   seen(lastChange: string | null): void {
     this.lastChange = lastChange;
     if (this.saved !== null) this.write(this.saved.cluster, this.saved.position);
   }
 
-  /** Call it when nothing more is copied. */
+  /** Records that the import stopped cleanly and won't write anything more. */
   end(): void {
     if (this.saved !== null) this.write(this.saved.cluster, this.saved.position, true);
   }

@@ -1,4 +1,7 @@
-/** Keeps the search indexes in the cluster as the sources have them. They cause no events. */
+/**
+ * Keeps the cluster's search index definitions in sync with the sources' during a live import. They
+ * are polled, because changes to indexes don't trigger keyspace events.
+ */
 
 import { parseInfo } from '../../admin/client/info.js';
 import type { OnceWriter } from '../../admin/client/once-writer.js';
@@ -15,18 +18,23 @@ const advice = 'If no client needs these indexes, delete them at the source with
 const bytes = (text: string) => Buffer.from(text, 'latin1');
 const thingOf = (name: string) => ({ kind: 'other', name: `index ${name}` }) as const;
 
-/** Returns true for the data in an RDB file, and the commands, whose effect IndexCopier copies. */
+/**
+ * Returns true if `name` is an RDB module type or a command that defines search indexes.
+ * `IndexCopier` covers these, so they don't count as lost module data.
+ */
 export function isAboutIndexes(name: string): boolean {
   return /^(ft_index0|scdtype00|_?ft\._?(create|alter|drop|dropindex)(ifn?x)?)$/.test(name);
 }
 
 export class IndexCopier {
-  /** The definitions that have come from a source, by name. Others in the cluster are kept. */
+  /**
+   * The definitions that came from a source, by name. The cluster's other indexes are left alone.
+   */
   readonly copied = new Map<string, string>();
   private writer: Writer | null = null;
 
   constructor(
-    /** Opens a connection of its own, because that for keys may be in any database. */
+    /** Opens a separate connection, because the one for keys may have any database selected. */
     private readonly connect: () => Promise<Writer>,
     private readonly verdict: Verdict,
     /** With shards, each one has a copier for the indexes whose names are in its slots. */
@@ -57,7 +65,7 @@ export class IndexCopier {
     const { copied, verdict } = this;
     for (const name of wanted.keys()) if (!this.isOwn(bytes(name))) wanted.delete(name);
     if (wanted.size + copied.size === 0) return [];
-    // A flush may have deleted those that were copied.
+    // List the cluster's indexes, because a flush may have deleted some that were copied.
     const list = await this.ask('FT._LIST');
     if (list instanceof Error) return list;
     const present = new Set(listOf(list).map(textOf));

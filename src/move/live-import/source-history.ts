@@ -1,6 +1,6 @@
 /**
- * Notices when a source comes back from a restart with older keys, as from an old file. To follow
- * it would take from the cluster what the source has lost.
+ * Detects a source that has restarted with older data, for example from an outdated RDB file.
+ * Following it would make the cluster lose the same writes that the source lost.
  */
 
 import { parseInfo } from '../../admin/client/info.js';
@@ -13,13 +13,13 @@ export class SourceHistory {
   constructor(
     private readonly reader: Pick<SourceReader, 'must'>,
     private readonly name: string,
-    /** Remembers the process of the source that was followed last. */
+    /** Stores the `run_id` of the source process that was followed last. */
     private readonly progress: Pick<SavedProgress, 'source'>,
   ) {}
 
   /**
-   * Call it before the source is followed from this position, up to which all changes are known.
-   * Throws CommandError if the source may lack some of them.
+   * Call this before resuming replication from `known`, the position up to which changes have been
+   * received. Throws CommandError if the source may have lost some of those changes.
    */
   async check(known: Position | null): Promise<void> {
     const process = (await this.info('server')).get('run_id') ?? null;
@@ -37,14 +37,14 @@ export class SourceHistory {
 
   private async includes({ id, offset }: Position): Promise<boolean> {
     const persistence = await this.info('persistence');
-    // Until then it does not know its earlier position.
+    // The source only knows its previous replication position once it has finished loading.
     if (persistence.get('loading') === '1') throw new Error('it is still loading its keys');
     const replication = await this.info('replication');
     const number = (name: string) => Number(replication.get(name));
     if (replication.get('master_replid') === id) return number('master_repl_offset') >= offset;
-    // A master that has saved its keys when it ended, or the replica that has replaced it.
+    // The old ID becomes `master_replid2` after a clean shutdown with a save, or a promotion.
     if (replication.get('master_replid2') === id) return number('second_repl_offset') > offset;
-    // An append-only file has every change, but not the position.
+    // An append-only file preserves every change, but not the replication position.
     return persistence.get('aof_enabled') === '1';
   }
 

@@ -1,4 +1,7 @@
-/** All parts that copy the keys of one source, which may be one master of a Redis Cluster. */
+/**
+ * Assembles the components that copy keys from one source, and resumes their saved progress. An
+ * import from a Redis Cluster has one of these per master.
+ */
 
 import path from 'node:path';
 import type { ClusterWriter } from '../import/cluster-writer.js';
@@ -24,14 +27,14 @@ export interface SourceImportOptions {
   readonly scope: Scope;
   readonly match: string | null;
   readonly db: readonly unknown[];
-  /** The file of the progress, or undefined for the usual one. */
+  /** The path of the progress file, or undefined for the default. */
   readonly state: string | undefined;
   readonly isOnlySource: boolean;
-  /** Whether the cluster becomes a copy of the source, whatever each of them has. */
+  /** True with `--replace`, which makes the cluster a copy of the source whatever either holds. */
   readonly replaces: boolean;
-  /** Whether the import may continue, because nobody has changed the keys in the cluster since. */
+  /** Returns true if the import can resume, because no client has changed the cluster's keys. */
   readonly mayContinue: (saved: Saved) => Promise<boolean>;
-  /** The losses of this source. */
+  /** Records what couldn't be copied from this source. */
   readonly verdict: Verdict;
   readonly audit: Audit;
   readonly onWarning: (message: string) => void;
@@ -59,7 +62,7 @@ export class SourceImport {
     this.progress = new SavedProgress(path.resolve(file), what, findings);
   }
 
-  /** Returns whether the cluster has the keys of an earlier import, as that has left them. */
+  /** Loads the saved progress. Returns true if the cluster is as an earlier import left it. */
   async resume(): Promise<boolean> {
     const { mayContinue, replaces, writer } = this.options;
     const saved = this.progress.read();
@@ -71,7 +74,9 @@ export class SourceImport {
     return isKnown;
   }
 
-  /** Takes the findings of an earlier import. Returns false if all keys must be copied again. */
+  /**
+   * Restores an earlier import's losses and audit. Returns false if all keys must be copied again.
+   */
   private restore({ findings }: Saved): boolean {
     const { audit, replaces, verdict } = this.options;
     if (findings === undefined || !audit.restore(findings)) return false;
@@ -110,7 +115,7 @@ export class SourceImport {
       unreported: new UnreportedChanges({ reader, keys, scope, match, canScanTypes }),
       send: (words) => writer.run(words),
       latestOffset: () => reader.offset(),
-      // A Redis Cluster replaces a master that has failed.
+      // Skip the restart check for a Redis Cluster, which replaces a failed master by itself.
       checkHistory: async (known) => (isOnlySource ? history.check(known) : undefined),
     });
     return this.follower;

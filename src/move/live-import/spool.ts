@@ -1,6 +1,7 @@
 /**
- * Keeps the full copy of a source on disk. A source that had to wait until the cluster has all keys
- * would collect its changes in memory, and drop the connection.
+ * Buffers a source's snapshot in a temporary file, so that it can be received at full speed. If the
+ * source had to wait for the cluster to load each key, new changes would pile up in its memory
+ * until it dropped the connection.
  */
 import { unlinkSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
@@ -17,8 +18,8 @@ export class Spool {
   ) {}
 
   /**
-   * The file has no name from now on, so it disappears with this process. An existing file is never
-   * overwritten.
+   * Creates the file and unlinks it immediately, so that it disappears with this process. An
+   * existing file is never overwritten.
    */
   static async create(name: string): Promise<Spool> {
     try {

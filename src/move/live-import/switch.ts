@@ -1,4 +1,7 @@
-/** Says how clients switch from a source to the cluster, and what is wrong if that hangs. */
+/**
+ * Builds the instructions for switching clients from a source to the cluster, and diagnoses a
+ * FAILOVER that hangs.
+ */
 
 import { parseInfo } from '../../admin/client/info.js';
 import { formatHostPort, type HostPort } from '../../net/host-port.js';
@@ -13,7 +16,7 @@ export const stopSteps: readonly string[] = [
   'point all clients at the cluster.',
 ];
 
-/** Returns how to hold the writes of sources without FAILOVER. */
+/** Returns the instructions for pausing writes on sources that can't use FAILOVER. */
 export function pauseSteps(
   sources: readonly Source[],
   { canHoldWrites }: Pick<SourceServer, 'canHoldWrites'>,
@@ -26,14 +29,17 @@ export function pauseSteps(
   ];
 }
 
-/** For each command of a switch: its permission, and arguments that no server accepts. */
+/**
+ * For each command in the instructions: how it appears there, the ACL rule that it needs, and a
+ * harmless probe whose arguments no server accepts.
+ */
 const probes = [
   ['config set', '+config|set', ['CONFIG', 'SET', 'no-such-setting', '']],
   ['failover to', '+failover', ['FAILOVER', 'no-such-option']],
   ['client pause', '+client|pause', ['CLIENT', 'PAUSE', 'no-time']],
 ] as const;
 
-/** Returns what must be done first if the user of the import may not run these steps. */
+/** Returns an instruction to grant any permissions that the import's user lacks for these steps. */
 export async function rightsFor(
   steps: readonly string[],
   { login }: Source,
@@ -77,8 +83,8 @@ export class Failover {
   }
 
   /**
-   * Returns what to do if the source refuses writes, but cannot connect to its new master. It would
-   * try that forever. Returns null if all is well, or was reported before.
+   * Returns advice if the source refuses writes but can't connect to its new master, which it would
+   * retry forever. Returns null if all is well or the problem was already reported.
    */
   async trouble(): Promise<string | null> {
     const info = parseInfo(String(await this.reader.must(0, ['INFO', 'replication'])));
@@ -86,7 +92,7 @@ export class Failover {
       info.get('master_failover_state') === 'failover-in-progress' &&
       info.get('master_link_status') === 'down';
     const isNew = isHanging && this.isSuspected && !this.isReported;
-    // Right after FAILOVER this state is normal.
+    // This state is normal right after FAILOVER, so it must be seen twice in a row.
     this.isSuspected = isHanging;
     this.isReported = isHanging && (this.isReported || isNew);
     if (!isNew) return null;

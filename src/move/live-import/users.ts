@@ -1,6 +1,6 @@
 /**
- * Copies the users of the sources to the cluster, because neither the copy of their keys nor the
- * stream of changes contains them. Users that the cluster had already are never changed.
+ * Copies the sources' ACL users to the cluster, because neither the snapshot nor the replication
+ * stream contains them. Users that the cluster already had are never changed.
  */
 
 import { createHash } from 'node:crypto';
@@ -9,7 +9,7 @@ import type { Reply } from '../../resp/reply.js';
 import { isUnknown, type SourceReader, withRights } from '../source/source-reader.js';
 import type { Verdict } from '../verdict/verdict.js';
 
-/** Rules are the words after the name in a line of ACL LIST. */
+/** Maps each user name to its rules, which are the words after the name in ACL LIST. */
 type Users = ReadonlyMap<string, readonly string[]>;
 
 interface Loss {
@@ -22,14 +22,14 @@ const byHand = 'Create these users in the cluster with the same passwords, or ch
 export class UserCopier {
   /** A digest of the rules of each user that has come from a source. */
   readonly copied = new Map<string, string>();
-  /** What the operator has to know about the password of the user `default`, or null. */
+  /** A message about passwords that the operator must handle manually, or null. */
   note: string | null = null;
   private lost: ReadonlyMap<string, Loss> = new Map();
 
   constructor(
     private readonly writer: Pick<OnceWriter, 'ask'>,
     private readonly verdict: Verdict,
-    /** The user of this import at the sources. It is not copied. */
+    /** The user that this import logs in as at the sources. It isn't copied. */
     private readonly own: string | undefined,
   ) {}
 
@@ -55,7 +55,7 @@ export class UserCopier {
     const refusal = lists.flat().find((list) => list instanceof Error);
     this.note = null;
     if (refusal !== undefined) {
-      // Before Redis 6.0 there is only a password, and services manage their users elsewhere.
+      // Redis before 6.0 only has a password, and managed services keep their users elsewhere.
       if (isUnknown(refusal)) this.note = "users and passwords, which can't be read";
       else lost.set('', unseen(withRights(refusal.message)));
       return [];
@@ -98,7 +98,7 @@ export class UserCopier {
         const line = `the user ${name} has a different password in the cluster`;
         const command = `ACL SETUSER ${name} resetpass ${loginOf(rules)}`;
         const advice = `To use the source's password, run: ${command}`;
-        // Each cluster has this user, with a password that its operator has chosen.
+        // Every cluster has its own `default` user, so a different password isn't a loss.
         if (name === 'default') this.note = `${line}. ${advice}`;
         else lost.set(name, { line, advice });
       }
@@ -106,9 +106,9 @@ export class UserCopier {
     return names;
   }
 
-  /** Returns why the user cannot be created, or null. */
+  /** Creates or replaces a user. Returns the reason if that fails, or null. */
   private async set(name: string, rules: readonly string[]): Promise<string | null> {
-    // Valkey 9.1 names the databases of each user and selector. Here all users have all of them.
+    // Valkey 9.1 can restrict users and selectors to some databases, but tgcache can't.
     if (rules.some((rule) => /(^|[( ])(db=|resetdbs\b)/.test(rule))) {
       return 'may use only some databases, which tgcache cannot enforce';
     }

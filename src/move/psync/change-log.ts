@@ -1,7 +1,7 @@
 /**
- * The newest commands for the followers, as one stream of bytes that all of them read. A position
- * in it is an offset in the sense of PSYNC. Followers that read slowly take no memory of their own:
- * the oldest bytes are dropped, whether they were read or not.
+ * The replication backlog: the most recent commands, stored as one byte stream that all followers
+ * read. Positions in it are PSYNC offsets. The oldest bytes are dropped whether or not they have
+ * been read, so a slow follower uses no extra memory.
  */
 import { randomBytes } from 'node:crypto';
 import { encodeCommand } from '../../resp/words.js';
@@ -32,7 +32,7 @@ export class ChangeLog {
     return this.pieces[0]!.from;
   }
 
-  /** Begins another stream at this position. Nobody can continue in the old one. */
+  /** Starts a new stream with a new ID at this position. The old one can no longer be resumed. */
   restart(at = 0): void {
     this.id = newId();
     this.end = at;
@@ -40,7 +40,9 @@ export class ChangeLog {
     this.database = null;
   }
 
-  /** Returns a position for followers that have no selected database yet. */
+  /**
+   * Returns the position at which a new follower can start, and makes the next write send SELECT.
+   */
   begin(): number {
     this.database = null;
     return this.end;
@@ -74,7 +76,7 @@ export class ChangeLog {
     const used = this.end - last.from;
     if (bytes.length <= last.bytes.length - used) bytes.copy(last.bytes, used);
     else {
-      // Positions have no gaps, so the last piece ends with what it contains.
+      // Trim the last piece to its used length, so that there is no gap before the next one.
       this.pieces[this.pieces.length - 1] = { ...last, bytes: last.bytes.subarray(0, used) };
       const isLong = bytes.length > pieceBytes;
       const next = isLong ? bytes : Buffer.allocUnsafeSlow(pieceBytes);

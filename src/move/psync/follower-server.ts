@@ -1,6 +1,6 @@
 /**
- * A port from which Redis, Valkey and other programs that speak PSYNC replicate. They first get all
- * keys, and then every change. See README.md for how to use it.
+ * Acts as a Redis master for Redis, Valkey and other programs that speak PSYNC. Each follower first
+ * gets a snapshot of all keys, and then every change. See README.md for how to use it.
  */
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,8 +15,9 @@ import { FullCopy } from './full-copy.js';
 import type { ChangeSink, Command, KeysAndChanges } from './keys-and-changes.js';
 
 /**
- * Waits until the source has everything up to this offset of the stream of the old master. Then it
- * calls `prepare`, after which the changes of the source reach that server, and takes over.
+ * Handles a FAILOVER from the old master. It must wait until `source` has everything up to this
+ * offset in the old master's stream, and then call `prepare`, after which the source's changes are
+ * replicated to the old master.
  */
 export type TakeOver = (id: string, offset: number, prepare: () => Promise<void>) => Promise<void>;
 
@@ -25,19 +26,21 @@ export interface FollowerServerOptions {
   readonly login: FollowerLogin;
   /** At least this many bytes of the newest changes are held in memory, for all followers. */
   readonly backlogBytes: number;
-  /** Receives what happens to followers, as lines for operators. */
+  /** Receives messages about the followers, for the operator. */
   readonly note: (line: string) => void;
   /**
    * Called when a Redis that this program follows hands over with FAILOVER. That Redis then
    * continues as a follower without a copy of the keys. If absent, such requests are refused.
    */
   readonly takeOver?: TakeOver;
-  /** The maximum time without any sign that a follower reads. The default is that of Redis. */
+  /**
+   * Followers that are silent for this long are disconnected. The default is Redis's 60 seconds.
+   */
   readonly silenceMsMax?: number;
 }
 
 const tickMs = 1000;
-/** Followers notice within a minute that a connection is lost. */
+/** Send regular pings, because a follower treats a minute of silence as a lost connection. */
 const pingEveryTicks = 10;
 const silenceMsDefault = 60_000;
 const waitStepMs = 10;
@@ -50,11 +53,11 @@ export class FollowerServer {
   private readonly log: ChangeLog;
   private readonly listener: Listener;
   private copy: FullCopy | null = null;
-  /** Resolves when the changes are written to the log. Null before the first follower. */
+  /** Resolves once the source has started to feed the log. Null before the first follower. */
   private begun: Promise<void> | null = null;
   private timer: NodeJS.Timeout | undefined;
   private ticks = 0;
-  /** The ID and offset at which a master has handed over, or an empty text. */
+  /** The replication ID and offset at which a master handed over, or '' if none has. */
   private takenOverAt = '';
 
   constructor(private readonly options: FollowerServerOptions) {
@@ -141,7 +144,10 @@ export class FollowerServer {
     return this.begun;
   }
 
-  /** Returns the copy that others are getting, unless it is old. The caller releases it. */
+  /**
+   * Returns the snapshot that other followers are receiving, or a new one if there is none or it is
+   * too old. The caller must release it.
+   */
   private async currentCopy(): Promise<FullCopy> {
     await this.begin();
     const { log, options } = this;
@@ -152,7 +158,7 @@ export class FollowerServer {
     return this.copy;
   }
 
-  /** Begins another stream at this offset. All followers but one have to copy the keys again. */
+  /** Starts a new stream at this offset. All followers except `kept` need a full copy again. */
   private restart(at: number, kept: Follower | null): void {
     this.log.restart(at);
     this.takenOverAt = '';
@@ -164,7 +170,7 @@ export class FollowerServer {
   private async takeOver(follower: Follower, id: string, offset: number): Promise<void> {
     const { takeOver } = this.options;
     if (takeOver === undefined) throw new Error('this port does not take part in a FAILOVER');
-    // It asks again if it has lost the connection before the answer. The log has what it needs.
+    // The old master retries if it lost the connection before our reply. The log is already set up.
     const place = `${id} ${offset}`;
     if (place === this.takenOverAt) return;
     await takeOver(id, offset, async () => {
@@ -186,8 +192,8 @@ export class FollowerServer {
   }
 
   private async wait(followers: number, isOver: () => boolean): Promise<number | string> {
-    // Right after REPLICAOF the first follower may not have connected yet. And only its copy of all
-    // keys shows what it cannot get.
+    // Wait until a follower has its snapshot. Right after REPLICAOF it may not have connected yet,
+    // and only writing the snapshot reveals the keys that it can't receive.
     const isWaiting = () => this.status().every(({ state }) => state === 'waiting');
     while (isWaiting() && followers > 0 && !isOver()) await sleep(waitStepMs);
     let end = Number.POSITIVE_INFINITY;
@@ -210,7 +216,7 @@ export class FollowerServer {
     return lacking ?? reached();
   }
 
-  /** The answer to INFO, with the fields of Redis. */
+  /** Returns the reply to INFO, in the format of Redis's replication section. */
   private info(): string {
     const { log } = this;
     const followers = this.status();

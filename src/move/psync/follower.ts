@@ -1,7 +1,7 @@
 /**
- * One connection to the port for followers: a server that replicates from here, or a client that
- * asks for their status. It first sends all keys if necessary, and then the changes, as fast as the
- * other side reads them.
+ * Handles one connection to the PSYNC port, from either a replica or a client that asks for the
+ * replicas' status. A replica is sent a snapshot if it needs one, and then the stream of changes,
+ * as fast as it reads them.
  */
 
 import { createHash, timingSafeEqual } from 'node:crypto';
@@ -24,14 +24,14 @@ export interface FollowerLogin {
 
 /** The state of a follower, as operators see it. */
 export interface FollowerStatus {
-  /** Where it comes from, with the port on which it listens. */
+  /** The follower's IP address and the port that it listens on. */
   readonly address: string;
-  /** Waits until the keys are read, receives them, loads them, or receives changes. */
+  /** Whether it is waiting for the snapshot, receiving it, loading it, or receiving changes. */
   readonly state: 'waiting' | 'copying' | 'loading' | 'following';
-  /** The size of all keys, and how much of it was sent. 0 if the changes suffice. */
+  /** The snapshot's size and how much of it has been sent. Both are 0 after a partial resync. */
   readonly copyBytes: number;
   readonly sentBytes: number;
-  /** Changes that it has not confirmed, in bytes. */
+  /** The number of bytes of changes that the follower hasn't acknowledged. */
   readonly behindBytes: number;
   /** Time since its last sign of life. */
   readonly silentMs: number;
@@ -41,15 +41,19 @@ export interface FollowerStatus {
 export interface FollowerParts {
   readonly log: ChangeLog;
   readonly login: FollowerLogin;
-  /** Maximum time without any sign that the other side reads. */
+  /** The connection is closed if the other side neither reads nor sends for this long. */
   readonly silenceMsMax: number;
   /** Called before a follower gets anything. */
   readonly admit: () => void;
-  /** Begins to follow the changes, if nobody did before, and returns all keys of a later moment. */
+  /**
+   * Starts following the source's changes if necessary, and returns a snapshot taken after that.
+   */
   readonly copy: () => Promise<FullCopy>;
   /** Prepares for a Redis that hands over to this program. Throws if that is not possible. */
   readonly takeOver: (id: string, offset: number) => Promise<void>;
-  /** Waits for this number of followers. Returns how many have everything, or why none can. */
+  /**
+   * Implements WAIT. Returns how many followers have caught up, or a message if data is missing.
+   */
   readonly wait: (followers: number, isOver: () => boolean) => Promise<number | string>;
   readonly info: () => string;
   readonly note: (line: string) => void;
@@ -62,17 +66,18 @@ export class Follower {
   private readonly parser = new RequestParser();
   private state: FollowerStatus['state'] | 'client' | 'closed' = 'client';
   private isLoggedIn: boolean;
-  /** The format that it can read, as far as its handshake shows. Null if it is no server. */
+  /** The format that the follower can read, judging by its handshake. Null if it isn't a server. */
   reads: TargetName | null = null;
   private listeningPort = '';
   private copy: FullCopy | null = null;
   private sentBytes = 0;
   /** The next position in the log to send. */
   private position = 0;
-  /** What the follower has confirmed, or -1. */
+  /** The last offset that the follower acknowledged, or -1. */
   private confirmed = -1;
   /** Whether it has received all keys, but confirmed nothing since. */
   private isLoading = false;
+  /** True while the socket's write buffer is full. */
   private isFull = false;
   private aliveAtMs = performance.now();
   private drained = () => {};
@@ -142,9 +147,9 @@ export class Follower {
 
   /** Called every second. */
   tick(): void {
-    // Redis ignores empty lines, but knows that the connection works.
+    // Send an empty line as a keepalive while the snapshot is being prepared.
     if (this.state === 'waiting') return void this.socket.write('\n');
-    // Clients that wait for an answer are silent.
+    // Don't time out ordinary clients, which are silent while they wait for a reply.
     if (this.state === 'client' && this.isLoggedIn) return;
     if (performance.now() - this.aliveAtMs > this.parts.silenceMsMax) {
       this.end('has stopped responding');
@@ -166,7 +171,7 @@ export class Follower {
   }
 
   private reply(text: string): void {
-    // What follows PSYNC are only keys and changes.
+    // After PSYNC, a reply would corrupt the replication stream.
     if (this.state === 'client') this.socket.write(text);
   }
 
@@ -219,7 +224,8 @@ export class Follower {
         this.listeningPort = args.text(at + 1, 5);
         this.reads ??= 'redis7.0';
       }
-      // Redis sends this from 8.0 on, but does not say whether it has modules.
+      // Redis sends this since 8.0. It doesn't say whether it has modules, so assume that it
+      // doesn't.
       if (args.is(at, 'CAPA') && args.is(at + 1, 'RDB-CHANNEL-REPL')) this.reads = 'redis7.4';
       // Only Valkey sends its version.
       const version = args.is(at, 'VERSION') ? Number.parseInt(args.text(at + 1, 5), 10) : 0;
@@ -228,7 +234,9 @@ export class Follower {
     this.reply(okay);
   }
 
-  /** Answers PSYNC. The arguments are the stream that the follower knows, and the next offset. */
+  /**
+   * Handles PSYNC, whose arguments are the follower's replication ID and the next offset it needs.
+   */
   private async start(args: Args): Promise<void> {
     const { log, note, takeOver } = this.parts;
     this.parts.admit();
@@ -267,7 +275,7 @@ export class Follower {
     } catch (error) {
       if (this.isClosed) return;
       note(`${this.address} did not receive all keys: ${(error as Error).message}`);
-      // It connects again at once, and each copy of all keys is work for the source.
+      // Delay the disconnect, because the follower will retry immediately and snapshots are costly.
       await sleep(moveLimits.followerRetryMs, undefined, { ref: false });
       if (!this.isClosed) this.end('was disconnected, so that it will try again');
     }
@@ -317,7 +325,7 @@ export class Follower {
   }
 }
 
-/** Texts of equal length can be compared in constant time. */
+/** Hashes a password, because a constant-time comparison needs inputs of equal length. */
 function digest(text: string | Buffer): Buffer {
   return createHash('sha256').update(text).digest();
 }

@@ -1,4 +1,7 @@
-/** All keys at one moment, as a temporary RDB file that several followers read. */
+/**
+ * A snapshot of all keys for a full resync. It is stored in a reference-counted temporary RDB file,
+ * so that several followers can share it.
+ */
 import type { FileHandle } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { openUnnamed } from '../unnamed-file.js';
@@ -14,7 +17,7 @@ export class FullCopy {
   private readers = 0;
   private hasFailed = false;
 
-  /** A written copy contains exactly the changes before this position of that stream. */
+  /** The written snapshot contains exactly the changes before this offset in the stream `logId`. */
   from = 0;
   logId = '';
 
@@ -23,11 +26,11 @@ export class FullCopy {
       this.from = log.begin();
       this.logId = log.id;
     });
-    // Each reader gets the error.
+    // Avoid an unhandled rejection. Each reader sees the error when it awaits `written`.
     this.written.catch(() => {});
   }
 
-  /** Call release() for each reader. */
+  /** Adds a reader, which must call `release` when it is done. */
   retain(): void {
     this.readers++;
   }
@@ -42,7 +45,10 @@ export class FullCopy {
     return this.readers > 0;
   }
 
-  /** Whether another follower can begin with this copy. */
+  /**
+   * Returns true if a new follower can share this snapshot, because it is still being written, or
+   * was taken at `fromMin` or later and the log still has the changes since.
+   */
   isUsable({ id, start }: ChangeLog, fromMin: number): boolean {
     if (!this.isUsed || this.hasFailed) return false;
     return this.length === null || (this.logId === id && this.from >= Math.max(start, fromMin));

@@ -1,4 +1,6 @@
-/** What the followers of a FollowerServer get. The caller implements it. */
+/**
+ * The interface through which a `FollowerServer` gets its snapshots and changes from the caller.
+ */
 import type { Word } from '../../resp/words.js';
 import type { TargetName } from '../rdb/targets.js';
 
@@ -14,35 +16,35 @@ export interface ChangeSink {
   /** Each follower runs these commands once, in the order of the calls. */
   write(changes: readonly Change[]): void;
   /**
-   * Some changes are lost, or cannot be expressed as commands. Each follower gets all keys again.
-   * Call it when all later changes will be written.
+   * Makes every follower copy all keys again, because changes were lost or can't be expressed as
+   * commands. Only call it once all later changes are sure to be written.
    */
   restart(): void;
-  /** The size of the changes that are kept for followers. */
+  /** The size of the replication backlog in bytes. */
   readonly bytesMax: number;
 }
 
 export interface KeysAndChanges {
   /**
-   * Called before a follower gets anything, with what each follower says that it can read. If they
-   * need another format than before, the implementation calls `restart`.
+   * Called before a follower is sent anything, with the format that each follower can read. If that
+   * requires a change of format, the implementation must call the sink's `restart`.
    */
   admit(reads: readonly TargetName[]): void;
   /**
-   * Begins to write the changes to `sink`. Resolves when every later change will be written. It is
-   * called once, when the first follower arrives. Later failures are the concern of the
-   * implementation, which retries, and calls `restart` if it missed changes.
+   * Starts writing changes to `sink`, and resolves once every later change is sure to be written.
+   * It is called when the first follower arrives. The implementation must handle later failures
+   * itself, by retrying and by calling `restart` if it missed changes.
    */
   follow(sink: ChangeSink): Promise<void>;
   /**
-   * Passes an RDB file to `save` with all keys at one moment after the call. It may call `save`
-   * again, to begin from the start. Then it calls `place`, when the sink has got exactly the
-   * changes that the file contains.
+   * Passes `save` an RDB snapshot that is taken after this call. It may call `save` again to start
+   * over. It then calls `place` at the moment when the sink has received exactly the changes that
+   * the snapshot contains.
    */
   copy(save: SaveCopy, place: () => void): Promise<void>;
   /**
-   * Resolves when every change that was acknowledged before the call is written to the sink.
-   * Returns what the followers lack nevertheless, or null.
+   * Resolves once every change acknowledged before the call has been written to the sink. Returns a
+   * description of any data that couldn't be sent, or null.
    */
   caughtUp(): Promise<string | null>;
 }

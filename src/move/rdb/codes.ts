@@ -1,4 +1,7 @@
-/** The first bytes of records that are not keys. That of a key is the kind of its value. */
+/**
+ * The RDB opcodes, which start the records that aren't keys. A key's record starts with its value
+ * type instead, which this code calls its "kind".
+ */
 export const Code = {
   end: 255,
   database: 254,

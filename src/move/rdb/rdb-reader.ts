@@ -1,6 +1,6 @@
 /**
- * Reads the files that Redis and Valkey save, piece by piece and in constant memory. It finds the
- * end of each value but does not decode it, because RESTORE takes the value as it is in the file.
+ * A streaming parser for Redis and Valkey RDB files, which buffers at most one value at a time. It
+ * finds the end of each value without decoding it, because RESTORE accepts the same encoding.
  */
 
 import { Crc64 } from '../../statemachine/api/bytes.js';
@@ -22,15 +22,15 @@ export interface RdbKey {
   readonly type: 'key';
   readonly database: number;
   readonly key: Uint8Array;
-  /** The kind of the value (kindOf). */
+  /** The value's RDB type code, as normalized by `kindOf`. */
   readonly kind: number;
   /** When the key expires, in unix ms, or 0 if it does not. */
   readonly dueMs: number;
   /** The value as it is in the file. Null if it was not wanted, or is too long. */
   readonly value: Uint8Array | null;
-  /** The length of the strings in the value, after they are unpacked. */
+  /** The total length of the value's strings after decompression. */
   readonly valueBytes: number;
-  /** For a value of a module the name of its type, otherwise null. */
+  /** The module's type name if this is a module value, otherwise null. */
   readonly module: string | null;
 }
 
@@ -46,20 +46,20 @@ export interface RdbOther {
 
 export type RdbRecord = RdbKey | RdbOther;
 
-/** The file is damaged, cut off or newer than this program. The message says where. */
+/** The file is damaged, truncated or in a newer format. The message gives the position. */
 export class RdbError extends FileError {}
 
-/** Records about the memory and the slots of Redis, which have no meaning here. */
+/** The opcodes and layouts of records that only matter to Redis's internals, and are skipped. */
 const ignored: ReadonlyMap<number, Shape> = new Map<number, Shape>([
-  // The number of keys, the frequency and idle time of a key, and the size of a slot.
+  // A database's size hint, a key's LFU frequency and LRU idle time, and a hash slot's size.
   [251, ['length', 'length']],
   [249, [1]],
   [248, ['length']],
   [244, ['length', 'length', 'length']],
-  // The idle time in files of Redis Enterprise.
+  // A key's idle time in Redis Enterprise files.
   [107, ['length']],
 ]);
-/** Redis and Valkey use this code for different records: data of modules, and moving slots. */
+/** Redis uses this opcode for modules' key metadata, and Valkey for slot migrations. */
 const codeOfEach = 243;
 const metadata: Shape = [[4, 'module']];
 const movingSlots: Shape = ['string', ['length', 'length']];
@@ -68,13 +68,13 @@ const headerBytes = 9;
 const checksumBytes = 8;
 /** Earlier versions have no checksum. */
 const checksumVersion = 5;
-/** Maximum length of what comes before the bytes of a string. */
+/** Maximum length of a string's header, which holds its encoding and lengths. */
 const headBytesMax = 19;
 /** Each command in an append-only file begins with an asterisk. */
 const firstOfCommand = 42;
 const noBytes = new Uint8Array(0);
 
-/** Yields null while more bytes of the file are needed. */
+/** A parsing step that yields null to suspend itself until more input arrives. */
 type Waiting<T = void> = Generator<null, T, void>;
 
 /** Returns whether a file that begins with these bytes is one of Redis or Valkey. */
@@ -92,7 +92,7 @@ export interface RdbOptions {
   ) => boolean;
   /** Maximum length of a value. Longer ones are skipped. */
   readonly valueBytesMax?: number;
-  /** Called with the number of bytes before more memory is used. */
+  /** Called with the number of additional bytes before they are allocated. */
   readonly onGrow?: (bytes: number) => void;
 }
 
@@ -105,7 +105,7 @@ export class RdbReader {
   private input = new DumpReader(0, noBytes);
   /** Position of the buffer in the file. */
   private bufferAt = 0;
-  /** Position in the buffer up to which the checksum contains the file. */
+  /** The position in the buffer up to which the checksum has been computed. */
   private summed = 0;
   /** Where the value that is being read begins in the buffer, or -1 if it is not kept. */
   private valueFrom = -1;
@@ -239,7 +239,7 @@ export class RdbReader {
     throw new RdbError('the file is damaged: its checksum is wrong');
   }
 
-  /** An append-only file of Redis 4 to 6 begins as an RDB file, and later writes follow. */
+  /** Rejects an append-only file from Redis 4 to 6, which is an RDB file followed by commands. */
   private *refuseCommands(): Waiting {
     yield* this.wait(1);
     if (this.left === 0 || this.buffer[this.input.at] !== firstOfCommand) return;
@@ -307,8 +307,8 @@ export class RdbReader {
   }
 
   /**
-   * Returns the next string of the file itself if all of it is in the buffer, otherwise null. The
-   * generators of this class take longer, and most records are short.
+   * A fast path for `string`, which avoids the cost of generators for the many short records.
+   * Returns null unless the whole string is already in the buffer.
    */
   private wholeString(): Uint8Array | null {
     const { input } = this;
@@ -322,7 +322,7 @@ export class RdbReader {
     return string?.slice() ?? null;
   }
 
-  /** Moves past a value that is one string if all of it is in the buffer. */
+  /** A fast path for `pass`. Returns false unless the value is a single, fully buffered string. */
   private passWhole(shape: Shape): boolean {
     if (shape.length !== 1 || shape[0] !== 'string' || this.left < headBytesMax) return false;
     const { input } = this;
@@ -337,7 +337,7 @@ export class RdbReader {
     return true;
   }
 
-  /** Moves past these parts, as often as they occur. */
+  /** Skips over `times` repetitions of these parts. */
   private *pass(parts: Shape, times = 1): Waiting {
     for (let left = times; left > 0; left--) {
       for (const part of parts) {
@@ -355,7 +355,7 @@ export class RdbReader {
     }
   }
 
-  /** Returns the number of bytes that follow in this part, or -1 if it is damaged. */
+  /** Reads a part's header. Returns the length of its body, or -1 if the header is invalid. */
   private open(part: 'string' | 'length' | 'text'): number {
     const { input } = this;
     if (part === 'string') {
@@ -368,7 +368,7 @@ export class RdbReader {
     return length > 252 ? 0 : length;
   }
 
-  /** Returns the name of the type of a module whose ID comes next, without moving past it. */
+  /** Peeks at the module ID that comes next, and returns the type name that it encodes. */
   private *moduleType(): Waiting<string> {
     yield* this.wait(moduleIdBytes);
     const name = moduleTypeIn(this.buffer.subarray(this.input.at, this.end));
@@ -382,7 +382,10 @@ export class RdbReader {
     }
   }
 
-  /** The elements of an array follow their number and, if there is one, the position to insert. */
+  /**
+   * Skips an array value: its element count, an optional insert position, and then each element's
+   * index, type code and content.
+   */
   private *passElements(): Waiting {
     const count = yield* this.number();
     yield* this.pass([['length']]);
@@ -392,14 +395,14 @@ export class RdbReader {
     }
   }
 
-  /** Moves past the part with this code. */
+  /** Skips the part that `parts` lists for this type code. */
   private *passOne(parts: Shape, code: number): Waiting {
     const part = parts[code];
     if (part === undefined) throw this.damaged();
     yield* this.pass([part]);
   }
 
-  /** Reads a string of the file itself: a name, a key, or the code of functions. */
+  /** Reads a string that isn't part of a value, such as a key, a field or a library's code. */
   private *string(): Waiting<Uint8Array> {
     yield* this.wait(headBytesMax);
     const from = this.input.at;
@@ -444,6 +447,6 @@ export class RdbReader {
   }
 }
 
-/** Parts of the value of a module, and of an element of an array, by their code. */
+/** The layouts of a module value's fields and of an array's elements, indexed by type code. */
 const moduleParts: Shape = [0, 'length', 'length', 4, 8, 'string'];
 const elementParts: Shape = ['string', 8, 8, 'string'];

@@ -1,4 +1,4 @@
-/** Writes the keys and functions of a state as a file that Redis or Valkey loads. */
+/** Serializes a state machine's keys and functions as an RDB file that Redis or Valkey can load. */
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { Crc64, latin1Bytes } from '../../statemachine/api/bytes.js';
 import { DATABASES_MAX } from '../../statemachine/api/keys.js';
@@ -15,13 +15,13 @@ import { Code } from './codes.js';
 import { shownKey, withDatabase } from './shown-key.js';
 import { moduleWords, type Target, type TargetName, targetNamed } from './targets.js';
 
-/** The size at which pieces are passed on. */
+/** Output is buffered until it reaches this size. */
 const pieceBytes = 64 * 1024;
 
 /** Receives each key that the target cannot read, with a line that says why. */
 type OnLeftOut = (database: number, key: Uint8Array, line: string) => void;
 
-/** Receives each key that the target gets without these parts. */
+/** Receives each key that had to be downgraded for the target, with the parts that were dropped. */
 type OnReduced = (database: number, key: Uint8Array, parts: readonly string[]) => void;
 
 /** Yields the file in pieces. */
@@ -37,7 +37,7 @@ export function* writeRdb(
   yield* file.end();
 }
 
-/** A file that is put together from several states. Each method yields its next pieces. */
+/** Builds one RDB file from one or more state machines. Each method yields the next pieces. */
 export class RdbFile {
   /** Number of keys that were written. */
   keys = 0;
@@ -95,11 +95,11 @@ export function leftOutLine(database: number, key: Uint8Array, payload: Uint8Arr
   return withDatabase(`'${shownKey(key)}' ${why}`, database);
 }
 
-/** The highest kind of values in each version of RDB files, from that of Redis 7.0 on. */
+/** The highest value type code in each RDB version, starting with version 10 (Redis 7.0). */
 const kindsByVersion = [19, 21, 25, 26];
 const firstVersion = 10;
 
-/** Returns the beginning of a file for the oldest Redis that reads values up to this kind. */
+/** Returns the file header of the oldest RDB version that supports type codes up to `kindMax`. */
 export function headerFor(kindMax: number): Uint8Array {
   const later = kindsByVersion.filter((kind) => kind < kindMax).length;
   return latin1Bytes(`REDIS00${firstVersion + later}`);
@@ -159,7 +159,7 @@ interface Readable {
   readonly lost: readonly string[];
 }
 
-/** Returns a payload of DUMP as this target reads it. */
+/** Converts a DUMP payload to a form that the target can read, if there is one. */
 export function payloadOf(name: TargetName, payload: Uint8Array): Readable {
   return readableBy(targetNamed(name)!, payload);
 }

@@ -1,14 +1,16 @@
-/** Longer keys are shown up to this length, in bytes. */
+/** Formats keys, which may be long or binary, for messages to operators. */
+
+/** Longer keys are truncated to this many bytes. */
 const shownBytesMax = 200;
 
-/** Returns a key as people can read it: \\xNN stands for what is no visible character. */
+/** Returns a printable form of a key, with \xNN escapes for control characters and binary data. */
 export function shownKey(key: Uint8Array): string {
   const { buffer, byteOffset, length } = key;
   const bytes = Buffer.from(buffer, byteOffset, Math.min(length, shownBytesMax));
   const text = bytes.toString();
   const hex = (char: string) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`;
   const isCut = length > shownBytesMax;
-  // The last character may be cut.
+  // Ignore the last character of a truncated key, because it may have been cut in half.
   const isText = !(isCut ? text.slice(0, -1) : text).includes('\ufffd');
   const shown = isText
     ? text.replace(/\p{Cc}/gu, hex)
@@ -16,7 +18,7 @@ export function shownKey(key: Uint8Array): string {
   return isCut ? `${shown}...` : shown;
 }
 
-/** Adds the database to a line about a key, unless it is the first one. */
+/** Appends the database number to a message about a key, unless it is database 0. */
 export function withDatabase(line: string, database: number): string {
   return database === 0 ? line : `${line} (database ${database})`;
 }

@@ -1,6 +1,6 @@
 /**
- * The servers for which keys can be written: a version, and the modules that it has. A name such as
- * `valkey9+json` or `redis8-bloom` adds a module to those of the version, or takes one away.
+ * Describes which RDB formats and modules each export target supports. A target's name is a server
+ * version, optionally with modules added or removed, such as `valkey9+json` or `redis8-bloom`.
  */
 import type { ValueType } from '../../statemachine/api/values.js';
 
@@ -8,23 +8,23 @@ type Module = NonNullable<ValueType['module']>;
 
 export interface Target {
   readonly header: string;
-  /** The last kind of value that this version reads. */
+  /** The highest RDB value type code (kind) that this version can read. */
   readonly kindMax: number;
   readonly isValkey?: true;
   readonly modules: readonly Module[];
 }
 
-/** The first kind of values in RDB files that has fields with an expiry. */
+/** The lowest RDB type code for hashes whose fields can expire. */
 export const expiringFieldsKind = 22;
 
-/** The kind of streams with producers and released entries. */
+/** The RDB type code for streams with idempotent producers and entries released by XNACK. */
 export const releasedEntriesKind = 27;
 
 /** What modules are called in the names of targets. */
 export const moduleWords: Readonly<Record<Module, string>> = { ReJSON: 'json', bf: 'bloom' };
 const allModules = Object.keys(moduleWords) as Module[];
 
-/** Later versions read what is written for these. */
+/** Files that are written for these versions can also be read by later ones. */
 const versions = {
   'redis7.0': { header: 'REDIS0010', kindMax: 19, modules: [] },
   'redis7.4': { header: 'REDIS0012', kindMax: 25, modules: [] },
@@ -60,7 +60,7 @@ export function targetWith(
 ): TargetName {
   const usual: readonly Module[] = versions[version].modules;
   const changes = allModules.map((module) => {
-    // Valkey calls its module for documents `json`. Its Bloom filters have another format.
+    // Valkey's JSON module is named `json`. Its Bloom filters use an incompatible format.
     const has = isValkey ? module === 'ReJSON' && listed.includes('json') : listed.includes(module);
     return has === usual.includes(module) ? '' : `${has ? '+' : '-'}${moduleWords[module]}`;
   });

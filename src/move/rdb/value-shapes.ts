@@ -1,13 +1,17 @@
 /**
- * Where the values in RDB files end. A file does not say how long a value is, but each kind of
- * value consists of the same parts.
+ * Describes the layout of each RDB value type (kind). An RDB file doesn't record a value's length,
+ * so the reader has to walk through the value's parts to find its end.
  */
 import { valkeyKinds } from '../../statemachine/api/payloads.js';
 
 /**
- * A part of a value: a string, a number that is encoded like a length, a double as text, the fields
- * of a value of a module, the elements of an array, or this number of bytes. A list of parts stands
- * for a count, followed by that many times these parts.
+ * One part of a value's layout:
+ *
+ * - `string` is an RDB string, `length` a length-encoded number, and `text` a double as text.
+ * - `module` is a module value's fields, and `elements` an array's elements.
+ * - A number is that many raw bytes.
+ * - A nested list is a count followed by that many repetitions of the list. For example, a sorted
+ *   set is `[['string', 8]]`: a count, and then a member and an 8-byte score for each entry.
  */
 export type Part =
   | ('string' | 'length' | 'text' | 'module' | 'elements' | number)
@@ -18,7 +22,7 @@ export type Shape = readonly Part[];
 const packed: Shape = ['string'];
 const strings: Shape = [['string']];
 
-/** The format has grown with the features of streams in Redis, up to version 5. */
+/** Returns the layout of a stream in versions 1 to 5 of its format, each of which added fields. */
 function streamShape(version: number): Shape {
   const from = (least: number, ...parts: Shape): Shape => (version >= least ? parts : []);
   const consumer: Shape = ['string', version >= 3 ? 16 : 8, [16]];
@@ -59,12 +63,12 @@ const shapes: ReadonlyMap<number, Shape> = new Map<number, Shape>([
   [valkeyKinds + 22, [['string', 'string', 8]]],
 ]);
 
-/** Returns the parts of a value of this kind (kindOf), or null if they are not known. */
+/** Returns the layout for a type code from `kindOf`, or null if the type is unknown. */
 export function shapeOf(kind: number): Shape | null {
   return shapes.get(kind) ?? null;
 }
 
-/** What the kinds are called that no type of values can restore. */
+/** Describes a value type that tgcache doesn't support, for error messages. */
 export function nameOfKind(kind: number): string {
   if (kind === 28) return 'an array';
   return kind === 7 ? 'a module value' : `a value of type ${kind}`;

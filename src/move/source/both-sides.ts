@@ -1,4 +1,4 @@
-/** Opens the source and the cluster, for a live import or a comparison. */
+/** Connects to the source and to the cluster, for both live imports and comparisons. */
 
 import { CommandError } from '../../admin/command-error.js';
 import type { Operator } from '../../admin/operator.js';
@@ -15,7 +15,7 @@ export interface Sources {
   readonly server: SourceServer;
 }
 
-/** Asks a server what it is. Throws CommandError if it cannot be used for this purpose. */
+/** Identifies a server and finds its masters. Throws CommandError if it doesn't suit `purpose`. */
 export async function findSources(
   source: Source,
   options: ChoiceOptions,
@@ -37,13 +37,13 @@ export async function findSources(
     );
   }
   const sources = server.isCluster ? await mastersOf(reader, source) : [source];
-  // Comparing with a replica is harmless.
+  // `offset` throws if the source is a replica, which is fine to compare with but not to import.
   if (!server.isCluster && purpose === 'import') await reader.offset();
   reader.close();
   return { sources, server };
 }
 
-/** Opens a connection that waits as long as the cluster does not answer. */
+/** Opens a writer that keeps retrying for as long as the cluster is unreachable. */
 export function openWriter(destination: Destination, onWarning: (message: string) => void) {
   return ClusterWriter.open(destination, {
     retryMsMax: Number.POSITIVE_INFINITY,
@@ -51,7 +51,7 @@ export function openWriter(destination: Destination, onWarning: (message: string
   });
 }
 
-/** Returns a function that reports each trouble once, and again only if it lasts. */
+/** Returns a function that prints warnings, repeating the same one at most every 30 seconds. */
 export function warningLog({ say }: Operator): (message: string) => void {
   const printedAtMs = new Map<string, number>();
   return (message) => {

@@ -1,7 +1,7 @@
 /**
- * Remembers which keys the commands of a source have changed. Whoever copies the changes reads the
- * present state of these keys, so a key that was changed many times is copied once. Only for large
- * values the commands are kept too.
+ * Tracks the set of keys that a source has changed. The import later copies each key's current
+ * state, so a key that changed many times is only copied once. For large values the commands
+ * themselves are also kept, so that they can be replayed.
  */
 
 import type { Args } from '../../resp/args.js';
@@ -9,16 +9,16 @@ import { moveLimits } from '../limits.js';
 import type { CommandKeys } from './command-keys.js';
 import { commandsFor, type Step } from './steps.js';
 
-/** Above this number of names in a database, all its keys are compared instead. */
+/** If more keys than this change in a database, all of its keys are copied again instead. */
 const namesMax = 1_000_000;
-/** About what an argument of a kept command takes in memory besides its bytes. */
+/** The approximate memory overhead per argument of a kept command. */
 const stepOverheadBytes = 100;
 
-/** A position in the stream of changes. */
+/** A position in the source's replication stream. */
 export interface Position {
-  /** Identifies the history of the source. */
+  /** The source's replication ID. */
   readonly id: string;
-  /** The number of bytes up to here. */
+  /** The replication offset in bytes. With keyspace events, it is only a counter. */
   readonly offset: number;
   /** The database that the stream has selected here. */
   readonly database: number;
@@ -32,7 +32,7 @@ export interface Scope {
   readonly isWanted: (key: Uint8Array) => boolean;
 }
 
-/** What has changed in one database. The parts are done in this order. */
+/** What has changed in one database. A flush is applied first, and individual keys last. */
 export interface DatabaseChanges {
   /** All keys were deleted. */
   isEmptied: boolean;
@@ -40,7 +40,7 @@ export interface DatabaseChanges {
   isUnknown: boolean;
   /** The names of changed keys, with one character for each byte. */
   readonly names: Set<string>;
-  /** All changes of those among them that have large values. */
+  /** For the changed keys that have large values, all the commands to replay. */
   readonly steps: Map<string, Step[]>;
 }
 
@@ -68,7 +68,7 @@ export class Changes {
     return new Changes(this.position, this.keys, this.scope, this.onChange, this.isLarge);
   }
 
-  /** The number of changes that are not copied yet. */
+  /** The number of changed keys. */
   get count(): number {
     let count = 0;
     for (const { names } of this.databases.values()) count += names.size;
@@ -80,6 +80,7 @@ export class Changes {
     return [...this.databases.values()].some((database) => database.isUnknown);
   }
 
+  /** Records a command from the replication stream. `offset` is the position after the command. */
   take(args: Args, offset: number): void {
     const name = args.text(0).toLowerCase();
     let { database } = this.position;
@@ -89,13 +90,13 @@ export class Changes {
     this.onChange();
   }
 
-  /** Adds a key that has changed, as events report it. */
+  /** Records a changed key that a keyspace event reported. */
   takeKey(database: number, key: string): void {
     this.note(database, key);
     this.advance();
   }
 
-  /** Any key may have changed. Usually that is because changes were missed. */
+  /** Marks every key as possibly changed, usually because events were missed. */
   suspectAll({ areSomeMissed } = { areSomeMissed: true }): void {
     this.areSomeMissed ||= areSomeMissed;
     for (const database of this.scope.databases) this.suspect(database);
@@ -107,7 +108,7 @@ export class Changes {
     this.advance();
   }
 
-  /** Makes a new position without a stream, because what was copied lacks the newest changes. */
+  /** Advances the position when there is no replication stream, so that a new round gets copied. */
   private advance(): void {
     this.position = { ...this.position, offset: this.position.offset + 1 };
     this.onChange();
@@ -125,7 +126,7 @@ export class Changes {
       for (const at of [1, 2]) this.suspect(Number(args.text(at)));
       return;
     }
-    // The source does not name the other database as that of a key.
+    // MOVE and COPY can also change another database, which their key positions don't reveal.
     if (name === 'move') this.note(Number(args.text(2)), args.text(1));
     if (name === 'copy') this.noteCopy(args);
     const keys = this.keys.changedBy(args, name);
@@ -159,13 +160,13 @@ export class Changes {
     return added;
   }
 
-  /** Remembers a key that must be copied, unless it is not wanted. */
+  /** Marks a key to be copied in full rather than replayed, unless it is outside the scope. */
   note(database: number, key: string): void {
     this.stepsOf(database, key);
     this.databases.get(database)?.steps.delete(key);
   }
 
-  /** Remembers a changed key. Returns the list to which the change must be added, if it has one. */
+  /** Marks a key as changed. Returns its list of commands to replay, if it has one. */
   private stepsOf(database: number, key: string): Step[] | undefined {
     const { databaseOf, isWanted } = this.scope;
     if (databaseOf(database) === null || !isWanted(Buffer.from(key, 'latin1'))) return undefined;
@@ -198,5 +199,5 @@ export class Changes {
   }
 }
 
-/** Commands in the stream that change no keys. Some name a channel where others name a key. */
+/** Replicated commands that change no keys. Some have a channel where others have a key. */
 const ignored = new Set(['ping', 'replconf', 'multi', 'exec', 'publish', 'spublish', 'script']);

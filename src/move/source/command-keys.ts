@@ -1,6 +1,6 @@
 /**
- * Finds the keys that commands of a source change. For commands that tgcache does not have, such as
- * those of modules, it uses what the COMMAND of the source says.
+ * Determines which keys a replicated command changes. For commands that tgcache doesn't implement,
+ * such as some module commands, it relies on the key positions in the source's COMMAND reply.
  */
 import type { Args } from '../../resp/args.js';
 import type { Reply } from '../../resp/reply.js';
@@ -47,7 +47,7 @@ export class CommandKeys {
       isMovable: listOf(flags).some((flag) => String(flag) === 'movablekeys'),
       isWrite: listOf(flags).some((flag) => String(flag) === 'write'),
     });
-    // Since Redis 7.0. They are named like xgroup|create.
+    // Redis 7.0 and later also list subcommands, with names such as xgroup|create.
     for (const subcommand of listOf(command[9])) this.add(listOf(subcommand));
   }
 
@@ -56,7 +56,9 @@ export class CommandKeys {
     return this.rules.get(name)?.isWrite === true;
   }
 
-  /** Returns whether this command writes, and belongs to a module or is not one of tgcache. */
+  /**
+   * Returns true for a write command that belongs to a module or that tgcache doesn't implement.
+   */
   isForeignWrite(name: string): boolean {
     return this.isWrite(name) && (name.includes('.') || !own.has(name));
   }
@@ -67,14 +69,14 @@ export class CommandKeys {
     const inner = hasWord ? `${name}|${args.text(1).toLowerCase()}` : name;
     const spec = own.get(inner) ?? own.get(name);
     if (spec !== undefined) {
-      // PFCOUNT is only sent when it has stored its result.
+      // A read command such as PFCOUNT is only replicated if it has modified its key.
       const isRead = spec.flags.includes('readonly');
       return keyPositions(spec, args)
         .filter((_, nth) => isRead || !useOfKey(spec, args, nth).startsWith('RO '))
         .map((at) => args.text(at));
     }
     const rule = this.rules.get(inner) ?? this.rules.get(name);
-    // An unknown command may be a usual one that the source has renamed.
+    // An unknown command could be any standard command that the source has renamed.
     if (rule === undefined || rule.isMovable) return null;
     if (rule.first <= 0) return [];
     const last = rule.last < 0 ? args.count + rule.last : Math.min(rule.last, args.count - 1);

@@ -1,4 +1,4 @@
-/** Finds the databases that both sides have, and the keys in those that only one of them has. */
+/** Determines which databases an import or comparison covers, and finds keys outside of them. */
 
 import { CommandError } from '../../admin/command-error.js';
 import type { Reply } from '../../resp/reply.js';

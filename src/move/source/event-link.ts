@@ -1,7 +1,8 @@
 /**
- * Learns from keyspace events which keys of a source change. It is for servers that do not let
- * others replicate, such as managed services. Events that were missed are lost, so all keys are
- * compared after each connection. unreported-changes.ts finds what causes no events.
+ * Uses keyspace events to learn which of a source's keys change. This is the fallback for servers
+ * that don't allow replication, such as managed services. Missed events can't be recovered, so all
+ * keys are copied again after every reconnect. unreported-changes.ts finds the changes that trigger
+ * no events.
  */
 
 import { authentication } from '../../admin/client/login.js';
@@ -15,7 +16,7 @@ import type { Source } from './source.js';
 import { isForbidden, isUnknown, withRights } from './source-reader.js';
 import type { UnreportedChanges } from './unreported-changes.js';
 
-/** The source is asked for a sign of life, and for changes without events, at this interval. */
+/** The interval at which the source is pinged and checked for changes that trigger no events. */
 const askEveryMs = 3000;
 const silenceMs = 60_000;
 const channel = /^__keyspace@(\d+)__:(.*)$/s;
@@ -56,7 +57,7 @@ export class EventLink {
     return link;
   }
 
-  /** Returns false if this is the reply to a command that has succeeded. */
+  /** Consumes events and errors. Returns false for a successful reply, which goes to its caller. */
   private take(reply: Reply): boolean {
     if (reply instanceof Error) {
       this.client.close(reply);
@@ -88,7 +89,7 @@ export class EventLink {
         .then(() => this.unreported.findSome(this.changes!))
         .then(
           () => this.askLater(),
-          // receive() reports it.
+          // Closing the connection makes `receive` reject with this error.
           (error: Error) => this.client.close(error),
         );
     }, askEveryMs);

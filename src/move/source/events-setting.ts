@@ -1,4 +1,4 @@
-/** Makes sure that a source reports which keys change, if it does not let others replicate. */
+/** Enables the keyspace events that a live import needs if its source doesn't allow replication. */
 
 import { CommandError } from '../../admin/command-error.js';
 import type { Operator } from '../../admin/operator.js';
@@ -7,12 +7,14 @@ import { redisCli, type Source } from './source.js';
 import type { SourceReader } from './source-reader.js';
 
 const setting = 'notify-keyspace-events';
-/** Events of all types, named by the key. */
+/** K selects the keyspace channels, which are named after the key, and A all event types. */
 const needed = 'KA';
-/** What A stands for. */
+/** The event types that the flag A is short for. */
 export const allTypes = 'g$lshzxetd';
 
-/** Returns the command that undoes it, or null if nothing was changed at the source. */
+/**
+ * Enables events if necessary. Returns the command that undoes this, or null if nothing changed.
+ */
 export async function enableEvents(
   reader: SourceReader,
   source: Source,

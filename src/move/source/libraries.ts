@@ -1,10 +1,13 @@
-/** Reads the libraries of functions of a server. Their dumps differ between Redis and Valkey. */
+/**
+ * Reads a server's function libraries as source code, because FUNCTION DUMP's format differs
+ * between Redis and Valkey.
+ */
 
 import { parseInfo } from '../../admin/client/info.js';
 import type { Reply } from '../../resp/reply.js';
 import { fieldsOf, type SourceReader } from './source-reader.js';
 
-/** The code of each library by its name, both with one character for each byte. */
+/** Maps each library's name to its code. Both are latin1 strings, with one character per byte. */
 export type Libraries = ReadonlyMap<string, string>;
 
 export const listLibraries = ['FUNCTION', 'LIST', 'WITHCODE'];
@@ -13,7 +16,7 @@ export const listLibraries = ['FUNCTION', 'LIST', 'WITHCODE'];
 export async function librariesOf(server: Pick<SourceReader, 'ask'>): Promise<Libraries | Error> {
   const [list] = await server.ask(0, [listLibraries]);
   if (!(list instanceof Error)) return librariesIn(list!);
-  // Redis before 7.0 and some services have no functions, and do not count them either.
+  // Redis before 7.0 and some managed services have no functions, so INFO counts no libraries.
   const [memory] = await server.ask(0, [['INFO', 'memory']]);
   if (memory instanceof Error) return list;
   return Number(parseInfo(String(memory)).get('number_of_libraries')) > 0 ? list : new Map();

@@ -1,6 +1,7 @@
 /**
- * A connection to a Redis or Valkey server as its replica: the handshake, the RDB file of a full
- * copy, and then every change as a command. These are no replies, so it is no RespClient.
+ * The replica side of Redis's replication protocol: the PSYNC handshake, the RDB snapshot of a full
+ * resync, and then the stream of commands. It doesn't use `RespClient`, because the snapshot and
+ * the commands aren't replies.
  */
 
 import { once } from 'node:events';
@@ -17,10 +18,10 @@ import type { Source } from './source.js';
 /** The source does not let this user follow it, or cannot be followed at all. */
 export class NoReplication extends Error {}
 
-/** By default a source sends something at least every ten seconds. */
+/** The read timeout. By default a master sends a ping every ten seconds. */
 const silenceMs = 60_000;
 const noBytes = Buffer.alloc(0);
-/** The source may be able to do it later. */
+/** Matches temporary errors, which are worth retrying. */
 const transient = /^-(LOADING|NOMASTERLINK|MASTERDOWN|TRYAGAIN|BUSY)\b/;
 
 export class ReplicaLink {
@@ -40,9 +41,9 @@ export class ReplicaLink {
   }
 
   /**
-   * Asks for the changes after this position, or for a full copy if it is null. `announce` returns
-   * the address by which `FAILOVER` finds this replica, given the own address of the connection.
-   * Throws NoReplication if the source refuses.
+   * Requests the changes after `from`, or a full resync if it is null. Given the connection's local
+   * address, `announce` returns the address to advertise for `FAILOVER`. Throws NoReplication if
+   * the source refuses.
    */
   static async open(
     { address, login }: Source,
@@ -59,11 +60,11 @@ export class ReplicaLink {
     try {
       const { host, port } = await announce(socket.localAddress ?? '');
       for (const command of authentication(login)) await link.ask(command);
-      // Old versions do not know all of these, and work without them.
+      // Errors are ignored here, because old versions work without the options they don't know.
       await link.say(['REPLCONF', 'listening-port', String(port)]);
       await link.say(['REPLCONF', 'ip-address', host]);
       await link.say(['REPLCONF', 'capa', 'eof', 'capa', 'psync2']);
-      // Otherwise Valkey 9 writes an older format, and fails at hashes whose fields expire.
+      // Without this, Valkey 9 uses an older format and fails on hashes with expiring fields.
       await link.say(['REPLCONF', 'version', '9.1.0']);
       await link.begin(from);
       return link;
@@ -102,7 +103,7 @@ export class ReplicaLink {
     throw transient.test(reply) ? new Error(reply.slice(1)) : new NoReplication(reply.slice(1));
   }
 
-  /** A source that prepares a copy sends empty lines. */
+  /** Reads the next line, skipping the empty keepalive lines sent while a snapshot is prepared. */
   private async line(): Promise<string> {
     for (;;) {
       const end = this.rest.indexOf('\n');
@@ -121,7 +122,7 @@ export class ReplicaLink {
     return value;
   }
 
-  /** Yields the RDB file of the full copy. It is followed by the changes since its beginning. */
+  /** Yields the snapshot's bytes. The changes made since it was taken follow in the stream. */
   async *fileParts(): AsyncGenerator<Buffer, void, void> {
     const head = await this.line();
     const [, length, mark] = /^\$(?:(\d+)|EOF:(.{40}))$/.exec(head) ?? [];
@@ -141,7 +142,10 @@ export class ReplicaLink {
     }
   }
 
-  /** A source that saves no file does not know its length. It sends nothing more after the mark. */
+  /**
+   * Reads a diskless transfer, which ends with a marker because its length isn't known in advance.
+   * The source sends nothing after the marker until we acknowledge.
+   */
   private async *untilMark(mark: Buffer): AsyncGenerator<Buffer, void, void> {
     for (;;) {
       const end = this.rest.length - mark.length;
@@ -160,7 +164,7 @@ export class ReplicaLink {
       parser.feed(this.rest);
       received += this.rest.length;
       while (parser.next()) changes().take(parser.args, received - parser.buffered);
-      // Another connection would get the same bytes again.
+      // Don't retry, because a new connection would receive the same bytes.
       if (parser.failed) {
         const advice = 'Delete the progress file, and import again with --replace';
         throw new NoReplication(`its replication stream is corrupt: ${parser.error}. ${advice}`);
@@ -168,7 +172,9 @@ export class ReplicaLink {
     }
   }
 
-  /** Reports up to where the cluster has all changes. The stream begins after the first call. */
+  /**
+   * Acknowledges a replication offset. After a diskless transfer, the first call starts the stream.
+   */
   acknowledge(offset: number): void {
     this.socket.write(encodeCommand(['REPLCONF', 'ACK', String(offset)]));
   }

@@ -1,4 +1,4 @@
-/** Reads the present state of keys from a source, and their names. */
+/** Reads keys, their values and server information from a source, reconnecting after failures. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseInfo } from '../../admin/client/info.js';
@@ -13,9 +13,9 @@ import type { Offsets } from './steps.js';
 export interface KeyState {
   /** The value as DUMP returns it. */
   readonly payload: Buffer;
-  /** The digits of the time at which the key expires, in unix ms, or 0. */
+  /** The expiry time in unix ms as a decimal string, or '0' if the key doesn't expire. */
   readonly due: string;
-  /** Where the source was in its stream of changes when it was read. */
+  /** The source's replication offsets just before and just after the key was read. */
   readonly offsets: Offsets;
 }
 
@@ -35,11 +35,11 @@ export class SourceReader {
   private isClosed = false;
   private hasAnswered = false;
   /**
-   * In a Redis Cluster, a master that has become a replica answers only after READONLY. Elsewhere
-   * replicas are refused.
+   * Set this for a Redis Cluster, where a master may be demoted by a failover. The reader then
+   * sends READONLY and keeps reading from it. Otherwise a source that is a replica is an error.
    */
   isInCluster = false;
-  /** Redis before 7.0 only returns the time that is left. */
+  /** False once PEXPIRETIME has proved unavailable, as in Redis before 7.0, so PTTL is used. */
   private hasExpireTime = true;
 
   constructor(
@@ -48,8 +48,9 @@ export class SourceReader {
   ) {}
 
   /**
-   * Reads these keys. Waits until the source can be reached. Throws CommandError if it refuses, or
-   * has become a replica: after a switch it has older values of the cluster itself.
+   * Reads these keys, waiting for the source if it is unreachable. Throws CommandError if it
+   * refuses or has become a replica, because after a switch it only holds stale copies of the
+   * cluster's own values.
    */
   async states(database: number, names: readonly string[]): Promise<FoundState[]> {
     const keys = names.map((name) => Buffer.from(name, 'latin1'));
@@ -92,7 +93,10 @@ export class SourceReader {
     return [...info.matchAll(/^db(\d+):keys=[1-9]/gm)].map(([, database]) => Number(database));
   }
 
-  /** Returns which of these databases the source has. Services often refuse CONFIG GET. */
+  /**
+   * Returns which of these databases exist. It probes with SELECT, because managed services often
+   * refuse CONFIG GET.
+   */
   async existing(databases: readonly number[]): Promise<number[]> {
     const commands = databases.map((database) => ['SELECT', String(database)]);
     const replies = await this.ask(0, commands);
@@ -113,7 +117,7 @@ export class SourceReader {
 
   /** Returns whether the source knows PSYNC, which managed services may remove. */
   async hasPsync(): Promise<boolean> {
-    // Without its arguments, it is refused for another reason.
+    // Without arguments PSYNC always fails, and the error shows whether the command exists.
     const [reply] = await this.ask(0, [['PSYNC']]);
     return !(reply instanceof Error && isUnknown(reply));
   }
@@ -133,7 +137,7 @@ export class SourceReader {
   private checkMaster(replication: Reply): ReadonlyMap<string, string> {
     if (replication instanceof Error) throw refusal(replication);
     const info = parseInfo(String(replication));
-    // While it hands over, its values are still its own.
+    // During FAILOVER the source already calls itself a replica, but its data is still current.
     const isHandingOver = info.get('master_failover_state') === 'failover-in-progress';
     if (this.isInCluster || isHandingOver || info.get('role') !== 'slave') return info;
     const master = `${info.get('master_host')}:${info.get('master_port')}`;
@@ -161,7 +165,8 @@ export class SourceReader {
       const connection = this.session;
       try {
         const session = await connection;
-        // All are sent at once, because other calls may select another database.
+        // Pipeline SELECT with the commands, so that a concurrent call can't switch databases
+        // between.
         const [selected, ...replies] = await Promise.all(
           [['SELECT', String(database)], ...commands].map((words) =>
             session.ask(words, answerMs).catch(asReply),
@@ -209,7 +214,7 @@ export class SourceReader {
   }
 }
 
-/** Yields the names of all keys that match, a page at a time, given a function for commands. */
+/** Runs SCAN through `ask`, and yields the names of the matching keys one page at a time. */
 export async function* scan(
   ask: (words: readonly string[]) => Promise<Reply>,
   match: string | null,
@@ -226,20 +231,20 @@ export async function* scan(
   } while (cursor !== '0');
 }
 
-/** Errors of the connection are thrown, those of a command are its reply. */
+/** Returns an error reply as a value, but rethrows a connection error. */
 function asReply(error: Error): Error {
   if (error instanceof ErrorReply) return error;
   throw error;
 }
 
-/** Whether the server lacks a command. Managed services have their own words for that. */
+/** Returns true for an "unknown command" error, including managed services' variants of it. */
 export const isUnknown = ({ message }: Error) =>
   /^ERR (unknown command|unsupported command|command disallowed)/i.test(message);
 
 export const isForbidden = (reply: Reply | undefined): reply is Error =>
   reply instanceof Error && reply.message.startsWith('NOPERM');
 
-/** Returns the values in a reply that has a name before each value. */
+/** Converts a flat reply of alternating names and values to a map. */
 export function fieldsOf(reply: Reply): ReadonlyMap<string, Reply> {
   const list = reply as readonly Reply[];
   return new Map(list.flatMap((name, at) => (at % 2 === 0 ? [[String(name), list[at + 1]!]] : [])));
@@ -258,13 +263,13 @@ function stateIn(payload: Reply, time: Reply, nowMs: number | null, offsets: Off
   return { payload: payload as Buffer, due, offsets };
 }
 
-/** What a user may need at the source (docs/operate/migration.md). */
+/** The ACL rules that an import may need at the source (docs/operate/migration.md). */
 const neededRights =
   '~* &* +psync +replconf +select +dump +pexpiretime +pttl +scan +command +function +info ' +
   '+acl|list +config|get +config|set +failover +client|pause +cluster|nodes +readonly ' +
   '+psubscribe +ping';
 
-/** Adds what to do if the user lacks a permission. */
+/** Appends the required ACL rules to a NOPERM error message. */
 export function withRights(message: string): string {
   return /^NOPERM/.test(message) ? `${message}; the user needs ${neededRights}` : message;
 }

@@ -1,4 +1,4 @@
-/** What a source says about itself. */
+/** Detects a source's version and capabilities, and discovers the masters of a Redis Cluster. */
 
 import { isIP } from 'node:net';
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
@@ -10,9 +10,10 @@ import type { SourceReader } from './source-reader.js';
 
 export class SourceServer {
   readonly isValkey: boolean;
+  /** The version as major + minor / 100, so 6.2 is 6.02. */
   private readonly number: number;
   readonly isCluster: boolean;
-  /** Perhaps even one of the cluster that gets the keys. */
+  /** True if the source is a tgcache node, which might even belong to the destination cluster. */
   readonly isTgcache: boolean;
   readonly version: string;
 
@@ -40,7 +41,7 @@ export class SourceServer {
     return this.canHoldWrites && !this.isCluster;
   }
 
-  /** Whether CLIENT PAUSE can hold writes alone. */
+  /** Whether CLIENT PAUSE can pause writes while still serving reads. */
   get canHoldWrites(): boolean {
     return this.number >= 6.02;
   }
@@ -60,7 +61,7 @@ export class SourceServer {
     return this.number >= 7;
   }
 
-  /** The format that it reads. */
+  /** The export format that this server can read. */
   get target(): TargetName {
     return targetWith(this.format, this.modules, this.isValkey);
   }
@@ -99,7 +100,7 @@ function acceptingNames(tls: ConnectionOptions, names: readonly string[]): Conne
   };
 }
 
-/** Returns a text for each master with its slots. Slots that are being moved are in brackets. */
+/** Returns a line per master with its ID and slots. Migrating slots appear in square brackets. */
 export async function slotsOf(reader: SourceReader): Promise<string[]> {
   return (await ownersOfSlots(reader)).map(({ id, slots }) => [id, ...slots].join(' '));
 }

@@ -19,9 +19,13 @@ export interface SourceOptions {
 
 export interface SourceUrl {
   readonly source: Source;
-  /** The database in the path. Null for none, and for 0, which many URLs name without a reason. */
+  /**
+   * The database in the URL's path. Null if it is absent or 0, which many URLs include by habit.
+   */
   readonly database: number | null;
-  /** Another meaning of the login, for a server that refuses the first one. */
+  /**
+   * The fallback login for `redis://WORD@HOST`, which treats WORD as a user instead of a password.
+   */
   readonly otherLogin: Login | null;
 }
 
@@ -48,7 +52,7 @@ export function parseSource(text: string, options: SourceOptions): SourceUrl {
   const address = { host, port: url.port === '' ? usualPort : Number(url.port) };
   const given = password || (process.env.REDISCLI_AUTH ?? '');
   const asWritten: Login = { ...(user === '' ? {} : { user }), password: given, tls };
-  // For redis-cli a single word is the password. It may also be a user that needs none.
+  // redis-cli treats a lone word before the @ as the password, but it could also be a user name.
   const isOneWord = user !== '' && given === '' && !text.includes(':@');
   const login = isOneWord ? { password: user, tls } : asWritten;
   return {
@@ -59,8 +63,8 @@ export function parseSource(text: string, options: SourceOptions): SourceUrl {
 }
 
 /**
- * Returns the source with the login that it accepts. Throws CommandError if it is a Sentinel. If it
- * cannot be reached, those that read it say so.
+ * Returns the source with whichever login it accepts. Throws CommandError if it is a Sentinel. An
+ * unreachable source is returned unchanged, and the first read reports the error.
  */
 export async function reachSource({ source, otherLogin }: SourceUrl): Promise<Source> {
   for (const login of [source.login, ...(otherLogin === null ? [] : [otherLogin])]) {

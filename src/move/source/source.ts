@@ -1,4 +1,6 @@
-/** The servers from which `tgcache-node import follow` copies: their addresses and logins. */
+/**
+ * Describes a source, which is a server that `import follow` copies from: its address and login.
+ */
 
 import type { Login } from '../../admin/client/login.js';
 import type { HostPort } from '../../net/host-port.js';
@@ -10,7 +12,7 @@ export interface Source {
   readonly name: string;
 }
 
-/** Returns the words of redis-cli that connect to the source. */
+/** Returns a redis-cli command line that connects to the source, for printed instructions. */
 export function redisCli({ address, login }: Source): string {
   const user = login.user === undefined ? '' : ` --user ${login.user} --askpass`;
   const password = login.user === undefined && login.password !== '' ? ' --askpass' : '';
@@ -18,7 +20,7 @@ export function redisCli({ address, login }: Source): string {
   return `redis-cli -h ${address.host} -p ${address.port}${user}${password}${tls}`;
 }
 
-/** Names the options of the source in an error that names those for the nodes. */
+/** Rewrites a TLS error to mention the source's flags, such as --source-cacert for --cacert. */
 export function aboutSource(message: string): string {
   return message
     .replace('connect without --tls', 'use redis://')

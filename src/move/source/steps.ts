@@ -1,11 +1,17 @@
-/** Turns a command in the stream of a source into one that repeats its change of one key. */
+/**
+ * Rewrites commands from a source's replication stream so that they can be replayed on one large
+ * value in the cluster. For example, SMOVE becomes SREM for one key and SADD for the other.
+ */
 
 import type { Args } from '../../resp/args.js';
 import type { Word } from '../../resp/words.js';
 import { nameOfFields } from '../../statemachine/api/payloads.js';
 import { differsBetweenServers, repeatableAsReplicated } from '../repeatable-commands.js';
 
-/** A value has all changes up to the first offset, and none after the second one. */
+/**
+ * Replication offsets that bracket a read of a value. The value includes all changes up to `from`
+ * and none after `to`. It may or may not include those in between.
+ */
 export type Offsets = readonly [from: number, to: number];
 
 /** One change of a large value. */
@@ -16,14 +22,18 @@ export interface Step {
   readonly words: readonly Word[] | null;
 }
 
-/** `name` is in lower case, and `key` has one character for each byte. */
+/**
+ * Returns the commands that reproduce this command's effect on `key`, with null for one that can't
+ * be replayed. `name` must be in lower case, and `key` a latin1 string.
+ */
 export function commandsFor(name: string, args: Args, key: string): readonly Step['words'][] {
   const producerAt = name === 'xadd' ? optionIn(args, ['IDMP', 'IDMPAUTO']) : -1;
   const words = wordsFor(name, args, key);
   if (producerAt < 0) return [words];
-  // Only replicas accept a producer together with an ID.
+  // Only replicas accept XADD with both IDMP and an explicit ID, so the producer is recorded by a
+  // separate command.
   const idAt = optionIn(args, null);
-  // A master leaves the asterisk if the message was a duplicate, and has added nothing.
+  // If the ID is still `*`, the message was a duplicate and the master added nothing.
   if (args.is(idAt, '*')) return [];
   const isNamed = args.is(producerAt, 'IDMP');
   const fields = Array.from({ length: args.count - idAt - 1 }, (_, at) => args.view(idAt + 1 + at));
@@ -50,10 +60,11 @@ function wordsFor(name: string, args: Args, key: string): readonly Word[] | null
   if (!isMove && !repeatableAsReplicated.has(name)) return null;
   if (differsBetweenServers(name, args)) return null;
   for (let at = 1; at < args.count; at++) words.push(copyOf(args, at));
-  // A master only sends it if its condition has held.
+  // Drop NX, XX, GT or LT, because the command is only replicated if its condition was met.
   if (name === 'pexpireat') return words.slice(0, 3);
   if (name !== 'xadd' && name !== 'xtrim') return words;
-  // A master makes a trim exact, but leaves its LIMIT, which only replicas accept then.
+  // A master replicates an approximate trim as an exact one but keeps its LIMIT, a combination that
+  // only replicas accept. Drop LIMIT along with the IDMP options.
   const leftOut = ['LIMIT', 'IDMP', 'IDMPAUTO'].map((option) => optionIn(args, [option]));
   return words.filter((_, at) =>
     leftOut.every((from) => from < 0 || at < from || at >= from + optionLength(args, from)),
@@ -71,7 +82,9 @@ function optionLength(args: Args, at: number): number {
   return /^[\d*]/.test(args.text(at, 1)) ? 0 : 1;
 }
 
-/** Returns the position of one of these options, or -1. With null it returns that of the ID. */
+/**
+ * Returns the position of any of these options, or -1. Pass null to get the entry ID's position.
+ */
 function optionIn(args: Args, options: readonly string[] | null): number {
   let at = 2;
   for (; at < args.count && optionLength(args, at) > 0; at += optionLength(args, at)) {

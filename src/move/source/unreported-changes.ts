@@ -1,6 +1,7 @@
 /**
- * Finds the changes of a source for which it sends no keyspace events. Its statistics say which
- * commands have run. Where they leave any doubt, all keys are copied again at the end.
+ * Finds the changes for which a source sends no keyspace events, by polling INFO commandstats to
+ * see which commands have run. If that leaves any doubt, all keys are copied again at the end of
+ * the import.
  */
 
 import { parseInfo } from '../../admin/client/info.js';
@@ -39,28 +40,34 @@ export class UnreportedChanges {
     this.areStreamsSuspected = false;
   }
 
-  /** Adds the functions and flushed databases, and remembers what findAll() must add. */
+  /**
+   * The periodic check. It marks the functions as changed, marks all keys after a flush or swap,
+   * and notes what `findAll` will have to add.
+   */
   async findSome(changes: () => Changes): Promise<void> {
     const { keys, reader } = this.options;
     const [calls, areEventsOn] = await Promise.all([this.readCalls(), hasEvents(reader)]);
     const before = this.calls;
     this.calls = calls;
     changes().suspectFunctions();
-    // Each reading counts as a call of INFO, unless the statistics were reset.
+    // Our own INFO calls increase this count, so if it hasn't grown, the statistics were reset.
     const isCounted = (calls?.get('info') ?? 0) > (before?.get('info') ?? 0);
     if (!areEventsOn || !isCounted || before === null) this.isAnyKeySuspected = true;
     if (calls === null || before === null) return;
     for (const [name, count] of calls) {
       if (count === (before.get(name) ?? 0)) continue;
       if (ofDatabases.has(name)) changes().suspectAll({ areSomeMissed: false });
-      // The events may have been off for a while, and modules need not send any.
+      // CONFIG SET may have turned events off for a while, and modules don't have to send any.
       else if (name === 'config|set' || keys.isForeignWrite(name)) this.isAnyKeySuspected = true;
       // Most commands of consumer groups cause no events.
       else if (/^x(?!add$)/.test(name) && keys.isWrite(name)) this.areStreamsSuspected = true;
     }
   }
 
-  /** Adds all that may have changed without an event. Calls `onProgress` now and then. */
+  /**
+   * The final check, which adds everything that may have changed without an event. It calls
+   * `onProgress` after each page of keys.
+   */
   async findAll(changes: () => Changes, onProgress: () => void): Promise<void> {
     const { canScanTypes, match, reader, scope } = this.options;
     await this.findSome(changes);

@@ -1,4 +1,7 @@
-/** Adds the keys that a cluster evicts during an import to the verdict. Their names are unknown. */
+/**
+ * Counts the keys that the cluster evicts during an import, and records them as a loss in the
+ * verdict. Only their number is known, not their names.
+ */
 
 import { parseInfo } from '../../admin/client/info.js';
 import type { OnceWriter } from '../../admin/client/once-writer.js';
@@ -14,7 +17,7 @@ export class Evictions {
     private readonly advice: string,
   ) {}
 
-  /** Returns how many keys the cluster has evicted before. Throws CommandError if it refuses. */
+  /** Starts counting, and returns the evictions so far. Throws CommandError if INFO is refused. */
   async begin(): Promise<number> {
     this.last = await this.read();
     return this.last.reduce((sum, count) => sum + count);
@@ -23,7 +26,7 @@ export class Evictions {
   async check(): Promise<void> {
     const counts = await this.read();
     for (const [at, count] of counts.entries()) {
-      // CONFIG RESETSTAT lets the count begin again.
+      // A lower count means that CONFIG RESETSTAT has reset it to zero.
       this.evicted += count < this.last[at]! ? count : count - this.last[at]!;
     }
     this.last = counts;

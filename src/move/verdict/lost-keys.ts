@@ -1,4 +1,4 @@
-/** The words with which all imports report a key that the cluster does not take. */
+/** Gives all imports the same messages and advice for data that the cluster can't accept. */
 
 import { withDatabase } from '../rdb/shown-key.js';
 import { keyIn, type Verdict } from './verdict.js';
@@ -6,7 +6,7 @@ import { keyIn, type Verdict } from './verdict.js';
 const advice = 'At the source, delete these keys or store their content in another way.';
 const moduleAdvice = 'If no client needs that data, delete it, and import again with --replace.';
 
-/** `why` begins with the name of the key. */
+/** Records that a key couldn't be imported. The message `why` must start with the key's name. */
 export function loseKey(verdict: Verdict, database: number, key: Uint8Array | string, why: string) {
   verdict.lose(keyIn(database, key), withDatabase(why, database), advice);
 }

@@ -1,6 +1,6 @@
 /**
- * Knows everything that a move has left out, or cannot see. A command says that the other side is
- * complete or equal, and ends with exit code 0, only if its verdict is empty.
+ * Keeps track of everything that an import, export or comparison left out or couldn't verify. A
+ * command may only claim success, and exit with code 0, if its verdict is empty.
  */
 
 import { createHash } from 'node:crypto';
@@ -9,18 +9,18 @@ import { CommandError } from '../../admin/command-error.js';
 import { moveLimits } from '../limits.js';
 
 /**
- * What can be lost. `part` is a part of a key that was copied. `other` is what has no name, such as
- * changes that cannot be seen.
+ * The kinds of loss. `part` means that a key was copied without some of its content. `other` covers
+ * everything else, such as evictions and search indexes.
  */
 const kinds = ['key', 'part', 'functions', 'user', 'database', 'other'] as const;
 export type Kind = (typeof kinds)[number];
 
-/** Identifies a loss, so that it counts once and can be mended. */
+/** Identifies a loss, so that it is only counted once and can be cleared later. */
 export interface Thing {
   readonly kind: Kind;
   /** The database of a key. */
   readonly database?: number;
-  /** The name of a key has one character for each byte. */
+  /** A key's name is a latin1 string, with one character per byte. */
   readonly name?: string;
 }
 
@@ -59,7 +59,10 @@ export class Verdict {
   /** `onLoss` receives the line of each loss when it becomes known. */
   constructor(private readonly onLoss: (line: string) => void = () => {}) {}
 
-  /** Returns a verdict that is mended and saved by itself, and whose losses count here too. */
+  /**
+   * Returns a child verdict. Its losses count toward this one, but are cleared and saved
+   * separately.
+   */
   part(onLoss = this.onLoss): Verdict {
     const part = new Verdict(onLoss);
     this.parts.push(part);
@@ -81,7 +84,7 @@ export class Verdict {
     if (known === undefined) this.onLoss(line);
   }
 
-  /** Forgets a loss, if there is one: the thing was copied, or no longer exists. */
+  /** Clears a loss, if it was recorded, because the item has since been copied or deleted. */
   mend({ kind, database = 0, name = '' }: Thing): void {
     if (this.names === 0) return;
     if (this.groups.get(`${kind} ${database}`)?.named.delete(idOf(name))) this.names--;
@@ -92,7 +95,7 @@ export class Verdict {
     return this.names > 0 && this.groups.get(`${kind} ${database}`)?.named.has(idOf(name)) === true;
   }
 
-  /** Forgets all losses of a kind, or those in one database, because all is copied again. */
+  /** Clears all losses of a kind, optionally in one database, before everything is copied again. */
   mendAll(kind: Kind, database?: number): void {
     for (const [id, group] of this.groups) {
       if (group.kind !== kind || group.database !== (database ?? group.database)) continue;
@@ -105,7 +108,7 @@ export class Verdict {
     return this.count() === 0;
   }
 
-  /** Returns the lost keys whose names are kept, without those of the parts. */
+  /** Returns the lost keys whose names were kept, excluding those in child verdicts. */
   keys(wanted: Kind = 'key'): [database: number, name: string][] {
     return [...this.groups.values()]
       .filter(({ kind }) => kind === wanted)
@@ -121,7 +124,7 @@ export class Verdict {
       .reduce((sum, { named, unnamed }) => sum + named.size + unnamed, 0);
   }
 
-  /** Returns what to do about the losses, each advice once. */
+  /** Returns the advice for all losses, without duplicates. */
   advice(): string[] {
     const all = this.allGroups().flatMap(({ named }) => [...named.values()]);
     return [...new Set(all.map(({ advice }) => advice))].filter((advice) => advice !== '');
@@ -155,14 +158,14 @@ export class Verdict {
     throw new CommandError([headline, ...lines].join('\n'));
   }
 
-  /** Returns the losses as JSON, without those of the parts. */
+  /** Returns the losses in a form that can be saved as JSON, excluding those in child verdicts. */
   save(): SavedVerdict {
     return [...this.groups.values()]
       .filter(({ named, unnamed }) => named.size + unnamed > 0)
       .map((group) => ({ ...group, named: [...group.named] }));
   }
 
-  /** Takes the losses of an earlier run. Call it first. */
+  /** Restores an earlier run's losses. Call it before recording any new ones. */
   restore(saved: SavedVerdict): void {
     for (const { kind, database, named, unnamed } of saved) {
       this.groups.set(`${kind} ${database}`, { kind, database, named: new Map(named), unnamed });
@@ -182,7 +185,9 @@ export class Verdict {
   }
 }
 
-/** A digest stands for a long name, which may have many megabytes. */
+/**
+ * Returns the ID under which a name is stored. Long names are hashed, as a key can be megabytes.
+ */
 function idOf(name: string): string {
   if (name.length <= moveLimits.verdictLineLengthMax) return `=${name}`;
   return `#${createHash('sha256').update(name).digest('base64url')}`;
