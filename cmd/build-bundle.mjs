@@ -4,8 +4,8 @@
  *
  *   node cmd/build-bundle.mjs
  *
- * Packages are not part of the bundle, so that projects which install tgcache decide about their
- * versions. The exception is zod: loading its files takes a third of the whole start.
+ * Dependencies are left out of the bundle, so that projects that install tgcache control their
+ * versions. The exception is zod, whose files would otherwise take a third of the start-up time.
  */
 import { copyFileSync, mkdirSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -14,7 +14,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 const ownDist = fileURLToPath(new URL('../dist', import.meta.url));
 
 const bundledPackage = 'zod';
-/** Each use of these globals calls a getter, which V8 cannot optimize. So they are imported. */
+/** Import these globals explicitly, because each access calls a getter that V8 can't optimize. */
 const inject = { Buffer: ['buffer', 'Buffer'], performance: ['perf_hooks', 'performance'] };
 
 /** Returns whether the bundle imports this module instead of containing it. */
@@ -22,7 +22,10 @@ function isExternal(id) {
   return !id.startsWith('.') && !path.isAbsolute(id) && id !== bundledPackage;
 }
 
-/** Modules find other files by their URL, so each one keeps the URL of its compiled file. */
+/**
+ * A plugin that makes `import.meta.url` keep pointing at each module's original compiled file,
+ * because modules use it to locate other files.
+ */
 function keepUrls(folder) {
   return {
     name: 'keep-urls',
@@ -57,22 +60,22 @@ export async function buildBundle(given = ownDist) {
   const minify = { compress: false, mangle: false };
   const { output } = await build.generate({ format: 'esm', sourcemap: true, minify });
   await build.close();
-  // Without its first file the bundle is not used. So an interrupted build cannot leave an old one
-  // without the list of its files, which would count as that of an installed package.
+  // Delete the entry point first, which disables the bundle. Otherwise an interrupted build could
+  // leave a stale bundle without files.json, which would pass for an installed package's bundle.
   rmSync(path.join(folder, 'program.js'), { force: true });
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   const write = (name, text) => writeFileSync(path.join(folder, name), text);
   const chunks = output.filter(({ type }) => type === 'chunk');
-  // The bundler adds modules of its own, which are no files.
+  // Skip the bundler's virtual modules, which aren't files.
   const modules = chunks.flatMap(({ moduleIds }) => moduleIds).filter((id) => path.isAbsolute(id));
   const files = [...modules, fileURLToPath(import.meta.url)];
   const license = new URL(`../node_modules/${bundledPackage}/LICENSE`, import.meta.url);
   copyFileSync(license, path.join(folder, `${bundledPackage}.license`));
   const times = files.map((file) => [path.relative(dist, file), statSync(file).mtimeMs]);
-  // The list comes first: without it, the bundle would count as that of an installed package.
+  // Write files.json first, because a bundle without it is always assumed to be up to date.
   write('files.json', JSON.stringify(Object.fromEntries(times)));
-  // The file that the program loads first comes last, because a node may start at any time.
+  // Write the entry point last, so that a node that starts meanwhile never loads a partial bundle.
   for (const { fileName, code, map } of chunks.sort((a, b) => a.isEntry - b.isEntry)) {
     write(`${fileName}.map`, JSON.stringify({ ...map, sourcesContent: undefined }));
     write(fileName, code);

@@ -1,8 +1,7 @@
 /**
- * Decides whether a start loads the bundle of the program. Loading hundreds of separate files takes
- * a node longer than everything else before it reads its data. cmd/build-bundle.mjs creates the
- * bundle from the compiled files. The bundle is compared with them here, so the program never runs
- * older code than they contain.
+ * Decides whether the program is loaded from its bundle or from the separate compiled files.
+ * Loading hundreds of files would dominate a node's start-up time, so cmd/build-bundle.mjs bundles
+ * them. The bundle is only used if those files haven't changed since, so stale code never runs.
  */
 import { readFileSync, statSync } from 'node:fs';
 import { SourceMap } from 'node:module';
@@ -14,14 +13,14 @@ export type BundledFiles = Readonly<Record<string, number>>;
 
 export class Bundle {
   /**
-   * False makes the program load its separate files. Modules that are loaded before the program and
-   * change parts of it need that.
+   * Set this to false to load the separate files. A preloaded module that patches parts of the
+   * program needs that, because its patches wouldn't affect the bundled copy.
    */
   isWanted = true;
   private readonly folder: string;
   private readonly maps = new Map<string, SourceMap>();
 
-  /** @param dist the folder with the compiled files and the bundle. */
+  /** @param dist the directory with the compiled files and the bundle. */
   constructor(private readonly dist: string) {
     this.folder = path.join(dist, 'bundle');
   }
@@ -60,7 +59,7 @@ export class Bundle {
     return path.join(this.folder, 'program.js');
   }
 
-  /** Returns null in an installed package: it has no such list, because its files never change. */
+  /** Reads files.json. Returns null for an installed package, whose files never change. */
   private readFiles(): BundledFiles | null {
     try {
       return JSON.parse(readFileSync(path.join(this.folder, 'files.json'), 'utf8'));
@@ -70,7 +69,7 @@ export class Bundle {
     }
   }
 
-  /** Returns null if the file does not exist. */
+  /** Returns a file's modification time, or null if it doesn't exist. */
   private changedMs(name: string): number | null {
     return statSync(path.resolve(this.dist, name), { throwIfNoEntry: false })?.mtimeMs ?? null;
   }
@@ -87,7 +86,7 @@ export class Bundle {
 
 const emptyMap = { version: 3, file: '', sources: [], sourcesContent: [], names: [], mappings: '' };
 
-/** Returns an empty map if the file is gone, because the bundle was built again meanwhile. */
+/** Reads a source map. Returns an empty one if a rebuild of the bundle has deleted the file. */
 function readMap(url: string): SourceMap {
   try {
     return new SourceMap(JSON.parse(readFileSync(fileURLToPath(`${url}.map`), 'utf8')));

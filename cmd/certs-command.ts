@@ -1,6 +1,6 @@
 /**
- * Defines `tgcache-node certs`. What it runs is loaded only for this command, because the package
- * that creates certificates takes as long to load as the rest of the program.
+ * Defines `tgcache-node certs`. The implementation is loaded lazily, because the package that
+ * creates certificates takes as long to load as the rest of the program.
  */
 import { type Command, Option } from 'commander';
 import type { CertsOptions } from './certs.js';

@@ -62,7 +62,7 @@ function describe(states: readonly CertificateState[], dir: string): string {
   ].join('\n');
 }
 
-/** Returns how a node and a client use their new certificates. */
+/** Returns instructions for configuring a node and a client with their new certificates. */
 function usage(states: readonly CertificateState[], dir: string): string {
   const nameOf = (kind: Subject['kind']) =>
     states.find(({ certificate }) => certificate.kind === kind)!.certificate.name;

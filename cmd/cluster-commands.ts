@@ -76,7 +76,7 @@ export function addClusterCommands(program: Command): void {
   addNodeCommand(cluster, 'kill', 'kill a node immediately (SIGKILL)', killNode);
   addNodeCommand(cluster, 'pause', 'freeze a node (SIGSTOP)', pauseNode);
   addNodeCommand(cluster, 'resume', 'resume a frozen node (SIGCONT)', resumeNode);
-  // This is the released spelling of `restart NODE`.
+  // A hidden alias for `restart NODE`, kept for backward compatibility.
   withDir(cluster.command('restart-node', { hidden: true }))
     .argument('<NODE>', nodeNames)
     .action(onNode(restartNode));
@@ -119,7 +119,7 @@ function open(options: ClusterOptions): LocalCluster {
   return LocalCluster.open(path.resolve(options.dir), { login: options, say: print });
 }
 
-/** Returns each shard in the directory, or else its one cluster. */
+/** Opens every shard in the cluster directory, or the single cluster if it isn't sharded. */
 function openAll(options: ClusterOptions): LocalCluster[] {
   const shard = (dir: string) =>
     LocalCluster.open(dir, { login: options, say: sayFor(dir, print) });
@@ -211,7 +211,7 @@ function localCluster(options: StatusOptions): LocalCluster {
   throw new CommandError(`${dir} contains no cluster: use --dir, or --connect HOST:PORT`);
 }
 
-/** @throws CommandError unless all nodes were found equal. */
+/** @throws CommandError unless all nodes are confirmed to have the same data. */
 async function verify(nodes: Nodes, clears?: boolean): Promise<void> {
   const rows = await verifyCluster(nodes, clears);
   for (const [id, result, detail] of rows) print(`${id}  ${result.padEnd(11)}  ${detail}`);

@@ -25,13 +25,13 @@ export async function startCluster(
   options: ShardsOptions & { readonly detach: boolean; readonly restore?: string },
 ): Promise<void> {
   const { restore } = options;
-  // This code includes much of a node.
+  // Load the restore code only if it is needed, because it pulls in much of the server.
   const restoring = restore === undefined ? null : await import('./restore.js');
   const shards = await (restoring?.restoreShards(restore!, options, print) ??
     prepareShards(options, print));
   const clusters = shards ?? [await prepareCluster(options, print)];
   const interrupt = new StopSignals();
-  // With --detach, a closed terminal ends only this process.
+  // With --detach, closing the terminal ends this process but must not stop the nodes.
   if (!options.detach) interrupt.endWithTerminal();
   const beganMs = performance.now();
   const started = await startNodes(clusters, interrupt, async () => {

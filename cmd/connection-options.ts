@@ -1,4 +1,4 @@
-/** The options with which commands find the nodes of a cluster, and log in there. */
+/** The shared command-line options for finding a cluster's nodes and logging in to them. */
 
 import type { Command } from 'commander';
 import type { NodeFinder } from '../src/admin/client/nodes.js';
@@ -18,12 +18,12 @@ export function nodesOf(options: NodesOptions): NodeFinder {
   return new NamedNodes(options, print);
 }
 
-/** Like nodesOf(), for commands that find all shards through any of them. */
+/** Like `nodesOf`, but for commands that can start from any shard and discover the others. */
 export function anyShardOf(options: NodesOptions): NodeFinder {
   return new NamedNodes(options, print, true);
 }
 
-/** Adds the options that name the nodes, and --json. */
+/** Adds the options for connecting to a cluster, and --json. */
 export function withNodesAndJson(command: Command): Command {
   return withNodes(command).option('--json', 'as JSON');
 }
@@ -37,7 +37,7 @@ export function withNodes(command: Command): Command {
     .option('--dir <DIR>', 'directory of a local cluster', defaultDir);
 }
 
-/** Adds all options for connections. */
+/** Adds the options for credentials and TLS. */
 export function withLogin(command: Command): Command {
   return withTls(withUser(command));
 }

@@ -1,6 +1,6 @@
 /**
- * Defines the commands `backup`, `log`, `restore` and `recover`. Their code is loaded only when
- * they run, because it includes much of a node.
+ * Defines the commands `backup`, `log`, `restore`, `recover` and `shard backup`. Their
+ * implementations are loaded lazily, because they pull in much of the server.
  */
 
 import { type Command, Option } from 'commander';

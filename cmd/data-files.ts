@@ -1,4 +1,4 @@
-/** The files that commands read and write. The name - stands for standard input or output. */
+/** Opens the input and output files of commands. The name `-` means standard input or output. */
 
 import { createReadStream, statSync } from 'node:fs';
 import { CommandError } from '../src/admin/command-error.js';
@@ -26,7 +26,7 @@ export function outputOf(file: string): Output {
   return { name: 'standard output', canRepeat: false, write };
 }
 
-/** Throws CommandError if the file would be written to a terminal. */
+/** Throws CommandError if standard output is a terminal, which must not receive binary data. */
 export function checkOutput(): void {
   if (!process.stdout.isTTY) return;
   throw new CommandError('standard output is a terminal: specify a file, or use a pipe', 2);
@@ -36,7 +36,7 @@ export async function checkOutputFile(file: string): Promise<void> {
   return file === '-' ? checkOutput() : checkBackupTarget(file);
 }
 
-/** Waits until the reader of standard output has taken the piece. */
+/** Writes to standard output and waits until the write is flushed, which applies backpressure. */
 function printPiece(piece: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
     process.stdout.write(piece, (error) => {

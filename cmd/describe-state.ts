@@ -3,7 +3,7 @@ import { userNameOf, userPrefix } from '../src/server/acl/user-settings.js';
 import { DATABASES_MAX } from '../src/statemachine/api/keys.js';
 import type { StateMachine } from '../src/statemachine/state-machine.js';
 
-/** Returns pairs of a name and a value. */
+/** Returns the rows of the description, each with a label and a value. */
 export function describeState(machine: StateMachine): [name: string, value: string][] {
   const { keyspace } = machine;
   const time = new Date(keyspace.unixMs).toISOString();

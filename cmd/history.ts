@@ -13,7 +13,7 @@ export async function list(options: HistoryOptions): Promise<void> {
   await readHistory(options, async (history) => {
     for await (const rows of listLog(history, options, say)) {
       const text = rows.map((row) => `${format(row)}\n`).join('');
-      // A reader such as head may have left.
+      // Stop if the write fails, because a reader such as `head` has closed the pipe.
       if (await new Promise((done) => process.stdout.write(text, done))) return;
     }
   });

@@ -34,7 +34,7 @@ async function orderFor(url: string, options: ImportOptions) {
   return { source: await reachSource(parsed), order };
 }
 
-/** Resolves at the first Ctrl-C. The second one ends the process. */
+/** Resolves on the first Ctrl-C. A second one exits the process immediately. */
 function untilStopped(): Promise<undefined> {
   const signals = new StopSignals();
   signals.onSecond = () => process.exit(1);

@@ -1,11 +1,11 @@
-/** The limits of the process. */
+/** Limits that apply to a node's process as a whole, such as its use of file descriptors. */
 import { assert } from '../src/errors.js';
 import { limits } from '../src/limits.js';
 
 export const processLimits = {
   /**
-   * Number of file descriptors reserved for the node itself when `maxclients` is adapted to the
-   * limit of open files.
+   * The number of file descriptors that a node reserves for its own use when it lowers `maxclients`
+   * to fit the open file limit.
    */
   filesKeptFromClients: 128,
 } as const;

@@ -65,7 +65,7 @@ function addHome(link: Command): void {
     )
     .action((first: string, options: PrefixOptions & HomeOptions, command: Command) => {
       const second = secondArgument(command);
-      // The released spelling is `link home PREFIX NAME`.
+      // For backward compatibility, `link home PREFIX NAME` is also accepted.
       const [prefix, to] = second === undefined ? [options.prefix!, first] : [first, second];
       return printDone(options, moveHome(nodesOf(options), prefix, to, options));
     });
@@ -75,14 +75,17 @@ interface PrefixOptions extends JsonOptions {
   readonly prefix?: string;
 }
 
-/** The released spellings have two arguments and no --prefix, so they cannot be mistaken. */
+/**
+ * Adds the NAME argument and --prefix. For backward compatibility it also allows the older syntax
+ * with two arguments, which is unambiguous because it has no --prefix.
+ */
 function withPrefix(command: Command, aboutName: string): Command {
   command.argument('<NAME>', aboutName).option('--prefix <TEXT>', 'required: the key prefix');
   return withNodesAndJson(command).allowExcessArguments();
 }
 
 /**
- * Returns the second argument of a released spelling, or undefined if --prefix was given.
+ * Returns the second argument of the older two-argument syntax, or undefined if --prefix was given.
  *
  * @throws CommandError unless exactly one of the two was given.
  */

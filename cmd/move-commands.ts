@@ -1,6 +1,6 @@
 /**
- * Defines the commands `import` and `export`, with a verb for each job. Their code is loaded only
- * when they run, because it includes much of a node.
+ * Defines the `import` and `export` commands and their subcommands. The implementations are loaded
+ * lazily, because they pull in much of the server.
  */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';

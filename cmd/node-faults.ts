@@ -1,4 +1,6 @@
-/** Tells an operator why a node stops, and what to do about it. */
+/**
+ * Turns a node's fatal errors into messages that tell the operator why it stopped and what to do.
+ */
 
 import { CommandError } from '../src/admin/command-error.js';
 import { quoted } from '../src/admin/own-command.js';
@@ -67,7 +69,7 @@ function isFileInstead(cause: unknown): boolean {
   return syscall === 'mkdir' && (code === 'EEXIST' || code === 'ENOTDIR');
 }
 
-/** Never advises to delete a copy that may be the last one. */
+/** Returns advice for corrupt data, taking care never to suggest deleting the last copy. */
 function afterDamage({ id, dataDir, initialCluster, join }: NodeConfig): string {
   const knowsOthers = join.length > 0 || initialCluster.some((member) => member.id !== id);
   if (!knowsOthers) {
@@ -85,7 +87,8 @@ function afterDamage({ id, dataDir, initialCluster, join }: NodeConfig): string 
 }
 
 /**
- * Returns advice for disk errors. The data itself is intact, so none of it may lead to data loss.
+ * Returns advice for a disk error. The data may be intact, so the advice never involves deleting
+ * it.
  */
 function adviceFor(trouble: DiskErrorKind | null, dataDir: string): string {
   switch (trouble) {

@@ -1,4 +1,6 @@
-/** The configuration of a node that does not run, for commands that change its data directory. */
+/**
+ * Loads the configuration of a stopped node, for commands that read or change its data directory.
+ */
 import path from 'node:path';
 import { CommandError } from '../src/admin/command-error.js';
 import { nodeIn } from '../src/admin/restore/data-directories.js';
@@ -9,7 +11,7 @@ import type { Given } from '../src/settings/settings.js';
 import { gatherOptions } from './start.js';
 import { say } from './terminal.js';
 
-/** The options that name the directory and the settings of a node that does not run. */
+/** The options that specify a stopped node's data directory and settings. */
 export interface OfflineOptions {
   readonly id?: string;
   readonly dataDir?: string;
@@ -21,9 +23,9 @@ export interface OfflineOptions {
 
 /** Implements --accept-shorter-log. */
 export class ShorterLog {
-  /** True once the log has turned out to have lost its end. */
+  /** True once the log has been found to be missing its last entries. */
   isFound = false;
-  /** Undefined without the flag, so that such a log is refused. */
+  /** The callback that accepts a truncated log. Without the flag it is undefined, so none is. */
   readonly accept: OnShorterLog | undefined;
 
   constructor({ acceptShorterLog }: OfflineOptions) {
@@ -31,7 +33,7 @@ export class ShorterLog {
   }
 
   private report(last: number, promised: number): void {
-    // A recovery reads the log a second time.
+    // Only report it once, because `recover` reads the log twice.
     if (this.isFound) return;
     this.isFound = true;
     say(
@@ -42,8 +44,11 @@ export class ShorterLog {
 }
 
 /**
- * Returns the configuration with which the node starts. If `expects` is given, the directory must
- * contain a node, whose id is then known. @throws TgError BAD_CONFIG, CommandError
+ * Returns the configuration that the node would start with. If `expects` isn't null, the directory
+ * must already contain a node, whose ID becomes the default. `expects` then describes that
+ * directory in the error message.
+ *
+ * @throws TgError BAD_CONFIG, or CommandError
  */
 export async function offlineConfig(
   { id, dataDir, config, set }: OfflineOptions,
@@ -55,7 +60,7 @@ export async function offlineConfig(
   const dir = given.find(({ name }) => name === 'data-dir')?.value ?? '';
   const found = dir === '' ? null : await nodeIn(path.resolve(dir));
   if (dir !== '' && found === null) throw new CommandError(`${dir} is not ${expects}`, 2);
-  // Without a directory, the error is about that, not about the id.
+  // If no directory was given, use a dummy ID so that the error is about the missing directory.
   const own: Given[] = [{ name: 'id', value: found ?? 'n1', from: dir }];
   return nodeConfig([...own, ...given], machineAddresses());
 }

@@ -1,4 +1,4 @@
-/** Parses values of options. Errors name the option and the valid values. */
+/** Parsers for numeric command-line options, whose errors state the valid range. */
 import { InvalidArgumentError } from 'commander';
 import { parseBytes } from '../src/settings/settings-table.js';
 
@@ -12,8 +12,8 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
 }
 
 /**
- * Returns a function that accepts sizes from `min` to `max` bytes, with the units of the settings.
- * A number without a unit stands for `plainBytes` each.
+ * Returns a parser for sizes from `min` to `max` bytes, with the same units as settings, such as
+ * `20mb`. A number without a unit is multiplied by `plainBytes`.
  */
 export function size(min: number, max: number, plainBytes = 1): (text: string) => number {
   return (text) => {

@@ -33,7 +33,7 @@ const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
  */
 const installedFile = path.join(root, 'node_modules', '.package-lock.json');
 
-/** The folder of each feature. Each is a project that only checks what the feature imports. */
+/** The feature directories. Each is a TypeScript project that only checks the feature's imports. */
 const features = readdirSync(path.join(root, 'src', 'features'), { withFileTypes: true })
   .filter((entry) => entry.isDirectory())
   .map(({ name }) => `src/features/${name}`);
@@ -84,8 +84,8 @@ function isInstalled() {
 }
 
 /**
- * Builds the web console and the schemas of answers with vite, from `web` and the types that it
- * shares with the server.
+ * Uses Vite to build the web console and the API's response schemas, unless they are up to date.
+ * The inputs are `web` and the types that it shares with the server.
  */
 function buildConsole() {
   const changedMs = (name) => statSync(path.join(root, name)).mtimeMs;
@@ -115,26 +115,26 @@ const [mode, ...flags] = process.argv.slice(2);
 if (mode === 'test') checkTestsCanRun();
 if (mode !== 'client') checkPath(/[?\\]/, 'The bundler');
 if (process.env._PACOTE_NO_PREPARE_ && process.env.npm_config_global) {
-  // npm would link a folder that it deletes afterwards.
+  // npm would create a link to its temporary clone and then delete the clone.
   console.error('npm cannot install a git URL globally: clone it, and run npm install -g there');
   process.exit(1);
 }
 /**
- * Whether npm runs this as the last step of an installation, here or in a fresh clone that it
- * links.
+ * True if npm is running this script at the end of `npm ci` or `npm install`, either in this
+ * directory or while it links a fresh clone.
  */
 const isFollowing = mode === 'package' && /^(ci|install)$/.test(process.env.npm_command ?? '');
 if (isFollowing ? !existsSync(installedFile) : !isInstalled()) {
   console.log('Installing the packages in package-lock.json ...');
   run(...npmCommand(), 'ci', '--include=dev', '--no-global');
 }
-/** TypeScript 7 compiles several times as fast as 6, whose API the tests use. */
+/** We compile with TypeScript 7, which is several times faster. The tests still use 6's API. */
 const compiler = path.join(root, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
 if (isFollowing && !existsSync(compiler)) {
   console.log('Skipping the build, because the development dependencies were not installed');
   process.exit(0);
 }
-/** The projects to build: all of them, those in a package, or those that start a cluster. */
+/** The TypeScript projects that this mode needs. If undefined, all of them are built. */
 const projects = {
   package: ['cmd', 'src/client', 'src/testing'],
   start: ['cmd'],

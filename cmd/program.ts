@@ -1,9 +1,10 @@
 /**
- * Runs the command line. Errors become one line and an exit code (0, 1, 2 or 3). There is no other
- * logic here.
+ * Assembles and runs the command line, and turns errors into a message and an exit code from 1 to
+ * 3. It contains no other logic.
  *
- * All commands have one pattern: `[GROUP] VERB [ARGUMENT] [options]`. The argument is what the verb
- * acts on, and everything else is a named option. No option chooses another job.
+ * All commands follow one pattern: `[GROUP] VERB [ARGUMENT] [options]`. The argument is what the
+ * verb acts on, and everything else is a named option. An option never changes which operation a
+ * command performs.
  */
 import { Command, CommanderError } from 'commander';
 import { CommandError } from '../src/admin/command-error.js';
@@ -30,7 +31,7 @@ To get started:
   tgcache-node cluster start   run three nodes on this machine
   tgcache-node start --help    list a node's options and all settings`;
 
-/** Suggests --set for settings that are written as options, as redis-server accepts them. */
+/** Suggests --set if a setting was passed in redis-server's style, such as `--maxmemory 1gb`. */
 function settingHint(error: string): string {
   const [, name = ''] = /unknown option '--([\w-]+)/.exec(error) ?? [];
   return isSettingName(name) ? `(Did you mean --set ${name}=VALUE?)\n` : '';
@@ -81,7 +82,7 @@ function report(error: unknown): number {
     say(`${error.message}. This is a bug: ${adviceForEntry(error.index)}`);
     return 1;
   }
-  // All others have a cause that the operator can do something about.
+  // Except for INVARIANT, which is a bug, the operator can fix these, so omit the stack trace.
   if (error instanceof TgError && error.code !== 'INVARIANT') {
     say(error.message);
     return error.code === 'BAD_CONFIG' ? 2 : 1;

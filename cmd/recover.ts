@@ -1,6 +1,6 @@
 /**
- * Implements `tgcache-node recover`: after the majority of a cluster was lost for good, one
- * surviving node becomes a new cluster with all data that it has.
+ * Implements `tgcache-node recover`. After a cluster has permanently lost its majority, this turns
+ * one surviving node into a new cluster with whatever data that node has.
  */
 
 import { CommandError } from '../src/admin/command-error.js';
@@ -25,7 +25,7 @@ export async function recover(options: OfflineOptions): Promise<void> {
     if (survivor.warning !== null) say(survivor.warning);
     const outcome = whatWillHappen(survivor, config, names, shorterLog.isFound);
     await confirm(outcome, options.yes === true);
-    // The operator may have taken some time.
+    // Check again, because other members may have come back while the operator was deciding.
     await refuseLiving(survivor, config);
     await survivor.recover();
     say(nextSteps(config, options.config));

@@ -1,7 +1,7 @@
 /**
- * Implements `tgcache-node restore`, which makes a data directory from a backup. The node that
- * starts with it is a new cluster of one, and others can join. `cluster start --restore` loads its
- * code from here too.
+ * Implements `tgcache-node restore`, which creates a data directory from a backup. The node that
+ * starts from it forms a new single-node cluster, which others can join. This file also re-exports
+ * the code for `cluster start --restore`, so that it can be loaded lazily.
  */
 
 import path from 'node:path';
@@ -42,7 +42,7 @@ export async function restore(name: string, options: RestoreOptions): Promise<vo
     const whose = owner === null ? "a node's data" : `node ${owner}'s data`;
     await confirm(`${dataDir} contains ${whose}. Restoring will delete it.`, options.yes === true);
   }
-  // Nothing is deleted before the whole backup was read and checked.
+  // Nothing is deleted until the whole backup has been read and verified.
   const input = inputOf(part === null ? file : path.join(file, part.entry.file));
   const backup = await readBackup(input.name, input.open(), progress('read', say));
   if (part !== null) checkEntry(part.entry, backup.head.index, backup.digest);
@@ -73,7 +73,10 @@ function afterAllNote({ shards }: Manifest, { name }: ShardEntry): string {
   );
 }
 
-/** Returns how the new cluster begins and grows. The commands of `cluster` then work with it. */
+/**
+ * Returns instructions for starting and growing the new cluster. If the node belongs to a local
+ * cluster, this also updates its cluster file so that the `cluster` commands keep working.
+ */
 export function nextSteps(
   { id, dataDir }: Pick<NodeConfig, 'id' | 'dataDir'>,
   file?: string,

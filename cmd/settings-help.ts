@@ -2,14 +2,14 @@
 import { type Command, Option } from 'commander';
 import { settingsTable } from '../src/settings/settings-table.js';
 
-/** The option can be given several times. */
+/** Creates the `--set NAME=VALUE` option, which can be repeated. */
 export function settingOption(text: string): Option {
   return new Option('--set <NAME=VALUE>', text)
     .argParser((value: string, before: readonly string[]) => [...before, value])
     .default([], 'none');
 }
 
-/** Formats the settings like the options of commander. */
+/** Formats the list of settings in the same style as Commander's list of options. */
 export function settingsHelp(command: Command): string {
   const help = command.createHelp();
   const { getOutHelpWidth } = command.configureOutput();

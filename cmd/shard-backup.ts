@@ -1,4 +1,6 @@
-/** Implements `tgcache-node shard backup`, and `backup check` for its folders. */
+/**
+ * Implements `tgcache-node shard backup`, and `backup check` for the directories that it writes.
+ */
 import { rmdir } from 'node:fs/promises';
 import {
   checkFiles,
@@ -27,7 +29,7 @@ export async function backUpShards(dir: string, options: JsonOptions): Promise<v
   const folder = outputDirectory(dir, outputOf);
   const backup = await takeShardBackup(anyShardOf(options), folder, terminal()).catch(
     async (error: unknown) => {
-      // It stays if something else has written into it.
+      // Remove the directory that we created. This fails harmlessly if it isn't empty.
       if (isNew) await rmdir(dir).catch(() => {});
       throw error;
     },

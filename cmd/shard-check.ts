@@ -64,7 +64,10 @@ function findingText({ kind, what, client, count, example }: Finding): string {
   return example === '' ? text : `${text}: ${example}`;
 }
 
-/** Nodes send one character for each byte. Clients choose them, so none may steer the terminal. */
+/**
+ * Decodes a node's latin1 string as UTF-8 and escapes its control characters. The text comes from
+ * clients, which must not be able to inject terminal escape sequences.
+ */
 function shown(text: string): string {
   const escaped = (char: string) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`;
   return Buffer.from(text, 'latin1')

@@ -1,4 +1,7 @@
-/** Defines `tgcache-node shard equalize`. */
+/**
+ * Defines `tgcache-node shard equalize`, which copies one shard's functions and settings to all the
+ * others.
+ */
 import type { Command } from 'commander';
 import { adjustmentLines, equalize } from '../src/admin/shards/equalize.js';
 import { confirm } from './confirm.js';

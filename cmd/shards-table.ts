@@ -1,4 +1,4 @@
-/** Formats the table of `shard status`, and the moves below it. */
+/** Formats the table for `shard status`, followed by any running or failed slot migrations. */
 import { progressText } from '../src/admin/shards/moves.js';
 import { runningMoves, type ShardRow, troubleOf } from '../src/admin/shards/shards.js';
 import { eachSlot, slotsText } from '../src/admin/shards/slot-lists.js';

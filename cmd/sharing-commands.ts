@@ -1,4 +1,7 @@
-/** Defines the commands `tgcache-node shard ...` for users that all shards share. */
+/**
+ * Defines `tgcache-node shard share`, `appoint`, `block` and `unblock`, which manage the users that
+ * all shards share.
+ */
 import type { Command } from 'commander';
 import {
   appointShard,

@@ -1,6 +1,6 @@
 /**
- * The compiler keeps the output of files that were moved or deleted. Without this step, a package
- * from a clone that was built before would contain it.
+ * Deletes leftover build output. The compiler doesn't remove the output of source files that were
+ * moved or deleted, so it would otherwise end up in a package built from an existing clone.
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import path from 'node:path';

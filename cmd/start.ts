@@ -1,7 +1,7 @@
 /**
  * Implements `tgcache-node start`, which runs one node in the foreground. SIGTERM, SIGINT and
- * SIGHUP cause an orderly stop with exit code 0. A second signal ends the process at once. Errors
- * determine the exit code.
+ * SIGHUP trigger a graceful shutdown with exit code 0, and a second SIGTERM or SIGINT exits
+ * immediately. node-faults.ts maps fatal errors to the other exit codes.
  */
 
 import path from 'node:path';
@@ -27,13 +27,9 @@ import { StopSignals } from './stop-signals.js';
  * Two signals within this time count as one, because a terminal and npm may both forward Ctrl-C.
  */
 const sameSignalMs = 50;
-/**
- * Maximum time for a stop. Draining has its own limits, so only a node that hangs takes this long.
- */
+/** The shutdown timeout. Draining has its own limits, so only a hung node takes this long. */
 const stopMsMax = 30_000;
-/**
- * Maximum time for a stop during the start, in which the node opens and closes its data directory.
- */
+/** How long a stop request waits for a starting node, so that its data directory can be closed. */
 const startMsMax = 5000;
 
 const startNotes = `
@@ -70,7 +66,8 @@ function camelCase(name: string): string {
 }
 
 /**
- * Returns the strongest source first. If a setting is given more than once, the last one counts.
+ * Collects options and settings from flags, the environment and the configuration file, in order of
+ * decreasing precedence. If a setting is repeated, the last value wins.
  */
 export function gatherOptions(options: Options): Given[] {
   const given: Given[] = [];
@@ -84,7 +81,7 @@ export function gatherOptions(options: Options): Given[] {
   return [...given, ...gatherSettings(Array.isArray(set) ? set : [], file)];
 }
 
-/** Returns an absolute path, because the file is rewritten later. */
+/** Returns the configuration file's absolute path, which is needed to rewrite the file later. */
 function configFileOf({ config }: Options): string | null {
   return typeof config === 'string' ? path.resolve(config) : null;
 }
@@ -119,9 +116,8 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   );
   stop.onSecond = () => process.exit(0);
   stop.endWithTerminal();
-  // These modules are loaded only here, so that operator commands start faster. They are loaded in
-  // two steps, because all files of a step are open at the same time and the limit of open files
-  // may be low.
+  // Load the server lazily, so that operator commands start faster. Load it in stages, because an
+  // import opens all of its files at once and the open file limit may be low.
   await import('../src/server/server.js');
   const { startNode } = await import('../src/assembly/start-node.js');
   const { processHeap } = await import('../src/runtime/process-heap.js');
@@ -134,7 +130,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   const node = await Promise.race([starting, stop.promise]);
   if (node === undefined) return stopWhileStarting(starting);
   void node.untilLoaded().then(tuneForServing);
-  // The settings are logged only now, so that an error of the start is not hidden behind them.
+  // Log the settings only now, so that they don't bury a start-up error.
   const settings = config.settings.describe();
   if (Object.keys(settings).length > 0) logger.info({ settings }, 'non-default settings');
   const shared = config.settings.describe(true);
@@ -146,7 +142,10 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   if (fault !== undefined) throw fault;
 }
 
-/** Certificates are as good as passwords, so ports that require them are not open. */
+/**
+ * Warns about ports that listen beyond loopback without authentication. A required TLS certificate
+ * counts as authentication.
+ */
 function warnWhenOpen(config: NodeConfig, log: Logger) {
   const { settings, clientListen, clientTlsListen, peerListen } = config;
   const isTlsOnly = clientTlsListen?.port === clientListen.port;
@@ -182,7 +181,7 @@ function fitClients(settings: Settings, log: Logger): void {
 }
 
 function openFilesMax(): number {
-  // The report contains this error. To describe the present stack, it would first load source maps.
+  // Pass a dummy error. Otherwise the report captures the current stack, which loads source maps.
   const noError = { name: '', message: '', stack: '' };
   const report = process.report.getReport(noError) as unknown as {
     readonly userLimits?: { readonly open_files: { readonly soft: number | 'unlimited' } };

@@ -11,7 +11,7 @@ interface Summary {
   /** Only a shard has a name. */
   readonly name?: string;
   readonly leader: string | null;
-  /** Tells a missing leader from one that couldn't be asked. */
+  /** Distinguishes a cluster that has no leader from one whose leader couldn't be determined. */
   readonly leadership: Leadership['state'];
   readonly nodes: readonly NodeStatus[];
   readonly findings: readonly Finding[];
@@ -28,7 +28,7 @@ export function summaryOf(nodes: readonly NodeStatus[]): Summary {
   };
 }
 
-/** Returns the table of the nodes, and below it what is wrong and what to do about it. */
+/** Appends the last consistency check, and any problems and notices, to the table of nodes. */
 export function withProblems(table: string, nodes: readonly NodeStatus[]): string {
   const problems = findingsIn(nodes).map(({ cause, remedy }) => `Problem: ${cause} ${remedy}`);
   const last = leaderOf(nodes)?.verification;
@@ -41,12 +41,12 @@ export function withProblems(table: string, nodes: readonly NodeStatus[]): strin
   return [table, ...checked, ...problems, ...notices].join('\n');
 }
 
-/** @throws CommandError if a cluster's leader wasn't found or, with `isStrict`, any finding. */
+/** @throws CommandError if a leader wasn't found or, with `isStrict`, if there are any findings. */
 export function judgeStatus(clusters: readonly Summary[], isStrict = false): void {
   for (const { name, nodes } of clusters) {
     const leadership = leadershipIn(nodes);
     if (leadership.state === 'elected') continue;
-    // The findings already give each address and the reason.
+    // If no node responded, keep the message short. The findings list each address and its error.
     const isBlind =
       leadership.state === 'unknown' &&
       nodes.every(({ connectionError }) => connectionError !== undefined);

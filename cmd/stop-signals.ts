@@ -1,6 +1,7 @@
 /**
- * Receives the signals that ask this process to stop. The first one requests an orderly stop. A
- * second one is reported too, unless it is the same Ctrl-C: npm and the terminal both forward it.
+ * Turns SIGTERM and SIGINT into a request for a graceful shutdown. A later signal calls `onSecond`,
+ * so that the caller can exit immediately. Signals in quick succession count as one, because npm
+ * and the terminal may both deliver the same Ctrl-C.
  */
 export class StopSignals {
   /** Resolves with the first signal. */
@@ -21,7 +22,10 @@ export class StopSignals {
     for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => this.ask(signal));
   }
 
-  /** Stops when the terminal is closed. It and its shell may both send a signal then. */
+  /**
+   * Also stops on SIGHUP, when the terminal is closed. SIGHUP never counts as a second signal,
+   * because both the terminal and its shell may send it.
+   */
   endWithTerminal(): void {
     process.on('SIGHUP', () => this.askFirst('SIGHUP'));
   }

@@ -3,8 +3,8 @@ import type { Command } from 'commander';
 import { closestName } from '../src/settings/closest-name.js';
 
 /**
- * Replaces the suggestions of commander, which would take `stat` for `start` and finds no `stop`
- * outside `cluster`.
+ * Replaces Commander's suggestions, which would offer `start` for `stat`, and wouldn't find
+ * `cluster stop` for a bare `stop`.
  */
 export function suggestCommands(program: Command): void {
   for (const group of [program, ...program.commands.filter(hasCommands)]) {
@@ -16,12 +16,12 @@ export function suggestCommands(program: Command): void {
   }
 }
 
-/** A command with an argument takes any other word for that. */
+/** Returns true for a pure command group. A command with an argument accepts any unknown word. */
 function hasCommands({ commands, registeredArguments }: Command): boolean {
   return commands.length > 0 && registeredArguments.length === 0;
 }
 
-/** Returns similar commands as they are written after the name of the program. */
+/** Returns the closest commands by their full names, such as `cluster stop`. */
 function nearCommands(program: Command, group: Command, word: string): readonly string[] {
   const own = namesIn(group);
   const elsewhere = program.commands.filter(hasCommands).flatMap(namesIn);

@@ -1,11 +1,13 @@
-/** Formats tables for people. Colours are used only on a terminal without NO_COLOR. */
+/**
+ * Formats aligned tables for the terminal. Colors are only used on a TTY when NO_COLOR isn't set.
+ */
 
 export type Colour = 'bold' | 'dim' | 'red' | 'green' | 'yellow';
 export type Columns<Row> = readonly (readonly [title: string, cell: (row: Row) => string])[];
 
 const codes: Readonly<Record<Colour, number>> = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33 };
 
-/** Formats a size for a column. These keep their decimal units, because scripts read them. */
+/** Formats a size in kB or MB. The units must stay decimal, because scripts parse this output. */
 export function decimalSize(bytes: number): string {
   return bytes < 1e6 ? `${Math.ceil(bytes / 1000)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
 }
@@ -18,9 +20,7 @@ function paint(text: string, colour: Colour, colours = hasColours()): string {
   return colours ? `\u001b[${codes[colour]}m${text}\u001b[0m` : text;
 }
 
-/**
- * `left` contains the titles of the columns that are aligned left. The others are aligned right.
- */
+/** Renders a table. The columns whose titles are in `left` are left-aligned, and the rest right. */
 export function layTable<Row>(
   columns: Columns<Row>,
   rows: readonly Row[],

@@ -1,4 +1,4 @@
-/** Connects what commands report and ask to the streams and signals of this process. */
+/** Connects commands' output, prompts and cancellation to this process's streams and signals. */
 import type { Operator } from '../src/admin/operator.js';
 import { confirm } from './confirm.js';
 
@@ -13,7 +13,9 @@ export function say(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
-/** With `yes`, the operator is not asked. */
+/**
+ * Returns the `Operator` for this terminal. With `yes`, confirmations are accepted automatically.
+ */
 export function terminal({ yes }: { readonly yes?: true } = {}): Operator {
   return {
     say,

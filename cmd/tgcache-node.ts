@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * The entry point of the process. Passes the arguments to the program and returns its exit code.
+ * The entry point of `tgcache-node`. It loads the program, runs it and exits with its exit code.
  */
 import { writeSync } from 'node:fs';
 import tty from 'node:tty';
@@ -9,7 +9,9 @@ import { letYoungSpaceGrow } from '../src/runtime/v8-flags.js';
 import { version } from '../src/version.js';
 import { ownBundle } from './bundle.js';
 
-/** This is checked at the start, because a closed terminal is no longer recognized as one. */
+/**
+ * Which standard streams are terminals. Checked now, because a closed one no longer looks like one.
+ */
 const wereTerminals = [0, 1, 2].map((fd) => tty.isatty(fd));
 
 // The reader of the output may have closed it, for example a terminal or `| head`. Further output
@@ -20,20 +22,20 @@ ignoreUserSignals((text) => {
   // A node reports these signals in its own log.
   if (!isNode) process.stderr.write(`tgcache-node: ${text}\n`);
 });
-// Loading the code would enlarge the space for young objects. In a node, the memory plan decides.
+// Keep V8's young generation from growing while the code loads. A node sizes it later by itself.
 if (isNode) letYoungSpaceGrow(false);
 const bundled = ownBundle.program;
 if (bundled !== null) ownBundle.traceToSeparateFiles();
 const program: typeof import('./program.js') = await import(bundled ?? './program.js');
 const exitCode = await program.runProgram(process.argv.slice(2), version);
-// The process ends even if something is still open, because the command has finished.
+// The command has finished, so exit even if sockets or timers are still open.
 endProcess(exitCode);
 
-/** Ends the process, also if its terminal was closed. */
+/** Exits the process, even if its terminal has been closed. */
 function endProcess(exitCode: number): never {
   if ([0, 1, 2].some(isLostTerminal)) {
-    // Node.js would abort, because it cannot reset the terminal. So the process ends by SIGHUP,
-    // like other programs.
+    // process.exit() would abort, because Node.js can't reset a closed terminal. Die from SIGHUP
+    // instead, as other programs do.
     process.removeAllListeners('SIGHUP');
     process.kill(process.pid, 'SIGHUP');
   }

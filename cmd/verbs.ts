@@ -1,6 +1,6 @@
 /**
- * Gives a command a verb for each of its jobs. Its released spelling, in which options choose the
- * job, keeps working, but is not shown in the help.
+ * Adds subcommands (verbs) to a command while keeping its older syntax working. For example,
+ * `backup check FILE` used to be `backup --check FILE`. The older syntax is hidden from the help.
  */
 import type { Command, Option } from 'commander';
 import { CommandError } from '../src/admin/command-error.js';
@@ -16,14 +16,15 @@ export interface Verb<Options> {
   run(argument: string, options: Options): Promise<void>;
 }
 
+/** Describes the older syntax, in which options rather than a verb select the operation. */
 export interface WithoutVerb<Choosing> {
-  /** The options that choose the job. */
+  /** The options that select the operation, such as --check. */
   readonly options: readonly Option[];
-  /** Returns the verb and its argument, or null if no job is named. */
+  /** Returns the equivalent verb and its argument, or null to show the help. */
   verbFor(argument: string | undefined, options: Choosing): readonly [string, string] | null;
 }
 
-/** Words that people try as verbs. Without a verb before them, they are file names. */
+/** Words that were probably meant as verbs, so we warn when one is treated as a file name. */
 const likelyVerbs = (
   'cancel check compare create delete dump export extract file follow help import info inspect ' +
   'list load ls now remove restore resume run save serve show start status stop test ' +
@@ -60,7 +61,7 @@ export function addVerbs<Options, Choosing>(
       parent.addOption((Object.create(option) as Option).hideHelp());
     }
     command.action((word: string | undefined) => {
-      // In the released spelling, this is the name of a file.
+      // Without an argument, this is the older syntax for a file that is named like the verb.
       if (word === undefined) return runReleased(name);
       refuseOthers(parent, command);
       return run(word, given());
