@@ -1,12 +1,12 @@
 /**
- * The stream of all changes to keys, in the order of the log. Each node creates it from the entries
- * that it applies. So a position means the same at every node, and a reader that loses its node
- * continues at another one. While the stream is read at any node, and for some minutes after, all
- * nodes hold the newest changes in memory. At other times it records nothing.
+ * Provides the stream of all key changes, in log order. Each node derives it from the entries that
+ * it applies, so a position means the same everywhere, and a reader that loses its node can
+ * continue on another. While any node has a reader, and for a few minutes afterwards, all nodes
+ * keep the newest changes in memory. At other times, nothing is recorded.
  *
- * Readers receive changes in the next event loop iteration, or a few milliseconds later if there
- * are many. All readers together stay within one limit of work per iteration. They are the readers
- * of /v1/changes (change-reader.ts) and of XREAD (feed-read.ts).
+ * The stream is read through /v1/changes (change-reader.ts) and XREAD (feed-read.ts). Readers
+ * receive changes in the next event loop iteration, or a few milliseconds later if there are many.
+ * They all share one work budget per iteration.
  */
 
 import type { Group, GroupReport } from '../../group/group.js';
@@ -71,17 +71,17 @@ export class ChangeFeed implements KeyListener {
   /** Whether `othersReadUntilMs` is in the future. Updated periodically. */
   private othersRead = false;
   /**
-   * Whether this leader has just sent new entries to the followers: 'again' if there was another
-   * change since.
+   * 'once' if this leader has just replicated ahead of its tick, and 'again' if another change has
+   * arrived since, which replicateNow() will send after a short delay.
    */
   private sentNewEntries: 'no' | 'once' | 'again' = 'no';
   private askedOthersAtMs = Number.NEGATIVE_INFINITY;
   private askedForValuesAtMs = Number.NEGATIVE_INFINITY;
-  /** The last call of FeedFollowers.forgetUnused(). */
+  /** When FeedFollowers.forgetUnused() was last called. */
   private forgotAtMs = Number.NEGATIVE_INFINITY;
-  /** Readers that check each change by themselves. */
+  /** Readers that go through the ring with their own cursors. */
   private readonly readers = new Set<Reader>();
-  /** Those of them that may have something to do. */
+  /** The members of `readers` that may have work to do. */
   private readonly waiting = new Set<Reader>();
   /** Reads that only wait for new changes; null while nothing is recorded. */
   private followers: FeedFollowers | null = null;
@@ -113,7 +113,7 @@ export class ChangeFeed implements KeyListener {
   /** Length of the value that was removed last; null if something else has changed since. */
   private removedBytes: number | null = null;
 
-  /** Where the changes since each savepoint begin. */
+  /** The end of the ring at each savepoint, so that a rollback can drop the later changes. */
   private readonly undoableFrom: { readonly end: Mark; readonly isNoting: boolean }[] = [];
 
   private readonly shard: ShardLabel;
@@ -122,7 +122,7 @@ export class ChangeFeed implements KeyListener {
     this.shard = new ShardLabel(parts.group);
   }
 
-  /** Called when another node requests it, because changes are read there. */
+  /** Keeps recording changes on behalf of another node, which has readers. */
   holdForOthers(withValues: boolean): void {
     this.hold(withValues);
     this.othersReadUntilMs = this.parts.clock.monotonicMs() + 2 * changeLimits.changesAskedAgainMs;
@@ -214,15 +214,16 @@ export class ChangeFeed implements KeyListener {
     this.hold();
     let isSure = true;
     if (after === null || after.index > group.appliedIndex) {
-      // The other nodes then hold all changes after what is applied here when catchUp() ends.
+      // Asking first ensures that the other nodes record every change after the position that this
+      // node has reached when catchUp() returns.
       await this.askOthersToHold();
       isSure = await group.catchUp();
     }
     if (group.status.feeds !== null) return 'not-now';
     const ring = this.ring!;
     if (after !== null && after.index > group.appliedIndex) {
-      // The position belongs to another log, unless there is no leader that could confirm how far
-      // this log goes.
+      // A position beyond the end of our log must come from another log. But we can only be sure of
+      // that if a leader has confirmed where our log ends.
       return isSure ? 'too-old' : 'not-now';
     }
     const now = wanted.newest === null ? ring.end() : ring.begin();
@@ -336,7 +337,7 @@ export class ChangeFeed implements KeyListener {
     }
     this.hasNews = false;
     let workLeft: number = changeLimits.changesWorkPerIterationMax;
-    // The others get half of the time, however many changes there are.
+    // Readers with their own cursors get half of the budget, however busy `followers` is.
     workLeft -= this.followers?.run(this.waiting.size > 0 ? workLeft / 2 : workLeft) ?? 0;
     for (const reader of this.waiting) {
       this.waiting.delete(reader);
@@ -361,7 +362,10 @@ export class ChangeFeed implements KeyListener {
     clock.nextIteration(this.runNow);
   }
 
-  /** Returns true if the reader needs no more attention until there is a change for it. */
+  /**
+   * Hands an XREAD that has caught up to `followers`, which wakes it when a change matches its
+   * prefix. Returns false if the reader must keep checking changes itself.
+   */
   private letFollow(reader: Reader): boolean {
     if (!(reader instanceof FeedRead) || !reader.isWaiting) return false;
     if (!this.followers!.add(reader, this.ring!.last)) {
@@ -374,8 +378,8 @@ export class ChangeFeed implements KeyListener {
   }
 
   /**
-   * Ends readers whose user may no longer follow changes. The right to read a key is checked for
-   * each change.
+   * Ends the readers whose user may no longer follow changes. Permissions for individual keys are
+   * checked separately, for each change.
    */
   private checkUsers(): void {
     const { acl } = this.parts;
@@ -534,7 +538,7 @@ export class ChangeFeed implements KeyListener {
     this.removedBytes = null;
   }
 
-  /** Keys have come or gone without events, so all readers must start again. */
+  /** Slot migration adds and removes keys without events, so all readers must start over. */
   servedSlotsChanged(): void {
     const { last } = this.ring!;
     const index = this.parts.group.appliedIndex + 1;

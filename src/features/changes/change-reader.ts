@@ -1,7 +1,7 @@
 /**
- * A reader that follows the changes of the keys that a user may read. It takes the changes from
- * memory that all readers share, at its own speed. So a slow reader uses no extra memory, but a
- * reader that is too slow is ended.
+ * Follows the changes to the keys that a user may read, for /v1/changes. Each reader moves through
+ * the shared ring at its own speed. A slow reader therefore uses no extra memory, but it is closed
+ * if the ring overwrites changes that it hasn't read.
  */
 
 import type { ReadableKeys } from '../../server/acl/readable-keys.js';
@@ -15,14 +15,9 @@ export interface Wanted {
   readonly database: number | null;
   /** A pattern like that of KEYS; null for all keys. */
   readonly match: Uint8Array | null;
-  /**
-   * Whether only changes that set a key, or only those that removed it, are wanted; null for both.
-   */
+  /** 'set' selects changes that leave the key present, 'gone' selects removals, and null both. */
   readonly only: 'set' | 'gone' | null;
-  /**
-   * The number of changes to receive from those that are available at once, beginning with the
-   * newest; null for all.
-   */
+  /** If set, only this many of the newest changes in each batch are delivered. */
   readonly newest: number | null;
 }
 
@@ -32,7 +27,7 @@ export interface Reader {
   readonly isLost: boolean;
   /** Whether the reader has something to do. */
   readonly continues: boolean;
-  /** Whether the reader waits for changes that exist already, not for new ones. */
+  /** True if the reader should run now, even during the pause that batches new changes. */
   readonly isUrgent: boolean;
   /** The reason why the reader must end, or null. Checked again when users change. */
   readonly refusal: Ending | null;
@@ -64,7 +59,7 @@ export interface ChangeConsumer {
 /** Maximum number of changes, and size of their keys in bytes, that are delivered at once. */
 const takenMax = 500;
 const takenKeyBytesMax = 64 * 1024;
-/** Delivering a change counts as much work as checking this number of others. */
+/** The cost of delivering a change, in units of work. Checking a change costs one unit. */
 const workOfTaken = 10;
 
 export class ChangeReader implements Reader {

@@ -1,7 +1,11 @@
 /**
- * Holds the newest changes as bytes, in pieces of equal size. The oldest piece is reused for the
- * next one, so the memory is limited, and millions of changes create no objects. Each reader has a
- * cursor, which shows when the changes that it would read next were discarded.
+ * A ring buffer of the newest changes, encoded as bytes in a linked list of equally sized pieces.
+ * The oldest piece's memory is reused for the next one, so memory is bounded and millions of
+ * changes don't create millions of objects. Each reader has a cursor, which can tell when the
+ * changes that it would read next have been discarded.
+ *
+ * A change is stored as a 56-byte header, its key, optionally its value, and padding to a multiple
+ * of 8 bytes.
  */
 import { copyBytes, equalBytes } from '../../statemachine/api/bytes.js';
 import { type Change, isAfter, type Position } from './change.js';
@@ -35,15 +39,12 @@ const Byte = {
 } as const;
 const headBytes = 56;
 
-/** The type code for deleted keys. No type of values has it. */
+/** The type code for a deleted key. No value type uses this code. */
 const gone = 255;
 const none = -1;
 /** Stored instead of the length if the value is not recorded. */
 const notHeld = 2 ** 32 - 1;
-/**
- * Distance, in bytes, between changes whose offsets are remembered. They are the starting points of
- * searches in a piece.
- */
+/** Each piece has a sparse index with an offset about this often, where searches can start. */
 const stepBytes = 16 * 1024;
 
 class Piece {
@@ -53,7 +54,7 @@ class Piece {
   /** Number of bytes that are in use. */
   end = 0;
   next: Piece | null = null;
-  /** Offsets of some of its changes. */
+  /** The sparse index: the offsets of changes that are about `stepBytes` apart. */
   readonly steps: number[] = [0];
   /** True if the memory is reused by another piece. */
   isDropped = false;
@@ -92,7 +93,7 @@ export interface RingOptions {
   readonly from: Position;
 }
 
-/** The end of the ring at one moment. */
+/** A savepoint that dropAfter() can roll the ring back to. */
 export interface Mark {
   readonly piece: Piece;
   readonly end: number;
@@ -164,7 +165,7 @@ export class ChangeRing {
     this.newestAt = at;
   }
 
-  /** Returns the present end for dropAfter(). */
+  /** Returns a savepoint for dropAfter(). */
   mark(): Mark {
     const { newest: piece, newestAt } = this;
     const { end, last, steps, bytes } = piece;
@@ -217,7 +218,7 @@ export class ChangeRing {
     if (keepsEvent) newest.bytes[at + Byte.event] = event;
   }
 
-  /** Notes that the newest change is a fill, unless its key is gone again. */
+  /** Marks the newest change as a guarded fill, unless it left the key absent. */
   markAsFill(): void {
     const { newest, newestAt: at } = this;
     if (at >= 0 && newest.bytes[at + Byte.type] !== gone) newest.bytes[at + Byte.mayWait] = 1;
@@ -368,7 +369,10 @@ export class Cursor {
     return this.piece.bytes[this.at + Byte.isWhole] === 1;
   }
 
-  /** True for an eviction, and for a guarded fill of an absent key. Neither changes a row. */
+  /**
+   * True for an eviction, and for a guarded fill of an absent key. Neither means that the cached
+   * source data has changed, so readers can be told later.
+   */
   get mayWait(): boolean {
     return this.piece.bytes[this.at + Byte.mayWait] === 1;
   }

@@ -21,7 +21,7 @@ export class FeedEntries {
     return this.buffer?.length ?? 0;
   }
 
-  /** Starts an entry. `fields` calls of the methods below must follow. */
+  /** Starts an entry. The caller must then add exactly `fields` fields with the methods below. */
   begin(id: string, fields: number): void {
     this.count++;
     this.encoded.array(2);
@@ -47,7 +47,7 @@ export class FeedEntries {
     replyRange(keyspace, slot, 0, keyspace.valueLength(slot), this.encoded);
   }
 
-  /** Adds the type of a value that is no string. */
+  /** Adds the type of a value that is not a string. */
   type(code: number): void {
     this.field('type', typeOfCode(code).name);
   }
@@ -63,7 +63,9 @@ export class FeedEntries {
   }
 }
 
-/** Moves all replies in a buffer to a client, where streamed ones are still made later. */
+/**
+ * Moves a buffer's replies to a client. Streamed replies are still only generated as they're sent.
+ */
 export function moveReplies(from: ReplyBuffer, reply: ReplySink): void {
   for (;;) {
     for (const part of from.takeParts()) reply.raw(part);

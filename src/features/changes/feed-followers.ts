@@ -1,13 +1,14 @@
 /**
- * The reads of XREAD that have everything and wait for new changes, usually those of near caches.
- * There may be thousands of them, and most changes concern none. So each change is compared with
- * all their prefixes once, in an index, and costs only what the reads with its prefixes cost.
+ * Delivers changes to XREADs that have caught up and are waiting, which usually belong to near
+ * caches. There may be thousands of them, and most changes affect none. So each change is looked up
+ * once in an index of all their prefixes, and only the matching reads cost any time.
  *
- * A near cache reads again and again. So for each prefix the position of its newest change is
- * remembered: if a read continues at a later one, it need not search the changes in between.
+ * A near cache sends one XREAD after another. We remember the position of each prefix's newest
+ * change, so a read that resumes after that position needn't search the changes in between.
  *
- * A read with DELAYFILLS collects fills and evictions, but they do not end it. Its client may still
- * have the value of an evicted key, so deleting an absent key under its prefix releases them.
+ * A read with DELAYFILLS collects fills and evictions without replying. Its client may still cache
+ * the value of an evicted key, so deleting an absent key under its prefix releases the delayed
+ * changes, which means that they are sent.
  */
 
 import { PrefixIndex } from '../../group/prefix-index.js';
@@ -20,7 +21,7 @@ import { changeLimits } from './limits.js';
 /** What the reads of one prefix share. */
 interface Watched {
   readonly reads: Set<FeedRead>;
-  /** Later changes did not concern the prefix, up to the position that all reads have reached. */
+  /** No change between this position and `reached` has matched the prefix. */
   changed: Position;
   /** Changes up to this position are no longer delayed. */
   released: Position;
@@ -42,10 +43,10 @@ export class FeedFollowers {
   private next: Cursor;
   /** The position of the newest change that was compared with the prefixes. */
   private reached: Position;
-  /** Reads that still have to get the newest one. */
+  /** The reads that match the change at `reached` and haven't received it yet. */
   private recipients: FeedRead[] = [];
   private readonly reads = new Map<FeedRead, Follower>();
-  /** Reads that are answered when they have all changes. */
+  /** Reads that will be answered as soon as all recorded changes have been distributed. */
   private readonly ready = new Set<FeedRead>();
   /** Prefixes that were released since their reads were last checked. */
   private readonly releasing = new Set<Watched>();
@@ -80,7 +81,7 @@ export class FeedFollowers {
    * after that by itself first.
    */
   add(read: FeedRead, after: Position): boolean {
-    // Nothing is known that could be lost.
+    // No prefix is being watched, so the changes that we haven't compared yet can be skipped.
     if (!this.isUsed) this.skip();
     if (this.next.isLost) return false;
     const watched = this.watch(read.wanted);
@@ -91,7 +92,7 @@ export class FeedFollowers {
     return true;
   }
 
-  /** Ends the delay of all changes so far, under the prefixes of this key. */
+  /** Releases the delayed changes of every prefix that matches this key. */
   releaseFor(bytes: Uint8Array, start: number, end: number, database: number): void {
     const index = this.databases[database];
     if (index === undefined || index.size === 0) return;
@@ -100,7 +101,7 @@ export class FeedFollowers {
     index.find(text, this.release);
   }
 
-  /** Does the same for all keys with this prefix, in all databases. */
+  /** Releases the delayed changes of every prefix that overlaps this one, in all databases. */
   releaseUnder(prefix: Uint8Array): void {
     const text = Buffer.from(prefix.subarray(0, changeLimits.nearTextBytesMax)).toString('latin1');
     for (const index of this.databases) {
@@ -115,7 +116,7 @@ export class FeedFollowers {
     this.releasing.add(watched);
   };
 
-  /** Has a read answered in this run or the next, unless it has only changes that may wait. */
+  /** Marks a read as ready to be answered, unless all its changes can still be delayed. */
   private check(read: FeedRead, { released }: Watched): void {
     const { hasNews, firstDelayed, byteLength } = read;
     const isReleased = firstDelayed !== null && !isAfter(firstDelayed, released);
@@ -123,7 +124,7 @@ export class FeedFollowers {
     if (hasNews || isReleased || isLarge) this.ready.add(read);
   }
 
-  /** Continues after the newest change. Nothing is known about those before it. */
+  /** Jumps to the end of the ring and forgets all prefixes. */
   private skip(): void {
     this.recipients = [];
     this.databases.length = 0;
@@ -243,7 +244,7 @@ export class FeedFollowers {
     if (follower === undefined || !isAfter(this.reached, follower.after)) return 1;
     try {
       const work = read.take(this.next);
-      // A full read has answered already. One without permission for the key has nothing to answer.
+      // If the change filled the reply, the read has already been answered and removed.
       if (this.reads.has(read)) this.check(read, follower.watched);
       return work;
     } catch (error) {

@@ -1,16 +1,17 @@
 /**
- * The IDs of entries in a feed (XREAD). An ID contains a log position and the progress of reading
- * the existing keys. Both mean the same at every node, so a reader can continue from an ID
- * anywhere. The first number is the index of a log entry. The second one consists of up to three
- * parts in decimal digits: the progress, the position within the entry, and three digits that
- * identify the log, because the log of a new cluster starts at 1 again.
+ * Encodes the IDs of feed entries (XREAD). An ID holds a log position and how far the scan of the
+ * existing keys has got. Both mean the same on every node, so a reader can resume anywhere.
  *
- *   48309018-3417                  after the third change of that entry
- *   48309018-5000000417            after the whole entry: a mark; each further mark adds one
- *   48309018-185000000417          the same, and the keys in slots up to 16 were sent
+ * The first number is the index of a log entry. The second concatenates up to three decimal fields:
+ * the scan's progress, the position within the entry (seven digits), and three digits that identify
+ * the log, because a new cluster's log starts at 1 again. Here the log is 417:
  *
- * A reader that continues receives the changes after that position, then the keys in the remaining
- * slots.
+ *   48309018-3417            after the entry's third change
+ *   48309018-5000000417      a mark after the whole entry; each further mark adds 1 to the position
+ *   48309018-185000000417    after the whole entry, and records 0 to 16 have been scanned
+ *
+ * A reader that resumes receives the changes after that position, and then the keys in the
+ * remaining records.
  */
 import { logs } from '../../group/log-number.js';
 import type { Position } from './change.js';
@@ -19,14 +20,17 @@ export interface FeedPlace {
   readonly index: number;
   /** Number of changes of the entry that were sent; `behindAll` or more means all of them. */
   readonly place: number;
-  /** The next slot to read plus 1 while the existing keys are being sent; 0 if none remain. */
+  /** The next record to scan, plus 1. It is 0 or `allGiven` once the scan is complete. */
   readonly due: number;
 }
 
 /** Larger than the number of changes of one entry that a ring can hold. */
 export const behindAll = 5_000_000;
 const placeMax = 9_999_999;
-/** Value of `due` if all existing keys were sent at this index. No slot has such a number. */
+/**
+ * The value of `due` when the scan finished at this log index. It exceeds every record number, so
+ * IDs keep increasing.
+ */
 const allGiven = 920_000_000;
 /** Number of digits of the second number after the part for `due`. */
 const lowDigits = 10;

@@ -1,8 +1,8 @@
 /**
- * One XREAD of a feed until it is answered. It sends all changes after a position, then existing
- * keys with their current values. Before each further batch of keys it sends the new changes. So a
- * reader learns of each change to a key that it has received, and everything is in the order of the
- * log. The work is divided among event loop iterations; see ChangeFeed.run().
+ * Builds the reply to one XREAD of a feed: all changes after a position, followed by existing keys
+ * with their current values. New changes are added before each further batch of keys. So a reader
+ * learns of every change to a key that it has received, and everything is in log order.
+ * ChangeFeed.run() spreads the work over several event loop iterations.
  */
 
 import type { Group } from '../../group/group.js';
@@ -31,7 +31,7 @@ export interface FeedWanted {
   readonly countMax: number;
   /** Whether fills and evictions wait for another change, or for the time limit of the read. */
   readonly delaysFills: boolean;
-  /** Whether each run of them becomes one entry. */
+  /** Whether consecutive fills and evictions are packed into one entry. */
   readonly packsFills: boolean;
 }
 
@@ -41,7 +41,7 @@ export interface FeedReadParts {
   readonly readable: ReadableKeys;
   /** The place after which the read starts. */
   readonly from: FeedPlace;
-  /** The number of the log, for IDs. */
+  /** The number that identifies this cluster's log in IDs. */
   readonly log: number;
   readonly shard: { readonly id: string | null };
   /** Called when the read has ended, with or without an answer. */
@@ -49,8 +49,8 @@ export interface FeedReadParts {
 }
 
 /**
- * Sending an entry counts as much work as checking this number of keys or changes. Long entries
- * count more.
+ * The cost of sending an entry, in units of work. Checking a key or a change costs one unit, and
+ * large entries cost extra.
  */
 const workOfEntry = 10;
 const bytesPerWork = 1024;
@@ -69,7 +69,7 @@ export class FeedRead implements Reader {
   private isDue = false;
   /** The place of the newest entry. */
   private last: FeedPlace;
-  /** The next slot to check for existing keys; null if all were sent. */
+  /** The next record in the scan of existing keys, or null once they have all been sent. */
   private slot: number | null;
   private checked = 0;
   /** Number of keys and changes that were skipped since the last entry. */
@@ -84,7 +84,7 @@ export class FeedRead implements Reader {
   firstDelayed: Position | null = null;
   /** True if the answer has a change that must not wait. */
   hasNews = false;
-  /** The changes after the last entry. Null if there are none. */
+  /** Fills and evictions that have been packed but not yet added as an entry, or null. */
   private packed: PackedChanges | null = null;
 
   constructor(
@@ -215,10 +215,10 @@ export class FeedRead implements Reader {
   }
 
   /**
-   * Returns whether the change can be left out, because the key will be sent later with its current
-   * value. Otherwise, frequent writes could fill each answer, so that the existing keys would never
-   * be finished. Keys with a TTL are not left out, because they may expire before. Only SET is left
-   * out, because it keeps a key that was already sent in its slot.
+   * Returns true if the change can be omitted, because the scan will send the key later with its
+   * current value. Otherwise, frequent writes could fill every reply, and the scan would never
+   * finish. Keys with a TTL aren't omitted, because they may expire before the scan reaches them.
+   * Only SET is omitted, because it never moves a key that was already sent to another record.
    */
   private isSentLater({ event, isGone, bytes, keyStart, keyBytes }: Cursor): boolean {
     if (this.slot === null || isGone || event !== 'set') return false;
@@ -240,7 +240,8 @@ export class FeedRead implements Reader {
     const keyspace = this.parts.group.keyspace();
     const isRead = hasValue && heldBytes === null && !isTree(cursor.type);
     const slot = isRead ? slotOf(keyspace, cursor, wanted.database) : ABSENT;
-    // A long value has already been replaced. The next change of the key follows.
+    // The value wasn't stored in the ring and has since changed, so a later change will report the
+    // key.
     if (isRead && slot === ABSENT) return this.skip();
     const ttlMs = hasValue ? cursor.ttlMs : null;
     const fields = 2 + (isWhole ? 0 : 1) + (hasValue ? 1 : 0) + (ttlMs === null ? 0 : 1);
@@ -385,7 +386,7 @@ export class FeedRead implements Reader {
   }
 }
 
-/** Returns the slot of the key if it is unchanged since, otherwise ABSENT. */
+/** Returns the key's record if the key hasn't changed since this change, and otherwise ABSENT. */
 function slotOf(keyspace: StreamedView, cursor: Cursor, database: number): number {
   const { bytes, keyStart, keyBytes, version } = cursor;
   const slot = keyspace.find(bytes, keyStart, keyStart + keyBytes, database);

@@ -16,8 +16,8 @@ const nearSilenceMsMax = 60_000;
 const nearRateMsMin = 1000;
 
 /**
- * The report of a client. Fields that it did not report are null. Counters start with the client,
- * so a lost report does no harm.
+ * What a client reports about its near cache. Fields that it omits are null. The counters are
+ * cumulative since the client started, so a lost report does no harm.
  */
 export interface NearCacheStatsReport {
   readonly kind: 'cache' | 'replica' | null;
@@ -62,9 +62,7 @@ export class FeedReader {
   private isAsking = false;
   /** Whether the last answer contained everything that was available. */
   private hadAll = false;
-  /**
-   * Time at which the client's knowledge was complete; null while it still receives existing keys.
-   */
+  /** The last time at which the client was up to date, or null until it has all existing keys. */
   private knowsAtMs: number | null = null;
 
   constructor(private readonly clock: Pick<Clock, 'monotonicMs'>) {
@@ -140,8 +138,8 @@ export class FeedReader {
   }
 
   /**
-   * Age of the client's knowledge in milliseconds; 0 while it waits for the next change, and null
-   * if its knowledge is not complete.
+   * How many milliseconds ago the client was last up to date. It is 0 while the client waits for
+   * the next change, and null until it has all existing keys.
    */
   get behindMs(): number | null {
     if (this.knowsAtMs === null) return null;

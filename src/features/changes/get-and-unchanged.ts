@@ -1,7 +1,7 @@
 /**
- * TGCACHE GET, which returns values and the log position at which they were read. A client that
- * caches the values can then determine which changes of the stream they already
- * include. TGCACHE UNCHANGED renews such a position for a guarded fill.
+ * Implements TGCACHE GET, which returns values with the log position at which they were read. A
+ * client that caches the values can then tell which changes in the stream they already reflect.
+ * TGCACHE UNCHANGED renews such a position for a guarded fill.
  */
 
 import type { Group, SessionReadSpec, SharedSettings } from '../../group/group.js';
@@ -80,8 +80,9 @@ export function unchangedCommand(parts: PositionParts): SessionReadSpec {
 }
 
 /**
- * Clients take ERR for an older cluster, and stop guarding their fills. But a new cluster also
- * answers reads for a moment before it has logged its level.
+ * Returns the error for a cluster whose level is too low for guarded fills. Clients take ERR to
+ * mean an older cluster, and stop guarding their fills. But a new cluster also serves reads for a
+ * moment before its level is in the log, so in that case we return TRYAGAIN.
  */
 function lowLevelError({ group, sharedSettings }: PositionParts): string {
   const needed = Level.guardedFills;

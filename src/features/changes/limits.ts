@@ -10,32 +10,33 @@ export const changeLimits = {
   nearPrefixesMax: 10,
   nearTextBytesMax: 1 * KiB,
   /**
-   * Size of the newest changes to keys that are kept in memory, and of the pieces in which the
-   * oldest are deleted. They are kept while any node has a reader and for `changesHeldMs` after it.
-   * Other nodes are asked for the changes again every `changesAskedAgainMs`.
+   * The size of the ring, and of the pieces in which it discards its oldest changes. The ring is
+   * kept while any node has a reader, and for `changesHeldMs` afterwards. A node with readers asks
+   * the others to keep recording every `changesAskedAgainMs`.
    */
   changesBytesMax: 32 * MiB,
   changesPieceBytes: 1 * MiB,
-  /** The same for changes with values. Longer values are not kept but read from their keys. */
+  /**
+   * The size of the ring while it stores values, and the largest value that it stores. Larger
+   * values are read from the keyspace.
+   */
   changesWithValuesBytesMax: 64 * MiB,
   changeValueBytesMax: 64 * KiB,
   changesHeldMs: 300_000,
   changesAskedAgainMs: 10_000,
-  /**
-   * Maximum number of readers of changes at one node, and of the work that one iteration does for
-   * them. Afterwards they pause for `changesRestShare` times the duration of that work, at most for
-   * `changesRestMsMax`. So a few changes arrive at once, and many arrive together.
-   */
+  /** Maximum number of readers per node. */
   changeReadersMax: 10_000,
   /** Maximum number of prefixes for which XREAD remembers the newest change. */
   feedPrefixesMax: 20_000,
+  /**
+   * The readers' work budget per event loop iteration. After a run, they pause for
+   * `changesRestShare` times as long as it took, up to `changesRestMsMax`. So a few changes arrive
+   * immediately, and a flood arrives in batches.
+   */
   changesWorkPerIterationMax: 10_000,
   changesRestShare: 10,
   changesRestMsMax: 50,
-  /**
-   * Minimum interval at which the leader replicates at once because other nodes have readers of
-   * changes.
-   */
+  /** Minimum interval between the extra replication rounds that serve readers on followers. */
   changesHurryMs: 2,
   /**
    * Limits of one reply to XREAD on a feed of changes: entries, bytes, and the approximate number

@@ -1,9 +1,10 @@
 /**
- * Encodes a run of fills and evictions as one value. Every near cache gets each of them, and an
- * entry of its own costs it several times as much. Each change has these fields, little-endian:
+ * Encodes consecutive fills and evictions as one value. Every near cache receives all of them, and
+ * separate entries would cost it several times as much to process. Each change has these fields,
+ * little-endian:
  *
- *   4 bytes   its index in the log, minus that of the first change
- *   4 bytes   its number within that entry
+ *   4 bytes   its log index, minus the first change's index
+ *   4 bytes   its number within that log entry
  *   4 bytes   twice the length of its key, plus 1 for an eviction
  *   the key
  */

@@ -22,9 +22,7 @@ import type { ChangeFeed, NoReader } from './change-feed.js';
 import type { ChangeConsumer, ChangeReader, Ending, Wanted } from './change-reader.js';
 import type { ChangesPart, ShownChange } from './shapes/changes.js';
 
-/**
- * Interval in ms at which readers of `newest` get changes. They are people, who do not read faster.
- */
+/** How often readers that pass `newest` get a batch. People watch these, so there's no hurry. */
 const newestIntervalMs = 200;
 
 const endings: Readonly<Record<Ending, string>> = {
@@ -66,14 +64,11 @@ class EventStream implements ChangeConsumer {
     private readonly feed: ChangeFeed,
     private readonly clock: Pick<Clock, 'after' | 'every'>,
     private readonly newest: number | null,
-    /** Returns what follows the position in an id. */
+    /** Returns the shard label that is appended to the position in an event ID. */
     private readonly label: () => string,
   ) {}
 
-  /**
-   * Starts sending. `from` is the log position at which a client continues that reconnects before
-   * the first change.
-   */
+  /** Starts sending. A client that reconnects before the first change resumes at `from`. */
   begin(reader: ChangeReader, from: Position): void {
     this.reader = reader;
     const { response } = this;
@@ -96,8 +91,8 @@ class EventStream implements ChangeConsumer {
   }
 
   /**
-   * Sends only an id. Without data it is no event for the client, but a client that reconnects
-   * continues there.
+   * Sends an ID without data. That doesn't fire an event in the client, but it updates the position
+   * from which the client resumes after reconnecting.
    */
   private sendPosition(id = this.feed.positionOf(this.reader!)): void {
     if (this.kept.length > 0 || this.response.writableNeedDrain) return;

@@ -19,11 +19,13 @@ export class ShardLabel {
   }
 
   /**
-   * Returns what follows the position at which this key is read, once there is a second shard.
-   * Libraries up to 0.5.0 then fail, instead of trusting the feed or the tokens of another log.
+   * Returns the suffix for the log position at which the key in argument `at` is read. Positions
+   * get one once there is a second shard. Client libraries up to 0.5.0 fail on it, which is safer
+   * than trusting another log's feed or fencing tokens.
    *
-   * They work again after `shard disable`, so then only locks get the epoch. These ask for it by
-   * naming their key twice, which nodes of all releases accept without a further permission.
+   * Those libraries must work again after `shard disable`, so then only locks get a suffix, which
+   * holds the epoch. A lock asks for it by passing its key twice, which nodes of every release
+   * accept without an extra permission.
    */
   suffixFor(args: Args, at: number): string {
     const { state, formerEpoch, keyspace } = this.group.state.shards;

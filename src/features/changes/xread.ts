@@ -1,6 +1,7 @@
 /**
- * XREAD of feeds, which each node creates from the changes to keys: `tgcache:changes:PREFIX`, and
- * `tgcache:changed-keys:PREFIX` without values. The second takes `DELAYFILLS [PACKED]`.
+ * Implements XREAD for the two virtual streams that expose key changes: `tgcache:changes:PREFIX`,
+ * which includes values, and `tgcache:changed-keys:PREFIX`, which doesn't. Only the second accepts
+ * `DELAYFILLS [PACKED]`.
  */
 
 import type { Group } from '../../group/group.js';
