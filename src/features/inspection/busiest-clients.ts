@@ -1,7 +1,7 @@
 /**
- * Lists the clients of this node with the highest command rates. A rate is the number of commands
- * since an earlier sample, so the first request takes a moment. Clients of the console itself are
- * left out, because they exist only while a user views it.
+ * Lists this node's clients with the highest command rates. A rate is measured against an earlier
+ * sample of the counters, so the first request takes a moment. The console's own clients are
+ * omitted, because they only exist while someone is viewing it.
  */
 
 import type {
@@ -39,7 +39,7 @@ interface Rated {
 
 /**
  * Rates are measured over at least `shortestMs`. A sample is reused for `freshMs`, and after
- * `oldMs` it is too old to compare with.
+ * `staleMs` it is too old to compare with.
  */
 const shortestMs = 250;
 const freshMs = 1000;
@@ -59,7 +59,7 @@ export class ClientGroups {
     this.all.set(id, { name, host, connections: before + connections });
   }
 
-  /** Returns the groups with most connections, without single clients. */
+  /** The groups with the most connections. Groups with only one are omitted. */
   get largest(): readonly ClientGroup[] {
     return [...this.all.values()]
       .filter(({ connections }) => connections > 1)
@@ -215,8 +215,9 @@ interface EndParts extends Pick<Parts, 'clients'> {
 }
 
 /**
- * Closes a client at the request of another node, which has checked the rights of the user. Returns
- * false if there is no such client. Like CLIENT KILL, it waits until the leader has ended its wait.
+ * Closes a client on behalf of another node, which has checked the user's permissions. Returns
+ * false if there is no such client. Like CLIENT KILL, it only returns once the leader has removed a
+ * blocked client from the wait queue.
  */
 export async function endClient(
   { clients, waitingClients }: EndParts,

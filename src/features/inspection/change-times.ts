@@ -1,8 +1,8 @@
 /**
- * Estimates when keys were changed. A key does not store the time of its last change, but only its
- * version, which is the total number of changes at that time. This table periodically records the
- * current number. So a version can be converted to a time and a log position, for changes since the
- * start of this node and up to about a day ago.
+ * Estimates when a key was last changed. Keys don't store that time, only a version, which is the
+ * value that the keyspace's change counter had then. So we periodically note the counter with the
+ * time and the log index, and look versions up in those notes. This covers changes since this node
+ * started, up to about a day ago.
  */
 
 import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
@@ -28,10 +28,10 @@ interface Note {
 }
 
 const everyMs = 1000;
-/** Minimum distance between older notes, as a share of their age. */
+/** When notes are thinned out, the gaps between them may grow to this fraction of their age. */
 const gapShare = 1 / 64;
 const ageMsMax = 86_400_000;
-/** An entry that took longer to arrive here was sent to this node to catch up. */
+/** An entry that is older than this when it arrives means that this node is catching up. */
 const lateMsMax = 5000;
 /**
  * Maximum number of changes by which a key that was read at another node can be ahead of this node.
@@ -76,7 +76,7 @@ export class ChangeTimes {
     const nowMs = clock.monotonicMs();
     if (nowMs - this.notedAtMs < everyMs) return;
     const note = this.noteNow();
-    // Consecutive gaps are merged into one.
+    // Consecutive notes without a known time are merged into one.
     if (note.unixMs === null && last?.unixMs === null) this.notes.pop();
     this.notes.push(note);
     this.notedAtMs = nowMs;

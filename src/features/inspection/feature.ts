@@ -1,6 +1,6 @@
 /**
- * What the console and operators see of keys, queues, clients and nodes, and the jobs that they
- * start. No command of a client depends on it.
+ * Gives the console and operators a view of keys, queues, clients and nodes, and runs the bulk jobs
+ * that they start. No client command depends on this feature.
  */
 
 import type { Extension } from '../../server/extension.js';

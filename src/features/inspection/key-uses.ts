@@ -30,7 +30,7 @@ export interface BusiestKeys extends UseRates {
 interface Uses {
   reads: number;
   writes: number;
-  /** The variance of both together, because only a sample was counted. */
+  /** The variance of `reads + writes`, which are estimated from a sample. */
   variance: number;
 }
 
@@ -43,7 +43,10 @@ const usesMin = 0.05;
 
 const usesIn = ({ reads, writes }: UseRates) => reads + writes;
 
-/** Returns false if the estimate is so uncertain that the key may have been met by accident. */
+/**
+ * Returns false if the estimate is within two standard deviations of zero, so that the key may only
+ * have been sampled by chance.
+ */
 const isCertain = (uses: Uses) => usesIn(uses) >= 2 * Math.sqrt(uses.variance);
 
 export class KeyUses implements CommandSampler {
@@ -57,7 +60,7 @@ export class KeyUses implements CommandSampler {
   /** The samples since the last step, and the number of commands that they represent. */
   private taken = 0;
   private represented = 0;
-  /** The time in which the counted uses took place. It decays as they do. */
+  /** The length of the period that the counts cover. It decays at the same rate as the counts. */
   private seconds = 0;
   private steppedAtMs: number;
 
@@ -79,7 +82,7 @@ export class KeyUses implements CommandSampler {
     this.represented += weight;
     this.taken++;
     if (this.taken >= inspectionLimits.keyUsesSampledPerSecond) {
-      // More commands arrive than before. The next step finds the right share.
+      // The command rate has risen, so sample half as often until tick() recalculates the interval.
       this.taken = 0;
       this.every *= 2;
     }
@@ -87,7 +90,7 @@ export class KeyUses implements CommandSampler {
     const positions = keyPositions(spec, args);
     const step = Math.ceil(positions.length / inspectionLimits.keyUsesPerCommandMax);
     for (let nth = Math.floor(this.random() * step); nth < positions.length; nth += step) {
-      // What needs no permission is no key, such as the stream of changes that near caches read.
+      // Skip arguments that aren't real keys, such as the change feed that near caches read.
       if (spec.keys.isFree?.(args, positions[nth]!)) continue;
       if (isLibraryKey(args, positions[nth]!)) continue;
       const isRead = useOfKey(spec, args, nth).startsWith('RO');
@@ -98,8 +101,8 @@ export class KeyUses implements CommandSampler {
   }
 
   /**
-   * Chooses the next command at random. Whether a command is sampled does not depend on the ones
-   * before it, so this may be called at any time.
+   * Draws the number of commands until the next sample from a geometric distribution. That
+   * distribution is memoryless, so redrawing at any time doesn't bias the sample.
    */
   private skip(): void {
     const share = 1 / this.every;
@@ -115,7 +118,7 @@ export class KeyUses implements CommandSampler {
     if (this.keys.size > 2 * inspectionLimits.keyUsesKeysMax) this.dropIdlest();
   }
 
-  /** Drops the keys with the fewest uses. A busy key is never among them, so its count is whole. */
+  /** Drops the least used keys. A busy key is never among them, so its count stays complete. */
   private dropIdlest(): void {
     const sorted = Float64Array.from(this.keys.values(), usesIn).sort();
     const least = sorted[sorted.length - inspectionLimits.keyUsesKeysMax]!;

@@ -3,8 +3,8 @@ import { KiB, MiB } from '../../limits.js';
 
 export const inspectionLimits = {
   /**
-   * Limits of the report on applications with near caches: tracked keys that are sampled, keys that
-   * one step passes, applications that one node reports, and folders of each application.
+   * Limits for the near cache report: tracked keys to sample, keys to iterate over per event loop
+   * iteration, applications per node, and folders per application.
    */
   nearKeysMax: 50_000,
   nearKeysPassedMax: 20_000,
@@ -18,17 +18,17 @@ export const inspectionLimits = {
    */
   metricRowsMax: 721,
   /**
-   * History of keys: changes that are kept of each of the three kinds, which take 40 bytes each;
-   * the age that a change reaches before another one replaces it; flushed databases; and changes of
-   * each kind whose clients a node learns from the leader at once.
+   * Limits for the key history: changes to keep of each of the three kinds (up to 40 bytes each),
+   * the minimum age of a change before it is overwritten, changes of whole databases to keep, and
+   * changes of each kind whose clients a node reports in one reply.
    */
   keyHistoryChangesMax: 2 ** 18,
   keyHistorySpanMs: 10_000,
   keyHistoryFlushesMax: 100,
   keyHistorySendersMax: 1000,
   /**
-   * Busiest keys: commands that each node samples in a second, keys that are counted of one command
-   * and remembered in all, length of their names, and keys that a node reports.
+   * Limits for the busiest keys: commands that a node samples per second, keys counted per command,
+   * keys remembered, the length of their names, and keys that a node reports.
    */
   keyUsesSampledPerSecond: 500,
   keyUsesPerCommandMax: 64,
@@ -58,8 +58,8 @@ export const inspectionLimits = {
   watchedQueuesMax: 10_000,
   watchedGroupsMax: 10_000,
   /**
-   * The work for queues in one periodic check: the slots that are searched for new ones, and the
-   * queues, groups and consumers that are measured.
+   * The work budget of one periodic check: records to search for new queues, and queues, groups and
+   * consumers to measure.
    */
   queueSearchSlots: 16_384,
   queueMeasureItems: 500,
@@ -68,8 +68,8 @@ export const inspectionLimits = {
   /** Maximum numbers of queues, and of their groups, that have series of their own in /metrics. */
   queueSeriesMax: 50,
   /**
-   * Maximum number of records of the change counter. They cover a day, with larger gaps for older
-   * times.
+   * Maximum number of notes in change-times.ts. They cover a day, with larger gaps between older
+   * notes.
    */
   changeNotesMax: 2048,
   /** Maximum number of keys that the eviction preview shows. */

@@ -137,8 +137,8 @@ const others: Readonly<Record<number, LogEntrySummary>> = {
 };
 
 /**
- * Names of users and tokens are left out, because only users with the right to run ACL may see
- * them. An entry without settings only updates the clock.
+ * Summarizes a settings entry. The names of users and tokens are omitted, because seeing them
+ * requires permission to run ACL. An entry without any settings only updates the clock.
  */
 function summaryOfSettings(data: Uint8Array): LogEntrySummary {
   const names = decodeSettings(data.subarray(payloadHeaderBytes)).map(([name]) => name);

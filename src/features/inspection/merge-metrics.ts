@@ -1,8 +1,8 @@
 /**
- * Merges the metrics of several nodes: the sum of what each node does for its clients, and the
- * worst value of latencies. Metrics of the log are the same on all nodes, so they are taken from
- * the node that was the leader at the time: a node that restarts applies an hour of the log within
- * a second.
+ * Merges several nodes' metric histories into one for the cluster. Client activity is summed, and
+ * latencies take the worst value. Metrics that come from the log are the same on all nodes, so they
+ * are taken from whichever node was the leader at the time. Other nodes could distort them, since a
+ * restarted node may apply an hour of the log within a second.
  */
 import { type MetricRows, rowMs } from './metric-history.js';
 import type { FigureColumn, FigureName, MetricHistoryResponse } from './shapes/metric-history.js';
@@ -79,9 +79,9 @@ function columnOf(all: readonly Placed[], name: FigureName, leaders: Int32Array)
 }
 
 /**
- * Returns `count` rows up to the newest one that all nodes have: nodes start a row up to a second
- * apart. `ownNewest` is the newest row of this node. If the clock of another node differs by more
- * than a row, its newest row counts as the current one.
+ * Returns `count` rows, ending with the newest one that every node has, because nodes start a row
+ * up to a second apart. `ownNewest` is this node's newest row. If another node's clock is off by
+ * more than a row, its newest row is treated as the current one.
  */
 export function mergeMetrics(
   answers: ReadonlyMap<string, MetricRows>,

@@ -22,7 +22,7 @@ export const metricNames = [
   'misses',
   'expired',
   'evicted',
-  /** Keys that were evicted and set again while they were remembered. */
+  /** Evicted keys that were set again while they still had a ghost entry. */
   'returned',
   'entries',
   'answerHalfMs',
@@ -65,7 +65,7 @@ type CountedName =
   | ('reads' | 'writes' | 'hits' | 'misses' | 'entries')
   | ('expired' | 'evicted' | 'returned');
 
-/** Counters since some start. They may have been reset since the previous row. */
+/** Cumulative counters, which may have been reset since the previous row. */
 type Totals = Readonly<Record<CountedName, number>> & {
   readonly atMs: number;
   readonly fsyncs: number;

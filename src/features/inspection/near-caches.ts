@@ -25,10 +25,11 @@ export interface NearCache {
   /** The address of the clients; null if the application has set a name. */
   readonly address: string | null;
   /**
-   * Number of clients by the way in which they learn of changes. One process may use several ways.
+   * The number of connections per invalidation method: tracking, or a feed with certain prefixes.
+   * One process may use several methods.
    */
   readonly ways: readonly (readonly [way: string, clients: number])[];
-  /** Number of clients that use the most frequent way. */
+  /** Estimates the number of processes, as the connection count of the most common method. */
   readonly instances: number;
   /** Some of the addresses. */
   readonly addresses: readonly string[];

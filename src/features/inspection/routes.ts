@@ -1,4 +1,4 @@
-/** The routes of this feature. */
+/** Collects the HTTP routes of the inspection feature. */
 
 import { busiestKeyRoutes } from './routes/busiest-keys.js';
 import { clientRoutes } from './routes/clients.js';

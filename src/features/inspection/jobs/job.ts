@@ -1,9 +1,9 @@
 /**
- * Applies one action to many keys: finds them with a key scan and changes a few at a time, with the
- * rights of the user who started the job. Only one such batch is in progress at a time, followed by
- * a pause, so that other clients are not affected. Keys that were set or changed after the keys
- * were counted are left alone. The job continues when the leader changes. It ends with its client:
- * when the node stops, when the login that started it ends, or by CLIENT KILL.
+ * Runs a bulk job, which applies one action to many keys with the permissions of the user who
+ * started it. The job scans for matching keys and changes them in small batches, one at a time and
+ * with pauses, so that other clients aren't affected. Keys that changed after they were counted are
+ * skipped. A job survives a leader change, but stops when its client closes: because the node
+ * stops, the login that started it is no longer valid, or someone runs CLIENT KILL.
  */
 
 import type { Group } from '../../../group/group.js';
@@ -29,9 +29,9 @@ import {
   type Worker,
 } from './key-changes.js';
 
-/** Maximum pause of a job after a change. */
+/** Maximum pause after a batch. */
 const jobRestMsMax = 10;
-/** Maximum total size of the keys in one change by a job. */
+/** A batch is closed once the names of its keys exceed this size. */
 const jobKeyBytesAtOnce = 64 * 1024;
 
 export interface JobOrder {
@@ -41,7 +41,7 @@ export interface JobOrder {
   readonly type: string | null;
   /** Used by `expire`. */
   readonly ttlMs: number | null;
-  /** The total number of changes when the keys were counted. */
+  /** The keyspace's change counter when the keys were counted. Keys changed later are skipped. */
   readonly until: number;
 }
 
@@ -71,12 +71,12 @@ export class Job {
   private readonly begunMs: number;
   private endedMs: number | null = null;
   private isStopped = false;
-  /** Keys that may have been changed. They are checked again at the end. */
+  /** Keys whose batch had an unknown outcome. They are checked again later. */
   private readonly open: SeenKey[] = [];
   private readonly spec: CheckedSpec;
   /**
-   * The user with the rights from the start of the job. The job fails at a key for which the user
-   * has lost its rights.
+   * A copy of the user as of the job's start. The job fails when it reaches a key for which the
+   * user has since lost permission.
    */
   private readonly initialUser: User;
   private readonly command = new Args();
@@ -197,8 +197,8 @@ export class Job {
   }
 
   /**
-   * Tries keys again whose outcome is unknown. A key cannot be changed twice, because its version
-   * would differ.
+   * Retries the keys whose outcome is unknown. This can't change a key twice, because the first
+   * change would have given it a new version.
    */
   private async changeOpen(): Promise<void> {
     while (this.open.length > 0 && !this.isOver) {

@@ -1,6 +1,6 @@
 /**
- * The jobs of this node: those in progress and the last ones that ended. They are kept only in
- * memory, so they end with the node.
+ * Keeps track of this node's running and recently finished bulk jobs. They are only held in memory,
+ * so they are lost when the node stops.
  */
 import { inspectionLimits } from '../limits.js';
 import { Job, type JobOrder, type JobParts } from './job.js';
@@ -45,7 +45,7 @@ export class Jobs {
     return this.jobs.filter(({ hasEnded }) => !hasEnded).length >= inspectionLimits.jobsMax;
   }
 
-  /** The client of the worker belongs to the job and is closed with it. */
+  /** Starts a job, which takes ownership of the worker's client and closes it at the end. */
   begin(order: JobOrder, worker: Worker): JobReport {
     const ended = this.jobs
       .filter(({ hasEnded }) => hasEnded)

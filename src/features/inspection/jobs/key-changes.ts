@@ -1,7 +1,8 @@
 /**
- * Changes several keys together if they are unchanged since they were seen. It uses a transaction
- * that watches their versions, as WATCH does. So changes of other clients are not lost, even if the
- * outcome of an earlier attempt is unknown.
+ * Applies a job's action to a batch of keys, provided that none of them has changed since the scan
+ * saw it. This is optimistic locking: a transaction watches the keys' versions, as with WATCH. So
+ * other clients' changes aren't overwritten, even when an attempt with an unknown outcome is
+ * retried.
  */
 import { assert } from '../../../errors.js';
 import type { Reply } from '../../../resp/reply.js';
@@ -10,7 +11,7 @@ import { slotOf } from '../../../statemachine/api/slots.js';
 
 type Word = string | Uint8Array;
 
-/** Runs commands like any other client, with the rights of its user. */
+/** Runs a job's commands as an ordinary client, with its user's permissions. */
 export interface Worker {
   readonly client: Client;
   ask(...words: readonly Word[]): Promise<Reply>;

@@ -1,8 +1,8 @@
 /**
- * Identifies a moment of the keyspace by a text. Each change of a key gives it the next number as
- * its version, which is the same at all nodes. So it can be determined whether a key was changed
- * after the moment. The numbers start again after 2^32 changes, which takes at least an hour, so
- * older moments are refused.
+ * Encodes a point in the keyspace's history as a token, `CHANGES-TIME`, so that a job can skip keys
+ * that changed after they were counted. Every change gives its key the next value of a counter as
+ * its version, which is the same on all nodes. The counter wraps around after 2^32 changes. That
+ * takes at least an hour, so older tokens are rejected.
  */
 import type { StreamedView } from '../../../statemachine/api/keys.js';
 

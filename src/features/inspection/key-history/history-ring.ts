@@ -1,14 +1,15 @@
 /**
- * The newest changes of one kind. They are only searched for a given key, so they hold a hash
- * instead of its bytes. Every write of the cluster ends here, so a change creates no object and
- * takes little memory: what all changes of a log entry have in common is stored once.
+ * A ring buffer of the newest key changes of one kind. It is only ever searched for a given key, so
+ * it stores a hash instead of the key's name. Every write in the cluster passes through here, so
+ * changes are packed into typed arrays, and the index and time that a log entry's changes share are
+ * only stored once.
  */
 import { assert } from '../../../errors.js';
 import { inspectionLimits } from '../limits.js';
 
 /** A change to record. One object is reused for all changes. */
 export interface RecordedEvent {
-  /** Two numbers that identify the key: no two keys have both in common by accident. */
+  /** `hash` and `tail` together identify the key, and are very unlikely to both collide. */
   hash: number;
   tail: number;
   database: number;
@@ -17,7 +18,7 @@ export interface RecordedEvent {
   place: number;
   /** Unix time in milliseconds. */
   timeMs: number;
-  /** The numbers of the event's name, and of the command that was applied. */
+  /** The event's name and the command, as indexes into the tables in key-history.ts. */
   event: number;
   command: number;
   /** Whether the key did not exist before. */
@@ -27,7 +28,7 @@ export interface RecordedEvent {
   node: number;
 }
 
-/** The client of a change. `hash` is that of the key. */
+/** Identifies the client that made a change. `hash` is the key's hash. */
 export type ReportedSender = Pick<RecordedEvent, 'index' | 'place' | 'hash' | 'sender' | 'node'>;
 
 /** Positions of the 4-byte numbers of a change. */
@@ -35,7 +36,7 @@ const Word = { hash: 0, tail: 1, entry: 2, place: 3, sender: 4, rest: 5 } as con
 const wordsPerChange = 6;
 /** The number of changes, and of entries, for which a ring makes space at first. */
 const reservedMin = 1024;
-/** Positions of the bits of the last one. */
+/** The bit offsets of the fields in the word `rest`. Its lowest four bits hold the database. */
 const Bit = { node: 4, command: 12, event: 22, isNew: 29 } as const;
 
 const nodeIn = (rest: number) => (rest & ((1 << Bit.command) - 1)) >> Bit.node;
@@ -58,8 +59,8 @@ export class HistoryRing {
   }
 
   /**
-   * Returns for how many changes or entries a full array gets space. A node with few changes never
-   * needs the whole capacity, and one with pipelines has far fewer entries than changes.
+   * Returns the new capacity of a full array. The arrays grow on demand, because a quiet node never
+   * needs the whole capacity, and with pipelining there are far fewer entries than changes.
    */
   private grown(count: number): number {
     return Math.min(this.capacity, Math.max(reservedMin, 4 * count));
@@ -74,7 +75,7 @@ export class HistoryRing {
   forgetAfter(total: number): void {
     for (let nth = Math.max(total, this.count - this.capacity); nth < this.count; nth++) {
       const at = (nth & this.mask) * wordsPerChange;
-      // No key has these numbers.
+      // Zero the key's hash and tail, so that searches no longer find this change.
       this.changes[at + Word.hash] = 0;
       this.changes[at + Word.tail] = 0;
       this.changes[at + Word.sender] = 0;
@@ -82,8 +83,9 @@ export class HistoryRing {
   }
 
   /**
-   * Returns whether the next change is worth recording. While changes come so fast that the ring
-   * would only cover seconds, most are left out: nobody could find them, and each costs time.
+   * Returns true if the next change should be recorded. When changes arrive so fast that the ring
+   * would only cover a few seconds, most are skipped. They would be overwritten before anyone could
+   * look them up, and recording them takes time.
    */
   takes(nowMs: number): boolean {
     if (this.count < this.capacity) return true;
@@ -117,7 +119,7 @@ export class HistoryRing {
       event.database;
   }
 
-  /** There are never more entries than changes, so those of all kept changes are kept. */
+  /** Entries never outnumber changes, so an entry isn't overwritten while a change refers to it. */
   private addEntry(index: number, timeMs: number): void {
     const at = (this.entryCount & this.mask) * 2;
     if (at === this.entries.length) {
@@ -137,7 +139,7 @@ export class HistoryRing {
     return Math.max(this.beganMs, this.read(this.count).timeMs);
   }
 
-  /** Says that changes before this time are not known. */
+  /** Records that the history before this time is incomplete. */
   missedUntil(timeMs: number): void {
     this.beganMs = Math.max(this.beganMs, timeMs);
   }

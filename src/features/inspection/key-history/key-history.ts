@@ -1,11 +1,11 @@
 /**
- * Remembers what happened to each key, whether or not anyone is watching: which command of which
- * client changed or deleted it, or that it expired or was evicted. Each node records what it
- * applies, so all nodes know the same changes. Only the node of a client knows which are its own,
- * and the other nodes learn it a moment later (sender-exchange.ts).
+ * Remembers what happened to each key, whether or not anyone is watching: which client and command
+ * changed or deleted it, or that it expired or was evicted. Each node records what it applies, so
+ * all nodes know the same changes. But only the node that a client is connected to knows which
+ * changes that client made. The others find out a moment later (sender-exchange.ts).
  *
- * Changes of three kinds are held apart: a cache sets, expires and evicts keys all the time, and
- * these must not displace the few that were deleted by a command.
+ * There are three separate rings, because a cache sets, expires and evicts keys all the time, and
+ * those changes must not push out the few keys that were deleted by a command.
  */
 
 import type { Group } from '../../../group/group.js';
@@ -103,7 +103,7 @@ export class KeyHistory implements HandOutListener {
   };
   /** Changes of whole databases, the newest first. */
   private databaseChanges: readonly DatabaseChange[] = [];
-  /** What was there at each savepoint. */
+  /** The state of the history at each savepoint, for rolling back. */
   private readonly before: {
     readonly deleted: number;
     readonly expired: number;
@@ -132,7 +132,9 @@ export class KeyHistory implements HandOutListener {
   private place = 0;
   /** Whether the current command has already changed a key. */
   private isNoting = false;
-  /** The command that runs for a waiting client, and the number of that client here, or 0. */
+  /**
+   * The blocking command that is being served, and its client's sender number on this node, or 0.
+   */
   private served: { readonly command: SpecBase; readonly sender: number } | null = null;
   /** Whether the current command has created the key that it reports next. */
   private isNew = false;
@@ -263,8 +265,8 @@ export class KeyHistory implements HandOutListener {
   }
 
   /**
-   * Counts the changes of a log entry, also those that are left out: others may record them, and
-   * all nodes must name a change in the same way.
+   * Numbers the changes within a log entry. Skipped changes count too, because another node may
+   * record them, and all nodes must give a change the same position.
    */
   private countPlace(): void {
     const index = this.parts.group.appliedIndex + 1;
@@ -287,7 +289,7 @@ export class KeyHistory implements HandOutListener {
     newest.place = this.place;
     newest.isNew = false;
     newest.event = this.events.numberOf(name);
-    // Fields of hashes expire between commands.
+    // `command` is null when hash fields expire, since that happens between commands.
     const { command, sender } = this.served ?? {
       command: group.state.command,
       sender: group.hooks.applyingOrigin?.sender ?? 0,

@@ -1,7 +1,7 @@
 /**
- * Learns which clients made the newest changes, so that this is still known when their nodes have
- * restarted. Only the node of a client knows what it has changed, and who it is. So all nodes ask
- * each other: once a second, and only if keys were changed.
+ * Copies the identity of the clients behind recent changes to every node, so that it survives a
+ * restart of a client's node. At first, only that node knows who the client is and what it changed.
+ * So the nodes poll each other once a second, but only if keys have changed.
  */
 
 import type { PeerRpc } from '../../../group/peer-rpc.js';
@@ -41,7 +41,7 @@ function sendersIn(answer: unknown): ChangeSenders | null {
 
 export class SenderExchange {
   private askedAtMs = Number.NEGATIVE_INFINITY;
-  /** The newest change here when the other nodes were asked, and when they were asked before. */
+  /** The log index of our newest change at the last poll, and at the poll before that. */
   private askedIndex = 0;
   private knownIndex = 0;
   private isAsking = false;
@@ -87,7 +87,7 @@ export class SenderExchange {
       if (node === nodeId || senders.of(node, number) !== null) continue;
       const numbers = wanted.get(node) ?? new Set();
       wanted.set(node, numbers);
-      // Clients that change more keys are learned the next time.
+      // Any clients beyond the limit are looked up in a later poll, if they make more changes.
       if (numbers.size < limits.keyHistoryShownMax) numbers.add(number);
     }
     const ask = async ([node, some]: readonly [string, ReadonlySet<number>]) => {

@@ -1,7 +1,7 @@
 /**
- * Finds the first keys in a certain order, starting after a given one. It keeps up to twice the
- * wanted number and then discards the worse half, so that most keys need only one comparison. Of a
- * long name it keeps only the beginning. Names with the same beginning are sorted by their hashes.
+ * Selects one page of a sorted key list without sorting all keys (top-k selection). It collects up
+ * to twice the page size and then discards the worse half, so most keys are rejected with one
+ * comparison. Long names are truncated, and ties between them are broken by their hashes.
  */
 import { equalBytes, hashBytes } from '../../../statemachine/api/bytes.js';
 import type { StreamedView } from '../../../statemachine/api/keys.js';
@@ -35,7 +35,7 @@ export const orders = ['key', '-key', 'bytes', '-bytes', 'ttl', '-ttl'] as const
 export type Order = (typeof orders)[number];
 
 export class TopKeys {
-  /** Number of keys that were added, and of those that come after `after`. */
+  /** `found` counts all added keys, and `behind` counts those that sort after `after`. */
   found = 0;
   behind = 0;
   private rows: Found[] = [];
@@ -101,7 +101,7 @@ export class TopKeys {
 /** Sorts a name before the longer ones that begin with it. */
 const noHash = -(2 ** 32);
 
-/** Returns whether the key still exists in this slot. */
+/** Returns true if the key is still in the record where the scan found it. */
 export function isStillAt(
   keyspace: StreamedView,
   { slot, head, hash }: Found,

@@ -1,8 +1,8 @@
 /**
- * Counts the keys in each folder below a prefix. A folder is a part of the key's name up to a
- * separator. There may be as many folders as keys, so the number of counted folders is limited:
- * when the limit is reached, those with the fewest keys are discarded. The counts of large folders
- * then remain nearly correct, and a second scan counts the folders that are shown exactly.
+ * Counts the keys in each folder below a prefix, for the console's key tree. A folder is the next
+ * part of a key's name, up to a separator: `user:` for the key `user:42`. There may be as many
+ * folders as keys, so when a limit is reached, the folders with the fewest keys are discarded. The
+ * counts of large folders remain nearly correct, and a second scan makes the displayed ones exact.
  */
 
 import { hashBytes, rehash } from '../../../statemachine/api/bytes.js';
@@ -17,10 +17,7 @@ interface Folder {
 
 /** A key whose folder would have a longer name counts as a key in no folder. */
 const nameBytesMax = 1024;
-/**
- * Maximum number of positions that are tried for names with equal hashes, which may be chosen on
- * purpose.
- */
+/** Maximum number of probes after a hash collision. An attacker could choose names that collide. */
 const attemptsMax = 8;
 
 export class FolderCount {

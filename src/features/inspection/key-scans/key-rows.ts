@@ -1,4 +1,4 @@
-/** Describes keys in lists. */
+/** Builds the rows of a key list, with each key's type, TTL and size. */
 
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import { remainingTtlMs } from '../../../server/remaining-ttl.js';
@@ -10,7 +10,7 @@ import type { KeyRow } from '../../http/shapes/keys.js';
 import { inspectionLimits } from '../limits.js';
 import { keyOf } from './key-stats.js';
 
-/** Describes keys as far as the user may see them. */
+/** Collects rows, and hides the TTLs and sizes that the user isn't allowed to see. */
 export class KeyRows {
   readonly all: NamedRow<Omit<KeyRow, 'key'>>[] = [];
   private nameBytes = 0;

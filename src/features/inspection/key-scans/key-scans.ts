@@ -1,8 +1,8 @@
 /**
- * Scans all keys of a database for requests that concern many keys: a sorted page, the sizes of
- * folders, or a count. A key keeps its slot as long as it exists, so a scan visits the slots one
- * after the other. All scans together use a few milliseconds in each event loop iteration. A scan
- * visits each key that exists throughout exactly once, and no key that its user may not read.
+ * Scans a whole database without blocking the node, for requests such as a sorted page, folder
+ * sizes or a count. A key keeps its record for as long as it exists, so a scan simply visits the
+ * records in order. Every key that exists throughout the scan is visited exactly once, unless the
+ * user may not read it. All scans share a few milliseconds per event loop iteration.
  */
 
 import type { Group } from '../../../group/group.js';
@@ -31,10 +31,10 @@ export interface KeyScanFilter {
 export type KeyVisitor = (keyspace: StreamedView, slot: number) => void;
 
 const star = 42;
-/** Visiting this number of bytes of a name takes as long as another slot. */
+/** This many bytes of a key's name cost as much as visiting one more record. */
 const bytesPerSlot = 1024;
 
-/** One scan of all slots. KeyScanScheduler.schedule() continues it. */
+/** One pass over all records. KeyScanScheduler.schedule() drives it. */
 export class KeyScan {
   /** Number of keys that the user may read, selected or not. */
   looked = 0;
@@ -49,7 +49,7 @@ export class KeyScan {
     private readonly wanted: KeyScanFilter,
     private readonly visit: KeyVisitor,
     private readonly readable: ReadableKeys,
-    /** The next slot to visit. */
+    /** The next record to visit. */
     public slot: number,
   ) {
     const { match, type } = wanted;
@@ -63,8 +63,8 @@ export class KeyScan {
   }
 
   /**
-   * Visits at most this number of slots, fewer if keys have long names. Returns true if the scan is
-   * paused or complete.
+   * Visits up to `slots` records, or fewer if their keys have long names. Returns true if the scan
+   * is paused or complete.
    */
   step(keyspace: StreamedView, slots: number): boolean {
     const { database } = this.wanted;
@@ -115,8 +115,8 @@ export class KeyScanScheduler {
   }
 
   /**
-   * Creates a scan that begins with slot `from`. `reading` is the command that the user must be
-   * allowed to run on a key.
+   * Creates a scan that starts at record `from`. It only visits keys on which the user may run the
+   * command `reading`.
    */
   begin(wanted: KeyScanFilter, visit: KeyVisitor, reading = 'type', from = 0): KeyScan {
     const readable = new ReadableKeys(wanted.user, this.parts.table.named(reading)!);

@@ -1,11 +1,14 @@
-/** The jobs that wait in a list, a sorted set or a consumer group, over the last minutes. */
+/**
+ * Tracks how many jobs have been waiting in a list, sorted set or consumer group over the last few
+ * minutes, to tell whether the queue is growing or has lost its workers.
+ */
 
 /** Interval and number of the points of the history. */
 export const pointMs = 10_000;
 const pointsMax = 30;
 /** The trend is the change over this number of points, which is a minute. */
 const trendPoints = 6;
-/** Fewer jobs come and go all the time, so they do not count as growth. */
+/** A backlog smaller than this is normal fluctuation, and doesn't count as growth. */
 export const fewJobs = 10;
 
 export class Backlog {
@@ -16,7 +19,7 @@ export class Backlog {
   private readonly points: number[] = [];
   private pointAtMs = Number.NEGATIVE_INFINITY;
 
-  /** `activeMs` is the monotonic time at which there was last no job, or a sign of a worker. */
+  /** `activeMs` is the monotonic time when the queue was last empty or a worker was last active. */
   constructor(public activeMs: number) {}
 
   measured(jobs: number, nowMs: number): void {
@@ -26,18 +29,19 @@ export class Backlog {
     if (due === 0) return;
     const isFirst = this.points.length === 0;
     this.pointAtMs = isFirst ? nowMs : this.pointAtMs + due * pointMs;
-    // A node with very many queues measures each one less often than there are points.
+    // With very many queues, measurements can be several points apart, so fill in the missed
+    // points.
     for (let left = isFirst ? 1 : Math.min(due, pointsMax); left > 0; left--) {
       if (this.points.push(jobs) > pointsMax) this.points.shift();
     }
   }
 
-  /** The time for which it is known that there were jobs and no sign of a worker. */
+  /** How long the queue had held jobs without any worker activity, as of the last measurement. */
   get quietMs(): number {
     return this.measuredMs - this.activeMs;
   }
 
-  /** Ends with the present number. */
+  /** The recorded points, followed by the current number of jobs. */
   get history(): readonly number[] {
     return [...this.points, this.jobs];
   }
@@ -52,7 +56,7 @@ export class Backlog {
     return this.jobs - (this.points[this.oldPoints - 1] ?? this.jobs);
   }
 
-  /** True if there are more jobs than at any known time until a minute ago. */
+  /** True if the backlog exceeds every recorded point that is at least a minute old. */
   get isGrowing(): boolean {
     const { jobs, points } = this;
     return jobs >= fewJobs && points.slice(0, this.oldPoints).every((before) => jobs > before);

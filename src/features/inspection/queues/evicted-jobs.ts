@@ -18,7 +18,7 @@ export interface EvictedJobsParts {
 
 /** Minimum time between two warnings. */
 const warningMs = 600_000;
-/** Time for which an eviction is a finding. */
+/** How long the diagnosis keeps reporting an eviction. */
 const foundMs = 3_600_000;
 
 export class EvictedJobs {

@@ -1,7 +1,7 @@
 /**
- * The metrics of queues and consumer groups. Only those in the worst state and the longest ones
- * have series of their own. One series without labels has the sum of all others, and of those whose
- * names the user may not read.
+ * Exports Prometheus metrics for queues and consumer groups. To bound the number of series, only
+ * the unhealthiest and longest queues get their own. One series without labels holds the sum of the
+ * rest, including queues whose names the user may not read.
  */
 
 import type { Exchange } from '../../http/exchange.js';
@@ -45,7 +45,7 @@ function ofGroups({ rows }: QueueReport, read: (group: GroupRow) => number | nul
   );
 }
 
-/** Adds the series for what is missing to `total`. */
+/** Appends the series without labels, whose value makes the samples add up to `total`. */
 function withRest({ all }: QueueReport, samples: readonly Sample[], total: number): Sample[] {
   return all.length === 0 ? [] : [...samples, [total - sumOf(samples.map(([value]) => value))]];
 }
@@ -54,7 +54,10 @@ function sumOfGroups({ all }: QueueReport, read: (group: JudgedGroup) => number)
   return sumOf(all.map(({ groups }) => sumOf(groups.map(read))));
 }
 
-/** A stream has no state of its own. So an empty name of a group is not taken for its stream. */
+/**
+ * Returns 1 or 0 for whether each queue and group is in this state. Only a stream's groups have a
+ * state. The stream gets no series, which could be confused with a group whose name is empty.
+ */
 function inState(report: QueueReport, wanted: QueueState): Sample[] {
   const read = ({ state }: QueueRow | GroupRow) => (state === wanted ? 1 : 0);
   const ofKey = (row: QueueRow) =>

@@ -1,4 +1,7 @@
-/** The names of queues and consumer groups, which nodes keep as latin1: who sees them, and how. */
+/**
+ * Decides which queue and consumer group names a user may see, and encodes them for JSON and metric
+ * labels. Nodes store these names as Latin-1 strings.
+ */
 
 import { utf8TextOf } from '../../../move/json/utf8-text.js';
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';

@@ -1,6 +1,6 @@
 /**
- * Joins the queues that this node has measured with the clients that wait at all nodes, and judges
- * them. The page Queues and the metrics show the same result.
+ * Decides whether each queue is healthy, growing or stuck, by combining this node's measurements
+ * with the blocked clients on all nodes. The Queues page and the metrics both use the result.
  */
 import type { RpcResults } from '../../../group/peer-rpc.js';
 import type { Server } from '../../../server/server.js';
@@ -112,8 +112,8 @@ class Judge {
     const { backlog, progress } = watched;
     const waiting = this.waiters.inGroup(queue, progress.name);
     const seenMs = progress.seenMs ? Math.max(0, Math.round(this.clockMs - progress.seenMs)) : null;
-    // A worker that waits or polls would have got an undelivered entry. Otherwise it must be
-    // certain that there is none.
+    // An undelivered entry shows that no worker is blocked or polling, since it would have received
+    // the entry. If entries are only pending, we need complete information about the workers.
     const isKnown = this.waiters.knowsGroups(queue) && progress.seenMs !== null;
     const needsWorker = progress.hasUndelivered || (progress.pending > 0 && isKnown);
     const unseenMs = (seenMs ?? Number.POSITIVE_INFINITY) - (this.nowMs - backlog.measuredMs);

@@ -1,7 +1,7 @@
 /**
- * Measures the queues in the state of this node: the lists, sorted sets and streams that clients
- * have waited for, and streams with consumer groups. All nodes do that, so a new leader knows the
- * trends too. Each periodic check does a bounded part of the work, and none is done without queues.
+ * Finds and measures queues: the lists, sorted sets and streams that clients have blocked on, and
+ * streams with consumer groups. Every node does this, so a new leader already knows the trends.
+ * Each periodic check does a bounded amount of work, and none if there are no queues.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -42,7 +42,7 @@ export interface WatchedQueue {
   type: string | null;
   readonly backlog: Backlog;
   hasTtl: boolean;
-  /** True if another cluster writes the key, so that its workers are there. */
+  /** True if the key is a copy from another cluster, which is where its workers are. */
   isCopy: boolean;
   /**
    * `source` if waiting clients have taken elements from it, and `destination` if they have only
@@ -54,7 +54,7 @@ export interface WatchedQueue {
   /** The number of all consumer groups, and those that are measured. */
   groupCount: number;
   groups: Map<string, WatchedGroup> | null;
-  /** Number of elements that have returned to the key. */
+  /** Number of elements that were put back because they never reached a worker. */
   returned: number;
   /** Monotonic time at which the queue is forgotten if its key does not exist. */
   keepUntilMs: number;
@@ -71,7 +71,10 @@ interface Parts {
 const removal = /^(lpop|rpop|lrem|ltrim|zpop|zrem)/;
 /** Minimum time between two measurements of a queue. */
 const roundMs = 1000;
-/** Time for which a queue without a key is remembered, and one to which jobs have returned. */
+/**
+ * How long a queue is remembered while its key doesn't exist. The second limit applies after jobs
+ * have been put back into it.
+ */
 const emptyMs = 60_000;
 const returnedMs = 3_600_000;
 /** Number of groups that are read together. */
@@ -87,7 +90,7 @@ export class QueueWatch implements HandOutListener {
   returnedInAll = 0;
   private readonly queues = new Map<string, WatchedQueue>();
   private groupCount = 0;
-  /** The next slot in which a queue is looked for. */
+  /** The record at which the search for queues continues. */
   private slot = 0;
   /** Measures all queues once, and yields the cost of each step. Null between two rounds. */
   private round: Generator<number, undefined> | null = null;
@@ -122,7 +125,10 @@ export class QueueWatch implements HandOutListener {
       this.measure(queue);
   }
 
-  /** Reads no value, so it may be called while a command has one open. */
+  /**
+   * Registers a queue. This doesn't read the key's value, so it is safe while a command is using
+   * it.
+   */
   private remember(db: number, key: string): WatchedQueue | undefined {
     const nowMs = this.parts.clock.monotonicMs();
     let queue = this.queues.get(`${db} ${key}`);
@@ -166,7 +172,7 @@ export class QueueWatch implements HandOutListener {
     }
   }
 
-  /** Looks for queues in the next slots. They are among the keys that are never evicted. */
+  /** Searches the next records for queues, which are always protected from eviction. */
   private search(): void {
     const keyspace = this.parts.group.keyspace();
     if (keyspace.protectedKeys === 0) return;
@@ -193,7 +199,8 @@ export class QueueWatch implements HandOutListener {
         this.parts.faults.reportPeriodic('measuring a queue', error);
         yield 1;
       }
-      // Keys for single replies come and go, and must leave space for others.
+      // Short-lived keys that carry a single reply could fill the table, so once it is half full,
+      // queues without a key are forgotten immediately.
       const isCrowded = 2 * this.queues.size > inspectionLimits.watchedQueuesMax;
       const isOver = isCrowded || this.parts.clock.monotonicMs() >= queue.keepUntilMs;
       if (!exists && isOver && queue.groups === null) this.queues.delete(name);
@@ -236,7 +243,7 @@ export class QueueWatch implements HandOutListener {
     queue.groups ??= new Map();
     const { groups } = queue;
     const missing = new Set(groups.keys());
-    // At the limit, only as many are read as are known, however many the stream has.
+    // Once the group limit is reached, read no more groups than we already track for this stream.
     let left = groups.size + inspectionLimits.watchedGroupsMax - this.groupCount;
     for (let after: string | null = null; left > 0; ) {
       const found = this.find(queue);

@@ -1,11 +1,11 @@
-/** Counts the stuck queues for the diagnosis. It names none, as not all users may know the keys. */
+/** Counts stuck queues for the diagnosis. It omits their names, which some users may not read. */
 import { finding } from '../../../group/findings.js';
 import type { Finding } from '../../../group/node-reports.js';
 import type { Server } from '../../../server/server.js';
 import { countInState, judgeQueues } from './queue-report.js';
 import type { QueueWatch } from './queue-watch.js';
 
-/** Each count asks all nodes for their workers. */
+/** The interval between counts, each of which has to ask every node for its workers. */
 const intervalMs = 10_000;
 
 export class StuckQueues {

@@ -41,7 +41,7 @@ function merge(reports: readonly BusiestKeys[]): readonly (readonly [key: string
   );
 }
 
-/** Three digits are more than the estimate has. */
+/** Rounds to three significant digits, which is already more precise than the estimate. */
 const rounded = (value: number) => Number(value.toPrecision(3));
 
 async function giveBusiestKeys(exchange: Exchange): Promise<void> {

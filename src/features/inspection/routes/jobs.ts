@@ -1,6 +1,7 @@
 /**
- * Changes many keys at once. A client first counts the keys. A job of one node (jobs/) then
- * changes them, even if the client disconnects.
+ * The routes for bulk jobs, which change many keys at once. A client first counts the matching
+ * keys, and then starts a job (see jobs/). The job runs on one node, and continues even if the
+ * client disconnects.
  */
 
 import { Level } from '../../../levels.js';
@@ -34,11 +35,13 @@ function literalPrefix(pattern: Buffer): Buffer {
   return Buffer.from(literal.replace(/\\(.)/gs, '$1'), 'latin1');
 }
 
-/** Stops the guarded fills of keys that match. Returns null, or why that is not certain. */
+/**
+ * Rejects guarded fills in progress for matching keys. Returns null, or the reason that it failed.
+ */
 async function fence({ caller, query, server }: Exchange): Promise<string | null> {
   const prefix = literalPrefix(query.bytes('match') ?? Buffer.alloc(0));
   if (prefix.length === 0) return 'the pattern has no literal prefix';
-  // The command would raise the level, after which there is no rollback.
+  // TGCACHE FENCE would raise the cluster's level, which rules out a downgrade.
   if (server.group.level < Level.guardedFills) return `that needs level ${Level.guardedFills}`;
   const reply = await caller.ask(commandOf('TGCACHE', 'FENCE', prefix));
   return reply instanceof Error ? reply.message : null;

@@ -66,7 +66,7 @@ function* piecesOfDump(dump: StreamedReply): Generator<Buffer> {
         left -= bytes.length;
         yield bytes;
       }
-      // Nothing was sent yet, but other work gets its turn.
+      // DUMP hasn't produced any output yet. Yield an empty piece, so that other work can run.
       if (left < 0) yield Buffer.alloc(0);
     }
   } finally {
@@ -149,7 +149,7 @@ class Lines {
     this.text = '';
     response.write(text);
     await drained(response);
-    // Each part begins, also after the client has disconnected, so that it releases its value.
+    // Start every part even if the client has disconnected, so that it releases the value it holds.
     for (const part of long) response.write(await writePieces(response, server.clock, part));
   }
 }
@@ -214,7 +214,8 @@ async function exportKeys(exchange: Exchange<ScanParts>): Promise<void> {
   if (request.method === 'HEAD') return sendNoContent(response);
   while (!scan.isWhole) {
     if (!(await parts.keyScans.schedule(scan, () => request.socket.destroyed))) return;
-    // Until the first lines are there, an error can still be the answer.
+    // Delay the headers until the first lines are ready, so that we can still respond with an
+    // error.
     if (!response.headersSent) {
       beginStream(response, 'application/x-ndjson', {
         'content-disposition': 'attachment; filename="keys.ndjson"',
@@ -223,7 +224,7 @@ async function exportKeys(exchange: Exchange<ScanParts>): Promise<void> {
     // Keys that the user may not read any more, or that were set since the check, would be missing
     // from an answer that looks complete.
     if (!isWhole || user.changedIndex !== changedIndex) response.destroy();
-    // It also releases the value of a long line that cannot be sent any more.
+    // Call this even on a destroyed response, because it releases the value of a long line.
     await lines.send();
     if (response.destroyed) return;
   }

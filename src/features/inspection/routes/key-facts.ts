@@ -32,7 +32,7 @@ const reasons: Readonly<Record<number, KeyFacts['kept']>> = {
   [Protection.untilDue]: 'noevict',
 };
 
-/** Adds what all nodes count. Returns null if a node did not answer. */
+/** Sums a count over all nodes. Returns null if any node didn't answer. */
 async function countAll<Method extends 'holders-of-key' | 'waits-for-key'>(
   server: Exchange['server'],
   method: Method,

@@ -1,7 +1,7 @@
 /**
- * Shows what happened to a key and who did it, also if the key no longer exists. All nodes know the
- * same changes, but the client of a new one is at first only known to the node that ran its command
- * and to its own node.
+ * Shows what happened to a key and who did it, even if the key no longer exists. All nodes know the
+ * same changes, but it takes them a moment to learn which client made a new one. So this route asks
+ * every node and merges the answers.
  */
 import { limits } from '../../../limits.js';
 import { commandOf } from '../../../resp/words.js';

@@ -1,6 +1,6 @@
 /**
- * Lists many keys at once: pages of keys, optionally sorted, and the folders that their names form.
- * Whatever needs all keys is a key scan (key-scans/).
+ * Lists pages of keys, optionally sorted, and the folders that their names form. Requests that have
+ * to look at every key use a key scan (see key-scans/).
  */
 
 import { limits } from '../../../limits.js';
@@ -24,7 +24,7 @@ export interface ScanParts {
   readonly keyScans: KeyScanScheduler;
 }
 
-/** The number of slots that an unsorted page visits for each of its keys. */
+/** An unsorted page visits at most this many records per requested key. */
 const slotsPerKey = 10;
 
 async function listKeys(exchange: Exchange<ScanParts>): Promise<void> {
@@ -60,13 +60,15 @@ export const neededForScan = ['type', 'scan'];
  * a leader, or if the user may not run SCAN.
  */
 export async function catchUp(caller: Caller): Promise<void> {
-  // An empty pattern does not match long names, which would have to be copied.
+  // Only the read barrier matters. The empty pattern keeps long names from being copied to the
+  // reply.
   await ask(caller, 'SCAN', '0', 'COUNT', '1', 'MATCH', '');
 }
 
 /**
- * Creates a scan of the keys that the query selects, from a slot on. `reading` is a command that
- * reveals the same information about a key. Throws HttpError while there is no leader.
+ * Creates a scan of the keys that the query selects, starting at record `from`. `reading` is the
+ * command whose permissions apply, because it reveals the same information about a key. Throws
+ * HttpError while there is no leader.
  */
 async function keyScanFor(
   { caller, query, parts }: Exchange<ScanParts>,

@@ -124,7 +124,8 @@ function newest(log: LogReport, range: Range, filter: KeyFilter): Look {
     if (entry.kind === 'command') {
       entries.push(seen(log, entry, wallTime(log, entry), summaryOfEntry(entry, search)));
       const alike = hasBounds || !isTime(entry) ? 0 : timesFrom(log, index - 1);
-      // The page would show a gap of one entry, which needs as much space as the entry itself.
+      // A single entry isn't skipped, because showing the gap would take as much space as the
+      // entry.
       if (alike > 1) index -= alike;
     } else {
       const known = milestones.find((each) => each.entry.index === index);
@@ -180,8 +181,8 @@ async function find(
 }
 
 /**
- * Returns how far the log is on the disk of each node. Without an answer from the leader only this
- * node is known.
+ * Returns how much of the log each node has on disk. If the leader didn't answer, only this node's
+ * progress is known.
  */
 function disksOf(
   log: LogReport,

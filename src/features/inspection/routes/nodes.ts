@@ -123,7 +123,8 @@ async function giveLeaders({ response, server }: Exchange): Promise<void> {
   const leaders: Leaders = {
     terms: history.map((row, at) => {
       const before = history[at + 1];
-      // The recorded number may be outdated, but it survives the nodes that knew it.
+      // Prefer a fresh count. The recorded one may be outdated, but it remains available after the
+      // nodes that knew it are gone.
       const now = before === undefined ? null : countUncertainWrites(before, row, answers);
       return { ...row, notKnown: now ?? row.notKnown };
     }),
