@@ -45,7 +45,7 @@ function onlyLocal(): HttpError {
   return new HttpError(403, `DENIED ${text}, unless protected-mode is "no"`);
 }
 
-/** Interval at which a login is tried again that the node may not know yet. */
+/** How often a login is retried while this node may not know the user yet. */
 const retryMs = 100;
 
 /** What a route requires of a login; the fields are described at Route. */
@@ -68,7 +68,7 @@ export class Access {
     if (connections.isProtectedFrom(socket.remoteAddress, isCertified(socket))) throw onlyLocal();
   }
 
-  /** Throws HttpError 503 unless the node soon has its users. Until then it can check nobody. */
+  /** Waits until the node has loaded its users. Throws HttpError 503 if that takes too long. */
   async untilLoaded(): Promise<void> {
     const { acl, clock } = this.server;
     const untilMs = clock.monotonicMs() + limits.waitMsMax;
@@ -96,7 +96,7 @@ export class Access {
       refuseForeignPage(request, allowedOrigin(this.server, request));
       const [name, password] = passwordIn(given);
       if (await this.letsIn(caller, needs, () => acl.passwordLogin(name, password))) return;
-      // AUTH fails too. It records the failure and returns the error text.
+      // AUTH will fail too. We run it so that the failure is recorded, and to get its error text.
       const words = [name, password].map((text) => Buffer.from(text, 'latin1'));
       return void (await ask(caller, 'AUTH', ...words));
     }
@@ -108,7 +108,7 @@ export class Access {
       // The SDKs of Upstash require a token, so any token is accepted while there is no password.
       if (!acl.defaultIsOpen) throw unknown('the token is not known');
     } else if (scheme !== undefined) throw unknown('Authorization can be Basic or Bearer');
-    // A link of any site may open the console, which that site cannot read.
+    // Any site may link to the console's page, since that doesn't let the site read it.
     const refuseForeign = () => {
       if (needs.access === 'user') refuseForeignPage(request, member);
     };
@@ -129,7 +129,7 @@ export class Access {
     refuseForeign();
     this.refuseOtherName(request);
     if (needs.wantsToken === true && scheme === undefined) {
-      // A page cannot add this header to requests such as <img
+      // Requiring the header stops a web page from running commands through a tag such as <img
       // src="http://127.0.0.1:8001/set/k/v">.
       throw unknown(
         'this path requires a token; while there is no password, any token is accepted: ' +
@@ -167,8 +167,8 @@ export class Access {
   }
 
   /**
-   * Refuses unknown host names, because anyone can make a name of their own resolve to this node.
-   * That is not possible with addresses.
+   * Rejects unknown host names to prevent DNS rebinding, where an attacker makes their own name
+   * resolve to this node. That attack doesn't work with IP addresses.
    */
   private refuseOtherName({ headers }: IncomingMessage): void {
     const host = hostOf(headers.host ?? '');
@@ -186,8 +186,8 @@ function passwordIn(given: string): readonly [string, string] {
 }
 
 /**
- * Refuses requests of pages that this node did not serve, unless `allowed` names their origin.
- * Throws HttpError 403.
+ * Protects against cross-site request forgery. Throws HttpError 403 for a request from a page that
+ * this node didn't serve, unless its origin is `allowed`.
  */
 export function refuseForeignPage(
   { headers }: IncomingMessage,

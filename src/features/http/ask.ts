@@ -32,8 +32,8 @@ export function nullIfDenied(reply: Reply): Reply {
 }
 
 /**
- * Like Caller.ask(), for a detail of a key. Returns null if the user has no permission for the
- * command. ACL LOG does not record that, because the user did not run it.
+ * Like Caller.ask(), for optional details about a key. Returns null if the user may not run the
+ * command. That isn't recorded in ACL LOG, because the user didn't ask for the command.
  */
 export function askIfAllowed(
   { caller, server }: { readonly caller: Caller; readonly server: Pick<Server, 'table'> },

@@ -1,7 +1,7 @@
 /**
- * Runs commands for HTTP requests. A caller is an ordinary client of the server, with this class as
- * its link in place of a socket. So the command table, permissions, limits, slow log and CLIENT
- * LIST apply to HTTP requests too.
+ * Runs commands for HTTP requests. Each caller is an ordinary client of the server, except that
+ * this class stands in for its socket. So the command table, permissions, limits, slow log and
+ * CLIENT LIST all apply to HTTP requests too.
  */
 
 import type { Socket } from 'node:net';
@@ -65,7 +65,7 @@ export class Caller implements ClientLink {
   private readonly asked: Asked[] = [];
   /** Bytes of the replies since the client was last idle. */
   replyBytes = 0;
-  /** The value of `replyBytes` after the current streamed reply; 0 before its first piece. */
+  /** What `replyBytes` will be when the current streamed reply ends, or 0 before it begins. */
   private collectedMax = 0;
   /** Whether the last reply was a status such as OK, and not a string. */
   saidStatus = false;

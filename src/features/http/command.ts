@@ -11,8 +11,8 @@ import { httpLimits } from './limits.js';
 import type { RequestMemory } from './request-memory.js';
 
 /**
- * The owner of the bytes of a body. No other code uses them, so a long body becomes part of the log
- * entry without a copy.
+ * Marks a body's buffer as unshared, so that a large body can become part of a log entry without
+ * being copied.
  */
 const ownerOfBody = { letGo: () => {} };
 
@@ -53,7 +53,7 @@ export class Bodies {
     this.kept.set(request, null);
   }
 
-  /** Returns null unless the body was kept, and is read. */
+  /** Returns the body if keep() was called and it has already been read, and otherwise null. */
   readBefore(request: IncomingMessage): Uint8Array | null {
     return this.kept.get(request)?.() ?? null;
   }
@@ -84,7 +84,7 @@ export class Bodies {
         yield value;
       }
     } finally {
-      // While a part is awaited, return() would wait for it too.
+      // If a read is still pending, return() would block until it completes.
       if (!isWaiting) await parts.return?.();
     }
   }
@@ -125,7 +125,7 @@ export class Bodies {
       end += piece.length;
     }
     args.push(start, end);
-    // The log moves the arguments of a long command within their bytes, so no view is kept.
+    // Logging a large command shifts its arguments within the buffer, so create the view on demand.
     if (this.kept.has(sender.request)) this.kept.set(sender.request, () => args.view(first.length));
     putAll(args, bytes, end + gapBytes, last);
     return args;

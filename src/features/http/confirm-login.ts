@@ -1,6 +1,7 @@
 /**
- * Has another node confirm a provisional login, before the request changes something there. Nodes
- * up to 0.8.0 do not know this request, and so confirm nothing.
+ * Asks another node to confirm a provisional login before a request changes something there. A
+ * login is provisional when this node can't be sure that its users are up to date. Nodes up to
+ * 0.8.0 don't know this request, so they never confirm one.
  */
 import { unconfirmedLogin } from '../../group/refusals.js';
 import { limits } from '../../limits.js';
@@ -43,7 +44,7 @@ export async function confirmLogin(
   const spec = server.table.named(command);
   const login = loginOfSender(server, { user, proof });
   if (spec === null || login === null || login.user.check(spec, new Args()) !== null) return false;
-  // A cookie stands for any password that the other node knows, so none of them may be revoked.
+  // A cookie could have come from any password that the sender knows, so all must still be valid.
   const holds = (hash: string) =>
     loginOfSender(server, { user, proof: { kind: 'password', hashes: [hash] } }) !== null;
   return proof.kind !== 'password' || proof.hashes.every(holds);

@@ -49,7 +49,7 @@ export class Connection {
     return this.requests.length;
   }
 
-  /** The running request if its body is still arriving, otherwise null. */
+  /** The running request, if its body is still arriving, and otherwise null. */
   get arriving(): IncomingMessage | null {
     const first = this.requests[0]?.request;
     return first === undefined || first.complete ? null : first;
@@ -65,7 +65,7 @@ export class Connection {
    * never starts if the connection is closed first.
    */
   take(request: Request): void {
-    // The connection is closed, so the client could not learn the outcome of the request.
+    // The connection is closing, so the client would never learn the request's outcome.
     if (this.isLast && this.requests.length === 0) return;
     this.requests.push(request);
     if (this.requests.length === 1) this.beginFirst();

@@ -25,13 +25,16 @@ export interface Exchange<Parts = unknown> {
   /** The values of the path parameters, which the path of the route names in braces. */
   readonly named: Readonly<Record<string, Buffer>>;
   readonly query: Query;
-  /** Null unless what belongs to another shard is forwarded to it. */
+  /** Forwards requests for other shards' keys. Null if this request isn't to be forwarded. */
   readonly shards: OtherShards | null;
   /** True if the client has chosen this shard, so that commands without keys go to no other. */
   readonly namesShard: boolean;
 }
 
-/** Returns the exchange as another feature sees it. A copy would create the caller at once. */
+/**
+ * Returns the exchange with another feature's parts. It inherits from the original, because copying
+ * would invoke the `caller` getter and create a client.
+ */
 export function withParts<Parts>(exchange: Exchange, parts: Parts): Exchange<Parts> {
   return Object.create(exchange, { parts: { value: parts } });
 }

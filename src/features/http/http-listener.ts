@@ -1,6 +1,6 @@
 /**
- * The HTTP listener. Each connection is one client of the node, and its requests run one after the
- * other. The routes handle them.
+ * Accepts HTTP connections, authenticates their requests and passes them to the matching routes.
+ * Each connection is one client of the node, and runs its requests one at a time.
  */
 
 import {
@@ -37,7 +37,7 @@ import { type Method, needsUsers, type Route, takesShard } from './route.js';
 import { type Match, Router } from './router.js';
 import { prepareMetrics } from './routes/metrics.js';
 
-/** A node that stops keeps idle connections for this time, to answer what still comes. */
+/** How long a stopping node keeps idle connections open, to answer requests that are in flight. */
 const httpLeaveMsMax = 1000;
 
 export interface HttpListenerOptions {
@@ -160,8 +160,7 @@ export class HttpListener implements ClientListener {
   async leave(): Promise<void> {
     const { clock } = this.server;
     const nextIteration = () => new Promise<void>((resolve) => clock.nextIteration(resolve));
-    // At the start of an iteration no connection is left that the system has accepted for this
-    // node.
+    // Wait one iteration, so that we pick up any connections that the kernel has already accepted.
     await nextIteration();
     void this.listener.close();
     for (const connection of this.connections.values()) connection.leave();
@@ -276,8 +275,8 @@ export class HttpListener implements ClientListener {
       shards: sender?.isRouted === true ? null : this.options.otherShards(),
       namesShard: shard !== null || sender !== null,
       get caller() {
-        // One request uses one client to the end. Another client could have the permissions of
-        // another user.
+        // A request keeps the same client throughout, because a replacement could have another
+        // user's permissions.
         known ??= connection.caller;
         return known;
       },
@@ -288,7 +287,7 @@ export class HttpListener implements ClientListener {
           sender?.isOfConsole ?? (member !== null || isConsoleRequest(request));
         if (needsUsers(route)) await this.access.untilLoaded();
         await this.access.check(request, exchange.caller, route);
-        // What the console reads to show it is not a use of the keys.
+        // Viewing a key in the console must not count as a use for eviction.
         exchange.caller.client.session.noTouch = exchange.caller.isOfConsole;
         this.known.add(request);
       } else if (route.method !== 'GET') refuseForeignPage(request, member);
@@ -314,7 +313,7 @@ export class HttpListener implements ClientListener {
 
   private choose(path: string, method: string): Match {
     const matches = this.router.find(path);
-    // No command is called v1.
+    // An unknown path under /v1/ is a mistake, and not a command for the catch-all route.
     const isLost = path.startsWith('/v1/') && matches[0]?.route.path === '/{command...}';
     if (matches.length === 0 || isLost) {
       const hint = isLost ? '; write a slash within a key as %2F' : '';
@@ -354,7 +353,7 @@ export class HttpListener implements ClientListener {
     const isTimeout = error.code === 'ERR_HTTP_REQUEST_TIMEOUT';
     // Bodies.parts() ends this request if nothing more arrives.
     if (isTimeout && arriving !== null && this.known.has(arriving)) return;
-    // The client would take this for the answer to the request that is running.
+    // If a request is running, the client would mistake the error for that request's response.
     const isAlone = connection?.length === 0;
     if (!isAlone || !socket.writable) return void socket.destroy();
     const status = unreadable.get(error.code) ?? 400;

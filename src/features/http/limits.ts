@@ -17,8 +17,8 @@ export const httpLimits = {
   /** Maximum size of the replies that one request collects before they are sent as JSON. */
   httpRepliesBytesMax: 128 * MiB,
   /**
-   * Maximum time until the headers of a request have arrived, and until all of it has. A body that
-   * a known user sends may take longer while its bytes keep arriving. Checked at this interval.
+   * Timeouts for receiving a request's headers and the whole request, and how often they are
+   * checked. An authenticated user's body may take longer, as long as it keeps arriving.
    */
   httpHeadersMsMax: 10_000,
   httpRequestMsMax: 300_000,

@@ -1,14 +1,14 @@
 /**
- * The cookies of a login. They contain the user, the expiry time and a signature that only the
- * nodes of this cluster can create. They are valid at every node until the logout, or until the
- * user is disabled or the passwords change.
+ * Issues and verifies login cookies. A cookie contains the user, the expiry time and an HMAC
+ * signature that only this cluster's nodes can create. It is valid on every node until it expires,
+ * the user logs out or is disabled, or the user's passwords change. A login sets three cookies:
  *
- * A browser sends the cookies of a host to all its ports, so several clusters on one host would
- * overwrite each other's cookie. So there is a second one whose name contains the cluster. Releases
- * before 0.3, and programs written for them, know only the first.
- *
- * A browser does not send these cookies when a link of another site opens the console. A third one
- * is sent then. It only shows which page may be served (routes/web-files.ts), and logs nobody in.
+ * - `tgcache-login` is the only one known to releases before 0.3, and programs written for them.
+ * - `tgcache-login-CLUSTER` is a copy. Browsers share cookies among all ports of a host, so several
+ *   clusters on one host would overwrite each other's first cookie.
+ * - `tgcache-page-CLUSTER` is sent even when a link on another site opens the console, unlike the
+ *   others. It only decides which page may be served (routes/web-files.ts), and doesn't log anyone
+ *   in.
  */
 
 import { createHmac, timingSafeEqual } from 'node:crypto';

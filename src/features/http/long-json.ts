@@ -1,6 +1,6 @@
 /**
- * JSON with the names of keys. A name can have hundreds of megabytes, so it is encoded and sent
- * piece by piece, between the work for other clients.
+ * Streams JSON that contains key names. A name can be hundreds of megabytes long, so it is encoded
+ * and sent in pieces, and other clients are served in between.
  */
 import type { ServerResponse } from 'node:http';
 import type { Clock } from '../../ports.js';
@@ -14,7 +14,7 @@ export interface NamedRow<Fields extends object = object> {
 
 /** Names are encoded in parts of this length. */
 const partBytes = 64 * 1024;
-/** Texts are sent when together they have at least this many characters. */
+/** Output is buffered until it has at least this many characters. */
 export const sentAtOnceMin = 64 * 1024;
 
 /**

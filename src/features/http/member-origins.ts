@@ -1,8 +1,7 @@
 /**
- * Recognizes requests from pages of the web console, including pages that another member served. A
- * page whose node is lost continues at this one, so it has the same rights here as a page of this
- * node. A browser sends the cookie only if all nodes have the same host name, for example on one
- * machine.
+ * Recognizes requests from the web console, including pages that another member served. When a page
+ * loses its node, it fails over to this one, so it is trusted like this node's own pages. The
+ * browser only sends the login cookie if the nodes share a host name, as on a single machine.
  */
 import type { IncomingMessage } from 'node:http';
 import { isEncrypted } from '../../net/tls/is-encrypted.js';

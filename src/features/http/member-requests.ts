@@ -1,6 +1,6 @@
 /**
- * Forwards changes of the members from any node to the leader. The leader executes them with the
- * rights that the user has there.
+ * Forwards membership changes from any node to the leader, which checks the user's permissions
+ * again before executing them.
  */
 
 import type { MemberOutcome, Membership } from '../../group/membership.js';

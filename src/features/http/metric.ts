@@ -1,4 +1,4 @@
-/** A metric for Prometheus with its present values, as features give it to /metrics. */
+/** The form in which features provide Prometheus metrics and their current values to /metrics. */
 import type { SharedSettings } from '../../group/group.js';
 
 export type Labels = Readonly<Record<string, string | number>>;

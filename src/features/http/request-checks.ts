@@ -16,7 +16,7 @@ import { type Parameter, queryParametersOf, type Route } from './route.js';
 const unusedId = '999999999999999';
 
 /**
- * Commands without keys, with arguments that change nothing. They run too, because only that waits
+ * Harmless forms of commands without keys. checkRight() really runs these, because only that waits
  * until the node has loaded its users.
  */
 const harmless: ReadonlyMap<string, readonly string[]> = new Map([

@@ -14,7 +14,7 @@ import {
 } from '../../server/clients/memory/pool.js';
 import { busy, errorOfReply } from './http-error.js';
 
-/** A collected reply is in memory as it was read, as JSON, and as the bytes of the answer. */
+/** A reply is in memory three times: as parsed, as a JSON string, and as the response's bytes. */
 const replyCopies = 3;
 
 export class RequestMemory implements AccountOwner {

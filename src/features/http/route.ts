@@ -47,13 +47,12 @@ export interface Route<Parts = unknown> {
    * them, those on keys at least on some keys.
    */
   readonly rights?: readonly string[];
-  /**
-   * A token is required even while there is no password, because a page cannot add one by itself.
-   */
+  /** Requires a token even when there is no password, so that other sites can't forge requests. */
   readonly wantsToken?: true;
   /**
-   * A provisional login may use the route: it shows only the health of nodes, or acts only through
-   * commands, or at another node after confirmAt().
+   * Admits a provisional login, which a node accepts without being sure that its users are up to
+   * date. The route must only show the nodes' health, act through commands, or call confirmAt()
+   * before acting on another node.
    */
   readonly allowsProvisional?: true;
   /** The answer contains only results of commands, and these confirm the login themselves. */
@@ -72,8 +71,8 @@ export interface Route<Parts = unknown> {
   readonly headers?: readonly Parameter[];
   readonly body?: Body;
   /**
-   * The content of a successful answer: JSON of a type in shapes/, or another media type, or either
-   * of both. The errors with the status `alsoFor` have that media type too; all others are JSON.
+   * The content of a successful response: JSON of a type in shapes/, another media type, or both.
+   * Errors with the status `alsoFor` use that media type too, and all other errors are JSON.
    */
   readonly gives?: {
     readonly type?: string;
@@ -81,7 +80,7 @@ export interface Route<Parts = unknown> {
     readonly alsoFor?: number;
     readonly headers?: readonly Parameter[];
   };
-  /** The meaning of each status. That of 403 is added to routes with `rights`. */
+  /** The meaning of each status. A description of 403 is added for routes that have `rights`. */
   readonly answers: Readonly<Record<number, string>>;
   handle(exchange: Exchange<Parts>): Promise<void> | void;
 }

@@ -3,7 +3,7 @@ import type { Exchange } from './exchange.js';
 import { senderOf } from './forwarding/forwarded-socket.js';
 import { busy } from './http-error.js';
 
-/** Makes the effects visible that the client has already seen at other nodes. */
+/** Ensures that the request sees everything that the client has already seen on other nodes. */
 export async function syncWith({ caller, request, server, shards }: Exchange): Promise<void> {
   let token = Number(request.headers['upstash-sync-token'] ?? 0);
   const { client } = caller;

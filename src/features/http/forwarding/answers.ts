@@ -1,4 +1,4 @@
-/** Sends one request to another shard as the user of an exchange, and reads the answer. */
+/** Sends one request to another shard on behalf of the current user, and reads the response. */
 
 import type { Exchange } from '../exchange.js';
 import { delivered, onAnswerEnd } from './delivery.js';
@@ -12,7 +12,7 @@ export interface Outgoing {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
   readonly isRouted: boolean;
-  /** True if it has a command that waits for elements. */
+  /** True if the request contains a blocking command. */
   readonly mayBlock?: boolean;
 }
 
@@ -32,7 +32,7 @@ function senderFor({ server, request, caller }: Exchange, isRouted: boolean): Se
   return { user: login.user.name, proof, isOfConsole: caller.isOfConsole, address, port, isRouted };
 }
 
-/** Throws NoAnswer, and so does the body. */
+/** Throws NoAnswer if the shard doesn't respond. Reading the body can throw it too. */
 export async function askShard(
   exchange: Exchange,
   shards: OtherShards,
@@ -40,7 +40,7 @@ export async function askShard(
   { method, url, headers, body, isRouted, mayBlock = false }: Outgoing,
 ): Promise<Answer> {
   const { client } = exchange.caller;
-  // With a login that has ended, nothing shows any more how the user has logged in.
+  // Once a login has been revoked, we can no longer tell which credentials to forward.
   if (!client.isAuthenticated) throw new NoAnswer('the login has ended', false);
   const fields = Object.entries({ ...headers, 'content-length': body.length });
   const lines = [`${method} ${url} HTTP/1.0`, ...fields.map((field) => field.join(': '))];
@@ -51,7 +51,7 @@ export async function askShard(
     mayRepeat: isRouted || method === 'GET',
     isWanted() {
       client.markActive();
-      // A change is awaited also after CLIENT KILL or a logout, so that its outcome is known.
+      // Keep waiting for a write even after CLIENT KILL or a logout, to learn its outcome.
       return (
         !exchange.request.socket.destroyed && !((method === 'GET' || mayBlock) && client.closed)
       );
@@ -92,7 +92,7 @@ export async function errorIn({ status, body }: Answer, shard: string): Promise<
   const pieces: Buffer[] = [];
   for await (const piece of body) pieces.push(piece);
   const { error } = JSON.parse(Buffer.concat(pieces).toString()) as { error: string };
-  // A browser would take 401 for the end of its login at this node.
+  // Don't pass on a 401, because the browser would think that it was logged out of this node.
   if (status === 401) return `NOPERM the shard ${shard} does not accept this login: ${error}`;
   if (/^[A-Z]{2,} /.test(error)) return error;
   const code = status === 503 ? 'TRYAGAIN' : status >= 500 ? 'UNCERTAIN' : 'ERR';
@@ -107,11 +107,14 @@ export function failureText(error: unknown, isRead: boolean): string {
     : `CLUSTERDOWN ${error.message}; nothing was done`;
 }
 
-/** A script may return an error of its own that begins with MOVED, after it has written. */
+/**
+ * Returns true for a real redirect. The slot must match too, because a script that has already
+ * written may return its own error that starts with MOVED.
+ */
 export const isMoved = (text: string, slot: number) => text.startsWith(`MOVED ${slot} `);
 export const movesTooOften = 'TRYAGAIN the shards do not agree yet on the owner; nothing was done';
 
-/** Returns the shard to try after this number of errors MOVED. */
+/** Returns the shard to try next, after `tries` attempts have been answered with MOVED. */
 export async function nextOwner(
   { server }: Exchange,
   shards: OtherShards,
@@ -122,5 +125,5 @@ export async function nextOwner(
   return shards.targetOf(moved) ?? shards.ownerOf(Number(moved.split(' ')[1]));
 }
 
-/** Time for the news of a move to spread, when two shards point to each other. */
+/** When two shards redirect to each other, this pause gives them time to agree on the owner. */
 const movedPauseMs = 100;

@@ -1,6 +1,7 @@
 /**
- * Runs the commands that another shard has forwarded. Request and answer are RESP, which keeps all
- * bytes and numbers. Only forwarded requests reach this route, so it is in no table.
+ * Runs the commands that another shard has forwarded. Both the request and the response use RESP,
+ * which preserves binary values and large integers. Only forwarded requests can reach this route,
+ * so it isn't in the route table.
  */
 import { type Reply, ReplyReader } from '../../../resp/reply.js';
 import { commandOfAll } from '../../../resp/words.js';

@@ -1,6 +1,7 @@
 /**
- * Runs the commands of a request at the shards that own their slots. A pipeline is split: commands
- * with keys go to their shards in parallel, and one without keys waits for all before it.
+ * Runs a request's commands on the shards that own their hash slots. A pipeline is split up:
+ * commands with keys go to their shards in parallel, and a command without keys waits for all
+ * earlier ones.
  */
 import type { Args } from '../../../resp/args.js';
 import { type Reply, ReplyReader } from '../../../resp/reply.js';
@@ -15,7 +16,7 @@ import { askShard, errorIn, failureText, isMoved, movesTooOften, nextOwner } fro
 import { forwardedCommandsPath } from './commands-route.js';
 import { NoAnswer, type OtherShards } from './other-shards.js';
 
-/** Cluster clients send these to every shard, so a node does that for clients of HTTP. */
+/** Cluster clients send these commands to every shard, so the node does that for HTTP clients. */
 const forAllShards: ReadonlySet<string> = new Set([
   'flushall',
   'flushdb',
@@ -30,12 +31,15 @@ const forAllShards: ReadonlySet<string> = new Set([
 /** A command, or the commands of a transaction. It has one reply. */
 interface Unit {
   readonly commands: readonly Args[];
-  /** The names of the commands. The log overwrites that of a long one (BatchWriter.take). */
+  /**
+   * The commands' names, saved because logging a large command overwrites its name
+   * (BatchWriter.take).
+   */
   readonly names: readonly string[];
   readonly isTransaction: boolean;
   readonly isRead: boolean;
   readonly mayBlock?: boolean;
-  /** Negative if it has no slot, or several. */
+  /** The hash slot. It is negative if the unit has no keys, or keys in several slots. */
   readonly slot: number;
   readonly isForAll: boolean;
 }
@@ -178,7 +182,7 @@ export class RoutedCommands {
     return replies;
   }
 
-  /** A transaction is always the only unit. */
+  /** Runs units on another shard. A transaction is never combined with other units. */
   private async there(shards: OtherShards, shard: string, units: readonly Unit[]) {
     const { exchange } = this;
     const commands = units.flatMap((unit) => unit.commands);
@@ -231,7 +235,7 @@ export class RoutedCommands {
   }
 }
 
-/** Returns the unit as it was before it ran at this shard. */
+/** Restores the command names that running on this shard may have overwritten, for a retry. */
 function rebuilt(unit: Unit): Unit {
   const commands = unit.commands.map((command, at) =>
     commandOfAll([unit.names[at] || command.view(0), ...wordsOf(command).slice(1)]),

@@ -1,4 +1,7 @@
-/** Follows the client of a request that waits for other shards, perhaps for many at once. */
+/**
+ * Tracks whether a response has reached its HTTP client, so that other shards know whether to put
+ * back the elements that they popped for it. One request may be waiting for many shards.
+ */
 import type { ServerResponse } from 'node:http';
 import type { Exchange } from '../exchange.js';
 import { httpLimits } from '../limits.js';
@@ -17,7 +20,7 @@ export function onAnswerEnd({ request: { socket }, response }: Exchange, run: On
       for (const each of all) each(isSent);
       all.clear();
     };
-    // The listener of Node.js may close the connection.
+    // Run before Node.js's own listener, which may close the connection.
     response.prependOnceListener('finish', () => end(socket.writable));
     response.once('close', () => end(false));
   }

@@ -1,6 +1,6 @@
 /**
- * Stands for the connection of a request that another shard has forwarded. The HTTP listener serves
- * it like any other, so all routes, limits and permissions apply.
+ * An in-memory socket for a request that another shard has forwarded. The HTTP listener serves it
+ * like a real connection, so all routes, limits and permissions apply.
  */
 
 import { Duplex } from 'node:stream';
@@ -11,13 +11,15 @@ import type { Sender } from './other-shards.js';
 export class ForwardedSocket extends Duplex {
   readonly remoteAddress: string;
   readonly remotePort: number;
-  /** Called when there is more to take, and when the socket is closed. */
+  /** Called when takeAnswer() has more bytes to return, and when the socket closes. */
   onChange: () => void = () => {};
   /** True when the whole answer is written. A socket that closes before that has cut it off. */
   isComplete = false;
-  /** True if the answer may have an element that returns to its key unless it is delivered. */
+  /**
+   * True if the response may contain a popped element, which is put back unless it is delivered.
+   */
   awaitsReceipt = false;
-  /** Called with whether the client of the sender has got the answer. The first call counts. */
+  /** Reports whether the response reached the original client. Only the first call counts. */
   settle: (isDelivered: boolean) => void = () => {};
   private readonly receipt: Promise<boolean>;
   private hasWritten = false;
@@ -40,7 +42,7 @@ export class ForwardedSocket extends Duplex {
     this.once('close', () => this.onChange());
   }
 
-  /** Call it before the answer ends. */
+  /** Asks the forwarding node to confirm delivery. Must be called before the response ends. */
   askForReceipt(): void {
     this.awaitsReceipt = this.sender.sendsReceipt === true;
   }
@@ -49,7 +51,8 @@ export class ForwardedSocket extends Duplex {
   delivered(clock: Pick<Clock, 'after'>): Promise<boolean> {
     if (!this.awaitsReceipt) return Promise.resolve(true);
     return new Promise((resolve) => {
-      // Later commands of a pipeline may block for ever, and slots cannot move meanwhile.
+      // A later command in the pipeline may block forever, and slots can't migrate while an element
+      // is unsettled. So if the response hasn't started in time, assume delivery.
       const cancel = clock.after(httpLimits.undeliveredMsMax, () => {
         if (!this.hasWritten) resolve(!this.destroyed);
       });
@@ -75,7 +78,8 @@ export class ForwardedSocket extends Duplex {
       this.writtenBytes -= taken.at(-1)!.length;
       space -= first.length;
     }
-    // A client may leave as soon as it has the last byte, so that goes with the end of the answer.
+    // A client may disconnect as soon as it has the last byte, which would look like a failed
+    // delivery. So that byte is held back until the end of the response.
     if (this.awaitsReceipt && !this.destroyed && taken.length > 0) {
       const last = taken.pop()!;
       taken.push(last.subarray(0, -1));

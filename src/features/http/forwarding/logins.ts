@@ -5,7 +5,9 @@ import { hashPassword } from '../../../server/acl/passwords.js';
 import type { LoginParts } from '../login-cookie.js';
 import type { Sender } from './other-shards.js';
 
-/** Returns what the request has shown for this login. The order is that of access.ts. */
+/**
+ * Describes the credentials behind this login. They are checked in the same order as in access.ts.
+ */
 export function proofOf(
   server: LoginParts,
   request: IncomingMessage,

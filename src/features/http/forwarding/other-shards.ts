@@ -4,8 +4,8 @@ import type { Args } from '../../../resp/args.js';
 import type { AnySpec } from '../../../server/command-table.js';
 
 /**
- * Who has sent a forwarded request, and what that user has shown. The receiver checks it against
- * its own users. It is JSON, which two releases must both understand.
+ * Identifies the user behind a forwarded request, and their credentials. The receiver checks them
+ * against its own users. This is sent as JSON, which different releases must understand.
  */
 export const senderShape = z.object({
   user: z.string(),
@@ -45,7 +45,7 @@ export interface ForwardedRequest {
   delivered(): Promise<boolean>;
 }
 
-/** The other shard has not answered to the end. The message names it, and has no code. */
+/** The other shard didn't send a complete response. The message names it, and has no error code. */
 export class NoAnswer extends Error {
   constructor(
     message: string,
@@ -59,13 +59,13 @@ export class NoAnswer extends Error {
 /** Shards are given by their names. */
 export interface OtherShards {
   readonly own: string;
-  /** All shards, including the own one. */
+  /** All shards, including this one. */
   readonly names: readonly string[];
   /** Returns a negative number if the command has no slot, or several. */
   slotOf(spec: AnySpec, args: Args): number;
   /** Returns the last known owner. */
   ownerOf(slot: number): string;
-  /** Returns the shard to which an error MOVED points, if it is known. */
+  /** Returns the shard that a MOVED error points to, or null if it is unknown. */
   targetOf(moved: string): string | null;
   /** Yields the bytes of the answer. Throws NoAnswer. */
   send(shard: string, request: ForwardedRequest): AsyncGenerator<Buffer>;

@@ -1,6 +1,7 @@
 /**
- * Event ids, cursors and the moments of counts mean something only in the shard that gave them out,
- * and a load balancer may choose another one for the next request. So they end with a label.
+ * Labels positions with their shard. Event IDs, cursors and the `until` tokens of key counts only
+ * make sense in the shard that issued them, but a load balancer may send the next request to
+ * another shard. So they end with `@` and the first eight digits of the shard's ID.
  */
 
 import { Level } from '../../../levels.js';
@@ -23,7 +24,10 @@ export function withoutLabel(position: string): string {
   return position.replace(labelForm, '');
 }
 
-/** Returns null unless another shard gave out the position. Its name is null if it is gone. */
+/**
+ * Returns the other shard that issued the position, or null if the position is ours or has no
+ * label. The name is null if that shard is unknown or has been removed.
+ */
 function issuerOf({ server }: Exchange, position: string | null) {
   const label = labelForm.exec(position ?? '')?.[0];
   const { state } = server.group.state.shards;
@@ -41,7 +45,10 @@ export function refuseForeign(exchange: Exchange, position: string | null, statu
   throw new HttpError(status, `${position} belongs to ${where} begin again`);
 }
 
-/** Returns true if the shard of the position has answered. Otherwise it acts as refuseForeign(). */
+/**
+ * If another shard issued the position, forwards the request there and returns true. Throws like
+ * refuseForeign() if it can't be forwarded.
+ */
 export async function atIssuer(
   exchange: Exchange,
   position: string | null,

@@ -12,7 +12,10 @@ import { encodePart } from '../percent.js';
 import { askShard, errorIn, failureText, isMoved, movesTooOften, nextOwner } from './answers.js';
 import type { OtherShards } from './other-shards.js';
 
-/** The headers that change an answer. Logins travel separately, and origins are checked here. */
+/**
+ * The request headers that affect a response. The login is sent separately, and the origin has
+ * already been checked on this node.
+ */
 const passedHeaders = /^(accept|if-match|if-none-match|last-event-id|upstash-.*)$/;
 
 /** Runs a request for a key at the owner of its slot. `here` is its handler. */
@@ -96,7 +99,7 @@ async function pass(
   }
 }
 
-/** The answer to HEAD has no body with the error. */
+/** Reconstructs the error from the status, because a response to HEAD has no body. */
 async function textOfHead(
   { status, body }: { readonly status: number; readonly body: AsyncIterable<Buffer> },
   { named: { key = Buffer.alloc(0) } }: Exchange,

@@ -66,7 +66,7 @@ class ValueToResponse implements PieceTaker {
     this.goOn();
   }
 
-  /** Lets the value pass unsent, which would otherwise block all later commands of its client. */
+  /** Drains the value without sending it. Otherwise, it would block the client's later commands. */
   discard(): void {
     this.isDiscarded = true;
     this.goOn();
@@ -177,8 +177,8 @@ const isWrongType = (reply: Reply): reply is Error =>
   reply instanceof Error && reply.message.startsWith('WRONGTYPE ');
 
 /**
- * Returns a value that is no string as JSON, or null if the key no longer exists. Throws `refusal`
- * if the client accepts only bytes, and HttpError 403 if the user may not dump it.
+ * Returns a non-string value as JSON, or null if the key no longer exists. Throws `refusal` if the
+ * client only accepts bytes, and HttpError 403 if the user may not run DUMP on the key.
  */
 async function collectionAt(exchange: Exchange, refusal: Error): Promise<Buffer | null> {
   const { caller, named, request, server } = exchange;

@@ -2,7 +2,7 @@
  * Serves /metrics for Prometheus. All values are counted anyway, and a scrape does no work that
  * grows with the number of keys. Other features add their own metrics.
  */
-// The rest of the package takes long to load, and only collects metrics in other ways.
+// Import only the registry. The rest of prom-client is slow to load, and we don't need it.
 
 import Registry from 'prom-client/lib/registry.js';
 import { checkNames } from '../../../group/findings.js';

@@ -28,7 +28,7 @@ const always = {
   500: 'The node has a fault, which its log describes.',
   503: 'Not done: the node is busy or cannot serve the request now. Try again.',
 } as const;
-/** Those of requests that need a user, and of requests with a body. */
+/** The additional responses of routes that need a user, and of routes that take a body. */
 const ofUsers = {
   401: 'Authentication failed.',
   403: 'The user has no permission, or requests from this address or page are refused.',
@@ -37,7 +37,7 @@ const withBody = {
   408: 'Not done: the body stopped arriving.',
   413: 'Not done: the body is too long.',
 } as const;
-/** The header of each answer with status 401, except to pages, which ask for the password. */
+/** Sent with every 401, except to the console's pages, which ask for the password themselves. */
 const askForPassword = {
   'WWW-Authenticate': { description: 'How to send a user and a password.', schema: text },
 };
