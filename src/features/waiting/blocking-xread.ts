@@ -26,7 +26,7 @@ import type { KeyWaits } from './key-waits.js';
 import { waitingLimits } from './limits.js';
 import type { WaitedKeys } from './waited-keys.js';
 
-/** After this time a reader that waits for a leader asks again. */
+/** How often a reader retries while there is no leader. */
 const retryMs = 50;
 
 interface XreadParts {
@@ -40,7 +40,7 @@ export function blockingXread(parts: XreadParts): CommandVariant {
   const spec = specByName('xread')!;
   return {
     of: spec.name,
-    // A feed is no stream of the keyspace.
+    // Change feeds aren't real streams, and the `changes` feature handles them.
     applies: (args, isQueued) =>
       !isQueued && waits(args) && !keyPositions(spec, args).some((key) => isFeed(args, key)),
     run(client, args, reply) {
@@ -121,8 +121,8 @@ async function waitForEntries(
 }
 
 /**
- * Resolves to true when the state of this node is current, and to false after a reply. Many
- * libraries stop reading after an error, so the client also waits for a leader.
+ * Resolves to true once this node has caught up, or to false if the command has been ended instead.
+ * It keeps waiting through a leader election, because many libraries stop reading after an error.
  */
 async function caughtUp(
   { group, clock }: Pick<XreadParts, 'group' | 'clock'>,

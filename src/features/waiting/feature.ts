@@ -1,4 +1,4 @@
-/** Clients that wait for elements, as with BLPOP, or for entries of streams. */
+/** Implements blocking commands, such as BLPOP and XREAD with BLOCK. */
 import type { Extension } from '../../server/extension.js';
 import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';

@@ -1,6 +1,6 @@
 /**
- * Wakes clients that wait for entries of streams (XREAD with BLOCK). They wait at their own node,
- * which applies all changes, so the log and other nodes need not know them.
+ * Wakes clients that are blocked in XREAD. They wait on their own node, which applies every change
+ * anyway, so neither the log nor other nodes need to know about them.
  */
 
 import type { Group } from '../../group/group.js';
@@ -27,11 +27,13 @@ interface WaitedStream {
   readonly key: Uint8Array;
   /** What to call for each client, and the ID after which it wants entries. */
   readonly readers: Map<() => void, StreamId>;
-  /** No client wants entries up to this ID, so that most changes need no look at the clients. */
+  /**
+   * A lower bound on the readers' IDs. While the stream has nothing newer, we can skip them all.
+   */
   lowestId: StreamId;
 }
 
-/** The events, besides those of streams, after which another value is under a key. */
+/** The non-stream events that can put a different value under a key. */
 const replacing: ReadonlySet<string> = new Set(['restore', 'rename_to', 'copy_to', 'move_to']);
 
 export class KeyWaits implements KeyListener {
@@ -42,8 +44,8 @@ export class KeyWaits implements KeyListener {
   constructor(private readonly parts: KeyWaitsParts) {}
 
   /**
-   * Calls `check` soon after each change that leaves a key with entries after the ID that belongs
-   * to it, until the returned function is called.
+   * Calls `check` soon after any change that leaves `keys[i]` with entries newer than `ids[i]`.
+   * Returns a function that stops the calls.
    */
   add(
     database: number,
@@ -119,7 +121,7 @@ export class KeyWaits implements KeyListener {
     }, 'clients');
   }
 
-  /** Returns what to call for the clients that find new entries in this stream, or MOVED. */
+  /** Returns the callbacks of the clients that will get new entries from this stream, or MOVED. */
   private servedBy(stream: WaitedStream): (() => void)[] {
     const { database, key, readers } = stream;
     const keyspace = this.parts.group.keyspace();
@@ -137,7 +139,7 @@ export class KeyWaits implements KeyListener {
   }
 }
 
-/** Returns the ID of the newest entry of the stream in this slot, or 0 if there is none. */
+/** Returns the ID of the newest entry of the stream in this record, or 0 if there is none. */
 function newestIdAt(keyspace: StreamedView, slot: number): StreamId {
   if (slot === ABSENT) return 0n;
   const stream = typeOfCode(keyspace.typeOf(slot)).openMembers?.(keyspace, slot).collection;

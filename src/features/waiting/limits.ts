@@ -3,8 +3,8 @@ import { MiB } from '../../limits.js';
 
 export const waitingLimits = {
   /**
-   * Maximum time after the time-out of a waiting command in which a leader must confirm that it has
-   * found nothing. It covers several elections. After it, the client gets an error.
+   * After a blocking command times out, how long a leader has to confirm that it found nothing
+   * before the client gets an error. This is long enough for several elections.
    */
   endedWaitMsMax: 5000,
   /**
@@ -18,7 +18,7 @@ export const waitingLimits = {
   waitedGroupsShownMax: 2000,
   /** Number of records that one periodic check searches for lists that nobody reads. */
   unreadListSlotsPerCheck: 4096,
-  /** Number of keys that the list of clients names for a client that waits. */
+  /** Maximum number of keys that the client list shows for a blocked client. */
   clientWaitKeysMax: 5,
   /**
    * Total size of the elements that a node keeps until their clients send another command. They

@@ -1,7 +1,7 @@
 /**
- * What the leader does about nodes to which it has no connection. It skips their waiting clients,
- * and after a while gives up their processes: their elements return, and their clients leave the
- * queue.
+ * Handles the blocked clients of nodes that the leader can't reach. At first, the leader just skips
+ * them. After a while, it gives up on the node's process: the elements handed out to that process
+ * are put back, and its clients are removed from the wait queue.
  */
 
 import type { Group } from '../../group/group.js';
@@ -25,7 +25,7 @@ export interface LostNodesParts {
  */
 const lostElections = 1.5;
 
-/** An instance serves for one term of leadership. */
+/** Each term as leader uses a new instance. */
 export class LostNodes {
   /** True when this leader has applied all entries of earlier leaders. */
   isReady = false;
@@ -59,8 +59,9 @@ export class LostNodes {
   }
 
   /**
-   * Returns true if a node that has applied this index knows all that its clients were given before
-   * the process was given up. The state has no trace of that, so the leader would serve them again.
+   * Returns true if a node at this applied index has seen everything that was handed out to its
+   * clients before the leader gave up on it. The state keeps no trace of those hand-outs, so if the
+   * node reported the same waits again too early, the leader would serve them twice.
    */
   isInformed(owner: string, appliedIndex: number): boolean {
     return appliedIndex >= this.givenUpIndex && !this.givingUp.has(owner);
@@ -97,7 +98,7 @@ export class LostNodes {
     return absent.some((id) => !this.absent.includes(id));
   }
 
-  /** If the log does not take the command, the next tick tries again. */
+  /** Logs a SETTLE for all of the process's elements. If that fails, the next tick tries again. */
   private giveUp(owner: string): void {
     const { group, settings } = this.parts;
     if (this.givingUp.has(owner)) return;

@@ -1,7 +1,7 @@
 /** What a node sends to the leader about its clients that wait for elements. */
 
 export interface BegunWait {
-  /** The number of the wait in the process of its node. */
+  /** Identifies the wait within its node's process. */
   readonly wait: number;
   readonly database: number;
   /** The command with its arguments, one char per byte. */
@@ -10,11 +10,13 @@ export interface BegunWait {
   readonly attempt: readonly [string, string];
   /** The time that the client has waited until now. */
   readonly waitedMs: number;
-  /** Identifies the users with which the rights of the client were checked (Group.usersMark). */
+  /**
+   * The version of the users that the client's permissions were checked against (Group.usersMark).
+   */
   readonly usersMark: number;
   /**
-   * False if an earlier leader knew the wait. The client then gets no error for values of other
-   * types.
+   * False if a leader has already seen this wait. A key of the wrong type then doesn't cause an
+   * error.
    */
   readonly isNew: boolean;
 }
@@ -36,6 +38,6 @@ export interface WaitChanges {
 export interface WaitAnswer {
   /** The waits that have ended without an element. The log decides about the others. */
   readonly ended: readonly number[];
-  /** The waits for which there is no space. */
+  /** The waits that were rejected because the wait queue is full. */
   readonly refused: readonly number[];
 }

@@ -1,4 +1,4 @@
-/** Lists the keys for which clients wait, with the clients of all nodes added. */
+/** Lists the keys on which clients are blocked, with the number of clients across all nodes. */
 
 import { ReadableKeys } from '../../server/acl/readable-keys.js';
 import { collect } from '../http/all-nodes.js';

@@ -1,6 +1,7 @@
 /**
- * The elements that clients of this node were given. They stay in a table of the state until this
- * node has logged that their replies have left, or that they return to their keys (SETTLE).
+ * Makes sure that an element popped for one of this node's clients is either delivered or put back.
+ * The element stays in a table in the replicated state until this node logs a SETTLE, which says
+ * that the reply was sent or that the element must return to its key.
  */
 
 import type { Group } from '../../group/group.js';
@@ -34,13 +35,13 @@ export class Settlement implements KeyListener {
    * means that it is being sent, and `logging` that the log is learning the outcome.
    */
   private readonly unsettled = new Map<number, 'reply' | 'done' | 'return' | 'logging'>();
-  /** Elements that return although their replies were sent. */
+  /** Elements that were already settled as sent, but whose replies were then lost. */
   private readonly restored: Handed[] = [];
   private isLogging = false;
   /** Elements whose clients have sent nothing since, and may not have read the reply. */
   private readonly unread = new Map<Client, Handed & { readonly commands: number }>();
   private unreadBytes = 0;
-  /** What happened to whole databases in the current command, whose scripts may be undone. */
+  /** The current command's flushes and swaps. They're deferred, because a script may roll back. */
   private readonly moved: (readonly [DatabaseEvent, number, number])[] = [];
   /** Number of these events before each savepoint. */
   private readonly undoableFrom: number[] = [];
@@ -92,7 +93,7 @@ export class Settlement implements KeyListener {
       if (isSending) clock.after(sentPauseMs, check);
       else client.whenSent(settle);
     };
-    // The first check follows the write directly, before a later reply can be lost.
+    // Check right after the write, so that losing a later reply isn't mistaken for losing this one.
     clock.endOfIteration(() => clock.nextIteration(check), 'clients');
   }
 
@@ -124,9 +125,10 @@ export class Settlement implements KeyListener {
   }
 
   /**
-   * The system resets the connection of a process that is killed before it has read everything. But
-   * some clients and proxies end every connection with a reset. `commands` is the number of
-   * commands up to the reply; a further one shows that it has read the reply.
+   * Returns true if the client didn't get the reply. The kernel resets the connection of a process
+   * that is killed with unread data. But some clients and proxies end every connection with a
+   * reset, so that only counts with `lost-pops return-on-reset`. `commands` is the client's command
+   * count at the time of the reply. If it has sent another since, it must have read the reply.
    */
   private isLost(client: Client, commands: number): boolean {
     if (client.hasLostReplies) return true;
@@ -156,7 +158,7 @@ export class Settlement implements KeyListener {
     return this.restored.length > 0 || [...this.unsettled.values()].some(isUnlogged);
   }
 
-  /** Returns false if the log has not taken everything. */
+  /** Logs all known outcomes. Returns false if some couldn't be logged. */
   private async logSettled(): Promise<boolean> {
     let isDone = true;
     for (const how of ['done', 'return'] as const) {
@@ -239,7 +241,7 @@ export class Settlement implements KeyListener {
     for (const moved of this.moved.splice(0)) this.follow(...moved);
   }
 
-  /** Elements that may return later follow their keys, or are removed with them. */
+  /** Applies a flush or a swap to the elements that may still be put back. */
   private follow(event: DatabaseEvent, one: number, other: number): void {
     for (const [client, kept] of this.unread) {
       const { database } = kept;

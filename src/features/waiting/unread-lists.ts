@@ -11,7 +11,7 @@ import { typeOfValue } from '../../statemachine/api/values.js';
 import { waitingLimits } from './limits.js';
 import type { WaitQueue } from './wait-queue.js';
 
-/** The share of `maxmemory` from which the lists are reported. */
+/** The lists are reported once they take up this fraction of `maxmemory`. */
 const noticedShare = 0.5;
 const examplesMax = 3;
 const exampleBytesMax = 120;

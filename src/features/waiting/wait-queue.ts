@@ -1,9 +1,9 @@
 /**
- * The clients of all nodes that wait for elements, at the leader and in its memory only. They are
- * served in the order in which they began to wait. For this, the leader logs the whole command of a
- * client (HAND-OUT), for as many clients as there are elements: directly after a push, in the same
- * entry, or when an applied change has made elements available. A new leader gets all waits again
- * from the nodes.
+ * The cluster's wait queue, which holds every node's blocked clients and only exists in the
+ * leader's memory. Clients are served first come, first served. To serve one, the leader logs its
+ * whole command (HAND-OUT), and it does so for as many clients as there are elements. That happens
+ * in the same log entry as a push, or after applying any other change that makes elements
+ * available. A new leader rebuilds the queue from the nodes' reports.
  */
 
 import type { WriteTrigger } from '../../group/group.js';
@@ -55,11 +55,16 @@ interface WaitedKey extends KindOfWait {
   readonly waits: WaitList<QueuedWait>;
   /** The last round of timeouts in which the key was found to be empty. */
   emptyInRound: number;
-  /** Number of elements that commands in the log are expected to take, less those they bring. */
+  /**
+   * The elements that in-flight HAND-OUTs are expected to take, minus those that they move here.
+   */
   claimed: number;
 }
 
-/** The elements that a command is expected to take. It takes what it finds when it is applied. */
+/**
+ * The elements that an in-flight HAND-OUT is expected to take. This is only a prediction, which
+ * keeps the leader from promising an element twice. The command takes what it finds when applied.
+ */
 interface Claim {
   readonly key: WaitedKey;
   readonly count: number;
@@ -77,15 +82,15 @@ interface QueuedWait {
   readonly attempt: readonly [string, string];
   /** Monotonic time of this node at which the client began to wait. */
   readonly sinceMs: number;
-  /** The client is served only while its rights were checked with the current users. */
+  /** The client is only served if its permissions were checked against the current users. */
   usersMark: number;
   /** In the order of the command. */
   readonly keys: WaitedKey[];
-  /** Set while the command is in the log. */
+  /** Set while the client's HAND-OUT is in flight: proposed, but not applied yet. */
   claim: Claim | null;
   /** True if the command has run, and found nothing. */
   hasFoundNothing: boolean;
-  /** True if the wait leaves the queue as soon as its command is no longer in the log. */
+  /** True if the wait must be removed as soon as its HAND-OUT is no longer in flight. */
   isWithdrawn: boolean;
   hasLeft: boolean;
 }
@@ -93,8 +98,8 @@ interface QueuedWait {
 /** After this time the leader tries again to log a command that was refused. */
 const retryMs = 20;
 /**
- * A consumer that begins to wait counts as seen (`idle` of XINFO CONSUMERS). That needs the log, so
- * it is recorded at most once in this time.
+ * Starting to wait resets a consumer's `idle` in XINFO CONSUMERS. That takes a log entry, so it
+ * happens at most once per interval.
  */
 const seenIntervalMs = 1000;
 
@@ -161,7 +166,9 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   /** Counts the messages with timeouts. The state can't change while one of them is handled. */
   private round = 0;
   private term: number | null = null;
-  /** The prefixes written in other clusters with which all waits were last compared. */
+  /**
+   * The prefixes with a home in another cluster, as of the last time that all waits were checked.
+   */
   private elsewhere: unknown = null;
 
   constructor(private readonly parts: WaitQueueParts) {
@@ -250,8 +257,8 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   }
 
   /**
-   * Returns the waits whose rights were checked with earlier users. A node of 0.4.0 ends those of
-   * clients that have lost their rights as if their time was over.
+   * Returns the waits whose permissions were checked against outdated users. These are treated as
+   * withdrawn, because a 0.4.0 node reports a client that lost its permissions as a timeout.
    */
   private unchecked(owner: string, waits: readonly number[]): number[] {
     const { usersMark } = this.parts.group;
@@ -261,7 +268,9 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     });
   }
 
-  /** Returns false if there is no space. `absent` saves looking up the same keys for each wait. */
+  /**
+   * Queues a wait. Returns false if the queue is full. `absent` caches keys found to be missing.
+   */
   private begin(owner: string, begun: BegunWait, absent: Set<WaitedKey>): boolean {
     const { group, clock } = this.parts;
     const { wait, words, attempt, database, waitedMs, usersMark, isNew } = begun;
@@ -301,8 +310,8 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   }
 
   /**
-   * Returns true if the session of the client has the answer. A node may report a wait again before
-   * it applies that answer, and then never ends it.
+   * Returns true if the client's TGCACHE ONCE session already has the reply. A node may report a
+   * wait again just before applying that reply, and would then never end the wait.
    */
   private hasAnswer({ attempt }: QueuedWait): boolean {
     return attempt[0] !== '' && !this.parts.group.state.sessions.isOpen(commandOfAll(attempt));
@@ -339,8 +348,8 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   }
 
   /**
-   * Removes a wait whose time is over, and returns true, if it is certain that its command has
-   * taken nothing and that there was a moment without elements. The applied state must be current.
+   * Removes a wait that has timed out and returns true, but only if its command has certainly taken
+   * nothing and its keys were empty at some point. The applied state must be up to date.
    */
   private timeOut(queued: QueuedWait): boolean {
     if (queued.claim !== null || this.due.has(queued)) return false;
@@ -551,7 +560,7 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     return true;
   }
 
-  /** The command of this client is no longer in the log. */
+  /** Releases the client's claim, because its HAND-OUT has been applied or has failed. */
   private release(queued: QueuedWait, isAnswered = false): void {
     const { claim, keys } = queued;
     queued.claim = null;
@@ -606,7 +615,9 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     for (const queued of [...(this.processes.get(owner) ?? [])]) this.withdraw(queued);
   }
 
-  /** Otherwise the node of the client would learn of the commit only with the next heartbeat. */
+  /**
+   * Replicates now, so that the client's node doesn't wait for a heartbeat to learn of the commit.
+   */
   private replicateSoon(): void {
     if (this.willReplicate) return;
     this.willReplicate = true;

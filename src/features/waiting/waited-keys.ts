@@ -1,8 +1,8 @@
 /**
- * The keys for which clients of this node wait. It reports which clients do, and has the log
- * remember the keys, so that they are never evicted
- * (statemachine/keyspace/eviction/protected-names.ts). A key is logged once, when the first wait
- * for it ends; commands that serve waiting clients name their keys themselves.
+ * Tracks the keys on which this node's clients are blocked. That feeds the reports, and protects
+ * queues from eviction, because the keys' names are recorded in the log
+ * (statemachine/keyspace/eviction/protected-names.ts). A name is logged once, when the first wait
+ * for it ends. A command that serves a blocked client records its keys by itself.
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
@@ -36,7 +36,7 @@ export interface WaitedKeyReport {
   readonly total: number;
 }
 
-/** Parses the answer of a node. Returns null if it is no report. */
+/** Parses a node's answer. Returns null if it is not a report. */
 export function parseWaitedKeys(report: WaitedKeyReport | undefined): WaitedKeyReport | null {
   return report && Array.isArray(report.keys) ? report : null;
 }
@@ -79,9 +79,9 @@ export class WaitedKeys {
   }
 
   /**
-   * Call when a client begins to wait for the keys of this command, and the result when it no
-   * longer does. `args` must stay valid until then. `words` are its arguments as latin1.
-   * Their keys are replaced by shared strings, so that thousands of waits don't each keep a copy.
+   * Registers a client that starts to block, and returns a function to call when it stops. `args`
+   * must stay valid until then. `words` are the arguments as Latin-1. The keys in it are replaced
+   * with shared strings, so that thousands of waits don't each keep a copy.
    */
   begin(client: Client, spec: KeyspaceSpec, args: Args, words = args.texts(0)): () => void {
     const waiting = spec.kind === 'write' ? spec.waiting : undefined;
@@ -101,7 +101,8 @@ export class WaitedKeys {
       this.count(waiters, group, 1);
     }
     this.waits.set(client, wait);
-    // The first wait in a cluster may last for ever, and the warning of evicted jobs depends on it.
+    // Log a cluster's very first wait immediately. It may never end, and the warning about evicted
+    // jobs is only enabled once a wait has been logged.
     if (!this.parts.group.keyspace().names.hasWaitedFor) this.remember(spec, args, words);
     return () => {
       for (const waiters of keys) this.count(waiters, group, -1);

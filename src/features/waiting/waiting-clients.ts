@@ -1,7 +1,10 @@
 /**
- * The clients of this node that wait for elements (BLPOP). The leader has them in its queue (wait-
- * queue.ts), and logs the command for a client when there is an element. This node replies when it
- * applies that command. The element returns to its key if the reply does not leave (settlement.ts).
+ * Handles this node's clients that are blocked in commands such as BLPOP. The node reports them to
+ * the leader's wait queue (wait-queue.ts). When an element is available, the leader logs the
+ * client's command, and this node replies when it applies that entry. If the reply can't be sent,
+ * the element is put back (settlement.ts).
+ *
+ * A "numbered" command is one sent with TGCACHE ONCE. Its session and number are its "attempt".
  */
 
 import type { Group, GroupReport } from '../../group/group.js';
@@ -70,7 +73,7 @@ interface WaitingClient {
   isNew: boolean;
   /** Number of messages about the wait that were sent to a leader. */
   messages: number;
-  /** Identifies the users with which the rights of the client were checked. */
+  /** The version of the users that the client's permissions were checked against. */
   usersMark: number;
   /** True if the command must take nothing any more, even if there are elements. */
   isWithdrawn: boolean;
@@ -78,7 +81,7 @@ interface WaitingClient {
   refusal: string | null;
   /** True if the client has its reply, or needs none. */
   isAnswered: boolean;
-  /** Monotonic time at which the client was to stop waiting; null before that. */
+  /** The monotonic time at which the wait timed out or was withdrawn, or null until then. */
   endedMs: number | null;
   /** True if the log decides how the wait ends, and stores that in the session of the client. */
   endsInLog: boolean;
@@ -91,8 +94,8 @@ interface WaitingClient {
 }
 
 /**
- * The leader may hear late of a client that waits again after a timeout, so that it hears of many
- * together: by this share of the timeout, up to `latenessMsMax`.
+ * When a client blocks again after a timeout, reporting it may be delayed by this fraction of its
+ * timeout, up to `latenessMsMax`. That lets many reports share one message to the leader.
  */
 const latenessShare = 0.02;
 const latenessMsMax = 100;
@@ -101,7 +104,7 @@ const retryMs = 50;
 /** Interval at which a node checks whether waits have ended, and all elements are settled. */
 const checkPauseMs = 5;
 /**
- * A node that stops serves other connections so long after it has given an element to a worker.
+ * After handing a worker an element, a stopping node keeps serving other connections for this long.
  * Celery, for example, records the job over a second connection, and drops it if that fails.
  */
 const afterElementMs = 500;
@@ -129,9 +132,11 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   private readonly waits = new Map<number, WaitingClient>();
   /** The newest wait of each client. */
   private readonly byClient = new Map<Client, WaitingClient>();
-  /** Those of TGCACHE ONCE, by the name of the attempt. It may come over several connections. */
+  /**
+   * The numbered waits, by attempt. A client may send the same attempt over several connections.
+   */
   private readonly attempts = new Map<string, Set<WaitingClient>>();
-  /** The waits about which the leader must learn something. */
+  /** The waits whose changes haven't been reported to the leader yet. */
   private readonly unsent = new Set<WaitingClient>();
   private last = 0;
   private willSend = false;
@@ -156,7 +161,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   private servingSinceMs: number | null = null;
   /** The wait whose command is running, and whose push messages are held back, or null. */
   private serving: WaitingClient | null = null;
-  /** Identifies the users with which the rights of all clients were last checked. */
+  /** The version of the users that all clients' permissions were last checked against. */
   private usersMark = 0;
   /** Monotonic time at which a client was last given an element that left its key. */
   private lastElementMs = Number.NEGATIVE_INFINITY;
@@ -217,7 +222,8 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
       const endWait = this.parts.waitedKeys.begin(client, spec, kept, words);
       const { waiting, answer } = this.begin(client, spec, kept, words, delayMs);
       wait.onEnd(() => {
-        // Only a client with a time-out may get nil early. A session would store it for ever.
+        // A wait that is cut short may only get nil if it has a timeout and isn't numbered, since
+        // the session would store that nil permanently.
         const mayBeNil = !wait.isCutShort || (wait.isLimited && !isNumbered(waiting));
         if (client.isGone || !mayBeNil) this.withdraw(waiting);
         else this.timeOut(waiting);
@@ -292,9 +298,10 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     const { client, wait, spec, args } = waiting;
     // The answer to a numbered command stays in its session, where the client finds it again.
     if (isError(answer) || isNumbered(waiting)) return replayAnswer(answer, client.reply);
-    // Elements that are in another key already were moved while the client had the right.
+    // A hand-out that can't be undone is delivered regardless. It ran while the client still had
+    // permission.
     const mayReturn = !this.isFinal(wait);
-    // A client that sends nothing more has probably given up, and waits again elsewhere.
+    // A client that has closed its side has probably given up, and is waiting on another node.
     const isGone = client.isGone && mayReturn;
     const refusal = isGone || !mayReturn ? null : client.denied(spec, args);
     if (isGone || refusal !== null) {
@@ -373,11 +380,13 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   /** The client may have waited at another node before, and its command may have an answer. */
   private findAnswer(waiting: WaitingClient): void {
     const isOpen = this.parts.group.state.sessions.isOpen(commandOfAll(waiting.attempt));
-    // This node may lack recent entries, so the log must say it.
+    // This node's state may be out of date, so get the reply through the log.
     if (!isOpen) void this.logCommand(waiting, Wait.new);
   }
 
-  /** Logs the command of the client until it is applied. It finds the answer of its session. */
+  /**
+   * Logs a numbered command, retrying until it is applied. It gets any reply stored in its session.
+   */
   private async logCommand(waiting: WaitingClient, how: string): Promise<void> {
     const { wait, attempt, spec, args, database } = waiting;
     const command = Array.from({ length: args.count - 1 }, (_, at) => args.view(at + 1));
@@ -451,7 +460,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     this.cancelSend();
     this.sendAtMs = Number.POSITIVE_INFINITY;
     if (group.leader() === null) return;
-    // Nothing reports that a client closes its side when its wait is over already.
+    // We aren't notified if a client half-closes after its wait has timed out, so check here.
     for (const waiting of this.unsent) if (waiting.client.isGone) this.withdraw(waiting);
     const { era } = this;
     const unsent = [...this.unsent];
@@ -502,7 +511,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
       const { wait, endedMs } = waiting;
       if (!this.waits.has(wait)) return false;
       waiting.isNew = false;
-      // It may have to be sent again since.
+      // The wait may have been marked for resending while this message was in flight.
       waiting.isQueued = !this.unsent.has(waiting);
       if (isRefused.has(wait)) this.stop(waiting, `-${noSpace}\r\n`);
       else if (isEnded.has(wait)) this.stop(waiting, null);
@@ -548,7 +557,10 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     else void this.verify(served);
   }
 
-  /** The state does not record errors, so a repeated message could queue the client again. */
+  /**
+   * Ends a wait with an error. The state doesn't record errors, so if the wait was reported more
+   * than once, the leader could queue it again. In that case, it is withdrawn too.
+   */
   private failed(waiting: WaitingClient | undefined, error: string): void {
     if (waiting === undefined) return;
     if (waiting.messages <= 1) return this.stop(waiting, error);
@@ -569,8 +581,9 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
       if (answer === null) waiting.asksForAnswer = false;
       else if (owner === this.owner && wait === waiting.wait) this.stop(waiting, answer);
       else if (!waiting.asksForAnswer) {
-        // Another wait has got the answer, and the leader still has this one in its queue. Each
-        // command that is logged here shows the answer to all other waits again, so one must do.
+        // Another wait for this attempt got the reply, but the leader still has this one queued.
+        // Logging a command here triggers this method again for the other waits, so each only does
+        // it once.
         waiting.asksForAnswer = true;
         void this.logCommand(waiting, Wait.new);
       }
@@ -631,8 +644,8 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   // Stops
 
   /**
-   * Resolves when the log has everything about the elements of this process, at the latest after
-   * `msMax`. Otherwise they would return although their clients have them.
+   * Resolves once all of this process's elements are settled in the log, or after `msMax`. If the
+   * node stopped sooner, they would be put back even though their clients have them.
    */
   settleAll(msMax: number): Promise<void> {
     return this.waitWhile(() => this.settlement.isOpen, msMax);
@@ -684,7 +697,10 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     this.queue.tick();
   }
 
-  /** The leader serves no client before its node has checked its rights with the newest users. */
+  /**
+   * Rechecks permissions after the users change. The leader won't serve a client until that is
+   * done.
+   */
   private checkRights(): void {
     this.usersMark = this.parts.group.usersMark;
     for (const waiting of this.waits.values()) {
