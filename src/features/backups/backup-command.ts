@@ -65,7 +65,9 @@ async function start({ group, backups }: BackupCommandParts, client: Client, arg
   client.reply.ok();
 }
 
-/** Replies with a piece, with an empty one if it takes longer, and with nil after the last one. */
+/**
+ * Replies with the next piece, an empty string if it isn't ready yet, or nil after the last one.
+ */
 async function next({ backups }: BackupCommandParts, client: Client): Promise<void> {
   const piece = await backups.next(client);
   if (piece === undefined) client.reply.error(notBegun);

@@ -1,15 +1,15 @@
 /**
- * Finds the directory for backups. A node remembers where it has written backups before, and on
- * which disk. So it notices when that disk is not mounted any more. Otherwise backups would fill
- * the disk of the system, and would be missing when they are needed.
+ * Detects when the backup directory's disk is no longer mounted. The node remembers where it last
+ * wrote backups, and whether that was on the system disk. Without this check, backups would
+ * silently fill the system disk, and be missing from the backup disk when they are needed.
  */
 import { mkdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { readSealedFile, writeSealedFile } from '../../storage/sealed-file.js';
 
 /**
- * Creates the directory at its first use. Throws if it has disappeared since. `root` is a directory
- * on the disk of the system.
+ * Creates the directory on first use. Throws if it has since disappeared or ended up on the system
+ * disk. `root` is any directory on the system disk.
  */
 export async function openBackupPlace(
   dir: string,

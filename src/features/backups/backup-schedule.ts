@@ -48,7 +48,7 @@ export class BackupSchedule {
   private lastError = '';
   /** When this node took its newest backup. */
   private newestMs = Number.NEGATIVE_INFINITY;
-  /** Size of the last snapshot for a backup. It can be much larger than the keys that are left. */
+  /** The size of the last backup's snapshot, which can be much larger than the keys in use. */
   private snapshotBytes = 0;
 
   constructor(private readonly options: BackupScheduleOptions) {
@@ -63,7 +63,9 @@ export class BackupSchedule {
     return dir === '' ? '' : path.resolve(dir);
   }
 
-  /** Says why `backup-dir` is no directory, or is null. It leaves out what may be a password. */
+  /**
+   * An error if `backup-dir` is a URL, or null. It only quotes the scheme, in case of a password.
+   */
   get settingError(): string | null {
     const [scheme] =
       /^\s*[a-z][a-z\d+.-]*:\/\//i.exec(this.options.settings.get('backup-dir')) ?? [];
@@ -133,8 +135,8 @@ export class BackupSchedule {
   }
 
   /**
-   * The backups of all nodes are due at about the same time. Each waits until those before it have
-   * probably ended.
+   * Staggers the nodes' backups, which fall due at about the same time. Each node waits for as long
+   * as the nodes with lower IDs will probably need.
    */
   private async waitForOthers(): Promise<void> {
     const { group, report, clock, nodeId } = this.options;
@@ -161,7 +163,7 @@ export class BackupSchedule {
     this.newestMs = backup.takenAtMs;
     logger.info({ file, index: backup.index }, 'wrote a backup');
     await this.deleteOld();
-    // Without a leader, the next backup is recorded.
+    // This fails if there is no leader, in which case only the next backup will be recorded.
     await recordBackup(sharedSettings, backup);
   }
 

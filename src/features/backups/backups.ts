@@ -1,6 +1,6 @@
 /**
- * The backups that clients read from this node with TGCACHE BACKUP, one piece after the other. Each
- * keeps a snapshot on the disk until it was read, or until its client is gone or silent.
+ * Tracks the backups that clients are downloading from this node with TGCACHE BACKUP. Each one
+ * keeps a snapshot on disk until the client finishes, disconnects or times out.
  */
 import { TgError } from '../../errors.js';
 import type { GroupReport, OpenBackup } from '../../group/group.js';
@@ -46,8 +46,8 @@ export class Backups {
   }
 
   /**
-   * Returns the next piece, or null after the last one. `wait` means that it will take longer.
-   * Undefined if this client has not begun a backup.
+   * Returns the next piece, `wait` if it isn't ready yet, or null after the last one. Returns
+   * undefined if this client hasn't started a backup.
    */
   async next(client: Client): Promise<Uint8Array | 'wait' | null | undefined> {
     const transfer = this.transfers.get(client);
@@ -61,7 +61,10 @@ export class Backups {
     return piece;
   }
 
-  /** Keeps the backup of a client that is busy with others. Returns false if it has none. */
+  /**
+   * Resets the timeout for a client that is busy with other shards. Returns false if it has no
+   * backup.
+   */
   keep(client: Client): boolean {
     const transfer = this.transfers.get(client);
     if (transfer !== undefined) transfer.usedAtMs = this.parts.clock.monotonicMs();

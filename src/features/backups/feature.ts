@@ -59,7 +59,10 @@ function info({ sharedSettings, clock }: Server): InfoFields {
   ];
 }
 
-/** A backup may be late by one interval, and at least by this time, in which it is written. */
+/**
+ * A backup is reported as overdue when it is late by one interval, or by this much if that is
+ * longer, which allows time to write it.
+ */
 const lateMsMin = 600_000;
 
 function findings({ nodeId, clock, stats }: Server, schedule: BackupSchedule): Finding[] {

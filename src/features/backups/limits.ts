@@ -2,8 +2,8 @@
 
 export const backupLimits = {
   /**
-   * Backups that clients read from one node at the same time. Each keeps a snapshot on the disk. A
-   * request is answered after `backupAnswerMsMax`, even if the next piece is not ready.
+   * The maximum number of concurrent downloads per node, each of which keeps a snapshot on disk. A
+   * request is answered after `backupAnswerMsMax`, even if the next piece isn't ready.
    */
   backupsMax: 2,
   backupAnswerMsMax: 1000,
