@@ -14,7 +14,7 @@ export interface KeyEdit {
   readonly database: number;
   readonly key: Buffer;
   readonly events: Set<string>;
-  /** The members that were named, or null if they are too many. */
+  /** The members that the keyspace reported as changed, or null if there are too many. */
   members: Uint8Array[] | null;
 }
 
@@ -26,9 +26,9 @@ export interface AppliedWrite {
 const newConsumer = 'xgroup-createconsumer';
 /** Events that change neither members nor bytes. Replicas hide expired fields by themselves. */
 const withoutValue: ReadonlySet<string> = new Set(['expire', 'persist', 'hexpired', newConsumer]);
-/** Events that only follow another one of the same command, which has named the members. */
+/** Events whose commands report the members that they change. */
 const afterMembers = /^(h|x|z|s[ap]|srem|json\.)/;
-/** Events that replace the value, or change it without naming what. */
+/** Events that replace the value, or change it without reporting which members. */
 const ofWhole = /store$|^(xgroup-(create|destroy|delconsumer)|xsetid)$/;
 /** Commands that add at most one element to an end of a list, and remove some from an end. */
 const ofListEnds = /^b?(lmove|rpoplpush|lmpop|lpop|rpop)$/;
@@ -76,7 +76,7 @@ function valueCommands(
   ]);
 }
 
-/** In the log, the name of a command is a number. */
+/** Rebuilds the command as the client sent it, since the log stores its name as an opcode. */
 function asSent({ spec, args }: AppliedWrite): Words {
   const names = spec.container === undefined ? [spec.name] : [spec.container, spec.name];
   const rest = Array.from({ length: args.count - names.length }, (_, at) => at + names.length);
@@ -93,7 +93,8 @@ function listEnds(keyspace: StreamedView, slot: number, key: Buffer, events: Rea
     tree.read();
     commands.push([push, key, tree.nodes.bytes.slice(tree.nodes.start, tree.nodes.end)]);
   }
-  // An element that has moved to the end from which it came is there twice now.
+  // Pops become LTRIM to the final length. That also removes the duplicate when an element was
+  // pushed back onto the end that it came from.
   if (events.has('lpop')) commands.push(['ltrim', key, String(-count), '-1']);
   if (events.has('rpop')) commands.push(['ltrim', key, '0', String(count - 1)]);
   return commands;
@@ -104,7 +105,7 @@ function consumerOf({ spec, args }: AppliedWrite): Words[] | null {
   const create = (at: number) => [['xgroup|createconsumer', args.view(at), args.view(at + 1)]];
   if (spec.name === 'xclaim' || spec.name === 'xautoclaim') return create(2);
   if (spec.name !== 'xreadgroup') return null;
-  // The values of the options that may come before it are numbers.
+  // Searching for GROUP is safe, because the options that may precede it only have numeric values.
   let at = 1;
   while (!args.is(at, 'GROUP')) at++;
   return create(at + 1);

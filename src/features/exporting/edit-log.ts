@@ -1,8 +1,8 @@
 /**
- * Records the changes of all keys for `tgcache-node export serve`, while that reads them at any
- * node. A change of a small value is only the name of its key. One of a large value is the commands
- * that make the same change, so its cost does not depend on the size of the value. All nodes record
- * the same, so a position is valid at each of them.
+ * Records all key changes while `tgcache-node export serve` is reading them from any node. For a
+ * small value, only the key's name is recorded. For a large value, we record commands that make the
+ * same change, so the cost doesn't depend on the value's size. All nodes record the same changes,
+ * so a position is valid on any of them.
  */
 import type { Group } from '../../group/group.js';
 import type { PeerRpc } from '../../group/peer-rpc.js';
@@ -32,7 +32,10 @@ export interface EditLogParts {
   readonly listeners: KeyListeners;
 }
 
-/** These can concern any key while a command changes another one, whose members were named. */
+/**
+ * Events that may be about another key than the one whose members were just reported, so they must
+ * not consume that list of members.
+ */
 const ofAnyKey: ReadonlySet<string> = new Set([
   'new',
   'del',
@@ -51,7 +54,7 @@ export class EditLog implements KeyListener {
   /** The large values that the current command has changed, and the index of its entry. */
   private readonly edits = new Map<number, KeyEdit>();
   private index = 0;
-  /** The members that were named since the last event, or null if they are too many. */
+  /** The members reported as changed since the last event, or null if there are too many. */
   private named: Uint8Array[] | null = [];
   private readonly undoableFrom: Mark[] = [];
   private readonly record: RecordedChange = {
@@ -169,7 +172,7 @@ export class EditLog implements KeyListener {
     return named;
   }
 
-  /** Values are read only now, because the command uses the same objects to open them. */
+  /** Values are only read after the command, because it opens them with the same shared objects. */
   applied(spec: CommandName, args: Args): void {
     this.finishEdits({ spec, args });
   }

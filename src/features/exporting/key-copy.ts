@@ -1,7 +1,8 @@
 /**
- * Writes all keys to a spool, as they are at one moment, while writes continue. Keys that change
- * after they were written are written again in the next round. When few are left, all of these are
- * read at once, and that is the moment. It needs one byte of memory for each key.
+ * Writes a point-in-time copy of all keys to a spool file while writes continue, using iterative
+ * pre-copy as in the live migration of virtual machines. Keys that change after being copied are
+ * copied again in the next round. Once few enough remain, they are all read in a single step, and
+ * the copy reflects that moment. This takes one byte of memory per key.
  */
 import type { Group } from '../../group/group.js';
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
@@ -10,11 +11,11 @@ import { typeOfValue } from '../../statemachine/api/values.js';
 import type { KeySpool } from './key-spool.js';
 import { exportLimits } from './limits.js';
 
-/** The mark of a slot whose present key is not in the spool. */
+/** The value in `rounds` for a record whose current contents aren't in the spool. */
 const changed = 255;
 
 export class KeyCopy implements KeyListener {
-  /** The round in which each slot was last written. */
+  /** The round in which each record was last copied. */
   rounds = new Uint8Array(0);
   private changedCount = 0;
   private changedSinceStep = 0;
@@ -22,7 +23,7 @@ export class KeyCopy implements KeyListener {
   private nextSlot = 0;
   private isLast = false;
   private hasFlushed = false;
-  /** The replies of DUMP that the spool does not have yet. Long ones are not made yet. */
+  /** DUMP replies that haven't been spooled yet. Large ones are generated on demand. */
   private readonly dumps = new ReplyBuffer(() => {}, true);
 
   constructor(
@@ -48,7 +49,7 @@ export class KeyCopy implements KeyListener {
         dumps.endLate();
       }
       for (const part of piece.takeParts()) spool.take(part);
-      // A piece without bytes has still taken its time.
+      // Generate one piece of a large value per step. Even an empty piece takes time.
       if (late === dumps.nextLate) break;
     }
     return this.isLast && dumps.isEmpty;
@@ -114,7 +115,7 @@ export class KeyCopy implements KeyListener {
     this.hasFlushed = true;
     const { slotLimit } = this.group.keyspace();
     if (slotLimit > this.rounds.length) this.grow(slotLimit);
-    // Records of slots beyond the limit no longer count.
+    // Round 0 never matches, which invalidates spooled keys whose records are beyond the new limit.
     this.rounds.fill(0).fill(changed, 0, slotLimit);
     this.changedCount = slotLimit;
   }
@@ -127,7 +128,7 @@ export class KeyCopy implements KeyListener {
     this.flushed();
   }
 
-  /** Keys that a script has flushed are there again. */
+  /** If a script's flush was rolled back, its keys exist again and must all be copied. */
   undone(): void {
     if (this.hasFlushed) this.flushed();
   }

@@ -1,8 +1,9 @@
 /**
- * A temporary file with keys as an RDB file has them. A key that changes while the others are
- * written is added again, so each record says for which slot and in which round it was written.
+ * A temporary file of keys in RDB format. A key that changes during the copy is appended again, so
+ * each entry starts with the key's record number and the round in which it was written. Only the
+ * entry from a record's last round goes into the RDB file. An entry consists of:
  *
- * slot u32, round u8, database u8, length of the rest f64; then expiry, kind, key and value
+ *   record u32, round u8, database u8, length of the rest f64, expiry, RDB type, key, value
  */
 import type { FileHandle } from 'node:fs/promises';
 import { Code } from '../../move/rdb/codes.js';
@@ -28,7 +29,7 @@ export interface SpooledKey {
 }
 
 export class KeySpool {
-  /** The highest kind of the values. */
+  /** The highest RDB type code among the values, which determines the file's RDB version. */
   kindMax = 0;
   /** The length of the file after the next flush(). */
   length = 0;
@@ -117,7 +118,7 @@ export class KeySpool {
     }
   }
 
-  /** Yields the records of the newest round of each slot, in pieces, as a part of an RDB file. */
+  /** Yields the body of an RDB file in pieces, with only the newest entry for each record. */
   async *records(rounds: Uint8Array): AsyncGenerator<Buffer, void, void> {
     let [left, isKept, database] = [0, false, -1];
     for (let position = 0; position < this.length; ) {

@@ -3,16 +3,15 @@ import { KiB, MiB } from '../../limits.js';
 
 export const exportLimits = {
   /**
-   * The changes that a node records for followers that speak PSYNC: their size, that of one piece,
-   * and the members that one edit may name. A change of more than half a piece is sent as the whole
-   * value.
+   * Limits for the edits that a node records for PSYNC replicas: the ring's size, the size of one
+   * piece, and the members per edit. An edit larger than half a piece is sent as the whole value.
    */
   editsBytesMax: 64 * MiB,
   editsPieceBytes: 8 * MiB,
   editMembersMax: 20_000,
   /**
-   * SYNC: the keys and the bytes that one step reads, the bytes that are written or sent at once,
-   * and how often the keys that have changed meanwhile are read again.
+   * Limits for SYNC: keys and bytes to read per step, bytes to write or send at a time, and rounds
+   * of copying the keys that have changed in the meantime.
    */
   syncKeysAtOnce: 500,
   syncStepBytesMax: 1 * MiB,

@@ -36,7 +36,7 @@ const noReplicas = "ERR a node has no replicas: replicate from 'tgcache-node exp
 const busy = 'ERR this node writes an RDB file for another client: try later, or at another node';
 const notNow = 'TRYAGAIN no leader confirmed in time that this node has all changes';
 const checksumBytes = 8;
-/** Clients ignore empty lines before the file, which show that the node works on it. */
+/** How often we send an empty line as a keep-alive. Clients ignore those before the file starts. */
 const aliveEveryMs = 1000;
 const emptyLine = Buffer.from('\n');
 const unreadCheckMs = 2;
@@ -161,7 +161,8 @@ export class SyncCommands {
     try {
       await group.untilKeys();
       while (!copy.step()) {
-        // The rest is for the log and the snapshots, without which the node would stop.
+        // Leave the other half for the log and snapshots, because the node stops if they run out of
+        // space.
         if (spool.length > free / 2) {
           throw new Error('it would take more than half of the free space in the data directory');
         }
