@@ -1,4 +1,4 @@
-/** Backups of all shards that show one moment. */
+/** Lets a backup capture all shards at the same moment. */
 
 import { backups } from '../backups/feature.js';
 import type { Feature } from '../feature.js';

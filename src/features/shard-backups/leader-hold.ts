@@ -1,7 +1,7 @@
 /**
- * What the leader of a shard does for a backup of all shards: it pauses hand-overs, holds writes,
- * and confirms that no write got past the hold. Nothing of it is logged, so it all ends with the
- * connection, the term or a time limit.
+ * The leader's part in a backup of all shards: it pauses slot handovers, holds writes, and then
+ * confirms that no write got past the hold. None of this is logged, so it all ends when the
+ * connection closes, the term changes or a timeout fires.
  */
 import type { WriteGate, WriteHold } from '../../group/group.js';
 import type { Client } from '../../server/clients/client.js';
@@ -36,7 +36,7 @@ export class LeaderHold {
     });
   }
 
-  /** Resolves when no slots of this shard are being handed over, and none will be. */
+  /** Stops new slot handovers, and resolves once any that is in progress has finished. */
   async pause(client: Client): Promise<void> {
     const { group, report, clock, log, mover } = this.parts;
     if (!group.isLeader) throw new ShardError(lostLeader);
@@ -57,7 +57,7 @@ export class LeaderHold {
     }
   }
 
-  /** From now on, no write that a client begins is logged. */
+  /** Makes new client writes wait, instead of being logged, until release() or the timeout. */
   hold(client: Client): void {
     const { group, clock, holdMs } = this.parts;
     const pause = this.current;
@@ -69,7 +69,7 @@ export class LeaderHold {
     pause.writes = group.hooks.holdWrites(allWrites);
   }
 
-  /** Lets writes continue. Resolves if they were held all the time since hold(). */
+  /** Resumes writes. Rejects unless they were held continuously since hold(). */
   async release(client: Client): Promise<void> {
     const pause = this.current;
     this.forget(client);

@@ -1,9 +1,9 @@
-/** The limits of backups of all shards. Each ends what a command that hangs has left behind. */
+/** Timeouts for backups of all shards, so that a hung backup command can't block the cluster. */
 
 export const shardBackupLimits = {
-  /** A node takes no snapshot of its own for this time after a client has asked it to prepare. */
+  /** After PREPARE, a node doesn't start snapshots of its own for this long. */
   reservationMs: 20_000,
-  /** Maximum time for which hand-overs are paused, and for the end of one that has begun. */
+  /** How long handovers may stay paused, and how long PAUSE waits for one that is in progress. */
   pauseMsMax: 10_000,
   handOverWaitMs: 4000,
   /**

@@ -1,6 +1,6 @@
 /**
- * What the node that produces the backup of a shard does: it keeps itself ready to begin a
- * snapshot, and fixes its state while writes are held.
+ * The producer's part in a backup of all shards. The node keeps itself free to start a snapshot at
+ * any time, and then opens a view of its state while the leaders hold writes.
  */
 import type { BackupReservation } from '../../group/group.js';
 import { loadingError } from '../../group/refusals.js';
@@ -42,8 +42,8 @@ export class Reservations {
   }
 
   /**
-   * Begins a backup with all that was acknowledged before the call, and nothing that is logged
-   * after it has resolved. The client reads it with TGCACHE BACKUP NEXT.
+   * Starts a backup that contains everything acknowledged before this call, and nothing that is
+   * logged after it resolves. The client reads it with TGCACHE BACKUP NEXT.
    */
   async fix(client: Client): Promise<void> {
     const { log, transfers } = this.parts;

@@ -1,4 +1,7 @@
-/** TGCACHE SHARD-BACKUP, with which `tgcache-node shard backup` fixes one moment in all shards. */
+/**
+ * Implements TGCACHE SHARD-BACKUP, whose subcommands are the steps with which `tgcache-node shard
+ * backup` captures all shards at the same moment.
+ */
 
 import { Level } from '../../levels.js';
 import { formatHostPort } from '../../net/host-port.js';
@@ -56,7 +59,8 @@ async function run(parts: CommandParts, client: Client, step: string) {
   switch (step) {
     case 'shards':
       await log.catchUp();
-      // Scripts must not take a shard that has lost its disks for a cluster without shards.
+      // Fail here, or a backup script could mistake a shard that lost its disks for an unsharded
+      // cluster.
       if (shardName.isUnassigned) throw shardName.unassignedError();
       return shardsIn(usable(parts, log.known()));
     case 'prepare':
@@ -80,7 +84,7 @@ async function run(parts: CommandParts, client: Client, step: string) {
   }
 }
 
-/** Returns the state, unless this shard cannot take part in a backup of all. */
+/** Returns the state, or throws if this shard can't take part in a backup of all shards. */
 function usable({ group }: CommandParts, state: ShardState): ShardState {
   const older = group.nodes().filter(({ level }) => level !== null && level < Level.writeHolds);
   if (older.length > 0) {
