@@ -1,4 +1,7 @@
-/** Lets operators ask for a comparison of the replicas, and shows its result (node/verify). */
+/**
+ * Implements TGCACHE VERIFY, which asks the leader to check that all nodes hold the same data. The
+ * check itself is in node/verify. This file also reports its results in INFO, metrics and findings.
+ */
 import { duration, finding } from '../../group/findings.js';
 import type { Finding } from '../../group/node-reports.js';
 import {
@@ -23,7 +26,7 @@ import { gauge, secondsOf } from '../http/metric.js';
 const pollMs = 200;
 /** The command fails if no leader has answered for this time. */
 const leaderlessMsMax = 30_000;
-/** A difference is reported for this time, although the node was repaired within seconds. */
+/** How long a divergence or a damaged file is still reported after it has been repaired. */
 const reportedMs = 3_600_000;
 
 const notCleared =
@@ -119,7 +122,9 @@ function info(server: Server): InfoFields {
   ];
 }
 
-/** Each node reports itself, and the leader all. */
+/**
+ * Reports nodes whose data diverged. The leader covers all nodes, and the others only themselves.
+ */
 function findings(server: Server): Finding[] {
   const { group, nodeId, clock } = server;
   const all = lastCheck(server)?.nodes ?? [];
@@ -141,7 +146,10 @@ function findings(server: Server): Finding[] {
   });
 }
 
-/** The leader reports the dispute, and each node the copies that it keeps. */
+/**
+ * Reports a dispute, which is a divergence where no independent majority agrees on the correct
+ * data. The leader reports the dispute itself, and each node reports the old copies that it kept.
+ */
 function* disputeFindings(server: Server): Iterable<Finding> {
   const { group, report, nodeId } = server;
   const last = group.isLeader ? lastCheck(server) : null;
