@@ -1,6 +1,6 @@
 /**
- * Passes on connections that wait behind each other as one batch. Node.js accepts one in each event
- * loop iteration, so their first commands would each get a log entry and a sync of their own. That
+ * Groups a burst of new connections into one batch. Node.js accepts one connection per event loop
+ * iteration, so each one's first command would otherwise get its own log entry and fsync. That
  * costs several times as much as the connection itself.
  */
 import type { Clock } from '../ports.js';
@@ -23,7 +23,7 @@ export class AcceptBatch<Connection> {
     private readonly pass: (connection: Connection) => void,
   ) {}
 
-  /** A connection that comes alone does not wait. */
+  /** The first connection of a burst is passed on immediately, so a lone one never waits. */
   add(connection: Connection): void {
     this.hasGrown = true;
     if (this.isWatching) {

@@ -35,17 +35,12 @@ export function formatHostPort({ host, port }: HostPort): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/**
- * Returns whether the host means all addresses of the machine. Other machines cannot connect to it.
- */
+/** Returns true for a wildcard address, such as 0.0.0.0 or ::, which others can't connect to. */
 export function isAnyHost(host: string): boolean {
   return /^(::ffff:)?0+(\.0+)*$|^[0:]*:[0:]*$/i.test(host);
 }
 
-/**
- * Removes the prefix of an IPv4 address in ::ffff:192.0.2.1, which sockets for both IP versions
- * add.
- */
+/** Turns an IPv4-mapped address from a dual-stack socket, such as ::ffff:192.0.2.1, into IPv4. */
 export function withoutMapping(address: string): string {
   return address.replace(/^::ffff:(?=\d+\.)/, '');
 }

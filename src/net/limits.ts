@@ -5,7 +5,10 @@ export const netLimits = {
   /** Maximum number of new connections in one batch, and maximum time for which they wait. */
   acceptBatchMax: 64,
   acceptBatchMsMax: 100,
-  /** After this time a look-up gives way to the last answer, unless that is too old. */
+  /**
+   * A DNS lookup slower than this falls back to the last answer, unless that is older than the
+   * second limit.
+   */
   lookupTimeoutMs: 200,
   lookupAgeMsMax: 60_000,
   /**
@@ -27,21 +30,21 @@ export const netLimits = {
   /** Maximum number of addresses that are logged per minute for the same reason. */
   refusalAddressesMax: 5,
   /**
-   * Limits between a node and each of its I/O processes (net/io/). Size of the buffers for what
-   * they send each other. While more than `ioWaitingBytesMax` waits for the other side, the process
-   * reads nothing from clients, and the node nothing from the process. Messages that clients get
-   * without a request do not depend on that: when `ioOutputBytesMax` waits, the process is
-   * replaced.
+   * Limits for the channel between a node and an I/O process (net/io/). `ioFramesBytes` is the size
+   * of each side's buffers. While a side has more than `ioWaitingBytesMax` queued for the other, it
+   * applies backpressure: the process stops reading from clients, and the node stops reading from
+   * the process. That doesn't slow push messages, so a process is replaced if `ioOutputBytesMax` is
+   * queued.
    */
   ioFramesBytes: 256 * KiB,
   ioWaitingBytesMax: 1 * MiB,
   ioOutputBytesMax: 1024 * MiB,
-  /** An I/O process collects its young objects each time that this much data has passed. */
+  /** An I/O process runs a minor garbage collection each time that it has copied this much data. */
   ioGarbageBytesMax: 4 * MiB,
   /** Maximum size of the replies that count as sent before an I/O process reports it. */
   ioUnreportedBytes: 32 * KiB,
   /** Maximum time without a sign of life from an I/O process. After it, the process is replaced. */
   ioSilenceMsMax: 10_000,
-  /** Number of ends in a minute after which an I/O process is not replaced. */
+  /** Stop respawning I/O processes after this many exits per minute. */
   ioProcessEndsMax: 10,
 } as const;

@@ -1,7 +1,8 @@
 /**
- * Looks up host names for dial(). A look-up can take longer than a caller waits, as when one name
- * server is down. It cannot be cancelled, and only two run at a time. So attempts share the one in
- * progress, and use the last answer if it is slow.
+ * Resolves host names for dial(), and keeps connections working when DNS is slow. If a name server
+ * is down, a lookup can outlast the caller's timeout. It can't be canceled, and Node.js only runs
+ * two at a time. So connection attempts share a lookup that is in progress, and fall back to the
+ * last answer if it is slow.
  */
 import type { LookupAddress, LookupAllOptions } from 'node:dns';
 import type { LookupFunction } from 'node:net';

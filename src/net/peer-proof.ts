@@ -1,10 +1,10 @@
 /**
- * Proves that both sides of a connection know the cluster secret, before either one identifies
- * itself. Each side sends a new nonce, and then an HMAC over both nonces and its own role. So a
- * proof can neither be used again nor be sent back to its author. The secret itself is never sent.
- * The messages that follow are not protected, which requires TLS.
+ * Mutual challenge-response authentication, which proves that both sides know the cluster secret
+ * before either identifies itself. Each side sends a fresh nonce, and then an HMAC over both nonces
+ * and its own role. So a proof can't be replayed, or reflected back to its sender. The secret
+ * itself is never sent. Later messages aren't protected, which takes TLS.
  *
- * A side proves its first secret, and accepts a proof of any, so that the secret can be changed.
+ * To allow rotating the secret, each side proves its first secret, but accepts any of its secrets.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 
@@ -34,7 +34,7 @@ export class PeerProof {
     return this.#provenSecret !== null;
   }
 
-  /** Whether the other side has proved another secret than the first. */
+  /** True if the other side proved one of our secrets, but not the first. */
   get isBySecondSecret(): boolean {
     return this.proven && this.#provenSecret !== this.#secrets[0];
   }

@@ -6,14 +6,14 @@
 import { Socket } from 'node:net';
 import { isEncrypted } from './tls/is-encrypted.js';
 
-/** Receives bytes. They change as soon as the function returns. */
+/** Receives bytes, which are only valid until the function returns. */
 export type Receive = (bytes: Buffer) => void;
 
 /** The buffer into which all sockets of one listener read, one after the other. */
 export class ReadBuffer {
   private readonly buffer: Buffer;
 
-  /** Each read is passed on within `around`, if there is one. */
+  /** If given, `around` wraps the delivery of each read, and must call `pass`. */
   constructor(
     bytes: number,
     private readonly around: ((pass: () => void) => void) | null = null,

@@ -1,7 +1,7 @@
-/** Closes a connection after a text that says why. */
+/** Turns a connection away with a message that explains why. */
 import type { Socket } from 'node:net';
 
-/** `text` has the format of the protocol of the port. If it is empty, the other side gets none. */
+/** `text` must be formatted for the port's protocol. If it is empty, the socket is just closed. */
 export function refuse(socket: Socket, text: string | Uint8Array): void {
   if (text.length === 0) {
     socket.destroy();

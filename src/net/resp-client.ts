@@ -1,7 +1,7 @@
 /**
- * One connection to a server that speaks RESP2: sends commands, and returns their replies in order.
- * It neither logs in, repeats nor reconnects. The command line, links between clusters and
- * jepsen-lite build on it. Given a clock and `connect`, it works in virtual time.
+ * A minimal RESP2 client for one connection, which sends commands and returns their replies in
+ * order. It doesn't log in, retry or reconnect. The command line, links between clusters and
+ * jepsen-lite build on it. With the `clock` and `connect` options, it can run in simulated time.
  */
 import type { Socket } from 'node:net';
 import type { Clock } from '../ports.js';
@@ -13,7 +13,7 @@ import type { Connect } from './tls/client-tls.js';
 /** The server refused a command. The connection can still be used. */
 export class ErrorReply extends Error {}
 
-/** One of both sides has closed the connection, without an error. */
+/** Either side closed the connection, without an error. */
 export class ConnectionClosed extends Error {
   constructor() {
     super('connection closed');
@@ -84,8 +84,8 @@ export class RespClient {
   }
 
   /**
-   * Sends the bytes of this number of commands, and returns their replies. That of a refused
-   * command is an ErrorReply. Rejects if the connection ends, as it does after `timeoutMs`.
+   * Sends `count` encoded commands, and returns their replies. A command that fails yields an
+   * ErrorReply. Rejects if the connection closes, which also happens after `timeoutMs`.
    */
   send(bytes: Buffer, count: number, timeoutMs: number | null = null): Promise<readonly Reply[]> {
     return new Promise((resolve, reject) => {

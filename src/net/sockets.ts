@@ -37,7 +37,7 @@ export interface Network {
 
 export const systemNetwork: Network = { createServer, connect };
 
-/** The threads that look up names belong to the process, so all its connections share this. */
+/** Shared by all connections, because the process has only one thread pool for DNS lookups. */
 export const nameLookups = new NameLookups((host, options) => promisify(dns.lookup)(host, options));
 
 export interface ListenerOptions {
@@ -73,7 +73,7 @@ export interface ListenerOptions {
   readonly batches?: AcceptBatchOptions;
   /** If absent, the port serves plain text only. */
   readonly tls?: ServerTls | null;
-  /** Serve the connections if they can. Only used with `buffer`. */
+  /** The I/O processes that serve connections when available. Only used with `buffer`. */
   readonly ioProcesses?: IoProcesses | null;
   /** Notes clients that send TLS to a port for plain text. Only used with `buffer`. */
   readonly refusals?: Pick<RefusalLog, 'refused'>;
@@ -218,7 +218,9 @@ export class Listener {
     if (buffer !== null && first !== null) receive?.(first);
   }
 
-  /** The client gets an error text, which its TLS library reports as a wrong version. */
+  /**
+   * Logs a client that sent TLS to a plain text port. All that it sees is a "wrong version" error.
+   */
   private noteTls(socket: Socket): void {
     if (isEncrypted(socket)) return;
     this.options.refusals?.refused(tlsAtPlainPort, withoutMapping(socket.remoteAddress ?? ''));

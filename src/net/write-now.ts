@@ -1,13 +1,13 @@
 /**
- * Writes to a socket without its stream. The stream needs the bytes until a callback says that the
- * system has taken them. Here the caller knows at once, and so can send bytes that are about to
- * change.
+ * Writes directly to a socket's file descriptor, bypassing its stream. A stream needs the bytes to
+ * stay unchanged until its callback runs. Here the caller learns immediately how much the kernel
+ * took, so it can send from a buffer that is about to be reused.
  */
 import { writeSync, writevSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { isEncrypted } from './tls/is-encrypted.js';
 
-/** The internal handle of a socket. Its descriptor is negative on Windows and after its end. */
+/** A socket's internal handle. Its descriptor is negative on Windows, and once it is closed. */
 interface WithHandle {
   readonly _handle?: { readonly fd?: number } | null;
 }

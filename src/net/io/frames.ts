@@ -1,14 +1,17 @@
 /**
- * The format in which a node and its I/O processes exchange the data of clients. The frames of all
- * connections follow each other. A header has three numbers: the id of the connection, the length
- * of the data that follows or a signal, and how many bytes were sent to the client since the
- * previous frame. From the node, the last is the number of further bytes that may be read.
+ * The wire format that multiplexes all clients' data over one socket between a node and an I/O
+ * process. Each frame has a header of three little-endian 32-bit numbers, followed by its data:
+ *
+ *   id       identifies the connection
+ *   size     the length of the data, or one of `signals` if there is no data
+ *   count    to the node: bytes sent to the client since the connection's previous frame
+ *            from the node: additional bytes that the process may read (its credit)
  */
 import type { Socket } from 'node:net';
 import { netLimits } from '../limits.js';
 import { writeNow } from '../write-now.js';
 
-/** Stand in place of a length. */
+/** Values of the `size` field that carry a control signal instead of a length. */
 export const signals = {
   /** The client sends no more data, or the node has no more for it. */
   end: 0xffff_fff0,
@@ -18,9 +21,9 @@ export const signals = {
   closed: 0xffff_fff2,
   /** The connection has failed, for example because the client has reset it. */
   failed: 0xffff_fff3,
-  /** Only allows the process to read more from the client. */
+  /** Gives the process credit to read more from the client. */
   read: 0xffff_fff4,
-  /** Only reports how much was sent. From the node, it asks for such reports without delay. */
+  /** Reports how much was sent. From the node, it asks for that report as soon as possible. */
   sent: 0xffff_fff6,
 } as const;
 
@@ -36,7 +39,7 @@ export class FrameWriter {
     this.flush();
   };
 
-  /** `schedule` determines when frames are written that do not fill the buffer. */
+  /** `schedule` decides when a partly filled buffer is flushed. */
   constructor(
     private readonly socket: Socket,
     private readonly schedule: (flush: () => void) => void,
@@ -89,7 +92,7 @@ export class FrameWriter {
 export interface FrameReceiver {
   /** Called for each header. `size` is a length or a signal. */
   begin(id: number, size: number, sent: number): void;
-  /** Called with data of the frame that began last. The bytes change when this returns. */
+  /** Called with the current frame's data. The bytes are only valid until this returns. */
   data(bytes: Buffer): void;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The program of an I/O process: it reads from and writes to the connections of clients for its
- * node. It knows nothing about their contents. It ends when its node ends.
+ * The program that an I/O process runs. It moves bytes between client connections and its node,
+ * without interpreting them, and exits when the node does.
  */
 import { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
@@ -23,7 +23,7 @@ import {
 Buffer.poolSize = limits.bufferPoolBytes;
 
 const connections = new Map<number, Connection>();
-/** Connections that are not read because too much waits for the node. */
+/** Connections that are paused because the channel to the node is backed up. */
 const waiting = new Set<Connection>();
 /** Connections that have not completed the TLS handshake. */
 const starting = new Map<number, Socket>();
@@ -31,7 +31,10 @@ const clientBuffer = new ReadBuffer(limits.clientReadBytes);
 
 let uncollectedBytes = 0;
 
-/** Counts data that may have been copied. V8 alone would let 32 MiB of such copies pile up. */
+/**
+ * Forces a minor garbage collection every few MiB. Otherwise, V8 would let 32 MiB of copied buffers
+ * pile up.
+ */
 function passed(bytes: number): void {
   uncollectedBytes += bytes;
   if (uncollectedBytes < netLimits.ioGarbageBytesMax) return;
@@ -45,7 +48,7 @@ class Connection {
   private unsent = 0;
   /** Whether the node waits for the report of these bytes. */
   private isAsked = false;
-  /** Number of bytes that the node accepts. The last read may exceed it. */
+  /** How many more bytes the node allows us to read. The last read may overshoot this. */
   private credit: number = limits.clientReadBytes;
 
   constructor(
@@ -140,7 +143,7 @@ const reader = new FrameReader({
   data: (bytes) => current?.write(bytes),
 });
 
-/** Ids begin again after the largest number. */
+/** Compares IDs with serial number arithmetic, because they wrap around at 2^32. */
 function isLater(id: number, other: number): boolean {
   return ((id - other) | 0) > 0;
 }
@@ -159,7 +162,8 @@ channel.on('drain', () => {
 channel.on('error', () => process.exit());
 channel.on('close', () => process.exit());
 
-// A signal for the node may reach its whole process group. The node still needs its clients then.
+// A signal meant for the node may reach its whole process group. Ignore it, because the node still
+// needs its client connections while it shuts down.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => {});
 
 const send = (message: Warning | Refused | string) => {
@@ -211,7 +215,9 @@ process.on('message', (message: MessageToProcess, handle: { close(): void }) => 
 });
 send(version);
 
-/** The next message waits for this one, so that none pile up while the node is paused. */
+/**
+ * Sends heartbeats. Each waits until the last was sent, so they don't pile up if the node pauses.
+ */
 function reportAlive(): void {
   process.send!(alive, undefined, undefined, () => setTimeout(reportAlive, aliveIntervalMs));
 }

@@ -42,8 +42,8 @@ class IoProcess {
   readonly sockets = new Map<number, RemoteSocket>();
   private readonly frames: FrameWriter;
   /**
-   * Open connections that wait to be passed to the process; `maxclients` and `handshakesMax` bound
-   * them. Node.js has such a queue too, but goes through all of it for each connection.
+   * Connections that are waiting to be passed to the process, bounded by `maxclients` and
+   * `handshakesMax`. Node.js has its own queue for this, but scans all of it for each connection.
    */
   private readonly unpassed = new Map<RemoteSocket, { message: NewConnection; handle: Socket }>();
   private isPassing = false;
@@ -117,8 +117,9 @@ class IoProcess {
 }
 
 /**
- * Calls `onSilent` if the process hangs. Its clients would wait forever, while the node seems
- * healthy to all others. The checks are counted and not the time, as the node may be paused too.
+ * Calls `onSilent` if the process hangs. Its clients would otherwise wait forever, while the node
+ * looks healthy to everyone else. We count timer ticks rather than elapsed time, because the node
+ * itself may have been paused.
  */
 function whenSilent(child: ChildProcess, onSilent: () => void): void {
   let checks = 0;
@@ -138,7 +139,7 @@ export class IoProcesses {
   /** Connections that have not completed the TLS handshake. */
   private readonly starting = new Set<RemoteSocket>();
   private tls: ServerTls | null = null;
-  /** Times in ms at which processes ended, of the last minute. */
+  /** The times at which processes exited during the last minute. */
   private ends: number[] = [];
   private started: Promise<unknown> | null = null;
   private isStopped = false;
@@ -175,7 +176,9 @@ export class IoProcesses {
     return (this.choose()?.take(accepted, receive) as unknown as Socket) ?? null;
   }
 
-  /** The same for a connection with TLS. Returns false if there is no process. */
+  /**
+   * Like take(), for a connection that needs a TLS handshake. Returns false if there is no process.
+   */
   secure(accepted: Socket, tls: ServerTls, onReady: OnReady): boolean {
     const chosen = this.choose();
     if (chosen === null) return false;
@@ -262,7 +265,7 @@ export class IoProcesses {
     });
   }
 
-  /** After an upgrade on the disk, a process that is started again may have other code. */
+  /** Kills a process of another version, which can start after the package was upgraded on disk. */
   private refuse(child: ChildProcess, found: string): void {
     this.children.delete(child);
     child.kill('SIGKILL');

@@ -1,6 +1,6 @@
 /**
- * The messages between a node and an I/O process besides the frames. The process first sends its
- * version.
+ * The control messages that a node and an I/O process exchange in addition to the data frames
+ * (frames.ts). The process's first message is its version.
  */
 import type { PeerCertificate, SecureContextOptions } from 'node:tls';
 import type { ClientCertificates } from '../tls/server-tls.js';

@@ -1,9 +1,8 @@
 /**
- * The connection of a client whose socket is served by an I/O process. The rest of the node uses it
- * like a socket. Both processes have the connection open. The other one reads from it and writes
- * short replies. Long ones are written here, since to copy them between the processes would take
- * longer. At any time only one of the two has bytes that wait for the client, so replies keep their
- * order. With TLS only the other process writes.
+ * Stands in for the socket of a client that an I/O process serves. Both processes have the
+ * connection open. The I/O process reads from it and writes short replies. The node writes long
+ * replies itself, since copying them between the processes would take longer. Only one of the two
+ * has unsent bytes at any time, so replies stay in order. With TLS, only the I/O process writes.
  */
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
@@ -17,7 +16,7 @@ import type { TlsFacts } from './messages.js';
 type OnSent = (isSent: boolean) => void;
 
 export class RemoteSocket extends EventEmitter {
-  /** Number of bytes that the I/O process has got, and has not reported as sent. */
+  /** Bytes that we have given to the I/O process, and that it hasn't reported as sent yet. */
   private unreported = 0;
   /** Number of bytes that it has reported as sent since the connection began. */
   private reported = 0;
@@ -32,8 +31,9 @@ export class RemoteSocket extends EventEmitter {
   private credit: number = limits.clientReadBytes;
   private creditMax: number = limits.clientReadBytes;
   /**
-   * Input that was in flight when the connection was paused; null stands for its end. The process
-   * gets no credit until this is empty, so its credit and one read bound it.
+   * Input that was in flight when the connection was paused, with null for the end of the input.
+   * The process gets no new credit until this is empty, so it holds at most the credit plus one
+   * read.
    */
   private readonly early: (Buffer | null)[] = [];
   /** Set when the TLS handshake is complete, as in the sockets of node:tls. */
@@ -77,7 +77,7 @@ export class RemoteSocket extends EventEmitter {
     return this.certificate;
   }
 
-  /** From now on the data is that of the client, and comes with the event `data`. */
+  /** Completes the TLS handshake. Further data comes from the client, and is emitted as `data`. */
   secured({ authorized, certificate }: TlsFacts): void {
     this.encrypted = true;
     this.authorized = authorized;
@@ -115,8 +115,8 @@ export class RemoteSocket extends EventEmitter {
   }
 
   /**
-   * Calls `done` when the I/O process has passed all that it has got so far to the system, or with
-   * false when the connection is closed before that.
+   * Calls `done` with true once the I/O process has written everything so far to the kernel, or
+   * with false if the connection closes first.
    */
   whenSent(done: OnSent): void {
     if (this.unreported === 0 || this.own.destroyed) {
@@ -190,7 +190,7 @@ export class RemoteSocket extends EventEmitter {
 
   // What the I/O process reports
 
-  /** Null is the end of the input. The bytes change when this returns. */
+  /** Receives input, or null at its end. The bytes are only valid until this returns. */
   received(input: Buffer | null): void {
     if (this.isPaused || this.early.length > 0) this.early.push(input && Buffer.from(input));
     else {
@@ -215,7 +215,7 @@ export class RemoteSocket extends EventEmitter {
     else if (signal === signals.closed) this.destroy();
   }
 
-  /** Replies may be lost, so this is no normal end. */
+  /** Closes the connection with an error, because replies may have been lost. */
   fail(reason: string): void {
     this.own.destroy(new Error(reason));
   }

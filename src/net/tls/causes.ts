@@ -29,7 +29,7 @@ export function certificateProblem(socket: TLSSocket, isRequired: boolean): stri
   return certificateProblems.get(code) ?? `the client certificate is not accepted: ${code}`;
 }
 
-/** By a part of the error code, which OpenSSL makes from its reason. */
+/** Explanations of failed handshakes, by a pattern for OpenSSL's error code. */
 const handshakeProblems: readonly (readonly [RegExp, string])[] = [
   [
     /ALERT_(UNKNOWN_CA|BAD_CERTIFICATE)|ALERT_CERTIFICATE_UNKNOWN/,
@@ -54,7 +54,9 @@ export function handshakeProblem({ code = '', message }: NodeJS.ErrnoException):
   return known?.[1] ?? `the TLS handshake failed: ${code || message}`;
 }
 
-/** By the error code of Node.js, or a part of that of OpenSSL. */
+/**
+ * Explanations of failed outgoing connections, by a pattern for Node.js's or OpenSSL's error code.
+ */
 const serverProblems: readonly (readonly [RegExp, string])[] = [
   [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/, 'the server does not use TLS at this port'],
   [/ALERT_CERTIFICATE_REQUIRED/, 'the server requires a client certificate'],

@@ -30,7 +30,10 @@ export function certificateUsers(socket: object): CertificateUsers {
   return { off: null, CN: userIn(names), URI: userIn(uris) };
 }
 
-/** Names of users have one character for each byte. */
+/**
+ * Returns the first name as a Latin-1 string of its UTF-8 bytes, which is how user names are
+ * stored.
+ */
 function userIn([name]: readonly string[]): string | null {
   return name === undefined ? null : Buffer.from(name).toString('latin1');
 }

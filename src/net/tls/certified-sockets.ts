@@ -43,7 +43,7 @@ export class CertifiedSockets {
         closed++;
         socket.destroy();
       }
-      // Each signature takes time.
+      // Verifying signatures is slow, so let other work run in between.
       if (++checked % tlsChecksPerIteration === 0) {
         await new Promise((resolve) => setImmediate(resolve));
       }

@@ -129,15 +129,15 @@ export class Credentials {
   }
 
   /**
-   * Uses changed files. Other programs write certificate and key one after the other, so a pair
-   * that cannot be used is only reported when it is still the same at the next check.
+   * Reloads the files if they have changed. A certificate and its key aren't replaced atomically,
+   * so an unusable pair is only reported if it is still the same at the next check.
    */
   async check(): Promise<void> {
     const { settings, logger } = this.options;
     this.expiryLog.check(this.facts(Date.now()));
     const { version } = this;
     const files = await readInBackground(settings);
-    // These files are older than those that were read in the meantime.
+    // A reload happened while we were reading, so these contents may be stale.
     if (version !== this.version) return;
     const before = this.refused;
     const problem = this.renew(files);
@@ -179,8 +179,8 @@ export class Credentials {
   }
 
   /**
-   * Closes the connection when its certificate is no longer trusted. `version` is that with which
-   * the handshake began, as the trusted authorities may have changed since.
+   * Closes the connection if its certificate ever stops being trusted. `version` is the
+   * credentials' version when the handshake began, because the trusted CAs may have changed since.
    */
   guard(socket: TLSSocket, version: number): void {
     this.certified.add(socket, version !== this.version);
@@ -229,7 +229,10 @@ function trustedIn(files: TlsFiles, settings: TlsSettings): readonly X509Certifi
   return [...new Map(found.map((each) => [each.fingerprint256, each])).values()];
 }
 
-/** The folder may also contain other files, such as keys and the certificates of servers. */
+/**
+ * Returns the CA certificates in a directory, ignoring other files such as keys and server
+ * certificates.
+ */
 function authoritiesIn({ texts, folder }: TlsFiles, name: string): readonly X509Certificate[] {
   if (folder instanceof Error) throw unreadable('tls-ca-cert-dir', name, folder);
   const readable = folder.map((file) => texts.get(file)).filter((text) => typeof text === 'string');

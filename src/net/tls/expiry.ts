@@ -2,13 +2,13 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Logger } from '../../log.js';
 
-/** The fields are explained in server/node-reports.ts, for the nodes that receive them. */
+/** The fields are documented in group/node-reports.ts, for the nodes that receive them. */
 export type CertificateFacts = ReturnType<typeof factsOf>;
 
 const dayMs = 86_400_000;
 /**
- * A certificate is due 14 days before it expires. Short ones are renewed at two thirds of their
- * time, so they are due in the last fifth.
+ * A certificate is overdue for renewal 14 days before it expires, or in the last fifth of its
+ * lifetime if that is shorter. Short-lived ones are normally renewed after two thirds.
  */
 const dueMsMax = 14 * dayMs;
 const dueShare = 0.2;

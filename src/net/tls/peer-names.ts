@@ -17,13 +17,13 @@ export function nodeIdIn(uri: string): string | null {
 }
 
 /**
- * Returns the alternative names in a certificate, without their types, or only those of one type,
- * such as `URI`. `text` is the
- * `subjectAltName` of Node.js, such as `URI:tgcache://node/n1, DNS:localhost`. Names with unusual
- * characters are in quotes there, so that no name can pretend to be several.
+ * Returns a certificate's subject alternative names without their type prefixes. If `type` is
+ * given, such as `URI`, only those names are returned. `text` is Node.js's `subjectAltName`, such
+ * as `URI:tgcache://node/n1, DNS:localhost`. Node.js quotes names with unusual characters, so that
+ * one name can't pose as several.
  */
 export function alternativeNamesIn(text: string | undefined, type?: string): string[] {
-  // The flag `y` ends the search at the first text that is no name, instead of looking inside it.
+  // The sticky flag stops at the first text that isn't a name, instead of searching inside it.
   const names = (text ?? '').matchAll(/(?:, )?([^:,"]+):("(?:[^"\\]|\\.)*"|[^,]*)(?=$|, )/gy);
   return [...names]
     .filter(([, found]) => type === undefined || found === type)

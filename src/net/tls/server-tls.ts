@@ -1,7 +1,7 @@
 /**
- * The TLS of a listening port. It looks at the first byte of each connection, which shows whether
- * the client speaks TLS, and begins a few handshakes per event loop iteration, so that other work
- * continues while many clients connect. Connections are refused with one line in the log.
+ * Handles TLS for a listening port. Each connection's first byte shows whether the client speaks
+ * TLS. Only a few handshakes start per event loop iteration, so that other work continues while
+ * many clients connect. Refused connections are reported to the log.
  */
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
@@ -131,8 +131,9 @@ export class ServerTls {
   }
 
   /**
-   * A handshake with a client that has given up is wasted. So each waits for one more iteration, in
-   * which its end would be read, and the newest ones come first.
+   * Starts a few of the waiting handshakes. To avoid wasting one on a client that has given up,
+   * each connection waits an extra iteration, in which we would notice it closing, and the newest
+   * go first.
    */
   private beginSome(): void {
     if (this.isBeginning) return;
@@ -160,7 +161,7 @@ export class ServerTls {
     this.server = createServer({
       ...this.options.credentials.server,
       requestCert: mode !== 'no',
-      // Refused here, so that the client gets a text with the reason.
+      // We check the certificate in secured() instead, so that we can tell the client the reason.
       rejectUnauthorized: false,
       handshakeTimeout: netLimits.tlsHandshakeMsMax,
     });

@@ -1,6 +1,6 @@
 /**
- * Checks whether a certificate leads to a trusted one. The TLS library does this when a connection
- * begins. This check is for open connections, after the trusted certificates have changed.
+ * Checks whether a certificate chains up to a trusted one. OpenSSL does this during the handshake,
+ * but open connections must be checked again when the trusted certificates change.
  */
 import type { X509Certificate } from 'node:crypto';
 
