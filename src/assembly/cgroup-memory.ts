@@ -1,6 +1,7 @@
 /**
- * Finds the memory at which Linux kills or throttles this process. process.constrainedMemory()
- * reads only the innermost cgroup, and with version 1 it takes a reservation for the limit.
+ * Finds the cgroup memory limit at which Linux kills or throttles this process. We can't rely on
+ * process.constrainedMemory(), which only reads the innermost cgroup, and mistakes a reservation
+ * (soft limit) for the limit under cgroup v1.
  */
 import { readFileSync } from 'node:fs';
 
@@ -19,7 +20,10 @@ function readIfShown(file: string): string | null {
   }
 }
 
-/** Returns the folders from a mount point down to a group. A container shows only the first. */
+/**
+ * Returns the directories from a mount point down to a cgroup. In a container, only the first is
+ * visible.
+ */
 function foldersTo(mount: string, group: string): string[] {
   const names = group.split('/').filter((name) => name !== '');
   return [mount, ...names.map((_, at) => [mount, ...names.slice(0, at + 1)].join('/'))];

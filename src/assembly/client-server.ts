@@ -31,7 +31,7 @@ export interface AssembledServer extends ClientServer {
   readonly use: FeatureHost['use'];
 }
 
-/** What the server for clients uses of the machine. */
+/** The machine's resources that the client server uses, which may be real or simulated. */
 export interface ServerEnvironment extends Omit<Machine, 'tlsFor'> {
   readonly clock: Clock;
   readonly random: Random;

@@ -5,7 +5,9 @@ import { oldSpaceBytes } from '../runtime/memory-sizes.js';
 import { localNodes } from '../settings/sources.js';
 import { cgroupLimit } from './cgroup-memory.js';
 
-/** Returns this node's part of the memory of its container, or else of the machine. */
+/**
+ * Returns this node's share of its container's or machine's memory, which local nodes split evenly.
+ */
 export function detectMemory(): DetectedMemory {
   // Without a limit this is 0, undefined or about 2^64, depending on the version of Node.js.
   const ofContainer = process.constrainedMemory() || Number.POSITIVE_INFINITY;

@@ -1,4 +1,4 @@
-/** The transport of a node that does not run, with which `recover` asks for its former peers. */
+/** Creates a peer transport for a stopped node, so that `recover` can contact its former peers. */
 import type { LoneTransport } from '../admin/restore/living-members.js';
 import { SystemClock } from '../node/time/system-clock.js';
 import type { NodeConfig } from '../settings/node-config.js';

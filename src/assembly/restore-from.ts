@@ -10,7 +10,9 @@ import type { Settings } from '../settings/settings.js';
 
 type OnProgress = Parameters<typeof readBackup>[2];
 
-/** @throws TgError BAD_CONFIG, because a fault of the backup says nothing about the node's disk. */
+/**
+ * @throws TgError BAD_CONFIG rather than a storage error, since the node's own disk isn't at fault.
+ */
 export async function loadBackup(
   settings: Pick<Settings, 'get'>,
   onProgress?: OnProgress,

@@ -1,10 +1,13 @@
-/** Refuses a process in which a script could run out of stack while it succeeds at other nodes. */
+/**
+ * Checks at startup that the stack is large enough for scripts. Otherwise, a script could overflow
+ * the stack on this node while it succeeds on the others.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { TgError } from '../errors.js';
 import { KiB } from '../limits.js';
 import { stackBytes } from '../statemachine/api/scripts.js';
 
-/** The rest is for the calls that lead to a script, and for the commands that it runs. */
+/** The stack for the script itself, plus a margin for its callers and the commands that it runs. */
 const neededBytes = stackBytes + 200_000;
 const limitsFile = '/proc/self/limits';
 
@@ -18,7 +21,9 @@ export function checkStack(): void {
   );
 }
 
-/** V8 does not know this limit, and would crash at it. */
+/**
+ * Returns the operating system's stack limit. V8 doesn't know it, and would crash on reaching it.
+ */
 function systemBytes(): number {
   const text = existsSync(limitsFile) ? readFileSync(limitsFile, 'latin1') : '';
   return Number(/^Max stack size +(\d+)/m.exec(text)?.[1] ?? Number.POSITIVE_INFINITY);

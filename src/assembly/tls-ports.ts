@@ -1,7 +1,4 @@
-/**
- * Creates the TLS of the ports of this node from its settings. Only nodes that use TLS load this
- * file.
- */
+/** Sets up TLS for this node's ports from its settings. Only nodes that use TLS load this file. */
 
 import { limits } from '../limits.js';
 import type { Logger } from '../log.js';
