@@ -27,7 +27,7 @@ export interface Subject {
   readonly kind: 'node' | 'client';
   /** The id of the node, or the name of the client. */
   readonly name: string;
-  /** Host names and IP addresses of a node. They include those of loopback in its certificate. */
+  /** A node's host names and IP addresses. Its certificate also includes the loopback names. */
   readonly hosts: readonly string[];
 }
 
@@ -41,7 +41,7 @@ export interface IssuedCertificate extends Subject, Validity {}
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const dayMs = 86_400_000;
 const authorityDays = 3650;
-/** The clocks of other machines may be behind by this time. */
+/** Certificates are backdated by this much, in case another machine's clock is behind. */
 const clockDifferenceMs = 3_600_000;
 /** These names always belong to the machine itself, so local tools can connect by them. */
 const loopbackHosts = ['localhost', '127.0.0.1', '::1'];
@@ -145,7 +145,9 @@ function toCredentials(
   return { certificate: `${certificate.toString('pem')}\n`, privateKey: String(privateKey) };
 }
 
-/** Without the use `serverAuth`, other programs refuse a client that pretends to be a node. */
+/**
+ * Returns the extended key usages. Clients don't get `serverAuth`, so they can't pose as a node.
+ */
 function usesOf({ kind }: Subject): string[] {
   const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
   return kind === 'node' ? [serverAuth, clientAuth] : [clientAuth];

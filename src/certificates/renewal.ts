@@ -7,11 +7,11 @@ export interface Existing {
   readonly certificate: IssuedCertificate;
   /** False if its private key is missing or belongs to another certificate. */
   readonly hasKey: boolean;
-  /** Whether the present CA has issued it, and not a former one. */
+  /** True if the current CA issued it, rather than an earlier one. */
   readonly isOfPresentAuthority: boolean;
 }
 
-/** A certificate is renewed when less than this part of its time is left. */
+/** A certificate is renewed when less than this fraction of its lifetime remains. */
 const leastPart = 1 / 3;
 
 /** Returns why a certificate must be issued, or null if the existing one can stay. */
