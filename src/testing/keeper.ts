@@ -1,7 +1,7 @@
 /**
- * The keeper process, started as `node keeper.js DIR`, which outlives the tests. It receives the
- * process ids of all nodes on its standard input. When that closes, however the tests ended, it
- * kills the nodes and deletes their data. SIGKILL also ends paused nodes.
+ * The keeper process, which cleans up after the tests. It is started as `node keeper.js DIR`, and
+ * reads the nodes' process IDs from its standard input. That closes however the tests exit, and the
+ * keeper then kills the nodes and deletes their data. It uses SIGKILL, which works on paused nodes.
  */
 import { rmSync } from 'node:fs';
 import { createInterface } from 'node:readline';
@@ -15,9 +15,7 @@ for (const signal of ['SIGUSR1', 'SIGUSR2'] as const) process.on(signal, () => {
 const [, , dir] = process.argv;
 const alive = new Set<number>();
 
-/**
- * Each line is the id of a process that has started, or, after a minus sign, of one that has ended.
- */
+/** Each line is the ID of a process that has started, or the negated ID of one that has exited. */
 createInterface(process.stdin)
   .on('line', (line) => {
     const pid = Number(line);

@@ -70,7 +70,7 @@ export class LocalCluster implements AsyncDisposable {
         }),
       );
       const leaders = answers.filter((name) => name !== null);
-      // With two leaders one of them does not know yet that it has lost the leadership.
+      // If two nodes claim to lead, one hasn't noticed yet that it was replaced, so try again.
       return leaders.length === 1 ? leaders[0]! : null;
     });
   }

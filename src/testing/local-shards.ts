@@ -1,7 +1,7 @@
-/** Makes shards of local clusters, with the commands that an operator uses. */
+/** Joins local clusters into a sharded one, with the same commands that an operator would use. */
 import { runCommand } from './node-command.js';
 
-/** `urls` has a node of each cluster, and `flags` are the options for TLS. */
+/** `urls` contains one node from each cluster, and `flags` are the TLS options. */
 export async function formShards(urls: readonly string[], flags: readonly string[]): Promise<void> {
   const [first, ...others] = urls;
   for (const words of [['enable'], ...others.map((url) => ['add', url]), ['rebalance']]) {

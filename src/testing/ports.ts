@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 /**
- * The range is below the ports that systems use for outgoing connections. Such a connection could
- * use the port of a node that is down, which could then not start again.
+ * The range lies below the ephemeral ports. Otherwise, an outgoing connection could take a stopped
+ * node's port, and keep the node from restarting.
  */
 const portRange = { first: 11_000, count: 9000 };
 /**
@@ -67,7 +67,7 @@ function writeClaim(port: number): boolean {
 }
 
 /**
- * Returns the id of the process that has the port. NaN if it was not written yet or the file was
+ * Returns the ID of the process that reserved the port, or NaN if its file is still empty or was
  * just deleted.
  */
 function ownerOf(port: number): number {
@@ -117,8 +117,9 @@ export async function freePorts(count: number): Promise<number[]> {
 }
 
 /**
- * Returns a port from which the client, HTTP and peer ports of `nodes` nodes are free, at their
- * usual distances. `shards` has the distance of each shard's ports from that port.
+ * Returns a base port at which `nodes` nodes fit with the usual layout: consecutive client ports,
+ * HTTP ports 1,000 higher, and peer ports 10,000 higher. `shards` lists each shard's offset from
+ * the base port.
  */
 export async function freeBasePort(nodes: number, shards = [0]): Promise<number> {
   for (;;) {
