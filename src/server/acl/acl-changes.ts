@@ -1,7 +1,7 @@
 /**
- * Runs the changes of users that clients of this node request, one after the other. Each change is
- * based on the result of the previous one. If another node has changed the users first, the change
- * is made again from the new state, so that no change is lost.
+ * Serializes the user changes that this node's clients request, so that each one builds on the
+ * previous result. It uses optimistic concurrency: if another node changed the users first, the
+ * change is recomputed from the new state, so that no update is lost.
  */
 
 import type { SettingOutcome, SettingPairs, SharedSettings } from '../../group/group.js';
@@ -11,11 +11,11 @@ const triesMax = 20;
 /** The outcome of changeSettings, or an error text of the command itself. */
 export type AclOutcome = SettingOutcome | { readonly error: string };
 
-/** Stores the changes of clients in the place of the own log. */
+/** An alternative way to store clients' changes, instead of writing them to this cluster's log. */
 export interface ChangeRoute {
-  /** Whether a change that is answered with OK holds in other shards too. */
+  /** Whether an acknowledged change also applies to the other shards. */
   readonly reachesOtherShards: boolean;
-  /** Is called right after the pairs were computed. After `outdated`, they are computed again. */
+  /** Called right after the pairs are computed. If it returns `outdated`, they are recomputed. */
   store(pairs: SettingPairs): Promise<AclOutcome>;
 }
 

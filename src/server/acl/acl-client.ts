@@ -1,4 +1,4 @@
-/** A client, as far as its login and its rights are concerned. */
+/** The view of a client that the ACL code needs, so that acl/ doesn't depend on clients/. */
 import type { Args } from '../../resp/args.js';
 import type { SpecBase } from '../../statemachine/api/specs.js';
 import type { Login } from './login.js';

@@ -1,6 +1,6 @@
 /**
- * The commands as ACL rules name them, with their full names, categories and subcommands. It
- * includes commands of Redis that tgcache does not have.
+ * Lists the commands that ACL rules can refer to, with their full names, categories and
+ * subcommands. It includes Redis commands that tgcache doesn't have.
  */
 
 import { type AclCategory, fullName, type SpecBase } from '../../statemachine/api/specs.js';
@@ -37,7 +37,7 @@ export const aclCategories: readonly AclCategory[] = [
 /** A command that a rule can name. */
 export type RuledCommand = Pick<SpecBase, 'name' | 'container' | 'unnamed' | 'acl'>;
 
-/** A command with what matters here. All specifications of the command table are such. */
+/** The parts of a command spec that matter here. Every spec in the command table has them. */
 export interface ListedCommand extends SpecBase {
   /** See LocalSpec. */
   readonly ruledAs?: string;
@@ -55,7 +55,7 @@ export class AclCommands {
     this.replace(specs);
   }
 
-  /** Users that exist must be parsed again afterwards. */
+  /** Existing users must be parsed again afterward. */
   replace(specs: readonly ListedCommand[]): void {
     this.byName.clear();
     this.subcommands.clear();
@@ -86,17 +86,16 @@ export class AclCommands {
   }
 
   /**
-   * Returns the subcommands of the command with that name; none where Redis treats them as one
-   * command.
+   * Returns a command's subcommands. The list is empty if Redis treats them as a single command.
    */
   subcommandsOf(name: string): readonly RuledCommand[] {
     return this.subcommands.get(name) ?? [];
   }
 
   /**
-   * Returns the command whose rules apply. Rules name a command, and several specifications can
-   * have that name: all subcommands of DEBUG, SORT without STORE as the read that runs it, and EVAL
-   * with the rights of a user.
+   * Returns the command whose rules apply to `spec`. Rules refer to commands by name, and several
+   * specs can share a name: all the DEBUG subcommands, SORT and its read-only form, or EVAL and the
+   * form that carries a user's permissions.
    */
   ruled(spec: RuledCommand): RuledCommand {
     let ruled = this.ruledBy.get(spec);

@@ -40,7 +40,7 @@ export class AclLog {
     const [known] = at < 0 ? [] : this.entries.splice(at, 1);
     const { id = this.nextId++, count = 0, createdMs = nowMs } = known ?? {};
     this.entries.unshift({ ...event, id, count: count + 1, createdMs, updatedMs: nowMs });
-    // A lower limit removes nothing until the next event.
+    // Lowering the limit only trims the log at the next event.
     if (this.entries.length > this.entriesMax()) this.entries.length = this.entriesMax();
   }
 

@@ -43,14 +43,11 @@ import {
   userPrefix,
 } from './user-settings.js';
 
-/**
- * The result of a login, and the result of checking a command. 'wait' is the stall of the same
- * name.
- */
+/** The result of a login. 'wait' stalls the command, which is dispatched again later. */
 export type LogIn = 'done' | 'refused' | 'needs-none' | 'wait' | LoginGap;
 /**
- * Why this node may not know a valid login yet: after its start it lacks recent users, passwords
- * and tokens until it has received them from a leader.
+ * Why this node may not recognize a valid login yet. After it starts, it lacks recent users,
+ * passwords and tokens until it has received them from a leader.
  */
 export type LoginGap = 'loading' | 'no-leader';
 export type Verdict = 'wait' | { readonly error: string } | null;
@@ -78,7 +75,7 @@ export interface AclParts {
 /** The initial rules of the default user (Redis: ACLCreateDefaultUser). */
 const defaultRules = 'on\tnopass\t~*\t&*\t+@all';
 const defaultSetting = settingOf('default');
-/** The shared setting that exists if the log contains the passwords of the default user. */
+/** This shared setting exists if the default user's passwords are stored in the log. */
 export const passwordIsShared = 'default-password';
 const sharedPassword = [passwordIsShared, 'yes'] as const;
 
@@ -91,7 +88,7 @@ export class Acl {
   readonly openLogin: Login;
   readonly confirmations: Confirmations;
   readonly lateLogins: LateLogins;
-  /** Set by the feature that can take changes to other shards. */
+  /** Set by the feature that propagates changes to other shards. */
   route: ChangeRoute | null = null;
   private blocked: readonly string[] = [];
   private readonly users = new Map<string, User>();
@@ -158,7 +155,7 @@ export class Acl {
     return this.sharesDefaultPassword || this.reachesOtherShards;
   }
 
-  /** Whether changes of users and common settings must hold in all shards. */
+  /** Whether changes to users and common settings must apply to all shards. */
   get reachesOtherShards(): boolean {
     return this.route?.reachesOtherShards === true;
   }
@@ -206,7 +203,7 @@ export class Acl {
     return holds() ? { user, isOpen: false, holds } : null;
   }
 
-  /** Null if this node knows all users. Then a login that it does not know is invalid. */
+  /** Null once this node knows all users, which means that an unrecognized login is invalid. */
   get loginGap(): LoginGap | null {
     const { settingsKnown } = this.parts.sharedSettings;
     if (settingsKnown === 'current') return null;
@@ -237,7 +234,7 @@ export class Acl {
   certificateLogin(client: AclClient): Login | null {
     const name = client.certificateUser;
     const user = name === null ? null : this.find(name);
-    // The setting that says what the certificate names may have changed.
+    // `tls-auth-clients-user` may change, and the certificate then identifies a different user.
     const holds = () => user!.enabled && !user!.deleted && client.certificateUser === name;
     return user && { user, isOpen: false, holds };
   }
@@ -272,10 +269,10 @@ export class Acl {
   }
 
   /**
-   * Returns true while the command has to wait for a check of the users; the same command is then
-   * dispatched again. A change of users is effective when it is acknowledged, but other nodes apply
-   * it a moment later. So before this node accepts a login or refuses a command, it asks for the
-   * newest state, unless its lease proves that it has that state.
+   * Returns true while the command has to wait for this node to refresh its users. The command is
+   * dispatched again afterward. A user change takes effect when it is acknowledged, but other nodes
+   * apply it a moment later. So before this node accepts a login or refuses a command, it catches
+   * up with the leader, unless its lease proves that it is already up to date.
    */
   private retriesLogin(client: AclClient): boolean {
     if (client.session.secondCheck === 'asked') return true;
@@ -302,8 +299,8 @@ export class Acl {
     const { session } = client;
     if (spec.flags.includes('no_auth')) return false;
     if (spec.kind !== 'local') {
-      // The leader refuses forwarded commands of a node whose users differ from its own
-      // (current-users.ts).
+      // The leader refuses forwarded commands from a node whose users differ from its own
+      // (node/shared-settings/current-users.ts).
       const isSeen = spec.kind !== 'write' || this.parts.group.isLeader || session.login.isOpen;
       if (isSeen) return false;
     } else if (session.login.isOpen && !spec.flags.includes('admin')) return false;
@@ -313,8 +310,9 @@ export class Acl {
   }
 
   /**
-   * Checks a command that has just arrived, and returns null if the user may run it. Not needed if
-   * `user.unrestricted` is true. Without a leader, the users known here decide at once.
+   * Checks a command that has just arrived, and returns null if the user may run it. Callers can
+   * skip this if `user.unrestricted` is true. Without a leader, it decides immediately, based on
+   * the users that this node knows.
    */
   judge(client: AclClient, spec: CheckedSpec, args: Args): Verdict | 'loading' {
     const { group, sharedSettings } = this.parts;
@@ -336,8 +334,8 @@ export class Acl {
   }
 
   /**
-   * Returns null if the user may also run this command, which the current one executes on some
-   * keys, otherwise the error.
+   * Checks a second command that the current one runs on some keys. Returns null if the user may
+   * run it, and otherwise the error.
    */
   refusalOfOther(client: AclClient, spec: CheckedSpec): string | null {
     const { user } = client.session;
@@ -373,8 +371,9 @@ export class Acl {
   }
 
   /**
-   * Called when a command inside a script was denied; `args` are its arguments. Each node that
-   * executes the script is notified. `isOnlyHere` means that this is the only one.
+   * Records in ACL LOG that a script's command, with the arguments `args`, was denied. Every node
+   * that runs the script calls this, but only the client's node records it, unless `isOnlyHere`
+   * indicates that no other node runs the script.
    */
   scriptDenied(
     { nodeId, clientId, userName }: Sender,
@@ -412,16 +411,16 @@ export class Acl {
   }
 
   /**
-   * Makes a change that needs no right, such as a login. `make` is called as described in
-   * AclChanges.
+   * Changes shared settings without a permission check, for example during a login. See
+   * AclChanges.run for when `make` is called.
    */
   share(make: () => SettingPairs): Promise<AclOutcome> {
     return this.changes.run(make);
   }
 
   /**
-   * Makes a change of shared settings for the current command. The client must still have the right
-   * to it when the change runs.
+   * Changes shared settings on behalf of the current command. The client must still have permission
+   * for that command when the change runs.
    */
   change(
     client: AclClient,
@@ -467,7 +466,8 @@ export class Acl {
   }
 
   /**
-   * `withOwn` includes the passwords that this node accepts, because they will apply to all nodes.
+   * Returns a copy of the user to modify. With `withOwn`, the copy includes this node's
+   * `requirepass`, because the change will share the passwords with all nodes.
    */
   private beforeChange(name: string, known: User | undefined, withOwn: boolean): User {
     if (known === undefined) return new User(name, this.commands);
@@ -504,8 +504,8 @@ export class Acl {
   }
 
   /**
-   * Updates the users from the shared settings. `settings` contains the names of those that may
-   * differ, and is null if all may. There can be thousands of users, so the others are not read.
+   * Updates the users from the shared settings. `settings` lists the ones that may have changed, or
+   * is null if any may have. There can be thousands of users, so the rest aren't read.
    */
   private follow(settings: ReadonlySet<string> | null): void {
     const { sharedSettings } = this.parts;
@@ -535,7 +535,7 @@ export class Acl {
     this.endLoggedOut();
   }
 
-  /** Adds the users whose block begins or ends to `changed`. */
+  /** Updates which users are blocked, and adds the affected ones to `changed`. */
   private followBlocks(changed: Set<User>): void {
     const before = this.blocked;
     this.blocked = JSON.parse(
@@ -549,7 +549,9 @@ export class Acl {
     }
   }
 
-  /** Returns a login with all rights for the nodes of other shards. No command lists its user. */
+  /**
+   * Returns an unrestricted login for other shards' nodes. Its user is hidden from all commands.
+   */
   loginOfShards(): Login {
     const user = storedUser('(shard)', defaultRules, this.commands);
     user.unrestricted = true;

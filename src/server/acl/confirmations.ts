@@ -16,7 +16,7 @@ interface ConfirmationsParts {
   readonly clock: Pick<Clock, 'every'>;
 }
 
-/** Interval in which a login that waits checks whether the log has stalled. */
+/** How often a waiting login checks whether the log has stalled. */
 const stallCheckMs = 100;
 
 export class Confirmations {
@@ -31,7 +31,7 @@ export class Confirmations {
 
   constructor(private readonly parts: ConfirmationsParts) {}
 
-  /** Resolves to true when all changes of users that were acknowledged before are applied here. */
+  /** Resolves to true once this node has applied every user change acknowledged before the call. */
   async ask(): Promise<boolean> {
     const { group } = this.parts;
     const isLeaderless = group.leader() === null;
@@ -59,8 +59,8 @@ export class Confirmations {
   }
 
   /**
-   * Confirms the login in the background. After that, the client stays connected whatever happens
-   * to the login, as in Redis.
+   * Confirms the login in the background. Once it is confirmed, the client stays connected even if
+   * its password changes, as in Redis.
    */
   confirmLater(client: AclClient): void {
     if (this.parts.group.hasLeasedSettings) return client.session.confirmed();

@@ -32,7 +32,9 @@ export function execDenialText(denial: Denial): string {
   return `NOPERM ACLs rules changed after this command was queued: ${reasonsAtExec[denial.reason]}`;
 }
 
-/** If MULTI were refused, commands that were sent with it could run outside of a transaction. */
+/**
+ * MULTI is allowed because commands pipelined after it would otherwise run without a transaction.
+ */
 const allowedWhileLoading: ReadonlySet<string> = new Set([
   'info',
   'role',
@@ -46,8 +48,8 @@ const allowedWhileLoading: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Returns whether a command may run before the users are read from the log: only commands that need
- * no right, show the state of the node and the cluster, or begin or discard a transaction.
+ * Returns whether a command may run before the users have been loaded from the log. It may if it
+ * needs no permission, reports node or cluster state, or begins or discards a transaction.
  */
 export function mayWhileLoading(spec: SpecBase): boolean {
   if (spec.flags.includes('no_auth') || allowedWhileLoading.has(fullName(spec))) return true;

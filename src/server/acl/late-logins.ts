@@ -1,4 +1,7 @@
-/** Keeps the histories of users, and ends the logins that only outdated users have allowed. */
+/**
+ * A node that learns of a user change late may have accepted logins that the change forbids. This
+ * file maintains each user's history (user-history.ts), and uses it to end those logins.
+ */
 import type { SettingPairs, SharedSettings } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { AclClient, AclSession } from './acl-client.js';
@@ -46,7 +49,7 @@ export class LateLogins {
     });
   }
 
-  /** Call it when the users are updated. `changed` is null if all settings may differ. */
+  /** Call this after updating the users. `changed` is null if any setting may have changed. */
   follow(changed: ReadonlySet<string> | null): void {
     const { sharedSettings, clock } = this.parts;
     const stored = () => sharedSettings.clusterSettings(historyPrefix).map(([name]) => name);
@@ -66,7 +69,7 @@ export class LateLogins {
     });
   }
 
-  /** Takes logins away. Acl.endLoggedOut() then closes their clients. */
+  /** Revokes logins according to `fate`. Acl.endLoggedOut() then closes their clients. */
   judge(fate: (session: AclSession) => LoginFate): void {
     for (const { session } of this.parts.clients.values()) {
       const { login } = session;

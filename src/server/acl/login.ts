@@ -5,8 +5,8 @@ export interface Login {
   readonly user: User;
   /** True if the client did not log in and is the default user, who needs no password. */
   readonly isOpen: boolean;
-  /** The login of a browser ends at this Unix time, or with the logout of one of these ids. */
+  /** A browser login expires at the Unix time `untilMs`, or when one of `ids` is logged out. */
   readonly cookie?: { readonly untilMs: number; readonly ids: string[] };
-  /** Returns whether the login is still valid, according to the users that are applied here now. */
+  /** Returns whether the login is still valid according to this node's current users. */
   readonly holds: () => boolean;
 }

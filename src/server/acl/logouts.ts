@@ -7,20 +7,23 @@ import { createHash } from 'node:crypto';
 import type { SettingPairs, SharedSettings } from '../../group/group.js';
 import { serverLimits } from '../limits.js';
 
-/** The time for which a login of a browser is valid. */
+/** How long a browser login is valid. */
 export const cookieLoginMs = 12 * 3_600_000;
 
 const prefix = 'logout:';
-/** The logouts of other shards, whose logins may have requests and jobs here. */
+/** The prefix for other shards' logouts, whose logins may still have requests and jobs here. */
 const shardPrefix = 'shard-logout:';
 
-/** Returns the id of the seal of a cookie, or of the key of all seals. It logs nobody in. */
+/**
+ * Returns the ID under which a logout is stored. `secret` is either a cookie's seal (its signature)
+ * or the key that signs all cookies. The ID is a hash, so it can't be used to log in.
+ */
 export function logoutId(secret: string): string {
   return createHash('sha256').update(secret).digest('hex').slice(0, 32);
 }
 
 export class Logouts {
-  /** Takes the logouts to other shards. Set by the feature that can do so. */
+  /** Propagates logouts to the other shards. Set by the feature that implements this. */
   spread: (() => Promise<void>) | null = null;
 
   constructor(
@@ -39,8 +42,9 @@ export class Logouts {
   }
 
   /**
-   * Returns the settings to change for the logouts of another shard. Earlier ones make way, as they
-   * have ended their work, and their own shard refuses new requests.
+   * Returns the settings changes that record another shard's logouts. Older ones are dropped to
+   * make space. That is safe because their work here has been stopped, and their own shard refuses
+   * new requests.
    */
   addOfShard(logouts: SettingPairs, nowMs: number): SettingPairs {
     const added = logouts.filter(([id, until]) => Number(until) >= nowMs && !this.has(id));
@@ -56,8 +60,8 @@ export class Logouts {
   }
 
   /**
-   * Returns the settings to change for a logout. If there are too many logouts to store, the key of
-   * all seals is removed instead, which ends every login.
+   * Returns the settings changes that record a logout. If there are too many logouts to store, it
+   * removes the key that signs all cookies instead, which ends every browser login.
    */
   add(seal: string, untilMs: number, nowMs: number, keySetting: string): SettingPairs {
     const known = this.settings.clusterSettings(prefix);

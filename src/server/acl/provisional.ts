@@ -1,6 +1,7 @@
 /**
- * What a provisional login may do. This node could not confirm it, so its password may have been
- * revoked. Whatever is not listed here is refused, also a command that is added later.
+ * Defines what a provisional login may do. This node couldn't confirm such a login with a leader,
+ * so its password may have been revoked. These are allowlists, so new commands are refused by
+ * default.
  */
 import type { Group, Refusal } from '../../group/group.js';
 import { sendsAway } from '../../group/refusals.js';
@@ -29,13 +30,16 @@ const always = listOf(
   cluster|links cluster|replicas cluster|slaves cluster|keyslot tgcache|slots tgcache|applied`,
 );
 
-/** No node can confirm a login while there is no leader. These act only on this node then. */
+/**
+ * Repair commands, which only affect this node. They are allowed while there is no leader, because
+ * no login can be confirmed then.
+ */
 const forRepairs = listOf(
   `config client shutdown save bgsave bgrewriteaof memory|purge latency|reset slowlog|reset
   script|kill function|kill`,
 );
 
-/** These show what this node has. They need a node that lacks nothing but a leader. */
+/** These reveal this node's data. They require a node whose only problem is a missing leader. */
 const forLocalLogins = listOf(
   `subscribe psubscribe ssubscribe pubsub monitor slowlog debug xread
   acl|log acl|list acl|users acl|getuser acl|dryrun acl|cat acl|genpass`,
@@ -54,7 +58,7 @@ function isAllowed(spec: Command, args: Args, node: Node): boolean {
   const { status } = node;
   // A leader has the current users, or its writes take no effect. Without one, a write waits.
   if (spec.kind === 'write') return node.isLeader || status.writes === 'no-leader';
-  // A read is local because an operator has enabled that, or its login is checked when it runs.
+  // Either an operator has enabled local reads, or the login is checked when the read runs.
   if (spec.kind !== 'local') return true;
   if (spec.flags.includes('no_auth') || spec.name === 'help' || isIn(always, spec)) return true;
   if (isIn(ofLeader, spec)) return !status.conditions.includes('newLeader');

@@ -1,7 +1,8 @@
 /**
- * Tools send ACL SETUSER to every shard. Where shards share their users, the same rules then reach
- * one user several times. So those that would fail or add up the second time are remembered, as a
- * digest in a shared setting, until the user changes again.
+ * Makes a repeated ACL SETUSER harmless. Tools send the command to every shard, so when shards
+ * share their users, one user receives the same rules several times. Removing a password again
+ * would fail, and adding a selector again would duplicate it. So a digest of such rules is kept in
+ * a shared setting until the user next changes.
  */
 import { hashPassword } from './passwords.js';
 import { settingOf, userPrefix } from './user-settings.js';
@@ -12,7 +13,7 @@ export function lastRulesSetting(userName: string): string {
   return lastRulesPrefix + settingOf(userName).slice(userPrefix.length);
 }
 
-/** Returns the digest of rules and the stored user after them, or '' if they can be repeated. */
+/** Returns a digest of the rules and the resulting user, or '' if the rules are safe to repeat. */
 export function digestOfRules(rules: readonly string[], stored: string): string {
   const removesOrAppends = rules.some((rule) => /^[<!(]/.test(rule));
   return removesOrAppends ? hashPassword(JSON.stringify([rules, stored])) : '';

@@ -1,8 +1,8 @@
 /**
- * The rights of scripts that users with restricted rights run. Each command inside a script is
- * checked as if the user had sent it. All nodes must reach the same result, so the log contains the
- * rules of the user together with the command, and does not depend on the users that a node knows.
- * It also contains the client, so that the node of that client can record what was denied.
+ * Enforces ACLs inside the scripts of restricted users. Each command in a script is checked as if
+ * the user had sent it. All nodes must reach the same result whichever users they know, so the log
+ * entry carries the user's rules. It also identifies the client, so that the client's node can
+ * record any denials.
  */
 import { TgError } from '../../errors.js';
 import type { Args } from '../../resp/args.js';
@@ -44,8 +44,9 @@ export function senderIn(text: string): Sender {
 }
 
 /**
- * Keys are found as all members find them at this `level` of the cluster.
- * `onRefusal` is called when a command was denied, but not when a script only asks for its rights.
+ * Returns the permission checks for a script. They locate a command's keys the way all members do
+ * at the given cluster `level`. `onRefusal` is called when a command is denied, but not when the
+ * script merely asks whether it would be allowed.
  */
 export function rightsOf(
   { userName, rules }: Sender,
@@ -94,8 +95,8 @@ export function withRights<Spec extends SpecBase>(
 }
 
 /**
- * Returns whether the result of withRights() is a script, or a transaction with one, whose user has
- * other rights by now.
+ * Returns whether a command from withRights() is a script whose user's permissions have since
+ * changed, or a transaction that contains such a script.
  */
 export function hasOldRights(user: User, spec: SpecBase, args: Args): boolean {
   if (isExec(spec)) {

@@ -79,7 +79,7 @@ export class Selector {
     ['allchannels', () => this.channels.reset(true)],
     ['&*', () => this.channels.reset(true)],
     ['resetchannels', () => this.channels.reset(false)],
-    // Valkey says so of users without a restriction, and here all users have all databases.
+    // Valkey lists this rule for users who may use every database, which here is all users.
     ['alldbs', () => {}],
     ['allcommands', () => this.commands.changeAll(true)],
     ['nocommands', () => this.commands.changeAll(false)],

@@ -1,18 +1,19 @@
 /**
- * A node or shard that catches up gets only the newest state of a user. So a shared setting beside
- * the user says when it was created, and when the ways to log in were changed. From that follows
- * which logins would have been ended or refused. Times are Unix times in milliseconds.
+ * A node or shard that catches up only receives a user's latest state, and misses the changes in
+ * between. So a separate shared setting records when the user was created and when its credentials
+ * changed. That is enough to work out which logins the missed changes would have ended or refused.
+ * Times are Unix times in milliseconds.
  */
 import { serverLimits } from '../limits.js';
 import { settingOf, userPrefix } from './user-settings.js';
 
 export const historyPrefix = 'user-history:';
 
-/** It is stored as JSON, which two releases must both understand. */
+/** This is stored as JSON, so it must stay compatible between releases. */
 export interface UserHistory {
   /** 0 if the user is older than its history. */
   readonly createdMs: number;
-  /** The last changes of passwords, `on` and `off`, from the oldest on. Only shards need them. */
+  /** When the passwords, `on` or `off` last changed, oldest first. Only shards need this. */
   readonly changesMs: readonly number[];
 }
 
@@ -27,10 +28,10 @@ export function withChange({ createdMs, changesMs }: UserHistory, nowMs: number)
   return { createdMs, changesMs: all.slice(-serverLimits.userChangesMax) };
 }
 
-/** `check` ends the login unless the present users accept it. */
+/** `check` ends the login unless its credentials are still valid. */
 export type LoginFate = 'keep' | 'check' | 'end';
 
-/** Judges a login when the history of its user is replaced. */
+/** Decides what happens to a login when its user's history changes from `before` to `after`. */
 export function fateOf(
   loginMs: number,
   before: UserHistory,
@@ -40,13 +41,13 @@ export function fateOf(
   const isNew = after.createdMs !== 0 && after.createdMs !== before.createdMs;
   if (isNew && (before.createdMs !== 0 || loginMs < after.createdMs)) return 'end';
   const missed = after.changesMs.filter((ms) => !before.changesMs.includes(ms));
-  // Changes that a replaced ordering shard has made alone are lost.
+  // If the shard that orders user changes is replaced, changes that only it had are lost.
   const oldestMs = after.changesMs.length < serverLimits.userChangesMax ? 0 : after.changesMs[0]!;
   const lost = before.changesMs.filter((ms) => ms > oldestMs && !after.changesMs.includes(ms));
   const mayLackSome = isNew || missed.length >= serverLimits.userChangesMax;
   const firstMs = mayLackSome ? 0 : Math.min(...missed, ...lost);
-  // A change that arrives at once ends nothing, so that clocks do not matter in healthy shards.
+  // A change that arrives promptly ends no logins, so clock skew can't affect healthy shards.
   if (loginMs < firstMs || nowMs - firstMs < serverLimits.lateChangeMs) return 'keep';
-  // The states between two changes are unknown here.
+  // A login before the last missed change can't be checked, as the states in between are unknown.
   return loginMs < Math.max(...missed) ? 'end' : 'check';
 }

@@ -1,11 +1,13 @@
 /**
- * Stores users as shared settings in the log: "user:<name>" with the rules that create the user.
- * Settings are lines of name=value, so names are escaped. Rules contain no line breaks and no tabs.
+ * Stores each user as a shared setting in the log, named "user:<name>", whose value is the rules
+ * that create the user. Settings are name=value lines, so names are escaped. Rules never contain
+ * line breaks or tabs.
  *
- * A rule for one of the commands in later-commands.ts is stored as an argument of UNWATCH, which
- * has none: "-eval" is stored as "+unwatch|-eval". So a release without that command keeps the
- * rule when it changes the user, and the rule allows nothing there. Release 0.4.0 would unpack
- * such a rule, and drop it if it does not know the name. So those get a mark: "+unwatch|!-@json".
+ * An older release must preserve rules for commands that it doesn't know. So a rule for a command
+ * in later-commands.ts is disguised as an argument of UNWATCH, which takes none: "-eval" is stored
+ * as "+unwatch|-eval". The older release keeps that rule when it changes the user, and the rule
+ * allows nothing there. Release 0.4.0 would decode it, and drop it if the name is unknown, so newer
+ * names also get a "!" mark: "+unwatch|!-@json".
  */
 
 import { TgError } from '../../errors.js';
@@ -47,7 +49,7 @@ export function storedRights(user: User): string {
   return joined(user.rules.filter((rule) => !rule.startsWith('#')));
 }
 
-/** Returns those of the stored rules that decide whether a login is accepted. */
+/** Returns only the stored rules that decide whether a login is accepted. */
 export function loginRulesIn(rules: string): string {
   return rules
     .split(separator)

@@ -18,7 +18,7 @@ export interface Passwords {
 export class User implements Passwords {
   /** What the rules `on` and `off` have set. */
   isOn = false;
-  /** True while an operator has locked the user out of all shards. The registry sets it. */
+  /** True while an operator has locked the user out of all shards. Set by acl.ts. */
   isBlocked = false;
   /** True if any password is accepted. */
   noPassword = false;
@@ -28,14 +28,9 @@ export class User implements Passwords {
   selectors: readonly Selector[];
   /** True if the user was deleted. It has no rights until its clients are closed. */
   deleted = false;
-  /**
-   * True if the user may do everything, so that checks can be skipped. The registry sets it
-   * (acl.ts).
-   */
+  /** True if the user may do everything, so that checks can be skipped. Set by acl.ts. */
   unrestricted = false;
-  /**
-   * Index of the newest log entry since the start of this node that changed the rights of the user.
-   */
+  /** Index of the last log entry that changed the user's permissions since this node started. */
   changedIndex = 0;
 
   constructor(
