@@ -1,6 +1,6 @@
 /**
- * The clients that may count towards the statistics in INFO. Some applications send INFO for every
- * page, so its cost must not grow with the number of idle connections.
+ * Tracks the clients that can contribute to INFO's statistics. Some applications send INFO for
+ * every web page, so its cost must not grow with the number of idle connections.
  */
 import type { Client } from './client.js';
 

@@ -13,7 +13,7 @@ export class AwaitedExec extends HeldReply {
   isDiscarded = false;
 
   constructor(readonly onOutcome: (isDiscarded: boolean) => void) {
-    // This reply decides nothing, so it may stream as much as that of a read.
+    // Nothing in the log depends on this reply, so it may stream as much as a read's reply.
     super({ of: 'read' });
   }
 
@@ -27,7 +27,7 @@ export class AwaitedExec extends HeldReply {
     super.error(text);
   }
 
-  /** The errors after the loss of a leader are encoded already. */
+  /** The errors that follow the loss of a leader arrive already encoded. */
   override raw(bytes: Uint8Array): void {
     if (this.bytes === 0) {
       const start = String.fromCharCode(...bytes.subarray(0, codeBytesMax));

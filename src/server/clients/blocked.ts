@@ -1,15 +1,15 @@
 /**
- * The wait of a command that cannot reply yet. All blocking commands wait in this way, so
- * time-outs, CLIENT UNBLOCK and the end of a connection mean the same for each of them.
+ * Represents a blocking command's wait. All blocking commands use it, so that they handle timeouts,
+ * CLIENT UNBLOCK and closed connections in the same way.
  */
 import type { Clock } from '../../ports.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 
 const unblockedText = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 const stopsText = 'TRYAGAIN this node stops; send the command to another node';
-/** The error after a time-out if the command has taken nothing, but may have missed something. */
+/** The error for a command that timed out without taking anything, but may have missed data. */
 export const noLeaderInTime = 'TRYAGAIN no leader confirmed in time; the command was not executed';
-/** Timers of Node.js support at most 24 days. Longer waits have no limit. */
+/** Node.js timers support at most 24 days. Longer waits are treated as unlimited. */
 export const timerMsMax = 2 ** 31 - 1;
 
 export interface WaitOptions {
@@ -17,8 +17,8 @@ export interface WaitOptions {
   /** Maximum time to wait in milliseconds; 0 means no limit. */
   readonly ms: number;
   /**
-   * True if a reply before the time-out would be wrong, so that the client gets it late rather than
-   * early when it leaves or should move to another node.
+   * True if replying before the timeout would be wrong. The wait then runs its full length, even if
+   * the client is leaving or should move to another node.
    */
   readonly isUninterruptible?: boolean;
 }
@@ -39,8 +39,8 @@ export class Wait {
   ) {}
 
   /**
-   * Returns a signal that is aborted at the end of the wait. Most waits do without, because a
-   * signal takes more time than everything else about a wait.
+   * Returns a signal that is aborted when the wait ends. It is created on demand, because a signal
+   * costs more than the rest of the wait put together.
    */
   signal(): AbortSignal {
     const controller = new AbortController();
@@ -54,7 +54,7 @@ export class Wait {
     for (const run of this.onEnds) run();
   }
 
-  /** Called when the client waits for this reply in order to leave. */
+  /** Ends the wait early if possible, because the client needs this reply before it can leave. */
   hurry(): void {
     if (this.isUninterruptible || this.isOver) return;
     this.isCutShort = true;
@@ -95,9 +95,12 @@ interface WaitingClient {
 }
 
 /**
- * Ends a wait that has found nothing. Only a time-out or CLIENT UNBLOCK makes that nil. A client
- * that has closed its side gets no reply, as in Redis, and its later commands do not run. The same
- * holds for one without a time-out whose connection ends. ioredis then sends all of them again.
+ * Finishes a wait that found nothing. The reply is nil after a timeout or CLIENT UNBLOCK, and when
+ * a wait with a timeout is cut short.
+ *
+ * A client that has closed its side gets no reply, as in Redis, and its later commands don't run.
+ * The same applies when a wait without a timeout is cut short because the connection is closing.
+ * ioredis then resends all those commands.
  */
 export function replyNothing(client: WaitingClient, wait: Wait): void {
   const mayBeNil = wait.isLimited || !wait.isCutShort;

@@ -14,7 +14,7 @@ const publishing: readonly string[] = ['publish', 'spublish'];
 const scripts: readonly string[] = ['eval', 'evalsha', 'fcall'];
 
 export class ClientPause {
-  /** True from begin() until end(). The time of the pause may be over a moment earlier. */
+  /** True from begin() until end(). The pause itself may expire slightly earlier. */
   hasBegun = false;
   private untilMs = 0;
   private all = false;

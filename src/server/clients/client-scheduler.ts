@@ -44,9 +44,10 @@ export class ClientScheduler {
   }
 
   /**
-   * Node.js accepts one connection in each iteration. If busy clients make iterations long, others
-   * time out faster than they are accepted, and try again for ever. While replies wait, iterations
-   * are short. So they wait until no connection is left, for at most half of the time.
+   * Returns whether to hold replies back so that new connections can be accepted. Node.js accepts
+   * one connection per event loop iteration. If busy clients make the iterations long, new clients
+   * time out faster than they are accepted, and retry forever. Holding replies keeps the iterations
+   * short, so we do that until no connection is waiting, but for at most half of the time.
    */
   private holdsReplies(): boolean {
     const isWanted = this.hasArrival && this.due.length > 1;
@@ -76,7 +77,7 @@ export class ClientScheduler {
     this.parked.add(client);
   }
 
-  /** Called when the state has changed that parked clients wait for. */
+  /** Called after a state change that parked clients may be waiting for. */
   wakeSoon(): void {
     if (this.wakeScheduled || this.parked.size === 0) return;
     this.wakeScheduled = true;

@@ -1,11 +1,11 @@
 /**
- * One client: it runs its commands, and knows which of them wait or are pending. Its settings are
- * in Session, and its replies in ReplyQueue until they are sent. It has no socket. Its link
- * delivers the commands and sends the replies; for Redis clients that is a connection
- * (resp-connection.ts).
+ * Runs one client's commands, and tracks which of them are stalled or pending. Its settings are in
+ * Session, and its unsent replies are in ReplyQueue. A client has no socket. Instead, its link
+ * delivers the commands and sends the replies. For Redis clients, the link is a connection
+ * (../resp/resp-connection.ts).
  *
- * Commands run one after the other. While a command is stalled, the link delivers no other one, so
- * its arguments remain valid.
+ * Commands run one at a time. While a command is stalled, the link doesn't deliver the next one, so
+ * the stalled command's arguments remain valid.
  */
 
 import { assert } from '../../errors.js';
@@ -61,7 +61,7 @@ export interface ClientLink extends ReplyTaker {
    * longer valid.
    */
   readonly endsWithLogin?: boolean;
-  /** True if the client works for a user of the console. */
+  /** True if the client acts on behalf of a console user. */
   readonly isOfConsole?: boolean;
   /** The user that the certificate of the client names, or null. */
   readonly certificateUser?: string | null;
@@ -85,7 +85,7 @@ export interface ClientLink extends ReplyTaker {
   readonly inputBufferBytes: number;
   /** Size, in bytes, of the buffers that the link has for the pieces of streamed replies. */
   readonly pieceBytes?: number;
-  /** True if the link waits for a reservation of its own in the budget. */
+  /** True if the link is waiting for its own reservation in the clients' memory budget. */
   readonly isWaitingForMemory?: boolean;
   /** Whether more commands can be buffered until the client has read its replies. */
   readonly hasInputRoom: boolean;
@@ -196,7 +196,9 @@ export class Client implements Origin, Subscriber, Recipient {
   private isReplyLocal = false;
   /** Monotonic time in milliseconds of the first MOVED; null if there was none. */
   private redirectedAtMs: number | null = null;
-  /** The number of the sender, and the user and name that it stands for. */
+  /**
+   * Caches the sender number (senders.ts), with the user and client name that it was issued for.
+   */
   private sentAs = { number: 0, user: '', name: '' };
 
   constructor(
@@ -274,7 +276,7 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.link.certificateUser ?? null;
   }
 
-  /** True for the clients of tgcache itself, which ask for their writes to be forwarded. */
+  /** True for tgcache's own clients, which ask for their writes to be forwarded. */
   get goesToLeader(): boolean {
     return this.link.goesToLeader === true || this.session.goesToLeader;
   }
@@ -426,8 +428,9 @@ export class Client implements Origin, Subscriber, Recipient {
   }
 
   /**
-   * Only connections after READONLY receive MOVED, as only clients in cluster mode send that. With
-   * `follower-writes redirect`, all receive it.
+   * Returns whether to forward a command to the leader instead of replying with MOVED. By default,
+   * only connections that have sent READONLY receive MOVED, because only cluster-mode clients send
+   * it. With `follower-writes redirect`, other connections receive MOVED too.
    */
   forwardsToLeader(): boolean {
     const { group, live, maintenance } = this.parts;
@@ -476,7 +479,7 @@ export class Client implements Origin, Subscriber, Recipient {
 
   deniedSince(index: number, spec: SpecBase, args: Args): string | null {
     if (this.session.user.changedIndex <= index) return null;
-    // Scripts, also those in transactions, contain the rights with which they run.
+    // Scripts carry the permissions that they run with, including scripts in transactions.
     return spec.group === 'scripting' || isExec(spec) ? usersChanging : this.denied(spec, args);
   }
 
@@ -500,8 +503,8 @@ export class Client implements Origin, Subscriber, Recipient {
   }
 
   /**
-   * The size of one reply at which the client is closed. That is the last resort for the replies
-   * that the state machine does not limit: those of local commands, and of writes at lower levels.
+   * The client is closed if a single reply reaches this size. This is a last resort for replies
+   * that the state machine doesn't limit: local commands, and writes at older cluster levels.
    */
   private get replyBytesMax(): number {
     const { group } = this.parts;
@@ -529,7 +532,7 @@ export class Client implements Origin, Subscriber, Recipient {
     if (this.session.caching === 'pending') this.session.caching = null;
     this.replies.end();
     this.memory.answered();
-    // The clients that are answered next in this iteration must find the memory used.
+    // Clients that are answered later in this iteration must see that this memory is in use.
     if (this.output.byteLength > budgetLimits.unreadBytesMin) this.measure();
     this.scheduleFlush();
   }
@@ -641,7 +644,7 @@ export class Client implements Origin, Subscriber, Recipient {
 
   // The budget of all clients
 
-  /** Size, in bytes, of all its commands, replies and messages, also of those that it shares. */
+  /** Size in bytes of all its commands, replies and messages, including shared ones. */
   get totalBytes(): number {
     const { link, session, memory } = this;
     const input = link.inputBufferBytes + session.queuedBytes + memory.pendingBytes;
@@ -765,7 +768,7 @@ export class Client implements Origin, Subscriber, Recipient {
     this.closeAtLimit(cause);
   }
 
-  /** Closes the client and logs why, because it gets no error that would tell. */
+  /** Closes the client and logs the cause, because the client doesn't receive an error. */
   closeAtLimit(cause: string): void {
     if (this.closed) return;
     this.parts.onWarning(this.logFields, `closed the client ${this.address}: ${cause}`);

@@ -49,8 +49,8 @@ export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
 }
 
 /**
- * Client ids begin at a random number below this one, so that the id of a connection to another
- * node names no client here. They still fit into the 32 bits that some libraries have for them.
+ * Client IDs start at a random number below this, so that an ID from another node is unlikely to
+ * match a client here. They still fit in the 32 bits that some libraries use for them.
  */
 const idBaseEnd = 2 ** 30;
 
@@ -139,9 +139,9 @@ export class Connections {
   }
 
   /**
-   * Closes the blocked clients, subscribers and streams of changes of a stuck node, so that they
-   * wait at another one. A client that has closed its side may still read its replies, so it is
-   * closed only if connections get scarce.
+   * Closes a stalled node's blocked clients, subscribers and change feeds, so that they reconnect
+   * to another node. A client that has closed its side may still read its replies, so it is only
+   * closed when half of `maxclients` is in use.
    */
   private closeStalled(): void {
     const { clients, group, live } = this.parts;
@@ -156,8 +156,8 @@ export class Connections {
   }
 
   /**
-   * Closes the clients of a node that has just been found wrong, so that they get no further reply
-   * and drop what they have cached. Only the operator that waits for this result stays.
+   * Closes all clients when this node's data has just been found to be wrong, so that they get no
+   * more replies and drop their caches. Only the operator who is waiting for that result stays.
    */
   private closeMisled(): void {
     const { clients, group } = this.parts;

@@ -17,7 +17,7 @@ export class Deliveries {
   isBehind = false;
   /** Called after each turn in which the node was behind. */
   onProgress = () => {};
-  /** The subscribers of the current round, of which those from `at` on are left. */
+  /** The subscribers in the current round. The ones from index `at` onward are still waiting. */
   private round: Recipient[] = [];
   private at = 0;
   private nextRound: Recipient[] = [];

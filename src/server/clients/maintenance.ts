@@ -88,7 +88,7 @@ export class Maintenance {
     const stays = lostByMoving.has(name);
     if (!mode.used && (stays || kind !== 'local')) {
       mode.used = true;
-      // The connection may have a new user now, which did not receive the earlier message.
+      // The connection may have changed hands (see canMove), and its new owner wasn't notified.
       mode.notifiedAtMs = null;
       if (isRedisPy(client)) mode.setUp = this.setUpOf(client);
     }
@@ -214,7 +214,7 @@ export class Maintenance {
   private canMove(client: Client, { used, onSinceMs }: MaintenanceMode): boolean {
     const { queued, watchCount, watchMissing, blocked } = client.session;
     if (queued !== null || watchCount > 0 || watchMissing) return false;
-    // A wait without a time-out could end only with an error, and works at a follower too.
+    // A wait without a timeout could only be interrupted with an error, and works on a follower.
     if (blocked?.isLimited === false && !this.draining) return false;
     // node-redis prepares a connection with a temporary client and hands it over at its first use.
     // Messages sent before that would not reach the final client.

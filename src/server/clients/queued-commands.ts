@@ -1,7 +1,7 @@
 /**
- * The commands of a client since MULTI. The objects of one command take about 700 bytes of the
- * heap, so those of a long transaction are packed as they arrive. They are packed in the format of
- * the log, because a leader that encoded all of them at EXEC could miss its heartbeats.
+ * Holds the commands that a client has queued since MULTI. Each command's objects take about 700
+ * bytes of heap, so a long transaction is packed into blocks as it arrives. The blocks use the
+ * log's format, because a leader that encoded everything at EXEC could miss its heartbeats.
  */
 import type { Args } from '../../resp/args.js';
 import { EncodedBlock, encodedBlockBytesMax } from '../../statemachine/api/commands.js';

@@ -11,7 +11,7 @@ import type { ClientsBudget } from './memory/budget.js';
 import { budgetLimits } from './memory/limits.js';
 import { WaitingPushes } from './memory/waiting-pushes.js';
 
-/** What takes the replies. */
+/** The part of a client's link that takes replies from the queue. */
 export interface ReplyTaker {
   /** Whether `output` may contain streamed replies, which the link produces piece by piece. */
   readonly takesLate: boolean;
@@ -65,7 +65,7 @@ export class ReplyQueue {
     return this.sink;
   }
 
-  /** Holds push messages back until end(), because a reply is decided but not written yet. */
+  /** Holds push messages back until end(), for a reply that is decided but not yet written. */
   holdPushes(): void {
     this.isReplying = true;
   }
@@ -134,7 +134,7 @@ export class ReplyQueue {
     return this.output.length + this.pushBytes;
   }
 
-  /** Length of all that the client could read now, and has not. */
+  /** Number of bytes that are available to the client but that it hasn't read yet. */
   get unreadLength(): number {
     return this.link.unsentBytes + this.length - (this.heldPushes?.bytes ?? 0);
   }

@@ -1,8 +1,8 @@
 /**
- * Gives each client that changes keys a number, and remembers who that was after the client has
- * disconnected. A client gets another number when its user or name changes, so a number always
- * means the same user. Numbers begin at random, so those from before a restart are not mistaken for
- * new ones.
+ * Lets a key's history identify who changed it, by giving each writing client a sender number that
+ * is remembered after it disconnects. A client gets a new number when its user or name changes, so
+ * a number always refers to the same user. Numbering starts at a random value, so that numbers from
+ * before a restart aren't mistaken for new ones.
  */
 
 import { limits } from '../../limits.js';
@@ -32,7 +32,7 @@ export class Senders {
   private readonly known = new Map<number, Sender>();
   /** Clients of other nodes, by node and number. */
   private readonly others = new Map<string, Sender>();
-  /** A random number, from which this process counts its senders and its clients. */
+  /** The random starting point for this process's sender numbers and client IDs. */
   readonly base: number;
   private last: number;
 
@@ -44,7 +44,7 @@ export class Senders {
     this.last = this.base;
   }
 
-  /** Returns the number of a new sender, from 1 on. */
+  /** Registers a sender and returns its number, which is never 0. */
   add(client: Client): number {
     const { id, address, session } = client;
     this.last = (this.last + 1) % numberEnd || 1;

@@ -1,4 +1,4 @@
-/** The settings that a client has made for its connection, and its transaction. */
+/** Holds a client's connection state: its login, its settings and its current transaction. */
 
 import type { Origin, SessionReadSpec } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
@@ -20,7 +20,7 @@ export interface LocalCommand extends SpecBase {
   readonly anytime?: boolean;
   /** Lets a feature add its command to what a provisional login may run (acl/provisional.ts). */
   readonly allowsProvisional?: (args: Args) => boolean;
-  /** True if the command is still answered when the data of this node is found wrong meanwhile. */
+  /** True if a running command still gets its reply when this node's data turns out to be wrong. */
   readonly outlastsWrongData?: boolean;
   run(client: Origin, args: Args, reply: ReplySink): unknown;
 }
@@ -35,7 +35,7 @@ export type CommandQueue = QueuedCommands<ClientCommand>;
 export interface MaintenanceMode {
   /** `none` means that the client connects again to its configured address. */
   readonly endpoint: 'address' | 'none';
-  /** The settings that its handshake made, and will make again at the next node. */
+  /** A summary of the settings from its handshake, which it will repeat on the next node. */
   setUp: string;
   /** Monotonic time in milliseconds. */
   readonly onSinceMs: number;
@@ -69,8 +69,8 @@ export class Session {
   /** True if the login was checked against users that are as current as a linearizable read. */
   isConfirmed = false;
   /**
-   * State of the second check of a login or a refusal that may be based on outdated users
-   * (Acl.retriesLogin).
+   * Tracks the refresh of the users that precedes a login or a refusal (Acl.retriesLogin). It is
+   * `asked` while waiting for the leader, then `sure` if this node caught up or `unsure` if not.
    */
   secondCheck: 'none' | 'asked' | 'sure' | 'unsure' = 'none';
   name = '';
@@ -88,8 +88,8 @@ export class Session {
   noEvict = false;
   noTouch = false;
   /**
-   * State of CLIENT CACHING: it applies to the next operation, or to the pending one. Null if it
-   * was not sent. It waits until nothing is pending, so there is only one such operation.
+   * Whether CLIENT CACHING applies to the next operation or to the pending one. Null if it wasn't
+   * sent. CLIENT CACHING waits until nothing is pending, so only one operation can be affected.
    */
   caching: 'next' | 'pending' | null = null;
   /** The state of CLIENT MAINT_NOTIFICATIONS; null if it is off. */
@@ -105,8 +105,8 @@ export class Session {
   /** True if a command could not be queued, so that EXEC aborts. */
   dirty = false;
   /**
-   * True if a queued command got MOVED, so that EXEC aborts. With TGCACHE ONCE it is logged all the
-   * same, because this shard may have the answer of an earlier attempt.
+   * True if a queued command got MOVED, which makes EXEC abort. With TGCACHE ONCE, the EXEC is
+   * logged anyway, because this shard may have the reply from an earlier attempt.
    */
   isRedirected = false;
   /** Size of the queued commands in bytes. It counts towards client-query-buffer-limit. */
@@ -119,10 +119,10 @@ export class Session {
    */
   execution: Execution | null = null;
   readonly transaction = new TransactionBuilder();
-  /** Keys of WATCH commands whose versions are not known (yet). */
+  /** Keys passed to WATCH whose versions aren't known, because it is pending or has failed. */
   private readonly unwatched = new Set<string>();
   private watchBytes = 0;
-  /** Has a function for each watched key that was missing, which ends its observation. */
+  /** A cleanup function for each watched key that didn't exist (../pushes/missing-watches.ts). */
   readonly missingWatches: (() => void)[] = [];
 
   constructor(
@@ -160,9 +160,9 @@ export class Session {
   }
 
   /**
-   * Called when the users are as current as a linearizable read. The login is then either confirmed
-   * or no longer valid. A confirmation in the background may come after another one, and after the
-   * client has changed its own password, so it never takes one back.
+   * Called when the users are as current as a linearizable read, so the login is either confirmed
+   * or no longer valid. It never undoes a confirmation, because a background check may finish after
+   * the login was confirmed and the client has changed its own password.
    */
   confirmed(): void {
     this.isConfirmed ||= this.login.holds();

@@ -1,4 +1,4 @@
-/** Tells commands whose running time depends on their arguments or data from the others. */
+/** Identifies commands that may be slow because their cost depends on their arguments or data. */
 import { isExec } from '../../statemachine/api/commands.js';
 import type { SpecBase } from '../../statemachine/api/specs.js';
 

@@ -8,7 +8,7 @@ export interface Subscriber {
   readonly isEncrypted: boolean;
   readonly user: User;
   readonly subscriptions: Subscriptions;
-  /** True while more messages wait for it than any client may have. */
+  /** True while its waiting messages exceed the amount that every client is allowed. */
   readonly hasBacklog: boolean;
   /** Sends a message that is not the reply to a command. */
   push(message: Push): void;

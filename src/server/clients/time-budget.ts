@@ -9,13 +9,14 @@ import type { Clock } from '../../ports.js';
 import { serverLimits } from '../limits.js';
 
 /**
- * Another client's write takes several iterations, and each could begin with a slow command. So a
- * turn of at least this length is followed by a real pause: a share of the turn, up to a maximum.
+ * Another client's write takes several iterations, and each one could start with a slow command. So
+ * a turn this long is followed by a timed pause, which lasts `pauseShare` of the turn but at most
+ * `pauseMsMax`.
  */
 const longTurnMs = 20;
 const pauseShare = 0.2;
 const pauseMsMax = 50;
-/** The weight of the newest command in the expected time, if it was faster than expected. */
+/** The expected time jumps up to a slower command, but moves only this far toward a faster one. */
 const fasterWeight = 0.5;
 
 export class TimeBudget {
@@ -49,7 +50,7 @@ export class TimeBudget {
     this.isBooked = this.booked * this.expectedMs >= serverLimits.connectionPendingMsMax;
   }
 
-  /** Call it when no command is pending, because those that failed early were never settled. */
+  /** Call this when nothing is pending. Commands that failed early never reach settle(). */
   clearBookings(): void {
     this.booked = 0;
     this.isBooked = false;
