@@ -25,7 +25,7 @@ interface KeyEvent {
   /** Latin1 text. */
   readonly key: string;
   readonly database: number;
-  /** Set if the event is for the channels that name fields of hashes. */
+  /** Set for events that go to the hash field channels, such as `__subkeyspace@0__:key`. */
   readonly fields?: readonly string[];
 }
 
@@ -50,7 +50,9 @@ const fieldOverheadBytes = 64;
 
 export class KeyEvents implements KeyListener {
   private waiting: KeyEvent[] = [];
-  /** The events of an overwritten key, until the event of its command decides their position. */
+  /**
+   * Events about an overwritten key. They wait for the command's own event, to get the order right.
+   */
   private held: KeyEvent[] = [];
   /** What the waiting events count towards `serverLimits.eventFieldBytesMax`. */
   private fieldBytes = 0;
@@ -61,7 +63,7 @@ export class KeyEvents implements KeyListener {
     this.scheduled = false;
     this.settled();
   };
-  /** These two are separate, so that the keyspace does their work only if the setting asks. */
+  /** These two are separate listeners, so that the keyspace only does the extra work if enabled. */
   private readonly ofOverwrites: KeyListener = {
     overwritten: (key, database, isOtherType) => this.holdOverwrite(key, database, isOtherType),
     settled: () => this.settled(),
@@ -73,7 +75,10 @@ export class KeyEvents implements KeyListener {
 
   constructor(private readonly parts: KeyEventsParts) {}
 
-  /** Listens while the setting contains a class of events, and a kind of channels for it. */
+  /**
+   * Installs or removes the listeners. Notifications need both an event class and a channel type in
+   * `notify-keyspace-events`.
+   */
   follow(): void {
     const { live, listeners } = this.parts;
     const flags = live.keyEvents;

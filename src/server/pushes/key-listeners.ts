@@ -1,6 +1,6 @@
 /**
- * Lets several listeners share the single one that the group supports. They are called for each
- * change, so no call creates an object.
+ * The group supports only one key listener, so this class fans its calls out to several. It runs
+ * for every change, so the calls must not allocate objects.
  */
 
 import type { GroupHooks } from '../../group/group.js';
@@ -33,7 +33,7 @@ function allMembers(listeners: readonly MemberListener[]): MemberListener {
   };
 }
 
-/** Returns those of the costly methods that a listener has, so that the keyspace skips the rest. */
+/** Includes each expensive method only if a listener has it, so the keyspace can skip the work. */
 function allDetails(listeners: readonly HandOutListener[]): Partial<HandOutListener> {
   const details: Partial<HandOutListener> = {};
   if (listeners.some((listener) => listener.overwritten !== undefined)) {

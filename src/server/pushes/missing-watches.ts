@@ -1,7 +1,8 @@
 /**
- * Notices when a key is created that was missing at its WATCH. EXEC only compares versions, and a
- * key that is deleted again has none, although the client may have read it in between. It can only
- * have read what is applied at this node, so this needs nothing in the log.
+ * Makes EXEC fail if a watched key that didn't exist is created, even if it is then deleted again.
+ * EXEC can't detect that by comparing versions, because a deleted key has none, yet the client may
+ * have read the key in between. The client can only have read what this node has applied, so the
+ * check is local and needs nothing in the log.
  */
 
 import type { Group } from '../../group/group.js';
@@ -76,14 +77,14 @@ export class MissingWatches implements KeyListener {
     this.created.clear();
   }
 
-  /** In another shard the keys may come and go unnoticed. */
+  /** Fails the watches on keys that have moved to another shard, where we can't observe them. */
   servedSlotsChanged(left: Uint8Array): void {
     for (const missing of this.keys.values()) {
       if (left[slotOf(missing.key, 0, missing.key.length)] === 1) failWatches(missing);
     }
   }
 
-  /** Looks up all keys, as they may have come without an event. */
+  /** Looks up every watched key, because keys may have appeared without an event. */
   replaced(): void {
     this.hasSwapped = false;
     const keyspace = this.group.keyspace();

@@ -104,7 +104,7 @@ export class PubSub {
     return this.broadcast.publish(message) + this.deliverInTurn(message);
   }
 
-  /** Runs `work`, and adds to `messages` what it publishes instead of sending that. */
+  /** Runs `work`, and collects what it publishes in `messages` instead of sending it. */
   withholding<Result>(messages: PublishedMessage[], work: () => Result): Result {
     this.withheld = messages;
     try {
@@ -173,7 +173,7 @@ export class PubSub {
     return this.hasSubscriber(message, ({ hasBacklog }) => hasBacklog);
   }
 
-  /** Returns whether this node should first write what the message's subscribers already have. */
+  /** Returns whether a subscriber's backlog should be written before it is given this message. */
   isBackedUp(message: Destination): boolean {
     const hasEnough = ({ undeliveredBytes }: Subscriber) =>
       undeliveredBytes > serverLimits.undeliveredBytesSoftMax;
@@ -214,7 +214,7 @@ interface Delivery {
   readonly payload: Uint8Array;
   /** A long payload is encoded once for all protocols and patterns. */
   encoded: Push | null;
-  /** Unless it is null, only clients with or without TLS get the message. */
+  /** True sends the message only to TLS clients, false only to the others, and null to all. */
   readonly encrypted: boolean | null;
   /** A subscriber that has more waiting than this is written to out of turn. */
   readonly undeliveredBytesMax: number;

@@ -1,7 +1,8 @@
 /**
- * Connects scripts with the parts of this node outside of the state. Messages that a script
- * publishes go only to the clients of this node, because each node runs the script itself. Only the
- * leader passes them to other shards, writes their log messages and shows them with MONITOR.
+ * Connects scripts to the parts of this node that are outside the replicated state. Every node runs
+ * a logged script, so each delivers the script's published messages only to its own clients. Only
+ * the leader passes them to other shards, writes the script's log messages, and shows its commands
+ * in MONITOR.
  */
 
 import type { Group } from '../../group/group.js';
@@ -69,7 +70,7 @@ export class ServerScriptHost implements ScriptHost {
     (readTracker ?? applyingOrigin?.tracker)?.read(spec, args);
   }
 
-  /** Like other errors, it counts only at the node of the client. */
+  /** Counts an error that a script caught. Like other errors, only the client's node counts it. */
   caught(text: string, isApplied: boolean): void {
     const { group, stats } = this.server;
     if (!isApplied || group.hooks.applyingOrigin !== null) stats.noteCaughtError(text);

@@ -24,9 +24,9 @@ export class TrackingTable {
   /** Maps each key (latin1) to the id of the client that may hold it, or to several ids. */
   private readonly table = new Map<string, Holders>();
   /**
-   * Continues where it stopped, because a new iterator would have to skip all deleted entries. V8
-   * keeps all earlier versions of the map's table since the last step of an iterator, so it must be
-   * dropped if it is not used for a while.
+   * The iterator that first() reuses, because a new one would have to skip all deleted entries. V8
+   * keeps every version of a map's table since an iterator last advanced, so sweep() drops this one
+   * if it hasn't been used for a while.
    */
   private oldest: IterableIterator<[string, Holders]> | null = null;
   private oldestMoved = false;
@@ -112,7 +112,7 @@ export class TrackingTable {
   }
 
   /**
-   * Runs some steps of the removal of entries whose clients have disconnected. Called periodically.
+   * Removes a limited number of entries that belong to disconnected clients. Called periodically.
    */
   sweep(isThere: (id: number) => boolean): void {
     if (!this.oldestMoved) this.oldest = null;

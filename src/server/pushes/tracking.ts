@@ -26,8 +26,8 @@ import type { KeyListeners } from './key-listeners.js';
 import { TrackingTable } from './tracking-table.js';
 
 /**
- * Maximum number of keys that one step removes from the tracking table for lack of space. Their
- * clients are notified.
+ * Maximum number of keys that one step evicts from a full tracking table. Their clients are
+ * notified.
  */
 const trackingForgetKeys = 10_000;
 
@@ -91,7 +91,7 @@ export class Tracking implements KeyListener {
   /** True if a key has expired or was evicted during the current command. */
   private hasUnwritten = false;
   private isStopping = false;
-  /** Monotonic time before which no client has read a key that it may still hold. */
+  /** A monotonic time. Every key that clients still cache was read after it. */
   private heldSinceMs = 0;
 
   constructor(private readonly parts: TrackingParts) {
@@ -150,8 +150,8 @@ export class Tracking implements KeyListener {
   }
 
   /**
-   * A client that tracks already remains the holder of its keys. The prefixes of its new mode begin
-   * with those that it has.
+   * Turns tracking on, or changes its mode. A client that is already tracking keeps its keys, and
+   * `mode.prefixes` must start with its existing prefixes.
    */
   enable(client: Client, mode: TrackingMode): void {
     if (this.tracked.size === 0) {
@@ -195,8 +195,8 @@ export class Tracking implements KeyListener {
   }
 
   /**
-   * Makes these clients empty their caches. It names their keys where it can: after a message for
-   * all keys, node-redis misses the next invalidation of a key that it is just reading.
+   * Makes these clients empty their caches. It invalidates keys by name where possible, because
+   * after a flush message, node-redis misses the next invalidation of a key that it is reading.
    */
   invalidateAll(clients: Iterable<Client>): void {
     const isTooLong = this.table.items > serverLimits.namedInvalidationsMax;
@@ -272,7 +272,10 @@ export class Tracking implements KeyListener {
     for (const client of this.clientsOf(this.tracked.keys())) this.notify(client, null, 'flushed');
   }
 
-  /** This node learns nothing more about keys that have left, and BCAST does not know which. */
+  /**
+   * Invalidates everything when slots leave, because this node won't see further changes to their
+   * keys, and doesn't know which of them BCAST clients hold.
+   */
   servedSlotsChanged(left: Uint8Array): void {
     if (left.includes(1)) this.flushed();
   }
@@ -320,7 +323,7 @@ export class Tracking implements KeyListener {
       // the prefix.
       if (broadcast) continue;
       if (client !== own || !noLoop || !isWritten(why)) this.notify(client, [key], why);
-      // The reads of a transaction are registered before it, also those that follow this write.
+      // A transaction's reads are registered up front, so keep the key for reads after this write.
       else if (isExec(state.command!)) this.table.add(key, client.id);
     }
   }
@@ -357,8 +360,8 @@ export class Tracking implements KeyListener {
   }
 
   /**
-   * A node that is cut off, or lags, does not learn of changes in time. Its clients must not hold a
-   * key for longer than `max-staleness-ms` then.
+   * Empties the clients' caches if this node is cut off or lagging. It then misses changes, so its
+   * clients must not keep a key for longer than `max-staleness-ms`.
    */
   private keepFresh(): void {
     const { clock, group, live } = this.parts;
