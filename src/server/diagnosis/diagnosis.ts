@@ -1,6 +1,6 @@
 /**
- * What is wrong at this node now. It needs neither the disk nor another node. Findings that last
- * are written to the log once, and again when they end.
+ * Diagnoses this node's current problems, which are called findings, without using the disk or
+ * other nodes. A finding that persists is logged once, and again when it is resolved.
  */
 
 import { finding } from '../../group/findings.js';
@@ -18,9 +18,9 @@ interface DiagnosisParts extends CheckedParts, NoticeParts {
 const intervalMs = 1000;
 /** A finding is logged after this time, so that an election or a restart causes no warning. */
 const lastingMs = 10_000;
-/** These checks have waited by themselves. */
+/** These checks have their own delay built in, so their findings are logged immediately. */
 const loggedAtOnce: readonly string[] = ['hung-disk', 'slow-disk', 'pauses', 'stalled'];
-/** Time for which a refusal is reported. It is longer than the usual interval of scrapes. */
+/** How long a refusal stays reported. This is longer than a typical metrics scrape interval. */
 const refusalMs = 60_000;
 
 /** Remembers when a counter has last risen. */
@@ -62,7 +62,7 @@ export class Diagnosis {
     return [...findNotices(this.parts), ...added];
   }
 
-  /** Warns once after the start. A later CONFIG SET is no surprise, and has its own line. */
+  /** Warns once after startup. A later CONFIG SET is deliberate, and is logged separately. */
   private logIgnoredSettings(): void {
     const { sharedSettings, onWarning } = this.parts;
     if (this.hasCheckedSettings || sharedSettings.settingsKnown !== 'current') return;

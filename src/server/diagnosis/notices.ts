@@ -14,7 +14,7 @@ export interface NoticeParts {
   readonly sharedSettings: SharedSettings;
 }
 
-/** Returns the value that the cluster uses instead of that of this node, or null. */
+/** Returns the cluster-wide value that overrides this node's setting, or null. */
 function overriding(parts: NoticeParts, name: string): string | null {
   const { settings, sharedSettings, report } = parts;
   if (name === 'maxmemory' && report.memory.isAuto) return 'auto';
@@ -111,7 +111,7 @@ function* movableNodeRedis({ nodeId, settings, clients }: NoticeParts): Iterable
   };
 }
 
-/** Returns none before the node knows the present settings of its cluster. */
+/** Returns no notices until the node knows its cluster's current settings. */
 export function findNotices(parts: NoticeParts): Notice[] {
   const { sharedSettings } = parts;
   if (sharedSettings.settingsKnown !== 'current' || !isFormed(sharedSettings)) return [];

@@ -6,9 +6,9 @@
 import type { Clock } from '../../ports.js';
 
 const sampleMs = 10;
-/** Number of seconds that count as the present. */
+/** The length of the sliding window. */
 const windowSeconds = 20;
-/** The event loop is often late if it has this delay in this number of those seconds. */
+/** The loop is "often late" if `longSecondsMin` seconds in the window had a delay over `longMs`. */
 const longMs = 250;
 const longSecondsMin = 5;
 
@@ -37,7 +37,7 @@ export class LoopDelay {
     this.cancel = on ? this.clock.every(sampleMs, () => this.sample()) : null;
   }
 
-  /** Delays in ms: the percentile of the last seconds, and the maximum since the last reset. */
+  /** Delays in ms: the 99th percentile within the window, and the maximum since the last reset. */
   get late(): { readonly p99: number; readonly max: number } {
     const second = Math.floor(this.clock.monotonicMs() / 1000);
     if (this.percentile?.second !== second) {

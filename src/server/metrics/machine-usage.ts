@@ -1,7 +1,7 @@
 /** The CPU time that this process uses, and the space on the disk with its data. */
 import type { DiskSpace } from '../../group/node-reports.js';
 
-/** Over a shorter time, one long command would look like a busy node. */
+/** Minimum measurement period. In a shorter one, one slow command would look like a busy node. */
 const cpuMsMin = 4000;
 const diskEveryMs = 10_000;
 

@@ -12,7 +12,7 @@ const hidden = '(redacted)';
 /** The values of SLOWLOG_ENTRY_MAX_ARGC and SLOWLOG_ENTRY_MAX_STRING in Redis. */
 const logArgumentsMax = 32;
 export const logBytesMax = 128;
-/** Showing an argument costs as much as this number of bytes. */
+/** Each argument counts as this many extra bytes toward MONITOR's limit. */
 const bytesOfArgument = 16;
 
 /** Returns whether argument `at` may contain a secret. */
@@ -37,7 +37,7 @@ function isSecret(spec: SpecBase, args: Args, at: number): boolean {
  * omitted bytes.
  */
 function shown(spec: SpecBase, args: Args, at: number, bytesMax: number): string {
-  // The log of the cluster does not store command names.
+  // The replicated log doesn't store command names.
   if (at === 0 && args.length(0) === 0) return spec.container ?? spec.name;
   if (at > 0 && isSecret(spec, args, at)) return hidden;
   const more = args.length(at) - bytesMax;

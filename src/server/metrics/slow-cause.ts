@@ -57,7 +57,7 @@ function valueBytes(
   args: Args,
 ): number {
   const { first } = keys;
-  // To find a key with a long name would take as long as the command.
+  // Looking up a very long key would take as long as the command itself.
   if (first === 0 || first >= args.count || args.length(first) > nameBytesMax) return 0;
   const slot = keyspace.find(args.bytes, args.start(first), args.end(first), database);
   return slot === ABSENT ? 0 : keyspace.valueSize(slot);

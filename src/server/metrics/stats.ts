@@ -5,7 +5,7 @@ import { usedBytes } from './memory.js';
 
 /** Number of samples over which instantaneous_ops_per_sec is calculated. */
 const samplesMax = 16;
-/** Scripts can invent error codes. Above this number of codes, no further such one is counted. */
+/** Scripts can invent error codes, so new ones aren't counted once there are this many. */
 const errorCodesMax = 128;
 /** The error codes of the server itself, which are always counted. */
 const ownErrorCodes: ReadonlySet<string> = new Set(

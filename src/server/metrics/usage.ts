@@ -150,7 +150,7 @@ export class UsageMeter implements ExecutionMeter {
     return this.weightOf(usage, args) === 0 ? untimed : this.parts.clock.monotonicMs();
   }
 
-  /** For a command that did nothing and will be called again, and for reads of the console. */
+  /** Reverts begin(), for a command that stalled and will be retried, or for a console read. */
   undoBegin(): void {
     this.current.calls--;
   }
@@ -178,7 +178,7 @@ export class UsageMeter implements ExecutionMeter {
   /** Counts a command toward its client's time budget. */
   private charge(origin: Origin, spec: SpecBase, ms: number): void {
     const { current } = this;
-    // One slow call suggests more, which sampling would let through uncharged.
+    // Sampling would miss further slow calls, so measure each of the next few.
     current.exactThrough = Math.max(current.exactThrough, current.calls + sampleEvery);
     if (!(origin instanceof Client)) return;
     // Only commands on keys are ever pending.
@@ -212,7 +212,7 @@ export class UsageMeter implements ExecutionMeter {
     });
   }
 
-  /** Records a command that has waited, and took `ms` when it found something. */
+  /** Adds a blocking command to the slow log if serving it took too long, not counting its wait. */
   served(client: Client, spec: SpecBase, args: Args, ms: number): void {
     const { slowlogUs } = this.live;
     if (slowlogUs >= 0 && ms * 1000 >= slowlogUs) this.noteSlow(client, spec, args, ms);
@@ -239,7 +239,7 @@ export class UsageMeter implements ExecutionMeter {
     this.of(spec).failed++;
   }
 
-  /** CONFIG RESETSTAT has deleted its own entry and is counted again. */
+  /** Counts CONFIG RESETSTAT again, because it has just deleted its own entry. */
   private countAgain(spec: SpecBase): void {
     this.current = this.of(spec);
     this.current.calls++;
