@@ -1,4 +1,4 @@
-/** ACL and its subcommands, which manage users and their rights (src/server/acl). */
+/** ACL and its subcommands, which manage users and their permissions (see ../acl/). */
 
 import type { Group } from '../../group/group.js';
 import { seenBy } from '../../group/nodes.js';

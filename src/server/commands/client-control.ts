@@ -1,6 +1,4 @@
-/**
- * CLIENT KILL, PAUSE, UNPAUSE, REPLY and UNBLOCK, with which a client controls others of its node.
- */
+/** CLIENT KILL, PAUSE, UNPAUSE, REPLY and UNBLOCK, which control this node's connections. */
 
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -115,8 +113,8 @@ function close(
 }
 
 /**
- * Replies when the waits of these clients have ended at the leader too, so that they take no
- * element that is added after the reply. Within a transaction, no command can wait.
+ * Replies once the leader has also stopped these clients' waits, so that they can't take an element
+ * that is added after the reply. Inside a transaction, it can't wait and replies now.
  */
 function answerAfterWaits(
   { extensions }: ClientControlParts,

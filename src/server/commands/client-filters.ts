@@ -42,7 +42,7 @@ const ages = new Map<string, Filter>([
   ['IDLE', secondsSince('idle', ({ lastActiveMs }) => lastActiveMs)],
 ]);
 
-/** Only the first two have clients, because nodes use another port for each other. */
+/** Only the first two types ever match, because nodes talk to each other on a separate port. */
 const types = ['normal', 'pubsub', 'master', 'primary', 'replica', 'slave'];
 
 /** Each of these also has a form with `NOT-`. */
@@ -113,7 +113,7 @@ export function filteredClients(
 ): readonly Client[] | string {
   const { idMin, badId } = rulesOf[command];
   let skipsOwn: boolean = rulesOf[command].skipsOwn;
-  /** If a filter is given twice, the last one counts. Only ids add up. */
+  /** If a filter is given twice, the last one wins, except that IDs accumulate. */
   const filters = new Map<string, Matches>();
   const [wanted, unwanted] = [new Set<number>(), new Set<number>()];
   for (let at = 2; at < args.count; at += 2) {

@@ -48,8 +48,9 @@ const forAdmins = {
 const disabled = 'ERR This instance has cluster support disabled';
 
 /**
- * With `cluster-enabled no`, CLUSTER is refused as by a single Redis. Connections that have shown
- * that they know the cluster still see it: those of connect(), of HTTP, and those after READONLY.
+ * With `cluster-enabled no`, refuses CLUSTER as a standalone Redis does. It still works for
+ * connections that are known to be cluster-aware: those from the client library's connect(), HTTP
+ * requests, and clients that have sent READONLY.
  */
 function unlessStandalone({ live }: ClusterCommandParts, spec: LocalSpec): LocalSpec {
   const run: LocalSpec['run'] = (client, args, reply) => {
@@ -59,7 +60,7 @@ function unlessStandalone({ live }: ClusterCommandParts, spec: LocalSpec): Local
   return { ...spec, run };
 }
 
-/** TGCACHE SLOTS, with which the client library finds the nodes on a connection of a program. */
+/** TGCACHE SLOTS, which lets the client library find the nodes over an application's connection. */
 export function slotsForTools(parts: MapParts): LocalSpec {
   const summary = 'Returns the same as CLUSTER SLOTS, whatever cluster-enabled says.';
   const described = { ...shared, group: 'server', since: '7.2.4', summary } as const;
@@ -268,7 +269,7 @@ function slotMap(parts: MapParts, seen: GroupView, reply: ReplySink): void {
       host,
       port,
       redisNodeId(id),
-      // As in Valkey 9.1, clients choose near nodes by this.
+      // As in Valkey 9.1, clients use this to choose nearby nodes.
       fieldsOf({ 'availability-zone': zone ?? undefined }),
     ]),
   ]);

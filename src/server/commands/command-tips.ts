@@ -1,7 +1,7 @@
 /**
- * The command tips of Redis. They tell cluster clients where to send a command, how to combine the
- * replies of several nodes, and which replies differ from call to call. MSETNX has none: Redis 7.0
- * let clients divide it among nodes, and then it would set some of its keys only.
+ * Redis's command tips, which tell cluster clients where to send a command, how to combine replies
+ * from several nodes, and which replies vary between calls. MSETNX has none: Redis 7.0's tips let
+ * clients split it across nodes, so it could end up setting only some of its keys.
  */
 
 /** The full names of the commands for each set of tips. */

@@ -160,7 +160,7 @@ interface OtherKey {
   readonly after: string | null;
 }
 
-/** Returns the keys that options name. */
+/** Returns the keys that appear in options, such as SORT's BY and STORE. */
 function otherKeys({ patternAt, storedAt, storedAfter }: KeySpec): readonly OtherKey[] {
   const read: readonly OtherKey[] =
     patternAt === undefined ? [] : [{ use: 'RO access', after: null }];
@@ -192,8 +192,8 @@ function keyPlaces(keys: KeySpec, at: number, isLast: boolean): Fields {
 }
 
 /**
- * Returns that keys follow a word, which is searched from argument `startfrom` on. `lastkey` and
- * `limit` say which of the following arguments are keys.
+ * Returns a key specification for keys that follow a keyword. The search for the keyword starts at
+ * argument `startfrom`, and `lastkey` and `limit` select the keys among the arguments after it.
  */
 function placesAfter(keyword: string, startfrom: number, lastkey: number, limit: number): Fields {
   return {

@@ -148,8 +148,8 @@ function inForce(parts: ConfigCommandParts, name: string): string | null {
 }
 
 /**
- * With the password of the default user, a revoked login would get one that the leader confirms.
- * That user itself may still change it at a node that is cut off.
+ * Hides `requirepass` from provisional logins, because a revoked user could use it to log in as the
+ * default user. The default user may still change it on a node that is cut off.
  */
 function mayUseRequirepass({ acl }: ConfigCommandParts, { session }: Client): boolean {
   return !session.isProvisional || session.user === acl.defaultUser;
@@ -189,8 +189,8 @@ function set(parts: ConfigCommandParts, client: Client, args: Args, reply: Reply
     if (needsLeader) return reply.error(changeRefusal('no-leader', parts.group, args));
     const value = settingOfBytes(args.text(index + 1));
     if (value === null) return reply.error(failed(name, 'argument must be UTF-8'));
-    // A setting that already has this value needs no change, so this is not an error for fixed
-    // ones. But a file may have new contents.
+    // Setting the current value again is a no-op, even for immutable settings. File settings are
+    // the exception, because the file's contents may have changed.
     const isSame = value === (before ?? fact) && !parts.settings.isFile(name);
     if (isSame && !isShared(parts, name)) continue;
     if (before === null) return reply.error(failed(name, immutables.get(name) ?? immutable));
@@ -231,14 +231,14 @@ function change(
     revert(parts, changes);
     return reply.error(failed(changes[0]!.name, conflict));
   }
-  // The own password may still be in force, so it stays until the shared one is stored.
+  // This node's own password may still be in use, so keep it until the shared one is stored.
   const password = sharedPasswordIn(parts, changes);
   if (password !== undefined) settings.set(password.name, password.before);
   parts.live.refresh();
   if (!changes.some(({ name }) => isShared(parts, name))) return succeed(parts, changes, reply);
   if (client.session.queued === null) return share(parts, client, changes, args);
-  // A transaction cannot wait for the log, so it changes the events of this node alone. But where
-  // shards share their settings, OK must mean that a change holds in all of them.
+  // A transaction can't wait for the log, so it changes `notify-keyspace-events` on this node only.
+  // That isn't allowed if shards share their settings, where OK must mean that all of them have it.
   const isLocal = (name: string) => name === keyEventsSetting && !parts.acl.reachesOtherShards;
   const other = changes.find(({ name }) => !isLocal(name) && isShared(parts, name));
   if (other === undefined) return succeed(parts, changes, reply);
@@ -338,7 +338,7 @@ async function olderMemberError(
     if (raised.reply instanceof Error) return raised.reply.message;
   }
   if ((values.get(keepPrefixes) ?? '') === '') return null;
-  // Keeping no key is refused if a member runs a version that cannot keep keys.
+  // Protect an empty list of keys, which is refused if a member doesn't support protected keys.
   const kept = await new LogWriter(group, clock).write(keepSpec, []);
   const spec = { keys: noKeys, name: keepPrefixes, level: keepSpec.level! };
   if ('refusal' in kept) return refusalText(kept.refusal, seen, spec, args);
@@ -356,7 +356,7 @@ function succeed(
 
 function revert(parts: ConfigCommandParts, changes: readonly Change[]): void {
   for (const { name, before } of changes) parts.settings.set(name, before);
-  // Puts the previous files in use again. Otherwise the next change would answer for them.
+  // This reloads the previous files. Otherwise, the next change would be blamed for their errors.
   parts.settings.conflict();
   parts.live.refresh();
 }

@@ -288,8 +288,9 @@ function hello(
 }
 
 /**
- * Returns the error for a name that a client gives itself, or null (Redis: validateClientAttr).
- * `what` begins the error. Names have a limited length, because lists contain those of all clients.
+ * Validates a name that a client gives itself, and returns the error or null (Redis:
+ * validateClientAttr). `what` is the subject of the error message. The length is limited because
+ * client listings include every client's name.
  */
 export function nameFault(what: string, name: string): string | null {
   const { clientNameBytesMax } = serverLimits;

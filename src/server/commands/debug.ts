@@ -82,8 +82,8 @@ function ignored(name: string, syntax: string, why: string): LocalSpec {
 }
 
 /**
- * Redis loads its state from two different files. Here both commands load a snapshot and the log
- * after it.
+ * Redis has one command to reload its RDB file and one for its AOF. Here, both load a snapshot and
+ * replay the log after it.
  */
 function reload(
   { report }: DebugCommandParts,

@@ -1,4 +1,4 @@
-/** TGCACHE IDENTITY, by which a client notices that an address leads to another cluster. */
+/** TGCACHE IDENTITY, which lets a client detect that an address now leads to another cluster. */
 
 import type { Group, GroupReport } from '../../group/group.js';
 import { redisShardId } from '../../group/nodes.js';
@@ -41,7 +41,7 @@ export function identityCommand(parts: IdentityParts): LocalSpec {
   );
 }
 
-/** Returns the own shard first, or null while the node is loading or waits for other shards. */
+/** Returns the shard IDs, this shard's first. Null while loading or waiting for other shards. */
 function shardIds({ group, report, clusterMap }: IdentityParts): string[] | null {
   const isKnown = report.clusterId !== null && report.loadingInfo() === null;
   if (!isKnown || clusterMap.refusal !== null) return null;

@@ -1,4 +1,4 @@
-/** INFO. The sections and their fields have the order of Redis, followed by those of tgcache. */
+/** INFO. Redis's sections and fields come first, in Redis's order, followed by tgcache's own. */
 
 import { arch, platform, release, totalmem } from 'node:os';
 import type { Group, GroupReport, KeyspaceInfo, SharedSettings } from '../../group/group.js';
@@ -289,8 +289,8 @@ function scripting({ report }: InfoCommandParts): Fields {
 }
 
 /**
- * used_memory is the value that maxmemory limits (keys, values, 56 bytes per key, and indexes), and
- * what was deleted and is not freed yet, as in Redis.
+ * `used_memory` is what `maxmemory` limits (keys, values, 56 bytes per key, and indexes). As in
+ * Redis, it also includes deleted data that hasn't been freed yet.
  */
 function memory(parts: InfoCommandParts): Fields {
   const measured = memoryStats(parts);
@@ -473,7 +473,7 @@ function persistence(parts: InfoCommandParts): Fields {
   ];
 }
 
-/** There is only one process, and its main thread is not measured separately. */
+/** Reports this process only, without I/O processes. The main thread isn't measured separately. */
 function cpu(): Fields {
   const { system, user } = process.cpuUsage();
   return [

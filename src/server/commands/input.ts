@@ -1,6 +1,6 @@
 /**
- * TGCACHE INPUT, by which a client tells a slow upload from a dead connection. It can't see how
- * much of a command has arrived, so it asks the node on a second connection.
+ * TGCACHE INPUT, which lets a client distinguish a slow upload from a dead connection. The client
+ * can't see how much of a command has arrived, so it asks the node on a second connection.
  */
 
 import { noAuth } from '../../group/refusals.js';
@@ -10,7 +10,7 @@ import { type LocalSpec, local } from '../local-spec.js';
 
 export interface InputCommandParts {
   readonly clients: ReadonlyMap<number, Client>;
-  /** `base` is random, so it tells this process from other nodes and from earlier starts. */
+  /** `base` is random, so it distinguishes this process from other nodes and earlier runs. */
   readonly senders: { readonly base: number };
   readonly clock: Clock;
 }

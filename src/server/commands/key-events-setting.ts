@@ -1,6 +1,7 @@
 /**
- * Shares `notify-keyspace-events` once a client has set it. Programs such as Traefik set it once,
- * and then subscribe at any node. Until then each node has the value of its flags and file.
+ * Makes `notify-keyspace-events` a cluster-wide setting once a client sets it, because programs
+ * such as Traefik set it once and then subscribe on any node. Until then, each node uses the value
+ * from its own flags and configuration file.
  */
 import type { SettingPairs, SharedSettings } from '../../group/group.js';
 import { firstLevel, Level } from '../../levels.js';
@@ -8,7 +9,9 @@ import type { SettingsAccess } from '../../settings/settings-access.js';
 import type { LiveSettings } from '../live-settings.js';
 
 export const keyEventsSetting = 'notify-keyspace-events';
-/** The log stores no empty value, and an empty one must override the flags too. */
+/**
+ * A prefix for the stored value. The log can't store an empty one, yet that must override flags.
+ */
 const mark = ':';
 
 interface Parts {
@@ -17,7 +20,7 @@ interface Parts {
   readonly live: Pick<LiveSettings, 'refresh'>;
 }
 
-/** Returns the level from which members know all letters of this value. */
+/** Returns the cluster level at which all members understand every letter of this value. */
 export function levelOfKeyEvents(value: string): number {
   return /[aocSTIV]/.test(value) ? Level.redis8KeyEvents : firstLevel;
 }
@@ -31,7 +34,7 @@ export function sharedKeyEvents(value: string): SettingPairs {
 export function adoptKeyEvents({ sharedSettings, settings, live }: Parts): void {
   const stored = sharedSettings.clusterSetting(keyEventsSetting);
   if (stored === null) return;
-  // The value is refused only if it has a letter of a newer version. The present one then stays.
+  // This only fails if the value has a letter from a newer release. The current value then stays.
   if (settings.set(keyEventsSetting, stored.slice(mark.length)) === null) live.refresh();
 }
 

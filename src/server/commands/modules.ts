@@ -1,6 +1,6 @@
 /**
- * The modules that clients look for before they use a type of values. Nothing is loaded: these
- * types are built in, as they are in Redis 8.
+ * Reports the Redis modules that clients check for before they use a data type. Nothing is loaded:
+ * these types are built in, as they are in Redis 8.
  */
 
 import { type FieldValue, fieldsOf } from '../../resp/reply-fields.js';
@@ -10,7 +10,7 @@ import type { Extensions } from '../extensions.js';
 /** The version of Redis 8.0, in the form in which modules report it. */
 const ver = 80_000;
 
-/** The modules of the types of values. They follow those of the extensions. */
+/** The modules that provide data types. They are listed after the extensions' modules. */
 export const moduleNames: readonly string[] = valueTypes.flatMap(({ module }) => module ?? []);
 
 function allNames({ all }: Extensions): readonly string[] {

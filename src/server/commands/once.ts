@@ -41,7 +41,7 @@ export function onceCommands(parts: OnceCommandParts): readonly LocalSpec[] {
       -5,
       {
         ...shared,
-        // The client needs the right to the inner command only.
+        // The client only needs permission for the inner command.
         acl: ['slow', 'connection'],
         flags: ['noscript', 'movablekeys'],
         summary: 'Executes a write once; a retry with the same number returns the first reply.',

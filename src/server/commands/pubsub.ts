@@ -162,7 +162,7 @@ function channelsSpec(pubsub: PubSub, name: string, kind: SubscriptionKind): Loc
   });
 }
 
-/** Cluster clients add up the counts of all nodes, while other clients ask only one. */
+/** Whether to count only this node. Cluster clients add up all nodes, while others ask just one. */
 const countsOwnOnly = ({ settings }: PubSubCommandParts) =>
   settings.redisValue('pubsub-counts') === 'node';
 

@@ -1,7 +1,7 @@
 /**
- * CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT. Keys are not indexed by slot, because each node has
- * all slots, so both commands scan the whole keyspace. The first one counts the keys at this node.
- * The second one is executed by the group, like other reads.
+ * CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT. Keys aren't indexed by hash slot, so both commands
+ * scan the whole keyspace. COUNTKEYSINSLOT counts this node's keys directly, while GETKEYSINSLOT
+ * goes through the group like any other read.
  */
 
 import type { Group, SessionReadSpec } from '../../group/group.js';

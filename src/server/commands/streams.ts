@@ -1,4 +1,4 @@
-/** The containers of the commands for streams. */
+/** XGROUP and XINFO, whose subcommands are keyspace commands. */
 import { keyspaceSubcommands } from '../../statemachine/api/commands.js';
 import { container, type LocalSpec } from '../local-spec.js';
 

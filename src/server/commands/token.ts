@@ -39,8 +39,8 @@ export function tokenCommands(parts: TokenCommandParts): readonly LocalSpec[] {
 }
 
 /**
- * Returns an error unless the client may manage the tokens of other users, otherwise null. With a
- * token, a client can log in as its user. So this needs the right to change the passwords of users.
+ * Returns an error unless the client may manage other users' tokens. A token lets its holder log in
+ * as its user, so this requires permission to change passwords (ACL SETUSER).
  */
 function refusalOfOthers({ acl, table }: TokenCommandParts, client: Client): string | null {
   return acl.refusalOfOther(client, table.named('acl|setuser')!);

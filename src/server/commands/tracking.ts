@@ -138,7 +138,7 @@ const comparedPrefixesMax = 16;
 function overlapping(prefixes: readonly string[]): ReadonlySet<string> {
   const found = new Set<string>();
   let shortest: string | null = null;
-  // In this order, a text is followed by all that begin with it.
+  // After sorting, each prefix is directly followed by all the others that start with it.
   for (const prefix of [...prefixes].sort()) {
     if (shortest !== null && prefix.startsWith(shortest)) found.add(shortest).add(prefix);
     else shortest = prefix;

@@ -110,8 +110,8 @@ function discard(client: Client, _args: Args, reply: ReplySink): void {
 }
 
 /**
- * Reads the versions of keys through the group, so that earlier writes of the client are included.
- * begin() records the keys in the session. Those without a version at EXEC could not be watched.
+ * WATCH reads the keys' versions through the group, so that it sees the client's earlier writes.
+ * begin() records the keys in the session, so that EXEC can abort if any never got a version.
  */
 function watchSpec(parts: TransactionCommandParts): SessionReadSpec {
   return {
@@ -215,8 +215,8 @@ function abort(
 }
 
 /**
- * Returns an error if EXEC had to wait and the user has lost a right meanwhile. Nothing was
- * executed yet, so the whole transaction is refused.
+ * Returns an error if the user lost a permission while EXEC was waiting. Nothing has been executed
+ * yet, so the whole transaction is refused.
  */
 function changedRights(
   parts: TransactionCommandParts,
@@ -275,9 +275,9 @@ function prepare(parts: TransactionCommandParts, client: Client, queued: Command
 }
 
 /**
- * Builds the command of the transaction. Local commands run now, and their replies become part of
- * it. So do refusals, because rights may have changed since a command was queued, and AUTH may have
- * changed the user.
+ * Combines the queued commands into a single command. Local commands run now, and their replies are
+ * embedded in it. Permission errors are embedded too, because permissions may have changed since a
+ * command was queued, and AUTH may have switched the user.
  */
 function build(parts: TransactionCommandParts, client: Client, queued: CommandQueue): Args {
   const { transaction } = client.session;

@@ -76,9 +76,9 @@ function argumentError(args: Args, replicasAt: number, timeoutAt: number): strin
 }
 
 /**
- * Answers when as many replicas as the argument at this position wants have the writes of the
- * client, or the timeout in the next argument is over; 0 means no timeout. The arguments are read
- * at once, because they are not valid later.
+ * Replies once enough replicas have the client's writes, or the timeout expires. The argument at
+ * `wantedAt` is the number of replicas, and the next one is the timeout, where 0 means none. Both
+ * are read up front, because `args` doesn't stay valid.
  */
 function answerWhenStored(
   parts: StoredWritesParts,
@@ -94,7 +94,7 @@ function answerWhenStored(
   if (replicas >= wanted) return answer(reply, replicas);
   const ms = Number(args.text(wantedAt + 1));
   const untilMs = ms === 0 ? Number.POSITIVE_INFINITY : parts.clock.monotonicMs() + ms;
-  // A count from before the time-out could be too low.
+  // Replying before the timeout could report too low a count.
   const options = { clock: parts.clock, ms, isUninterruptible: true };
   return whileWaiting(client, options, async (wait) => {
     let isKnown = true;
