@@ -1,13 +1,12 @@
 /**
- * The cluster as Redis Cluster clients see it: the leader is the master of all slots, and the other
- * nodes are its replicas. While no leader is known, the last one remains the master, as in Redis,
- * because some clients that find no master do not refresh their map.
+ * Describes the cluster as Redis Cluster clients see it: the leader is the master of all slots, and
+ * the other nodes are its replicas. With shards, each shard's leader is the master of that shard's
+ * slots. While no leader is known, the last one remains the master, as in Redis, because some
+ * clients don't refresh their map if they find no master.
  *
- * With shards, the leader of each is the master of its slots.
- *
- * Some clients know only masters, so they lose the connection to the cluster with the only master.
- * For them, each node can present itself as the master of a share of the slots (`cluster-masters
- * all`). This works where followers forward commands, because each node then serves every key.
+ * Some clients only keep track of masters, so they lose the whole cluster when its only master
+ * fails. For them, `cluster-masters all` presents each node as the master of a share of the slots.
+ * This requires followers to forward commands, so that every node can serve every key.
  */
 
 import type { ClusterNode, Group } from '../group/group.js';
@@ -33,7 +32,7 @@ export interface Shard {
   readonly slots: SlotRanges;
   /** The highest epoch of its slots. Absent unless the cluster is a shard. */
   readonly epoch?: number;
-  /** The id of the shard, as in CLUSTER MYSHARDID. It is absent likewise. */
+  /** The shard's ID, as in CLUSTER MYSHARDID. Absent unless the cluster is a shard. */
   readonly id?: string;
   readonly replicas: readonly ClusterNode[];
   /** True for another shard that does not answer, has no leader, or needs a repair. */
@@ -53,15 +52,15 @@ export class ClusterMap {
     group.onChange(() => this.check());
   }
 
-  /** Why the map has neither slots nor other shards, as an error for clients; or null. */
+  /** The error that tells clients why the map has no slots or other shards. Normally null. */
   get refusal(): string | null {
     return this.extensions.router?.mapRefusal ?? null;
   }
 
   /**
-   * Returns the masters with their slots and replicas. Before the first leader is known, all
-   * members are masters without slots, as new nodes of Redis Cluster are. `group` has the addresses
-   * for the client.
+   * Returns the masters with their slots and replicas. Until the first leader is known, all members
+   * are masters without slots, like new nodes in Redis Cluster. `group` supplies the addresses that
+   * the requesting client should use.
    */
   shards(group: GroupView = this.group): readonly Shard[] {
     this.check();
@@ -96,7 +95,7 @@ export class ClusterMap {
 
 const allSlots: SlotRanges = [[0, HASH_SLOTS - 1]];
 
-/** Returns this shard as it is now, and the others as they were last heard of. */
+/** Returns this shard's current state, followed by the other shards' last known state. */
 function allShards(
   state: ShardState,
   { isEncrypted }: GroupView,
@@ -130,7 +129,7 @@ function allShards(
       }),
     );
   const own = [leader, ...members.filter((node) => node !== leader)];
-  // A restored copy may be a test, whose clients must not be sent to the shards in use.
+  // A restored copy may be for testing, so its clients must not be sent to the live shards.
   if (mapRefusalOf(state) !== null) return [described(state.id, [], own)];
   return [
     described(state.id, ownSlots(state), own),

@@ -1,6 +1,6 @@
 /**
- * The checks of a command that need only its arguments: whether the command exists, has the right
- * number of arguments and has keys of an allowed length. Errors have the same text as in Redis.
+ * Performs the checks that only need a command's arguments: that the command exists, has the right
+ * number of arguments, and has no key that is too long. The errors match Redis's.
  */
 
 import type { Args } from '../resp/args.js';

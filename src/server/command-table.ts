@@ -22,7 +22,7 @@ export class CommandTable {
   private slots: (AnySpec | null)[] = [null];
   private readonly byName = new Map<string, AnySpec>();
 
-  /** Called once. Commands use parts that use the table, so it exists before them. */
+  /** Call this once. The table starts out empty, because commands depend on parts that need it. */
   fill(specs: readonly AnySpec[]): void {
     assert(this.byName.size === 0, 'the table of commands is filled twice');
     let slots = 64;

@@ -1,11 +1,14 @@
-/** Joins a command of the keyspace and its variants (extension.ts) to one local command. */
+/**
+ * Combines a keyspace command and its variants (extension.ts) into a single local command, which
+ * chooses between them based on the arguments.
+ */
 import { firstLevel } from '../levels.js';
 import type { Args } from '../resp/args.js';
 import type { KeyspaceSpec } from '../statemachine/api/specs.js';
 import type { CommandVariant } from './extension.js';
 import { type LocalSpec, local } from './local-spec.js';
 
-/** Returns the command itself if none of the variants is one of it. */
+/** Returns `spec` unchanged if it has no variants. */
 export function withVariants(
   spec: KeyspaceSpec,
   all: readonly CommandVariant[],
@@ -27,7 +30,7 @@ export function withVariants(
       summary,
       complexity,
       syntax,
-      // Variants run at this node, so they need no level of the log.
+      // Variants run on this node and aren't logged, so they work at any cluster level.
       level: firstLevel,
       keys: { ...keys, isFree },
       flags: [...flags, 'no_multi'],

@@ -65,9 +65,10 @@ const notQueued: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Returns whether MULTI refuses to queue the command. EXEC itself waits for a leader and for free
- * capacity, and reports the leader if the transaction has no keys. Transactions of reads alone need
- * no leader, and EXEC decides about keys that were watched at this node.
+ * Returns whether the group's refusal stops MULTI from queueing the command. Transient refusals
+ * don't, because EXEC waits for a leader and for free capacity. A follower only redirects a write
+ * that has keys, and only if nothing is watched. Reads need no leader, and EXEC itself handles
+ * transactions that have no keys or that watch keys on this node.
  */
 function refusesQueueing(refusal: Refusal, spec: AnySpec, session: Session): boolean {
   if (refusal === 'not-leader') {
@@ -146,7 +147,7 @@ export class Dispatcher {
       const verdict = this.parts.acl.judge(client, spec, args);
       if (verdict === 'wait') return 'wait';
       if (verdict === 'loading') {
-        // Redis accepts these commands while it loads, so some clients end if one is refused.
+        // Redis accepts these commands while loading, so some clients exit if one is refused.
         const hasNoTimeout = spec.flags.includes('pubsub');
         if (this.mayWait(client, verdict, hasNoTimeout)) return 'wait';
         return this.refuse(client, refusalText(verdict, this.parts.group, spec, args), spec);
@@ -185,7 +186,7 @@ export class Dispatcher {
     return this.execute(client, spec, args);
   }
 
-  /** The status may have changed since the commands of a transaction were queued. */
+  /** For EXEC, rechecks the queued commands, because the node's status may have changed. */
   private checkProvisional({ session }: Client, spec: AnySpec, args: Args): Refusal | null {
     const commands = spec.name === 'exec' ? (session.queued ?? []) : [{ spec, args }];
     for (const each of commands) {
@@ -196,7 +197,7 @@ export class Dispatcher {
   }
 
   private refuseProvisional(client: Client, spec: AnySpec, args: Args, why: Refusal): Stall | null {
-    // Some clients end if a subscription is refused, but all repeat it on a new connection.
+    // Some clients exit if a subscription is refused, but all resubscribe on a new connection.
     const subscribes = spec.name.endsWith('subscribe');
     if (sendsAway(why)) {
       if (!subscribes) return this.sendAway(client, spec, args, why);
@@ -268,9 +269,10 @@ export class Dispatcher {
   }
 
   private checkArguments(spec: WriteSpec, args: Args): string | null {
-    // The commands of a transaction are checked when they run, and finding their level takes long.
+    // A transaction's commands are checked when they run, and finding their level here is slow.
     if (spec === execSpec) return null;
-    // Arguments of a higher level raise it, or are refused later with the names of older members.
+    // Accept arguments that need a higher cluster level. They either raise the level, or are
+    // refused later with an error that lists the members that are too old.
     return spec.check(args, Math.max(this.parts.group.level, spec.levelOf?.(args) ?? 0));
   }
 
@@ -301,7 +303,7 @@ export class Dispatcher {
     return null;
   }
 
-  /** Runs a command that waits for elements. It also waits while there is no leader. */
+  /** Runs a blocking command, such as BLPOP. It also waits while there is no leader. */
   private runBlocking(
     writes: BlockingWrites,
     client: Client,
@@ -351,7 +353,7 @@ export class Dispatcher {
     if (typeof outcome === 'string') return outcome;
     outcome
       .catch((error: unknown) => {
-        // A TgError is no bug, but for example a snapshot that the disk has refused.
+        // A TgError isn't a bug. It reports a failure such as a snapshot that couldn't be written.
         const isBug = !(error instanceof TgError) || error.code === 'INVARIANT';
         if (isBug) this.parts.faults.report(`the command ${fullName(spec)}`, error);
         client.reply.error(`ERR ${error instanceof Error ? error.message : String(error)}`);
@@ -371,7 +373,7 @@ export class Dispatcher {
     try {
       outcome = spec.run(client, args, client.beginLocalReply());
     } catch (error) {
-      // A command that waits for elements may be half way into the log.
+      // A blocking write may be partway into the log, so closing the client isn't enough.
       if (spec.flags.includes('write')) throw error;
       return client.fail(`the command ${fullName(spec)}`, error);
     }
@@ -384,7 +386,7 @@ export class Dispatcher {
     return outcome;
   }
 
-  /** `moved` is the reply instead of QUEUED (Session.isRedirected). */
+  /** If `moved` is given, that error is the reply instead of QUEUED (see Session.isRedirected). */
   private enqueue(client: Client, spec: AnySpec, args: Args, moved?: string): Stall | null {
     const { session } = client;
     const { group, live } = this.parts;

@@ -1,6 +1,6 @@
 /**
- * What code outside of the server can add to it. The server calls these members, and knows nothing
- * else about its extensions. All members are optional.
+ * Defines what code outside the server can add to it. The server knows its extensions only through
+ * the `Extension` interface, whose members are all optional.
  */
 
 import type { SessionReadSpec } from '../group/group.js';
@@ -19,30 +19,35 @@ export interface CommandVariant {
   readonly of: string;
   /** `isQueued` is true inside MULTI, where a variant that applies is refused. */
   applies(args: Args, isQueued: boolean): boolean;
-  /** Tells which keys of the command need no permission. */
+  /** Identifies the command's keys that are exempt from ACL checks. */
   readonly isFreeKey?: KeySpec['isFree'];
   readonly run: LocalSpec['run'];
 }
 
 export type InfoFields = Iterable<readonly [string, string | number]>;
 
-/** Fields of INFO. A section that the server does not have is added at the end. */
+/** Extra fields for INFO. If the section doesn't exist yet, it is added at the end. */
 export interface InfoAddition {
   readonly section: string;
-  /** The field after which these stand. By default they are the last ones of the section. */
+  /** The field to insert these after. By default, they go at the end of the section. */
   readonly after?: string;
   fields(): InfoFields;
 }
 
-/** Runs the write commands that may block. Without it they return at once, as inside MULTI. */
+/** Runs blocking writes, such as BLPOP. Without it, they return immediately, as inside MULTI. */
 export interface BlockingWrites {
   /** Returns the command as clients run it outside of transactions. */
   blocking(spec: WriteSpec): LocalSpec;
-  /** Resolves when these unblocked clients can take nothing any more. Null if that is so now. */
+  /**
+   * Resolves once these unblocked clients can't be given any more elements. Returns null if that is
+   * already the case.
+   */
   whenDequeued(clients: readonly Client[]): Promise<void> | null;
   /** Called when the node stops. Unblocks all clients within `ms`, and passes them to `dismiss`. */
   dismissAll(dismiss: (client: Client) => void, ms: number): Promise<void>;
-  /** Called after the last client. Logs within `ms` what has become of their replies. */
+  /**
+   * Called after the last client closes. Logs whether their replies were delivered, within `ms`.
+   */
   settleAll(ms: number): Promise<void>;
 }
 
@@ -58,15 +63,15 @@ export type Diversion =
 export interface ShardRouter {
   /** Called after the permission check. Returns null if the command may run here. */
   route(client: Client, spec: ClientCommand, args: Args): Diversion | null;
-  /** The error for clients that ask for the slots, while the cluster cannot know them; or null. */
+  /** The error for clients that request the slot map while it is unknown. Normally null. */
   readonly mapRefusal: string | null;
-  /** Returns the error MOVED with the address for clients with TLS. */
+  /** Rewrites a MOVED error to use the address for TLS clients. */
   movedWithTls(error: string): string;
 }
 
 export interface Extension {
   readonly commands?: readonly LocalSpec[];
-  /** The module of Redis that has these commands, if clients look for it in MODULE LIST. */
+  /** The Redis module that provides these commands, if clients look for it in MODULE LIST. */
   readonly module?: string;
   /** Subcommands of TGCACHE. */
   readonly subcommands?: readonly (LocalSpec | SessionReadSpec)[];
@@ -79,14 +84,14 @@ export interface Extension {
   readonly info?: readonly InfoAddition[];
   /** Further sources of clients. */
   readonly listeners?: readonly ClientListener[];
-  /** Periodic work (periodic-checks.ts). An exception ends the node, unless Faults guards it. */
+  /** Periodic work (periodic-checks.ts). An exception stops the node, unless Faults guards it. */
   readonly checks?: readonly (() => void)[];
   /** Returns what is wrong now. It is called every second, so it must be cheap. */
   findings?(): readonly Finding[];
   notices?(): readonly Notice[];
-  /** Returns the size of what it derives from the keys, which is a part of `used_memory`. */
+  /** Returns the size of the data that it derives from keys, which counts toward `used_memory`. */
   usedBytes?(): number;
-  /** Returns the parts of that size that move to another shard with a hash slot. */
+  /** Returns how much of `usedBytes` would migrate to another shard with each hash slot. */
   slotBytes?(): readonly { slot: number; bytes: number; isComplete: boolean }[];
   /** Returns the names of its indexes whose keys may be in several hash slots. */
   indexesAcrossSlots?(): readonly string[];

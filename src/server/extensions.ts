@@ -1,4 +1,4 @@
-/** The extensions of one server, and what they have added together. */
+/** Holds a server's extensions, so that other parts can use them as a group. */
 
 import { assert } from '../errors.js';
 import type { Client } from './clients/client.js';

@@ -1,12 +1,13 @@
 /**
- * Reports exceptions in work that only reads, such as a key scan or a measurement. They are bugs,
- * but the replicated state and the disk are not affected. So only that work ends, not the node.
+ * Reports exceptions in read-only work, such as a key scan or a measurement. They are bugs, but
+ * they can't affect the replicated state or the disk, so only that work is aborted and the node
+ * keeps running.
  */
 import type { Clock } from '../ports.js';
 
-/** The message in the log of the node. */
+/** The message for the node's log. */
 export const faultLogText = 'internal error, after which the node continues: please report it';
-/** What clients get to know. */
+/** The message for clients. */
 export const internalError = 'internal error; see the log of the node';
 
 /** Minimum time between two reports about the same periodic work. */
@@ -14,7 +15,7 @@ const repeatMs = 60_000;
 
 export interface FaultsParts {
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  /** Writes an exception into the log. `what` names the work that has ended. */
+  /** Logs an exception. `what` describes the work that was aborted. */
   readonly onFault: (what: string, error: unknown) => void;
 }
 

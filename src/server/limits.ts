@@ -3,14 +3,14 @@ import { assert } from '../errors.js';
 import { KiB, MiB } from '../limits.js';
 
 export const serverLimits = {
-  /** Maximum number of programs of which a node remembers that they have read the slot map. */
+  /** Maximum number of programs that a node remembers as readers of the slot map. */
   mapReadersMax: 2000,
   /** Maximum number and size of one client's unanswered commands. Above it, its input is paused. */
   connectionPendingMax: 4096,
   connectionPendingBytesMax: 16 * MiB,
   /**
-   * The time for which one connection's commands run before others get their turn. Writing messages
-   * to subscribers has the same budget, and so has delivering those of other nodes.
+   * How long one connection's commands may run before other connections get a turn. The same budget
+   * applies to writing messages to subscribers, and to delivering other nodes' messages.
    */
   turnMsMax: 5,
   /**
@@ -19,9 +19,10 @@ export const serverLimits = {
    */
   connectionPendingMsMax: 50,
   /**
-   * Limits for the messages that a subscriber has got since its last turn, while the node can't
-   * write to all subscribers in time. Above the first, its publishers wait. Above the second,
-   * messages that can't wait, such as keyspace notifications, are written out of turn.
+   * Limits on the messages that have queued up for a subscriber since its last turn, which apply
+   * while the node can't keep up with all subscribers. Above the soft limit, its publishers wait.
+   * Above the hard limit, messages that can't wait, such as keyspace notifications, are written out
+   * of turn.
    */
   undeliveredBytesSoftMax: 64 * KiB,
   undeliveredBytesHardMax: 1 * MiB,
@@ -44,21 +45,22 @@ export const serverLimits = {
   /** Number of tracked keys that one step checks for disconnected clients. */
   trackingSweepKeys: 10_000,
   /**
-   * Maximum number of entries in the tracking table for which clients that must empty their caches
-   * are told each key. With more, that would delay other clients, and one message stands for all.
+   * When clients must empty their caches, each key is invalidated by name if the tracking table has
+   * at most this many entries. Beyond that it would delay other clients, so a single message
+   * invalidates everything.
    */
   namedInvalidationsMax: 100_000,
   /** Maximum number of hosts and libraries from which a node expects Sentinel clients. */
   replicaReadersMax: 10_000,
   /**
-   * Maximum size of the names of fields in the keyspace notifications of one command, each counted
-   * with its key and an overhead. Events beyond it are published without their fields.
+   * Maximum total size of the field names in one command's keyspace notifications. Each name counts
+   * together with its key and an overhead. Further events are published without fields.
    */
   eventFieldBytesMax: 64 * MiB,
   /**
-   * Limits of a client's unread replies. Above the soft limit its reads wait, with at most
-   * `connectionUnreadInputMax` of its input. At the hard limit it is disconnected, whatever the
-   * settings say.
+   * Limits on a client's unread replies. Above the soft limit, its reads are held back until
+   * `connectionUnreadInputMax` of input has built up. At the hard limit, it is disconnected
+   * regardless of the settings.
    */
   connectionOutputSoftMax: 1 * MiB,
   connectionUnreadInputMax: 64 * MiB,
@@ -68,9 +70,9 @@ export const serverLimits = {
    * replies. Above it, its socket is paused.
    */
   connectionHeldBytesMax: 64 * KiB,
-  /** Maximum number of clients that are remembered for the history of keys. */
+  /** Maximum number of clients that are remembered so that a key's history can identify them. */
   sendersMax: 20_000,
-  /** Length of the names that clients give themselves, and of a key or channel in ACL LOG. */
+  /** Maximum length of a client's name, and of a key or channel in ACL LOG. */
   clientNameBytesMax: 4 * KiB,
   aclLogNameBytesMax: 1 * KiB,
   /** Total length of the arguments of a command that MONITOR shows. */
@@ -94,13 +96,11 @@ export const serverLimits = {
   closedStuckMsMax: 60_000,
   /** Maximum number of API tokens in the cluster. Each of them is part of every snapshot. */
   tokensMax: 1000,
-  /**
-   * Maximum number of remembered logouts of browsers. Above it, all browsers have to log in again.
-   */
+  /** Maximum number of stored browser logouts. Beyond it, all browsers have to log in again. */
   logoutsMax: 1000,
   /** Maximum number of changes in the history of a user. */
   userChangesMax: 16,
-  /** A change of a user is late after this time, by which the clocks of shards may differ. */
+  /** A change to a user counts as late after this long, which allows for shards' clock skew. */
   lateChangeMs: 1000,
 } as const;
 

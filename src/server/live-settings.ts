@@ -1,6 +1,6 @@
 /**
- * The settings that the server needs while it handles commands, as numbers. They are read from the
- * settings table periodically and after each CONFIG SET, not for each command.
+ * Caches the settings that the server needs while handling commands, in parsed form. They are
+ * reread periodically and after each CONFIG SET, so that commands don't have to look them up.
  */
 
 import { getHeapStatistics } from 'node:v8';

@@ -1,4 +1,4 @@
-/** The specification of commands that a node answers itself, without the log. */
+/** Specifies local commands, which a node answers itself without using the log. */
 
 import type { SessionReadSpec } from '../group/group.js';
 import type { Args } from '../resp/args.js';
@@ -9,8 +9,8 @@ import type { Client, Stall } from './clients/client.js';
 import type { LocalCommand } from './clients/session.js';
 
 /**
- * Undefined if the reply was written. A stall if the same command must run again later. A promise
- * if the reply will be in `client.reply` when it resolves.
+ * The result of running a local command: undefined if it has written its reply, a stall if it must
+ * run again later, or a promise that resolves once the reply is in `client.reply`.
  */
 export type Outcome = void | Stall | Promise<void>;
 
@@ -18,7 +18,7 @@ export type Outcome = void | Stall | Promise<void>;
 export type Subcommand = LocalSpec | KeyspaceSpec | SessionReadSpec;
 
 export interface LocalSpec extends LocalCommand {
-  /** The arguments that are channels, for ACL checks as in Redis. Unsubscribing needs no right. */
+  /** The arguments that are channels, for ACL checks. As in Redis, anyone may unsubscribe. */
   readonly channels?: ChannelSpec;
   /**
    * The arguments that are shard channels. COMMAND reports them as keys with the flag `not_key`.
@@ -29,7 +29,8 @@ export interface LocalSpec extends LocalCommand {
   /** True if TGCACHE ONCE may contain the command, which handles `args.attempt` itself. */
   readonly takesAttempt?: boolean;
   /**
-   * The full name of the command whose rights this subcommand needs. No rule can name this one.
+   * The full name of the command whose ACL rules apply to this subcommand. Rules can't refer to
+   * this subcommand directly.
    */
   readonly ruledAs?: string;
   /**
@@ -37,8 +38,8 @@ export interface LocalSpec extends LocalCommand {
    */
   readonly oneCommand?: boolean;
   /**
-   * Returns the command of the keyspace that runs in place of this one with these arguments, or
-   * null. In a transaction, no command can wait.
+   * Returns the keyspace command to run instead for these arguments, or null. `isQueued` is true
+   * inside a transaction, where commands can't block.
    */
   readonly keyspaceSpec?: (args: Args, isQueued: boolean) => KeyspaceSpec | null;
   /** Subcommands by lower-case name. `run` is for the command without a subcommand. */
@@ -124,8 +125,8 @@ export function container(
   const own = local(name, alone === undefined ? -2 : -1, described, alone ?? refuse);
   const helpAcl = own.acl.filter((category) => helpCategories.includes(category));
   const shared = { acl: helpAcl, flags: helpFlags, group: own.group, since: own.since };
-  // A subcommand of the keyspace already knows its container, and must remain the object that the
-  // log refers to.
+  // A keyspace subcommand already knows its container. It must not be copied, because the log
+  // refers to that very object.
   const parts = subcommands.map((sub) => (sub.kind === 'local' ? partOf(own, sub) : sub));
   const help = { ...helpOf(name, shared, parts), container: name };
   const subs = new Map([...parts, help].map((spec) => [spec.name, spec]));

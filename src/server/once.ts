@@ -1,12 +1,12 @@
 /**
- * Parses TGCACHE ONCE session number command [arg ...]. The inner command is handled as if it had
- * been sent alone, together with the attempt, which is the session and the number.
- * statemachine/parts/once/ ensures that it is applied once. Reads do not need that and are simply
- * executed.
+ * Parses TGCACHE ONCE session number command [arg ...], which makes it safe to retry a write. The
+ * session and the number together are called the attempt. The inner command is handled as if it had
+ * been sent alone, and statemachine/parts/once/ uses the attempt to apply it only once. Reads don't
+ * need that, and are simply executed.
  *
- * A session belongs to a user: its name ends in a mark that is derived from the name of the user.
- * The mark is checked here, so the log does not need to know the user. A dot before the mark says
- * that all members understand `number:oldest`, so clients may use it in this session.
+ * A session belongs to a user: its name ends in a mark, which is a short hash of the user's name.
+ * The mark is checked here, so the log doesn't need to know the user. A dot before the mark means
+ * that all members understand `number:oldest`, so clients may use that form in this session.
  */
 
 import { createHash } from 'node:crypto';

@@ -1,6 +1,6 @@
 /**
- * Runs the periodic checks of the server: often while there are clients, seldom otherwise, so that
- * an idle node seldom wakes up.
+ * Runs the server's periodic checks. They run less often while there are no clients, so that an
+ * idle node rarely wakes up.
  */
 import type { Clock } from '../ports.js';
 
@@ -27,8 +27,8 @@ export class PeriodicChecks {
   }
 
   /**
-   * Switches to the short interval when the first client connects. With one connection per page,
-   * every client may be the first, so this runs the checks only if they are due.
+   * Switches to the short interval when the first client connects. An application that opens a
+   * connection per web page may trigger this constantly, so the checks only run if they are due.
    */
   speedUp(): void {
     if (!this.isSlow) return;

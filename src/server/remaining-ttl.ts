@@ -1,9 +1,9 @@
-/** The remaining TTL of keys in answers that no command of the keyspace gives, such as lists. */
+/** Computes TTLs for responses that don't come from a keyspace command, such as key listings. */
 import type { Group } from '../group/group.js';
 
 /**
- * Returns the TTL of the key in a slot in ms, or null if it has none. It is at least 1, because
- * programs set it again, and there 0 is no TTL.
+ * Returns the remaining TTL of a keyspace record, or null if it has none. The result is at least 1
+ * ms, because programs may write it back, and 0 would then mean no TTL.
  */
 export function remainingTtlMs(
   group: Pick<Group, 'keyspace' | 'clockMs'>,

@@ -1,6 +1,6 @@
 /**
- * Creates the parts that serve the clients of a node, each after the parts that it uses. Every part
- * names what it uses in an interface in its own file.
+ * Assembles the parts that serve a node's clients, in dependency order. Each part declares its
+ * dependencies in an interface in its own file.
  */
 
 import type { ClusterSubscribers, MessageBroadcast } from '../group/cluster-subscribers.js';
@@ -84,19 +84,19 @@ export interface ServerOptions {
   readonly peerRpc: PeerRpc;
   readonly clusterListeners: ClusterSubscribers;
   readonly certificates: () => readonly CertificateFacts[];
-  /** Called with an exception that has ended the work `what`, but not the node (faults.ts). */
+  /** Called with an exception that aborted the work `what` but not the node (faults.ts). */
   readonly onFault: (what: string, error: unknown) => void;
   /** Writes a warning for the operator to the log. */
   readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
-  /** Writes what an operator has done into the log of the node. */
+  /** Records an operator's action in the node's log. */
   readonly onNotice: (fields: object, text: string) => void;
   /** Writes a log message of a script, with the level given to redis.log(). */
   readonly onScriptLog: (level: number, text: string) => void;
 }
 
-/** The parts of the server. Extensions use them, and name those that they use. */
+/** The server's parts. Each extension declares the ones that it uses. */
 export interface Server extends ServerOptions, ReturnType<typeof createParts> {
-  /** Fills the table of commands. Call it once, before start(), also without any extension. */
+  /** Fills the command table. Call it once before start(), even if there are no extensions. */
   extend(extensions: readonly Extension[]): void;
   /**
    * Resolves when clients can connect to these listeners and to those of the extensions. With
@@ -163,7 +163,7 @@ async function start(
   ]);
 }
 
-/** The periodic checks, in their order. An exception in a guarded one does not end the node. */
+/** Returns the periodic checks in order. An exception in a guarded one doesn't stop the node. */
 function ownChecks(server: Server): readonly (() => void)[] {
   const { clock, live, stats, report, clientScheduler } = server;
   const { acl, machineUsage, maintenance, tracking, faults } = server;
@@ -310,7 +310,7 @@ function createBasics(options: ServerOptions) {
   };
 }
 
-/** What measures the clients and their commands. */
+/** Creates the parts that measure clients and their commands. */
 function createMetrics(
   options: ServerOptions,
   { live, clients, activeClients, extensions, table }: Basics,
@@ -343,7 +343,7 @@ function createMetrics(
   };
 }
 
-/** What sends messages to clients without a request. */
+/** Creates the parts that send unsolicited messages to clients. */
 function createPushes(
   options: ServerOptions,
   { live, clients, deliveries }: Basics,

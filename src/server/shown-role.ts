@@ -1,8 +1,9 @@
 /**
- * Decides whether this node calls itself a master. With `cluster-enabled no` every node does,
- * because some programs write only to masters. But Sentinel clients refuse a replica that says so,
- * and nothing marks their connections. They ask for the replicas just before they connect, so the
- * node that is asked announces them, and followers show their real role to such connections.
+ * Decides whether this node reports its role as master. With `cluster-enabled no`, every node does,
+ * because some programs only write to masters. But Sentinel clients reject a replica that claims to
+ * be a master, and their connections look like any other. They do ask for the list of replicas just
+ * before they connect, so the node that they ask announces them to its peers. Followers then report
+ * their real role to new connections that match the announcement.
  */
 import type { Group } from '../group/group.js';
 import type { Clock } from '../ports.js';
@@ -18,14 +19,14 @@ export interface ShownRoleParts {
   readonly clusterRpc: ClusterRpc;
 }
 
-/** Time in which an announced client connects and checks the role. */
+/** How long an announced client has to connect and check the role. */
 const expectedMs = 5000;
 /** Maximum time to wait for other nodes. Clients give a sentinel little time for its answer. */
 const announceMsMax = 400;
 
 /**
- * Returns the names by which a client is recognized, the best one first. Its address may differ
- * from node to node. Programs add their own suffixes to the name of a library.
+ * Returns the marks that identify a client, most reliable first. The library comes first because a
+ * client's address may differ between nodes. Suffixes that programs add to its name are dropped.
  */
 function marksOf({ session, host }: Client): readonly string[] {
   const library = /^[^(]{1,64}/.exec(session.libraryName);

@@ -1,4 +1,4 @@
-/** Stops the server so that clients lose nothing. */
+/** Shuts the server down gracefully, so that clients don't lose any work. */
 
 import type { Group } from '../group/group.js';
 import type { Clock } from '../ports.js';
@@ -31,17 +31,17 @@ interface ShutdownParts {
   readonly extensions: Extensions;
 }
 
-/** A client that has had no command running for so long has probably finished its task. */
+/** A client that has been idle for this long has probably finished its task. */
 const pauseMs = 50;
 /** Clients that do not pause are closed after this time. */
 const busyMsMax = 500;
-/** Maximum wait for the receipt of a job. Another shard passes on no job that is older. */
+/** Maximum wait for a client to acknowledge a job. Other shards don't pass on older jobs. */
 const awaitedMsMax = 5000;
 
 /**
- * Closes the ports, ends the waits for jobs, lets short-lived connections finish, and lets clients
- * move to another node (maintenance.ts). Then stops accepting commands, waits at most `drainMs` for
- * the replies to pending ones, and closes all connections.
+ * Closes the ports, releases blocked workers, lets short-lived connections finish, and lets clients
+ * move to another node (clients/maintenance.ts). Then stops accepting commands, waits up to
+ * `drainMs` for the pending ones to be answered, and closes all connections.
  */
 export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<void> {
   const { clients, connections, maintenance } = parts;
@@ -50,13 +50,13 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   await parts.deferredListeners.cancel();
   await connections.leave();
   const closed = connections.close();
-  // Commands that waited for another leader are answered, because there is one.
+  // Commands that were waiting for a new leader can be answered now.
   parts.clientScheduler.wakeParked();
   parts.tracking.leave();
   maintenance.leave();
   const dismiss = (client: Client) => {
     if (isAwaited(parts, client)) return;
-    // A node that is still the leader has no other one to which a client could move.
+    // If this node is still the leader, there is no other leader for a client to move to.
     if (parts.group.isLeader || !maintenance.canLeave(client)) client.finish();
   };
   await blockingWrites?.dismissAll(dismiss, drainMs);
@@ -80,7 +80,7 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   await closed;
   cancel();
   await blockingWrites?.settleAll(drainMs);
-  // Until here the checks end waits, and log again what has failed.
+  // The checks had to run until now, because they end waits and retry failed log writes.
   parts.checks.stop();
   parts.stats.loopDelay.watch(false);
 }
@@ -126,8 +126,9 @@ async function finishAll(parts: ShutdownParts): Promise<void> {
 }
 
 /**
- * Dismisses each client when it pauses, so that commands that belong together are not torn apart.
- * Sidekiq, for example, loses a job if its connection ends while it moves the job to a queue.
+ * Dismisses each client when it goes idle, so that a sequence of related commands isn't cut in
+ * half. Sidekiq, for example, loses a job if its connection closes while it moves the job to a
+ * queue.
  */
 async function dismissAtPauses(
   { clock, extensions }: ShutdownParts,

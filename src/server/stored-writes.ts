@@ -21,8 +21,8 @@ export interface StoredWrites {
   /** At least this number of replicas have the writes. */
   readonly replicas: number;
   /**
-   * Waits a little and counts again, for the nth time from 0 on. Resolves to false if this node can
-   * no longer know the number.
+   * Waits briefly and counts again. `nth` is the number of earlier calls. Resolves to false if this
+   * node can no longer determine the count.
    */
   refresh(nth: number, untilMs: number): Promise<boolean>;
 }
@@ -41,7 +41,7 @@ export function countReplicas(group: Group, index: number): number | undefined {
   return replicaNodes(group).filter(({ offset }) => offset >= index).length;
 }
 
-/** Returns the writes of the client that were answered until now. */
+/** Starts counting the replicas that have all the client's acknowledged writes. */
 export function storedWrites(parts: StoredWritesParts, client: Client): StoredWrites {
   return parts.group.isLeader ? new AtLeader(parts) : new AtFollower(parts, client);
 }
@@ -70,7 +70,7 @@ class AtLeader implements StoredWrites {
 
 class AtFollower implements StoredWrites {
   private readonly index: number;
-  /** A majority has stored each answered write, so this is right if the leader does not respond. */
+  /** Starts at the count that a majority guarantees, in case the leader doesn't respond. */
   replicas: number;
 
   constructor(
