@@ -1,6 +1,7 @@
 /**
- * Chooses the addresses that other nodes and clients get for this node. A node that listens on all
- * addresses (0.0.0.0, ::) advertises the address in another option, or the address of the machine.
+ * Chooses the addresses that this node advertises to peers and clients. A wildcard listen address
+ * (0.0.0.0 or ::) can't be advertised, so the node uses an IP address from one of its other
+ * options, or else one of the machine's addresses.
  */
 import net from 'node:net';
 import os from 'node:os';

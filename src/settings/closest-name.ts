@@ -12,12 +12,15 @@ export function closestName(name: string, known: readonly string[]): string | nu
     : null;
 }
 
-/** Ignores upper case and separators, which are the most frequent errors. */
+/** Removes differences in case and separators, which are the most common mistakes. */
 function plain(name: string): string {
   return name.toLowerCase().replace(/[^a-z0-9]/g, '');
 }
 
-/** Returns the number of letters to insert, delete, replace or swap with the next one. */
+/**
+ * Returns the Damerau-Levenshtein distance (optimal string alignment): the number of insertions,
+ * deletions, substitutions and swaps of adjacent letters that turn `a` into `b`.
+ */
 function distance(a: string, b: string): number {
   const rows = [Array.from({ length: b.length + 1 }, (_, at) => at)];
   for (let i = 1; i <= a.length; i++) {

@@ -9,7 +9,7 @@ import { settingsTable } from './settings-table.js';
 const settingNames = settingsTable.map(({ name }) => name);
 const allNames: readonly string[] = [...nodeOptions.map(({ name }) => name), ...settingNames];
 
-/** Names in redis.conf, and the option with the same purpose here. */
+/** Maps redis.conf names to the tgcache option that has the same purpose. */
 const namesInRedis: ReadonlyMap<string, string> = new Map([
   ['bind', 'client-listen'],
   ['port', 'client-listen'],

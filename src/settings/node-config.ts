@@ -29,7 +29,7 @@ export interface NodeConfig {
   readonly dataDir: string;
   readonly clientListen: HostPort;
   /**
-   * The port for clients with TLS, or null. If it is that of clientListen, there is no plain one.
+   * The address for TLS clients, or null. If it equals `clientListen`, there is no plaintext port.
    */
   readonly clientTlsListen: HostPort | null;
   readonly peerListen: HostPort;
@@ -38,8 +38,8 @@ export interface NodeConfig {
   /** Whether the HTTP address was configured. If it was, the node must not start without HTTP. */
   readonly httpIsAsked: boolean;
   /**
-   * The addresses that clients and other nodes get. The default is the listen address, but never
-   * 0.0.0.0 or ::.
+   * The addresses that are advertised to clients and other nodes. Each defaults to its listen
+   * address, but is never 0.0.0.0 or ::.
    */
   readonly clientAdvertise: HostPort;
   /** The address for clients with TLS, or null if the node has no port for them. */
@@ -58,14 +58,15 @@ export interface NodeConfig {
   /** "LAT,LON" in degrees. */
   readonly location: string | null;
   readonly settings: Settings;
-  /** Messages about the configuration for the operator. Those about settings are in `settings`. */
+  /** Messages for the operator about these options. `settings` has its own messages. */
   readonly notes: readonly Note[];
 }
 
 /**
- * Options of `tgcache-node start` that are not settings. The file and the environment accept them
- * too. --help shows `value` after the name. Options with `mayBeEmpty` have no default and are
- * optional. Those with `isFlag` have no value on the command line, and yes or no elsewhere.
+ * The options of `tgcache-node start` that aren't settings. They can also be given in the file or
+ * the environment. --help shows `value` after the name. Options with `mayBeEmpty` are optional and
+ * have no default. Options with `isFlag` take no value on the command line, and yes or no
+ * elsewhere.
  */
 export const nodeOptions = [
   {
@@ -163,8 +164,8 @@ export const peerPortOffset = 10_000;
 export const httpPortOffset = 1000;
 
 /**
- * Builds the configuration of a node. `given` contains the strongest source first, `machine` the
- * addresses of this machine. Throws TgError BAD_CONFIG.
+ * Builds a node's configuration. `given` is ordered by precedence, highest first, and `machine`
+ * lists this machine's addresses. Throws TgError BAD_CONFIG.
  */
 export function nodeConfig(given: readonly Given[], machine: readonly string[] = []): NodeConfig {
   const option = (name: NodeOption) => given.find((candidate) => candidate.name === name);
@@ -242,7 +243,7 @@ function addresses(
   return { ...listens, httpIsAsked, ...advertised, ...tls, notes };
 }
 
-/** Port 0 means, as `port 0` in Redis, that clients connect only to `tls-port`. */
+/** Port 0 means that clients can only connect to `tls-port`, like `port 0` in Redis. */
 function clientAddress(given: Given | undefined, tlsPort: number): HostPort {
   if (given === undefined) return { host: '127.0.0.1', port: defaultClientPort };
   const isTlsOnly = tlsPort > 0 && /:0+$/.test(given.value);
@@ -251,7 +252,7 @@ function clientAddress(given: Given | undefined, tlsPort: number): HostPort {
   );
 }
 
-/** Returns the advertised addresses of a node with a port for TLS. */
+/** Returns the addresses to advertise to plaintext and TLS clients. */
 function tlsAddresses(
   given: Given | undefined,
   plain: HostPort,
@@ -372,7 +373,7 @@ function withoutVote(
   return { isSpare, isLearner };
 }
 
-/** Reads an option that only nodes without a vote can have. */
+/** Parses `spare` or `learner`, neither of which an initial member can be. */
 function isChosen(given: Given | undefined, isFirstMember: boolean): boolean {
   if (given === undefined || /^(no|off|false|)$/i.test(given.value)) return false;
   const { name, value, from } = given;

@@ -1,9 +1,9 @@
 /**
- * Redis settings that tgcache accepts although they change nothing. Their purpose is always
- * fulfilled: every acknowledged write is in the log, eviction takes no samples, scripts end by
- * themselves before other clients would get BUSY, and all values are stored compactly. Scripts and
- * clients set these settings, so CONFIG SET stores them and CONFIG GET returns them. A value that
- * promises more than this node can provide is refused with the reason.
+ * Redis settings that tgcache accepts but that have no effect, because scripts and clients set
+ * them. tgcache already meets their purpose: every acknowledged write is in the log, eviction
+ * doesn't sample, Lua scripts end before other clients would get BUSY, and all values are stored
+ * compactly. CONFIG SET stores these settings and CONFIG GET returns them. A value that promises
+ * more than this node can provide is refused with an explanation.
  */
 
 import type { SettingsAccess } from './settings-access.js';
@@ -91,7 +91,7 @@ const metSettings = new Map<string, MetSetting>([
   ['stop-writes-on-bgsave-error', yes],
   ['stream-node-max-bytes', size(4096, 0)],
   ['stream-node-max-entries', whole(100, 0, wholeMax)],
-  // Keys are exchanged with elliptic curves, which need no file. The server's ciphers come first.
+  // Key exchange uses elliptic curves, which need no file, and the server's cipher order wins.
   ['tls-dh-params-file', { default: '', refusal: () => null }],
   ['tls-prefer-server-ciphers', yes],
   ['tls-session-cache-size', whole(20_480, 0)],

@@ -16,8 +16,8 @@ import {
 import path from 'node:path';
 
 /**
- * Other users cannot read the new file before it has its `mode`, because it may contain passwords.
- * If root replaces the file of another user, it still belongs to that user.
+ * The file may contain passwords, so the new one is private until its `mode` is set. If root
+ * replaces another user's file, that user remains the owner.
  */
 export function replaceFile(file: string, text: string | Uint8Array, mode: number): void {
   const newFile = `${file}.new`;

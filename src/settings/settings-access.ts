@@ -5,7 +5,7 @@
 export interface SettingsAccess {
   /** Returns the value in the format of CONFIG GET, or null if there is no such setting. */
   redisValue(name: string): string | null;
-  /** The values of flags, environment and file. */
+  /** The values from flags, the environment and the configuration file. */
   readonly configured: ReadonlyMap<string, string>;
   /** Returns the text that this node was last given for a setting, before it was normalized. */
   requested(name: string): string | null;
@@ -14,7 +14,7 @@ export interface SettingsAccess {
   set(name: string, value: string): string | null;
   /** Checks that the current values are compatible. Returns an error text, or null if they are. */
   conflict(): string | null;
-  /** Returns whether setting the same value again has an effect, as the value names a file. */
+  /** Returns whether the value is a path, in which case setting it again reloads the file. */
   isFile(name: string): boolean;
   /** Logs a remark for the operator about a valid value, if there is one. */
   remark(name: string, value: string): void;
@@ -28,8 +28,8 @@ export function bytesOfSetting(value: string): string {
 }
 
 /**
- * Converts bytes, written as latin1, to a setting. Returns null if they are not UTF-8 and could not
- * be stored in a file.
+ * The inverse of bytesOfSetting(). Returns null if the bytes aren't valid UTF-8, because they
+ * couldn't be stored in the configuration file.
  */
 export function settingOfBytes(bytes: string): string | null {
   const value = Buffer.from(bytes, 'latin1').toString();

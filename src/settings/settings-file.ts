@@ -1,7 +1,8 @@
 /**
- * Reads the YAML file of settings at the start, and updates it for CONFIG REWRITE. Some characters
- * have a special meaning in YAML that people do not expect, for example in a password. So a value
- * that YAML reads differently from what is written is refused, unless it can have only one meaning.
+ * Reads the YAML configuration file at startup, and updates it for CONFIG REWRITE. YAML gives some
+ * characters a special meaning that people don't expect, such as a # in a password. So if YAML
+ * would read a value differently from how it is written, it is refused unless the intent is
+ * unambiguous.
  */
 import { readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -11,7 +12,7 @@ import { replaceFile } from './replace-file.js';
 import { badConfig, type Given, isSecret } from './settings.js';
 import { decodeText, type TextFile } from './text-file.js';
 
-/** Loads the parser, which takes 0.05 s, only if there is a file. */
+/** Loads the parser lazily, because that takes 50 ms and there may be no file. */
 const yaml = (): typeof import('yaml') => createRequire(import.meta.url)('yaml');
 
 /** Throws TgError BAD_CONFIG with file and line. */
@@ -75,8 +76,8 @@ class Source {
   }
 
   /**
-   * Throws an error that names the cause. The messages of the YAML parser rarely do, and may quote
-   * a password.
+   * Throws an error that explains the first syntax error, if any. The YAML parser's own messages
+   * rarely explain the cause, and may quote a password.
    */
   private refuseFaults(): void {
     const [fault] = [...this.document.errors].sort((a, b) => a.pos[0] - b.pos[0]);
@@ -124,8 +125,8 @@ class Source {
   }
 
   /**
-   * Finds the first line that begins with the name of a setting but is no `name: value` in the same
-   * column as the others.
+   * Returns an error for the first line that starts with a setting's name but isn't in the form
+   * `name: value`, or isn't aligned with the other lines. Returns null if there is no such line.
    */
   private malformedLine() {
     let column: number | null = null;

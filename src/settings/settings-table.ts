@@ -30,13 +30,13 @@ export interface Setting {
    * Keeps the value out of error messages and logs, and with `from-clients` also out of CONFIG GET.
    */
   readonly secret?: 'from-logs' | 'from-clients';
-  /** True if the value names a file or folder. It is read again when the setting is set again. */
+  /** True if the value is a file or directory path. Setting it again reloads the contents. */
   readonly isFile?: true;
-  /** Merges a new value that has only some of its parts with the previous value. */
+  /** Merges a partial new value into the previous value. */
   readonly merge?: (previous: string, given: string) => string;
   /**
-   * Returns a remark for the operator about a valid value, without the name of the setting, or
-   * null.
+   * Returns a warning for the operator about a valid value, or null. The caller prepends the
+   * setting's name.
    */
   readonly remark?: (given: string) => string | null;
 }
@@ -203,8 +203,8 @@ const policyAliases: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Parts of key names, separated by spaces or commas. `%` and two digits stand for any byte, so the
- * value is ASCII.
+ * A list of key prefixes or patterns, separated by spaces or commas. Any byte can be
+ * percent-encoded, as in %20, and the normalized value is always ASCII.
  */
 function nameList(what: 'prefixes' | 'patterns', countMax: number): Schema {
   const escapes = '%20 for a space and %25 for a percent sign';
@@ -220,7 +220,7 @@ function nameList(what: 'prefixes' | 'patterns', countMax: number): Schema {
     );
 }
 
-/** Each of these patterns is tried on every key that a client waits for. */
+/** This is low because every pattern is tried against each key that a client blocks on. */
 const queuePatternsMax = 32;
 
 function percentEncoded(text: string): string {
@@ -266,8 +266,8 @@ function secretRemark(effect: string): (given: string) => string | null {
 }
 
 /**
- * Accepts only the empty value. So a file written for Redis gets a clear error, and CONFIG GET
- * lists the setting.
+ * The schema for an unsupported setting, which only accepts '' and the given equivalents. That way,
+ * a file written for Redis gets a clear error, and CONFIG GET still lists the setting.
  */
 function notYet(...empty: readonly string[]): Schema {
   const message = 'is not supported yet and must stay empty';

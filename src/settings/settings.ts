@@ -1,6 +1,6 @@
 /**
- * The settings of one node at runtime. Values are stored in the format of CONFIG GET, with sizes in
- * bytes. They have passed their schema, so every stored value is valid.
+ * Holds a node's current settings, and notifies other parts when they change. Values are stored in
+ * CONFIG GET's format, with sizes in bytes. Every stored value has been validated by its schema.
  */
 import { TgError } from '../errors.js';
 import { type Relation, relations, type Setting, settingsTable } from './settings-table.js';
@@ -39,7 +39,7 @@ function shown(name: string, value: string): string {
 export class Settings {
   private readonly values = new Map<string, string>();
   private readonly requests = new Map<string, string>();
-  /** The values of flags, environment and file, which CONFIG SET does not change. */
+  /** The values from flags, the environment and the file. CONFIG SET doesn't change them. */
   readonly configured: ReadonlyMap<string, string>;
   private readonly setWhileRunning = new Set<string>();
   private readonly ceilings = new Map<string, number>();
@@ -51,8 +51,8 @@ export class Settings {
   private note: (note: Note) => void = (note) => this.notes.push(note);
 
   /**
-   * `given` contains the strongest source first. Overridden values are checked too. Throws TgError
-   * BAD_CONFIG.
+   * `given` is ordered by precedence, highest first. Overridden values are validated too. Throws
+   * TgError BAD_CONFIG.
    */
   constructor(given: readonly Given[] = []) {
     for (const { name, default: byDefault } of settingsTable) this.values.set(name, byDefault);
@@ -91,7 +91,9 @@ export class Settings {
     return isHidden ? '' : (this.values.get(name) ?? null);
   }
 
-  /** Returns the own or the shared settings that differ from their default, without secrets. */
+  /**
+   * Returns the non-default settings with secrets hidden: either this node's or the shared ones.
+   */
   describe(areShared = false): Readonly<Record<string, string>> {
     const changed = [...this.values].filter(
       ([name, value]) =>
@@ -127,8 +129,8 @@ export class Settings {
   }
 
   /**
-   * Limits a setting to what the machine allows, also for later CONFIG SET. Returns true if the
-   * current value was reduced.
+   * Caps a setting at what the machine allows, including for later CONFIG SET calls. Returns true
+   * if the current value had to be lowered.
    */
   hold(name: string, most: number): boolean {
     this.ceilings.set(name, most);
@@ -142,12 +144,12 @@ export class Settings {
     return this.requests.get(name) ?? null;
   }
 
-  /** Returns whether a flag, the environment or the file has the setting. */
+  /** Returns whether the setting was given in a flag, the environment or the file. */
   isGiven(name: string): boolean {
     return this.configured.has(name);
   }
 
-  /** Replaces the default of a setting by a valid value that the node has found at its start. */
+  /** Replaces a setting's default with a value detected at startup, which must be valid. */
   adopt(name: string, value: string): void {
     this.values.set(name, value);
   }
@@ -208,14 +210,14 @@ export class Settings {
   }
 
   /**
-   * Has `run` check and apply new values of these settings, for example files that they name. It
-   * returns an error text, or null if the values are in effect.
+   * Registers `run` to validate and apply new values of these settings, for example by loading the
+   * files that they refer to. It returns an error text, or null if the values are in effect.
    */
   addCheck(names: readonly string[], run: () => string | null): void {
     this.checks.push({ names, run });
   }
 
-  /** Returns whether setting the same value again has an effect, as the value names a file. */
+  /** Returns whether the value is a path, in which case setting it again reloads the file. */
   isFile(name: string): boolean {
     return byName.get(name)?.isFile ?? false;
   }

@@ -11,7 +11,7 @@ export const commonSettings: readonly string[] = [
   'notify-keyspace-events',
 ];
 
-/** Returns a text that is equal for values with the same effect. */
+/** Normalizes a value, so that values with the same effect compare as equal. */
 export function comparable(name: string, value: string): string {
   const isList = name === 'keep-prefixes' || name === 'evictable-queues';
   return isList ? value.split(' ').sort().join(' ') : value;

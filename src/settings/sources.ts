@@ -1,6 +1,6 @@
 /**
- * Collects the settings from flags, the environment and the file, with the strongest source first.
- * Each value keeps its source for error messages. Names are checked here, values later.
+ * Collects settings from flags, the environment and the file, in that order of precedence. Each
+ * value records its source for error messages. Names are validated here, and values later.
  */
 import { checkName, checkSettingName } from './known-names.js';
 import { badConfig, type Given } from './settings.js';
@@ -52,8 +52,9 @@ export function parseSet(text: string): Given {
 }
 
 /**
- * `cluster start` tells its nodes in this variable how many share the machine. It is no setting,
- * because a share is still only a detected limit, and older releases refuse unknown settings.
+ * `cluster start` uses this variable to tell its nodes how many of them share the machine. It isn't
+ * a setting, because a node's share still counts as a detected limit instead of a configured one,
+ * and because older releases refuse unknown settings.
  */
 export const localNodesVariable = 'LOCAL_TGCACHE_NODES';
 

@@ -6,7 +6,7 @@
 export interface TextFile {
   /** The text with \n as the line ending, whatever the file uses. */
   readonly text: string;
-  /** False if the file has an older encoding. `text` then contains its bytes as latin1. */
+  /** False if the file uses a legacy encoding. `text` then contains its bytes as latin1. */
   readonly isUnicode: boolean;
   /** Converts text with \n to the bytes for the file. */
   readonly encode: (text: string) => Buffer;
