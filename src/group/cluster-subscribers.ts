@@ -26,7 +26,7 @@ export interface LocalSubscribers {
   listeners(kind: SubscriptionKind, name: string): number;
 }
 
-/** The number of clients for each name. */
+/** Each table maps a channel or pattern to its number of subscribers. */
 const newTables = () => ({
   channels: new Map<string, number>(),
   patterns: new PatternIndex<number>(),
@@ -70,7 +70,7 @@ export class ClusterSubscribers {
     return count;
   }
 
-  /** The names of the whole cluster, without duplicates. */
+  /** Returns the channels or patterns that have subscribers anywhere in the cluster. */
   names(kind: SubscriptionKind): ReadonlySet<string> {
     const names = new Set(this.own?.names(kind));
     for (const tables of this.nodes.values()) {

@@ -1,10 +1,11 @@
 /**
- * The checks of a cluster with their remedies, and the list of findings for all nodes together. The
- * console, `cluster status`, the log and the alerts all show these (server/diagnosis).
+ * Defines the cluster's health checks and their remedies, and merges the nodes' findings (failed
+ * checks) into one list. The console, `cluster status`, the log and the alerts all show these
+ * findings, which come from server/diagnosis/.
  */
 import type { Finding, Notice } from './node-reports.js';
 
-/** The most urgent check comes first. The names are public, as labels of a metric. */
+/** Ordered from most to least urgent. The names are public, because they are metric labels. */
 export const remedies = {
   'lost-majority':
     'Reattach their disks. If the data is gone, stop all nodes and run tgcache-node recover ' +
@@ -100,7 +101,7 @@ export function mergeFindings(
   return [...merged.values()].sort((a, b) => rank(a) - rank(b));
 }
 
-/** Joins the equal notices of several nodes. */
+/** Merges identical notices from several nodes. */
 export function mergeNotices(all: readonly Notice[]): Notice[] {
   const merged = new Map<string, Notice>();
   for (const each of all) {

@@ -1,6 +1,6 @@
 /**
- * A histogram of durations from one microsecond to about half an hour. It has eight buckets for
- * each doubling, so a result is at most an eighth too high.
+ * A logarithmic histogram of durations from one microsecond to about half an hour. It has eight
+ * buckets per doubling, so it overestimates a duration by at most an eighth.
  */
 const bucketsPerDoubling = 8;
 const doublings = 31;

@@ -7,11 +7,11 @@ import type { LeaderTerm } from './node-reports.js';
 export const leadershipHistorySetting = 'leader-story';
 
 /**
- * What a node knows of the time before a new leader, above all of writes whose outcome it could not
- * report to its clients.
+ * What a node knows about the time before a new leader was elected, mainly the writes whose outcome
+ * it couldn't report to its clients.
  */
 export interface UncertainWrites {
-  /** The node has been in a newer term than this one since it started. */
+  /** The node's term when it started. Its counts only cover later terms. */
   readonly afterTerm: number;
   /** Number of uncertain writes, by the term in which they were logged. */
   readonly counts: readonly (readonly [term: number, count: number])[];
@@ -38,8 +38,9 @@ function isUncertainWrites(answer: unknown): answer is UncertainWrites {
 }
 
 /**
- * Returns the number of writes that were lost with a leader, according to the answers of the nodes.
- * Null if that leader has restarted since or does not respond, because then the number is unknown.
+ * Adds up the nodes' answers to find how many writes were left uncertain when a leader was
+ * replaced. Returns null if that leader has since restarted or didn't answer, because the number is
+ * then unknown.
  */
 export function countUncertainWrites(
   { leader, term }: LeaderTerm,

@@ -1,4 +1,4 @@
-/** The limits of what a node knows about other nodes. */
+/** Limits how much a node stores about other nodes. */
 
 export const groupLimits = {
   /** Maximum number of channels, patterns or shard channels that are kept for each other node. */

@@ -1,9 +1,9 @@
 /**
- * A short number for the log of a cluster. Positions that clients keep contain it, so that those of
- * another cluster are recognized.
+ * Derives a short number from a cluster's ID to identify its log. The log positions that clients
+ * keep include this number, so that a position from another cluster can be detected.
  */
 
-/** Number of different numbers. */
+/** Log numbers range from 0 up to, but not including, this value. */
 export const logs = 1000;
 
 export function logNumber(clusterId: string | null): number {

@@ -1,7 +1,7 @@
 /**
- * The view of the log for operators, available at any node: the entries as this node has them, and
- * which nodes have them on disk, which only the leader knows. Only the entries that are shown are
- * copied.
+ * Provides the operators' view of the log, which any node can serve. It combines this node's own
+ * entries with what only the leader knows: which nodes have them on disk. Only the entries that are
+ * shown are copied.
  */
 
 import { limits } from '../limits.js';
@@ -43,14 +43,14 @@ export interface LogReport {
   unixMsOf(index: LogIndex, stampMs: number): number;
   /** Returns null if the entry is not in memory. */
   entryAt(index: LogIndex): Entry | null;
-  /** Call it for an entry that is read after this event loop iteration. */
+  /** Call this for an entry that will still be read after this event loop iteration. */
   keep(entry: Entry): void;
   /** Returns the milestones, newest first. */
   milestones(): readonly LogMilestone[];
   notesOf(index: LogIndex): EntryNotes | null;
   /** The longest commit time among the last entries; null if unknown. */
   readonly slowestMs: number | null;
-  /** Keeps notes of each entry for the next few seconds, because a user is viewing the log. */
+  /** Records notes on every entry for the next few seconds, because someone is viewing the log. */
   watch(): void;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Writes commands of the node itself to the log, without a client. Like the name of a client's
- * command, the name of the spec is not logged.
+ * Writes the node's own commands to the log, without a client. As with clients' commands, the
+ * command name isn't stored in the log.
  */
 
 import { limits } from '../limits.js';
@@ -26,7 +26,7 @@ export class LogWriter implements Origin {
   readonly reply = new ReplyBuffer();
   /** The callbacks of the accepted commands, in the order of their replies. */
   private readonly waiting: ((reply: Buffer) => void)[] = [];
-  /** The previous command, until it is accepted or refused for good. */
+  /** Resolves once the previous command has been accepted or finally refused. */
   private accepted: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -35,8 +35,9 @@ export class LogWriter implements Origin {
   ) {}
 
   /**
-   * Writes at any node, in the order of the calls. Resolves with the reply, which may be an Error,
-   * or with the reason why the command was not accepted within `withinMs`. Then it was not done.
+   * Writes a command from any node, preserving the order of calls. Resolves with the reply, which
+   * may be an Error. If the command isn't accepted within `withinMs`, it has no effect, and this
+   * resolves with the refusal.
    */
   async write(
     spec: KeyspaceSpec,
@@ -52,8 +53,9 @@ export class LogWriter implements Origin {
   }
 
   /**
-   * Writes what this leader has decided. That holds only in its own term, so the command is neither
-   * forwarded nor tried again. Returns false if it is not accepted; otherwise `done` is called.
+   * Logs a decision that this node made as the leader. It is only valid in the current term, so it
+   * is never forwarded or retried. Returns false if it is refused, and otherwise calls `done`
+   * later.
    */
   writeAsLeader(
     spec: KeyspaceSpec,

@@ -1,26 +1,32 @@
 /**
- * What a node may do now, and why not, and which members can store entries. These are pure
- * functions, and no other code combines the conditions of a node. Their test lists all effects.
+ * Decides what a node may do right now and why, given conditions such as "loading" or "no leader".
+ * It also decides which members can store entries. These are pure functions, and no other code
+ * combines a node's conditions. Their test lists all the effects.
  */
 import type { NodeHealth } from './node-reports.js';
 
-/** The refusals that follow from the status of a node, whatever the command is (see Refusal). */
+/** The refusals that depend only on the node's status, not on the command (see Refusal). */
 export type NodeRefusal =
-  /** A check has found the data different: the client receives CLUSTERDOWN, and is closed. */
+  /** A consistency check found different data. The client gets CLUSTERDOWN, and is disconnected. */
   | 'wrong-data'
-  /** The same for a disk that has hung for seconds. */
+  /** The disk has hung for seconds. The client gets CLUSTERDOWN, and is disconnected. */
   | 'stuck'
-  /** The disk has just begun to hang: the command waits until it works or the node is stuck. */
+  /**
+   * The disk has just started to hang. The command waits until it recovers or the node is stuck.
+   */
   | 'hung-disk'
   /** Another node leads: the client receives MOVED. */
   | 'not-leader'
   /** The command waits for a short time, then the client receives LOADING. */
   | 'loading'
-  /** The same with CLUSTERDOWN. */
+  /** The command waits for a short time, then the client receives CLUSTERDOWN. */
   | 'no-leader'
-  /** The same with TRYAGAIN, as for the rest. This leader has not applied the earlier log yet. */
+  /**
+   * This leader hasn't applied the earlier log yet. For this refusal and the ones below, the
+   * command waits for a short time, then the client receives TRYAGAIN.
+   */
   | 'new-leader'
-  /** Another leader will follow, or may have been elected. */
+  /** Leadership is being transferred, or another leader may already have been elected. */
   | 'changing-leader'
   /** The applied state is too old for the command. */
   | 'catching-up'
@@ -31,7 +37,7 @@ export type NodeRefusal =
 export const readinessChecks = ['loaded', 'leader-known', 'caught-up'] as const;
 type ReadinessCheck = (typeof readinessChecks)[number];
 
-/** A refusal is null if the node may do that. */
+/** What a node's conditions mean for its work. A null refusal means that the work is allowed. */
 interface Effects {
   /** Reads that a leader or a lease confirms. */
   readonly reads: NodeRefusal | null;
@@ -40,18 +46,21 @@ interface Effects {
   /** Writes of the clients of this node. After `not-leader` they may be forwarded. */
   readonly writes: NodeRefusal | null;
   readonly forwarding: NodeRefusal | null;
-  /** Writes that followers have forwarded to this node. A sick leader still logs them. */
+  /** Writes that followers have forwarded to this node. An unhealthy leader still logs them. */
   readonly batches: NodeRefusal | null;
-  /** New readers of changes. */
+  /** New change feeds. */
   readonly feeds: NodeRefusal | null;
   /**
-   * `confirmed` logins wait for the users of the leader, and `provisional` ones do not. `local`
-   * ones are provisional too, but may see all that this node has (server/acl).
+   * `confirmed` logins wait to be checked against the leader's users, and `provisional` ones don't.
+   * `local` ones are provisional too, but may see all of this node's data
+   * (server/acl/provisional.ts).
    */
   readonly logins: 'confirmed' | 'provisional' | 'local';
-  /** True if it is no use to wait until this node has applied an entry. */
+  /** True if there is no point in waiting for this node to apply an entry. */
   readonly isStalled: boolean;
-  /** The clients that are closed, so that they move. `waiting` includes subscribers. */
+  /**
+   * Which clients are disconnected so that they move. `waiting` is blocked ones and subscribers.
+   */
   readonly closes: 'none' | 'waiting' | 'all';
 }
 
@@ -75,17 +84,22 @@ const noClients = (why: NodeRefusal) => ({ ...noReads(why), writes: why, feeds: 
 const sick = { logins: 'provisional', isStalled: true, fails: 'caught-up' } as const;
 const leaderless = { ...noWrites('no-leader'), logins: 'local', fails: 'leader-known' } as const;
 
-/** The conditions in their order of precedence: the first one that names an effect decides it. */
+/** The conditions in order of precedence. The first active one that sets an effect decides it. */
 const table = {
-  /** From a check that has found the data different, until one finds it equal. */
+  /**
+   * Lasts from a consistency check that finds this node's data different until one finds it equal.
+   */
   wrongData: { ...noClients('wrong-data'), ...sick, closes: 'all' },
-  /** The node was left behind for seconds, or its disk hung for very long, until it catches up. */
+  /**
+   * The node was left behind for seconds, or its disk hung for a long time. Lasts until it catches
+   * up.
+   */
   stuck: { ...noClients('stuck'), ...sick, closes: 'waiting' },
-  /** The state from before the start is not restored yet. */
+  /** The node is still loading its state from disk. */
   loading: { ...noClients('loading'), batches: 'loading', fails: 'loaded' },
   /** The disk hangs, and a majority continues without it. */
   leftBehind: { reads: 'hung-disk', writes: 'hung-disk', feeds: 'hung-disk', ...sick },
-  /** The disk hangs, but those of the others may too. */
+  /** The disk hangs, but the other nodes' disks may be hanging too. */
   hungDisk: { logins: 'provisional', isStalled: true },
   noCluster: { ...noReads('no-leader'), ...leaderless },
   noLeader: { reads: 'no-leader', ...leaderless },
@@ -93,14 +107,18 @@ const table = {
   starting: { fails: 'caught-up' },
   /** The applied state of this follower has not been current for seconds. */
   lagging: { fails: 'caught-up' },
-  /** Entries have waited for seconds and none is applied, whichever disk hangs. */
+  /**
+   * Entries have been waiting for seconds and none has been applied, whoever's disk is at fault.
+   */
   stalled: { logins: 'provisional', isStalled: true },
   /** A snapshot of the leader is replacing the keys. */
   installing: { localReads: 'catching-up', forwarding: 'catching-up' },
   following: noWrites('not-leader'),
   /** This leader may lack the limits, the users or the time that earlier leaders have logged. */
   newLeader: noWrites('new-leader'),
-  /** This leader prepares a transfer, was paused, or still has writes for the last leader. */
+  /**
+   * This leader is preparing a transfer, was paused, or still has writes meant for the last leader.
+   */
   held: { ...noReads('changing-leader'), ...noWrites('changing-leader') },
   transferring: noWrites('changing-leader'),
   /** The uncommitted entries have reached their limit. */
@@ -110,7 +128,7 @@ const table = {
 export type Condition = keyof typeof table;
 const allConditions = Object.keys(table) as readonly Condition[];
 
-/** A set of conditions is the sum of their bits, so that each command can afford to make one. */
+/** A set of conditions is a bitmask, which is cheap enough to compute for every command. */
 export const conditionBits = Object.fromEntries(
   allConditions.map((name, at) => [name, 1 << at]),
 ) as Readonly<Record<Condition, number>>;
@@ -132,14 +150,14 @@ export function statusOf(bits: number): NodeStatus {
 }
 
 /**
- * Returns whether a member that answers can store entries, and so counts towards a majority. One
- * that is slow, catches up or has wrong data can.
+ * Returns whether a responsive member can store entries, and so counts toward a majority. It can
+ * even if it is slow, is catching up or has wrong data.
  */
 export function canStore(health: Pick<NodeHealth, 'ailment'> | undefined): boolean {
   return health?.ailment !== 'hung-disk';
 }
 
-/** Returns those of the answering members that can store entries. */
+/** Filters the responsive members down to the ones that can store entries. */
 export function storingMembers(
   answering: Iterable<string>,
   healthOf: (id: string) => Pick<NodeHealth, 'ailment'>,

@@ -1,11 +1,11 @@
-/** The nodes of the cluster in the roles that Redis clients know. */
+/** Describes the cluster's nodes to Redis clients: their roles, IDs and usable addresses. */
 import { createHash } from 'node:crypto';
 import type { ClusterNode, Group, NodeAddress } from './group.js';
 
-/** The nodes and their addresses, and the present keys. */
+/** The part of the group that is needed to describe its nodes and its current keys to a client. */
 export type GroupView = Pick<Group, 'nodes' | 'leader' | 'isLeader' | 'keyspace'> & Partial<Caller>;
 
-/** A client, as far as it matters which port it can use. */
+/** The part of a client that determines which ports it can use. */
 interface Caller {
   /** Whether the client has connected with TLS. */
   readonly isEncrypted: boolean;
@@ -35,8 +35,8 @@ export function withTls<Node extends NodeAddress>(node: Node): Node {
 }
 
 /**
- * Returns whether the node has a port that this client can use. While the ports of a cluster are
- * changed, only some nodes have one for TLS or for plain text.
+ * Returns whether the node has a port that this client can use. While a cluster is switching to or
+ * from TLS, only some nodes have a TLS port or a plaintext port.
  */
 export function canReach(
   { isEncrypted }: Caller,
@@ -60,7 +60,7 @@ export function redisNodeId(nodeId: string): string {
   return id;
 }
 
-/** Every INFO and cluster map needs these hashes. */
+/** Caches the hashes, because every INFO and cluster map needs them. */
 const knownIds = new Map<string, string>();
 const knownIdsMax = 1000;
 
@@ -97,7 +97,7 @@ export function selfNode(group: GroupView): ClusterNode | null {
   return group.nodes().find((node) => node.self) ?? null;
 }
 
-/** Returns the id that clients see of a shard. */
+/** Returns a shard's ID as clients see it. */
 export function redisShardId(shard: string): string {
   return redisNodeId(`shard ${shard}`);
 }

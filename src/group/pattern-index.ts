@@ -1,6 +1,6 @@
 /**
- * Finds the glob patterns that match a name. Patterns are indexed by the text before their first
- * wildcard, so a name only visits those that begin like it.
+ * Finds the glob patterns that match a name. Patterns are indexed by the literal text before their
+ * first wildcard, so a lookup only tries the patterns whose prefix matches the name.
  */
 import { globMatches, latin1Bytes } from '../statemachine/api/bytes.js';
 import { PrefixIndex } from './prefix-index.js';

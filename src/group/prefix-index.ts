@@ -1,12 +1,14 @@
 /**
- * Finds the prefixes of a text among many. The cost depends on how many different lengths the
- * prefixes have, not on their number.
+ * A map that finds which of its keys are prefixes of a given text. It does one lookup per distinct
+ * key length, so the cost doesn't depend on the number of keys.
  */
 export class PrefixIndex<T> {
   private readonly values = new Map<string, T>();
   /** The number of prefixes of each length. */
   private readonly lengths = new Map<number, number>();
-  /** Length of the longest prefix. A text need not be longer to find all prefixes. */
+  /**
+   * The length of the longest prefix. Callers can truncate a text to this before calling find().
+   */
   longest = 0;
 
   get size(): number {

@@ -16,7 +16,7 @@ import type { NodeStatus } from './node-status.js';
 import type { GroupView } from './nodes.js';
 
 export const noAuth = 'NOAUTH Authentication required.';
-/** The error for commands that were checked with other users than those that the leader knows. */
+/** The error for a command that was checked against different users than the leader's. */
 export const usersChanging = 'TRYAGAIN users are being changed; the command was not executed';
 
 export const stuckError =
@@ -50,7 +50,7 @@ const transientRefusals: ReadonlySet<string> = new Set<string>([
   'unconfirmed-login',
 ]);
 
-/** Returns why a node begins no reader of changes now. Readers try again whatever the cause is. */
+/** Explains why this node can't start a change feed now. Readers retry whatever the cause. */
 export function feedRefusalCause({ feeds }: Pick<NodeStatus, 'feeds'>): string {
   if (feeds === null) return 'no leader confirmed in time that this node has all changes';
   if (feeds === 'loading') return 'this node is loading, and does not know all changes yet';
@@ -64,7 +64,7 @@ export function isTransient(refusal: Refusal): boolean {
   return transientRefusals.has(refusal);
 }
 
-/** Returns whether a client should rather look for another node than wait at this one. */
+/** Returns whether the client should look for another node instead of waiting on this one. */
 export function sendsAway(refusal: Refusal | null): refusal is 'wrong-data' | 'stuck' {
   return refusal === 'wrong-data' || refusal === 'stuck';
 }
@@ -118,8 +118,8 @@ function outOfMemory(keyspace: StreamedView): string {
 }
 
 /**
- * Returns the error for a command that is too large even to be received, or null. One that is only
- * somewhat too large is refused when it is complete, so that its connection can stay.
+ * Returns the error for a command that is too large even to receive, or null. A command of up to
+ * twice the limit is received in full and then refused, so that its connection can stay open.
  */
 export function uploadRefusal({ capacity }: StreamedView, bytes: number): string | null {
   return capacity.isTooLarge(bytes / 2) ? valueTooLargeText(capacity.valueBytesMax) : null;
@@ -185,7 +185,7 @@ export function noLeader(group: GroupView): string {
   return `CLUSTERDOWN Hash slot not served: ${why}`;
 }
 
-/** Only the empty key and about one key in 16,000 have this slot. */
+/** The slot for keyless commands. The empty key and about one key in 16,000 also hash to it. */
 const slotOfNoKey = 0;
 
 /** Returns the slot of the first key. */

@@ -1,4 +1,4 @@
-/** The values that shared settings have in a cluster, whatever its nodes were started with. */
+/** Looks up the cluster's values for shared settings, which override each node's configuration. */
 
 import {
   memoryLimitSetting,

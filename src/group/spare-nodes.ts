@@ -1,7 +1,7 @@
 /**
- * Spare nodes, and the members that they have replaced. It is a shared setting in the log, which
- * the leader keeps up to date (node/members/spares.ts). Releases that do not know it keep it and
- * treat spares as learners that stay learners.
+ * Tracks the spare nodes, and the members that they have replaced. This is a shared setting in the
+ * log, which the leader maintains (node/members/spares.ts). Older releases preserve the setting,
+ * and treat spares as learners that are never promoted.
  */
 import type { ReplacedMember } from './node-reports.js';
 
@@ -10,7 +10,7 @@ export const spareNodesSetting = 'spare-nodes';
 export interface SpareNodes {
   /** Learners that replace a lost member. */
   readonly spares: readonly string[];
-  /** The newest one last. */
+  /** Oldest first. */
   readonly replaced: readonly ReplacedMember[];
 }
 
@@ -21,8 +21,8 @@ interface Stored extends SpareNodes {
 }
 
 /**
- * Returns what the setting says. With a `clusterId`, returns nothing if another cluster wrote it,
- * as in the state of a restored backup.
+ * Parses the setting. If `clusterId` is given, the result is empty when another cluster wrote the
+ * setting, as happens after restoring a backup.
  */
 export function parseSpareNodes(text: string | null, clusterId?: string | null): SpareNodes {
   if (text === null) return none;

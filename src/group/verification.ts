@@ -1,7 +1,10 @@
-/** The result of the last comparison of the replicas, which the leader logs as a shared setting. */
+/**
+ * Defines the result of the last consistency check, which compares the replicas' data. The leader
+ * logs it as a shared setting.
+ */
 
 export const verificationSetting = 'verification';
-/** A node that differs again after this number of repairs in a row stays out. */
+/** A node that still differs after this many consecutive repairs stays out of service. */
 export const repairsMax = 3;
 
 /** `disputed` means that nodes differ, and that it is not known which of them are right. */
@@ -9,21 +12,23 @@ export type CheckResult = 'equal' | 'different' | 'disputed' | 'not checked';
 
 export interface NodeVerdict {
   readonly id: string;
-  /** The data directory that this is about, or null if the node has never reported it. */
+  /** Identifies the data directory that was checked. Null if the node has never reported it. */
   readonly incarnation: string | null;
   readonly result: CheckResult;
-  /** Why it was not checked, or else its digest. */
+  /** The node's digest, or the reason why it wasn't checked. */
   readonly detail: string;
-  /** True from a difference until a check finds the node equal. It serves no client meanwhile. */
+  /** True from a mismatch until a check finds the node equal. It serves no clients meanwhile. */
   readonly isOut: boolean;
-  /** The last check that found it different, and its Unix time in ms. Both are 0 without one. */
+  /** The index and Unix time in ms of the last check that found it different, or 0 for none. */
   readonly differedIndex: number;
   readonly differedAtMs: number;
-  /** The last check that proved it right, or 0. A copy that equals only its source is no proof. */
+  /**
+   * The last check that proved it correct, or 0. A copy that only matches its source isn't proven.
+   */
   readonly provenIndex: number;
   /** The last check that found a dispute. Leaders up to 0.8.0 do not set this field. */
   readonly disputedIndex?: number;
-  /** Number of differences in a row, each of a state that was new or repaired. */
+  /** Number of consecutive mismatches. Each one only counts if the state was new or repaired. */
   readonly differences: number;
 }
 
@@ -35,14 +40,14 @@ export interface Verification {
   readonly nodes: readonly NodeVerdict[];
   /** The nodes that lost their data during a dispute, until an operator clears it. */
   readonly overwritten?: readonly string[];
-  /** The last check with which an operator has done that. */
+  /** The index of the last check with which an operator cleared a dispute. */
   readonly clearedIndex?: number;
 }
 
 export interface CheckRequest {
-  /** The check must follow this index. Null stands for the end of the leader's log. */
+  /** The check must come after this log index. Null means the end of the leader's log. */
   readonly after: number | null;
-  /** If false, the leader keeps a distance to the last check. */
+  /** If false, the leader leaves a minimum interval after the previous check. */
   readonly isUrgent: boolean;
   /** If true, the check clears a dispute that has ended. */
   readonly clears?: boolean;
@@ -50,13 +55,13 @@ export interface CheckRequest {
   readonly suspects?: readonly string[];
 }
 
-/** `result` is null until there is such a check. */
+/** `result` is null until a check that satisfies the request has finished. */
 export interface CheckAnswer {
   readonly after: number;
   readonly result: Verification | null;
 }
 
-/** Returns null before the first check. A restored cluster has the result of another one. */
+/** Returns null before the first check, or if the result came with another cluster's backup. */
 export function parseVerification(
   text: string | null,
   clusterId: string | null,
@@ -66,8 +71,8 @@ export function parseVerification(
 }
 
 /**
- * Returns whether a node is out. `wrongIndex` is the last check that found it different, whose
- * result may be in a part of the log that is not applied yet.
+ * Returns whether a node is out of service because its data differs. `wrongIndex` is the last check
+ * that found it different, whose result this node may not have applied yet.
  */
 export function isNodeOut(
   last: Verification | null,
@@ -78,7 +83,7 @@ export function isNodeOut(
   return own?.isOut === true || wrongIndex > (last?.index ?? 0);
 }
 
-/** Returns the check that found the node in a dispute, or 0 if none has or it is decided. */
+/** Returns the index of the check that put the node in an unresolved dispute, or 0 for none. */
 export function openDisputeOf({ index }: Pick<Verification, 'index'>, node: NodeVerdict): number {
   const disputedIndex = node.result === 'disputed' ? index : (node.disputedIndex ?? 0);
   return disputedIndex > Math.max(node.provenIndex, node.differedIndex) ? disputedIndex : 0;
