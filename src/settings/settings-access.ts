@@ -22,6 +22,15 @@ export interface SettingsAccess {
   isClusterWide(name: string): boolean;
 }
 
+/** The settings that the table marks as secret, for code that can't import the table. */
+export const secretSettings: ReadonlySet<string> = new Set([
+  'requirepass',
+  'cluster-secret',
+  'second-cluster-secret',
+  'tls-key-file-pass',
+  'tls-client-key-file-pass',
+]);
+
 /** Converts a setting to UTF-8 bytes, written as latin1. */
 export function bytesOfSetting(value: string): string {
   return Buffer.from(value).toString('latin1');

@@ -4,6 +4,7 @@
  */
 
 import type { Args } from '../../resp/args.js';
+import { secretSettings } from '../../settings/settings-access.js';
 import { isExec, scriptAsUser } from '../../statemachine/api/commands.js';
 import { fullName, type SpecBase } from '../../statemachine/api/specs.js';
 import { serverLimits } from '../limits.js';
@@ -23,7 +24,7 @@ function isSecret(spec: SpecBase, args: Args, at: number): boolean {
     case 'hello':
       return (at >= 3 && args.is(at - 1, 'AUTH')) || (at >= 4 && args.is(at - 2, 'AUTH'));
     case 'config|set':
-      return at >= 3 && args.is(at - 1, 'REQUIREPASS');
+      return at >= 3 && secretSettings.has(args.text(at - 1, logBytesMax).toLowerCase());
     case 'acl|setuser':
     case 'tgcache|session':
       return at >= 2;

@@ -5,6 +5,7 @@ import type { Redis } from 'ioredis';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LatencyHistogram } from '../../../src/group/latency-histogram.js';
 import { moduleNames } from '../../../src/server/commands/modules.js';
+import { settingsTable } from '../../../src/settings/settings-table.js';
 import { specByName } from '../../../src/statemachine/commands/client-commands.js';
 import type { ReadSpec } from '../../../src/statemachine/specs/command-spec.js';
 import {
@@ -89,6 +90,18 @@ describe('SLOWLOG', () => {
     const del = entries[1]![3] as string[];
     expect(del).toHaveLength(32);
     expect(del[31]).toBe('... (10 more arguments)');
+  });
+
+  it('hides the value of every secret setting', async () => {
+    await set('slowlog-log-slower-than', '0');
+    const names = settingsTable.flatMap(({ name, secret }) => (secret === undefined ? [] : [name]));
+    expect(names).toContain('tls-key-file-pass');
+    for (const name of names) {
+      // The unknown setting makes the command fail, so that nothing changes.
+      await expect(call('CONFIG', 'SET', name, 'hunter2', 'unknown', '1')).rejects.toThrow();
+      const [entry] = (await call('SLOWLOG', 'GET', '1')) as unknown[][];
+      expect(entry![3]).toEqual(['CONFIG', 'SET', name, '(redacted)', 'unknown', '1']);
+    }
   });
 
   it('is off below zero', async () => {
