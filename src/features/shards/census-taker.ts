@@ -1,4 +1,7 @@
-/** Asks all shards for their news, for a repair. It writes nothing, here or there. */
+/**
+ * Takes the census that a repair is based on: finds every shard that any shard knows about, and
+ * asks each one for its news. Taking a census changes nothing in any shard's log.
+ */
 import type { HostPort } from '../../net/host-port.js';
 import {
   allSlots,
@@ -23,11 +26,14 @@ export interface CensusParts {
 }
 
 export interface CensusRequest {
-  /** The names of shards that will never run again. */
+  /** The names of the shards that the operator has declared lost for good. */
   readonly lost: readonly string[];
   /** Addresses of other shards that this one may not know. */
   readonly via: readonly HostPort[];
-  /** For a dry run: the shards whose place an unassigned cluster is about to take. */
+  /**
+   * For a dry run: the shards that are about to be replaced by a cluster with no shard state
+   * (`REJOIN`). They can't answer yet, so the census makes up their news.
+   */
   readonly returning: readonly { readonly id: string; readonly hasKeys: boolean }[];
   readonly usedEpoch: number;
 }
@@ -36,7 +42,7 @@ const placeOf = ({ id, nodes }: Shard) =>
   JSON.stringify([id, nodes.map(({ host, port, tls }) => [host, port, tls]).sort()]);
 
 export class CensusTaker {
-  /** Where each other shard has answered, by its id. */
+  /** The addresses at which each of the other shards answered, by shard ID. */
   readonly places = new Map<string, Destination>();
 
   constructor(
@@ -44,7 +50,10 @@ export class CensusTaker {
     private readonly request: CensusRequest,
   ) {}
 
-  /** Finds every shard that any shard knows. Throws if the repair must be refused. */
+  /**
+   * Takes the first census, following each shard's news to further shards. Throws if the repair
+   * must be refused, for example because a shard neither answers nor has been declared lost.
+   */
   async first(): Promise<Census> {
     const { returning, usedEpoch, lost: names } = this.request;
     const { all, failures } = await this.findAll();
@@ -83,8 +92,9 @@ export class CensusTaker {
   }
 
   /**
-   * Shards answer at different times, so a slot that moves may seem to have no owner. Epochs only
-   * grow, so if two rounds of answers are equal, all of them were true at one moment.
+   * Repeats the census, and throws if slot ownership has changed. Shards answer at different times,
+   * so a migrating slot may appear to have no owner. But epochs only grow, so if two rounds of
+   * answers are equal, there was a moment at which all of them were true.
    */
   async confirmed(before: Census): Promise<Census> {
     const census = await this.again(before);
@@ -132,18 +142,19 @@ export class CensusTaker {
     }
   }
 
-  /** Throws if a cluster still runs of which a restored one is a copy. */
+  /** Throws if a shard was restored from a backup while its original cluster is still running. */
   private async checkReplaced(all: readonly ShardNews[]): Promise<void> {
     const former = [this.parts.log.known(), ...all]
       .flatMap(({ shards }) => shards)
       .filter((shard) => all.some(({ id, isRestored }) => isRestored && id === shard.id));
-    // Each node is asked, because the restored cluster may have only some of the former addresses.
+    // Ask each node separately, because the restored cluster may have taken over some of the old
+    // addresses while the original cluster still runs at the others.
     const nodes = former.flatMap((shard) =>
       shard.nodes.map((node) => ({ ...shard, nodes: [node] })),
     );
     const places = new Map(nodes.map((each) => [placeOf(each), each]));
     for (const shard of all.map(ownShard)) {
-      // The news that is assumed for a returning shard has the addresses of its former cluster.
+      // The made-up news of a returning shard has its old addresses, which must still be checked.
       if (this.request.returning.some(({ id }) => id === shard.id)) continue;
       for (const node of shard.nodes) places.delete(placeOf({ ...shard, nodes: [node] }));
     }

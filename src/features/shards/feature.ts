@@ -1,4 +1,7 @@
-/** Shards: several clusters that divide the hash slots among them. */
+/**
+ * The entry point of the shards feature, which lets several clusters divide the hash slots among
+ * themselves. It creates the parts, and registers their commands, routes and background tasks.
+ */
 
 import type { Extension } from '../../server/extension.js';
 import type { Server } from '../../server/server.js';
@@ -37,7 +40,7 @@ declare module '../../group/peer-rpc.js' {
   interface RpcMethods {
     /** Asks the leader for the progress of slot migrations. Returns null without shards. */
     'slot-moves': { params: null; result: readonly MoveStatus[] | null };
-    /** Starts, renews or ends a check. Returns null if the node can't take part. */
+    /** Starts, renews or ends a `SHARD-CHECK`. Returns null if the node can't take part. */
     'shard-check': { params: { id: string; isLast: boolean }; result: NodeFindings | null };
     /** Returns the node's `shard-name` setting. */
     'shard-name': { params: null; result: string };

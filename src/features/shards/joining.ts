@@ -1,4 +1,7 @@
-/** Makes a cluster the first shard, one more, or the successor of one that has lost its state. */
+/**
+ * Turns an ordinary cluster into a shard. It can become the first shard (`enable`), join existing
+ * shards (`join`), or replace a shard that has lost its state (`rejoin`).
+ */
 
 import { z } from 'zod';
 import { type SettingPairs, userPrefix } from '../../group/group.js';
@@ -69,13 +72,15 @@ export async function enable(
   return Answer.ok;
 }
 
-/** The cluster has become a shard, so no error may say that nothing has happened. */
+/** Reports a failure that came after the cluster became a shard, so it can't be a plain refusal. */
 function unfinished(cause: unknown): never {
   const { reason } = expected(cause);
   throw new ShardError(`UNCERTAIN this is a shard, but may not share its users yet: ${reason}`);
 }
 
-/** Returns what another cluster needs to join. It contains the key of the shards. */
+/**
+ * Returns the invitation that another cluster needs to join. It contains the shards' secret key.
+ */
 export async function invite({ log, facts }: JoiningParts, isForRepair = false): Promise<string> {
   const state = await log.current();
   if (state.isRestored && !isForRepair) throw new ShardError(restoredError);
@@ -106,7 +111,10 @@ export async function join(parts: JoiningParts, name: string, text: string): Pro
   return Answer.ok;
 }
 
-/** Makes an unassigned cluster a restored copy of the shard with this id. A repair follows. */
+/**
+ * Makes a cluster that has `shard-name` but no shard state take the place of the shard with this
+ * ID. It starts out as a restored shard, so it serves nothing until it has been repaired.
+ */
 export async function rejoin(
   parts: JoiningParts,
   id: string,
@@ -166,7 +174,7 @@ export function setupOf({
   return { settings, requirepass, libraries: report.libraries() };
 }
 
-/** Takes the functions and settings of the other shard, and its users in place of the own ones. */
+/** Copies the inviting shard's functions and settings, and replaces our users with its users. */
 async function adopt(
   { acl, log, sharedSettings, group }: JoiningParts,
   { settings, libraries }: ShardMethods['setup']['result'],
@@ -176,13 +184,14 @@ async function adopt(
   for (const code of libraries)
     await log.write(load, 'LOAD', 'REPLACE', Buffer.from(code, 'latin1'));
   const ownUsers = sharedSettings.clusterSettings(userPrefix).map(([name]) => [name, ''] as const);
-  // A token must not outlast its user. Shards that share have no tokens of their own.
+  // Delete the tokens of users that are going away. If the shards share their users, delete all
+  // tokens, because only the shared ones are valid from now on.
   const users = settings.flatMap(([name]) => (name.startsWith(userPrefix) ? userNameOf(name) : []));
   const staying = new Set(isShared ? [] : ['default', ...users]);
   const tokens = acl.tokens.all
     .filter(({ user }) => !staying.has(user))
     .map(({ id }) => [tokenPrefix + id, ''] as const);
-  // A shard of an older release does not name the flags of newer policies.
+  // Clear the eviction policy flags first, because an older shard doesn't send the newer ones.
   const flags = policyFlags.map((flag) => [flag, ''] as const);
   const pairs = new Map([...flags, ...ownUsers, ...tokens, ...settings]);
   const outcome = await sharedSettings.changeSettings([...pairs]);

@@ -1,4 +1,7 @@
-/** Repeats some work while this node leads a shard and the work is needed. */
+/**
+ * Runs a background task on a shard's leader for as long as the task is needed. A run that fails is
+ * retried after a delay that grows with each failure.
+ */
 import type { Faults } from '../../server/faults.js';
 import type { ShardState } from '../../statemachine/api/shards.js';
 import { shardLimits } from './limits.js';
@@ -10,7 +13,7 @@ export interface TaskParts {
 }
 
 export interface Work {
-  /** Names the work in the log of the node. */
+  /** Describes the task in the node's log if it throws an unexpected error. */
   readonly name: string;
   isNeeded(state: ShardState): boolean;
   run(state: ShardState): Promise<unknown>;
@@ -19,7 +22,7 @@ export interface Work {
 }
 
 export class LeaderTask {
-  /** Why the last run has failed; empty after a success. */
+  /** The reason why the last run failed, or an empty string if it succeeded. */
   problem = '';
   private isRunning = false;
 
@@ -28,7 +31,9 @@ export class LeaderTask {
     private readonly work: Work,
   ) {}
 
-  /** Call it whenever the work may have become necessary. */
+  /**
+   * Starts the task if it is needed and isn't running. Call this whenever that may have changed.
+   */
   check(): void {
     if (!this.isRunning && this.needed !== null) void this.repeat();
   }

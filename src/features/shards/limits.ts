@@ -1,77 +1,104 @@
-/** The limits of shards. Nodes may differ in them. */
+/** Timeouts and size limits for shards. They needn't be the same on every node. */
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
 export const shardLimits = {
   /** A leader exchanges news with each other shard after each change, and at this interval. */
   newsIntervalMs: 1000,
-  /** Maximum time for the login at a node of another shard, and for the response to a request. */
+  /** Timeout for logging in to another shard's node, and for the response to a request. */
   shardAnswerMs: 1500,
-  /** Maximum time for a write in the log of another shard, and what each MiB adds to it. */
+  /** Timeout for a write to another shard's log, and the extra time allowed per MiB. */
   shardWriteMs: 5000,
   shardWriteMsPerMiB: 200,
-  /** Time after which something that has failed is tried again. */
+  /** Delay before a failed operation is retried. */
   shardRetryMs: 100,
-  /** A shard that has not answered for this time counts as not serving its slots. */
+  /** A shard that hasn't answered for this long is *silent*, and its slots count as unserved. */
   silentShardMs: 5000,
-  /** Maximum time that a change of shared users waits for a shard that does not answer. */
+  /** How long a change to the shared users waits for a shard that doesn't answer. */
   sharingWaitMs: 3000,
-  /** Maximum number of attempts to log shared users while other nodes do the same. */
+  /** Maximum number of attempts to log a change to the shared users when it races with others. */
   sharingTriesMax: 20,
-  /** Maximum number of users that are blocked at once. */
+  /** Maximum number of users that can be blocked at the same time. */
   blockedUsersMax: 100,
-  /** Time for which the name of a cluster that has begun to join is refused to others. */
+  /** How long a joining cluster's name stays reserved for it. */
   reservedNameMs: 60_000,
-  /** A restored shard runs for this time before its repair, so that the others can call it. */
+  /** A restored shard must run this long before its repair, so that other shards can contact it. */
   restoredListenMs: 3000,
-  /** Maximum time in which another shard reads the names of all its keys. */
+  /** Timeout for a request that makes another shard scan all its keys. */
   shardScanMs: 100_000,
-  /** A new shard gets all loaded scripts within this time, and logs this number of them at once. */
+  /** Timeout for fetching the loaded scripts for a new shard, and how many it loads in parallel. */
   scriptsAnswerMs: 30_000,
   scriptsAtOnce: 256,
   /** Maximum time that a command waits for slots that are being handed over. */
   heldCommandMsMax: 30_000,
-  /** Maximum number of slots in one step. Each step reads the names of all keys. */
+  /** Maximum number of slots in one migration step. Each step scans all key names. */
   stepSlotsMax: 4096,
-  /** Size of a batch of keys, and the maximum number of batches without an answer. */
+  /** Target size of a batch of keys, and the maximum number of unacknowledged batches. */
   moveBatchBytes: 256 * KiB,
   moveBatchesInFlight: 3,
   /** Maximum number of records that are checked in one event loop iteration. */
   moveRecordsAtOnce: 16_384,
-  /** Larger values are sent in pieces, and afterwards only their changes. */
+  /** A larger value is sent in pieces, and after that only its changes are sent. */
   wholeValueBytesMax: 256 * KiB,
-  /** The same holds from this size on for trees that change, up to a number of them. */
+  /**
+   * A collection that changes during the copy is sent in pieces above this smaller size, as long as
+   * fewer than `changingTreesMax` values are being sent that way.
+   */
   changingTreeBytesMin: 4 * KiB,
   changingTreesMax: 2000,
-  /** Long strings are compared in pieces of this size, and at most this much at once. */
+  /**
+   * A large string is compared with its copy in pieces of this size, and at most
+   * `comparedBytesAtOnce` of it are compared in one go.
+   */
   stringPieceBytes: 64 * KiB,
   comparedBytesAtOnce: 4 * MiB,
-  /** Maximum size of the names of changed keys that wait. Above it, the step begins again. */
+  /**
+   * Memory limit for the names of changed keys that are yet to be sent. Above it, the step
+   * restarts.
+   */
   changedNamesBytesMax: 32 * MiB,
   /**
-   * If writes outrun the copy, the slots are handed over after this number of batches with changes,
-   * in addition to as many as the keys themselves took.
+   * If writes outrun the copy, the handover starts anyway after this many rounds of sending
+   * changes, plus four rounds for each batch that the keys themselves fill.
    */
   catchUpBatchesMax: 128,
-  /** Maximum time that given slots wait for handed-out elements. Then the step begins again. */
+  /**
+   * How long a handover waits for popped elements that may still be put back, because their clients
+   * haven't read them. After that, the step restarts.
+   */
   handedOutWaitMsMax: 3000,
-  /** Maximum difference between the clocks of source and target, by which TTLs would change. */
+  /**
+   * Maximum clock skew between a migration's source and target. Any skew changes the keys' TTLs.
+   */
   clockDifferenceMsMax: 1000,
-  /** Maximum size of the published messages that wait for one shard. Further ones are dropped. */
+  /** Maximum size of the published messages queued for one shard. Further messages are dropped. */
   relayedBytesMax: 8 * MiB,
-  /** Maximum number of HTTP requests that wait for one shard, and for a silent one. */
+  /**
+   * Maximum number of HTTP requests in flight to one shard, and the lower limit if it is silent.
+   */
   forwardedRequestsMax: 1000,
   forwardedToSilentMax: 100,
-  /** Maximum number of their connections that are kept for later requests, and for how long. */
+  /**
+   * Maximum number of idle connections kept for forwarding HTTP requests, and their idle timeout.
+   */
   idleForwardingConnectionsMax: 128,
   idleForwardingMsMax: 10_000,
-  /** A node that runs a forwarded request replies at this interval. Below `shardWriteMs`. */
+  /**
+   * While a node runs a forwarded request, it replies at this interval to show that it is alive.
+   * This must be less than `shardWriteMs`, after which the sender gives up.
+   */
   forwardedPulseMs: 1000,
-  /** A popped element returns without a receipt in this time. Its sender drops it after half. */
+  /**
+   * A popped element is put back if the forwarding node doesn't confirm its delivery within this
+   * time. To be safe, that node stops trying to deliver it after half this time.
+   */
   receiptMsMax: 10_000,
-  /** A check ends at a node if it is not renewed for this time. */
+  /** A node ends a `SHARD-CHECK` that hasn't been renewed for this long. */
   checkLeaseMs: 30_000,
-  /** Maximum number of checks at once, and of the findings and programs of each at one node. */
+  /**
+   * Maximum number of concurrent `SHARD-CHECK`s, and of the findings and client programs that a
+   * node records for each.
+   */
   checksMax: 4,
   checkFindingsMax: 500,
   checkProgramsMax: 2000,

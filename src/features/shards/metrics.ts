@@ -1,4 +1,7 @@
-/** The metrics of a shard. Only its leader knows how moves and the other shards are doing. */
+/**
+ * A shard's metrics and health findings. Those about migrations and other shards are only reported
+ * by the leader, because only the leader has that information.
+ */
 import { finding } from '../../group/findings.js';
 import type { Finding } from '../../group/node-reports.js';
 import type { Server } from '../../server/server.js';

@@ -1,4 +1,7 @@
-/** What this shard tells the others about its nodes and users. */
+/**
+ * Collects the facts that this shard reports to other shards: its cluster ID, its nodes' addresses
+ * and a digest of its users.
+ */
 
 import { createHash } from 'node:crypto';
 import { type SettingPairs, userPrefix } from '../../group/group.js';
@@ -25,7 +28,7 @@ export class OwnFacts {
     private readonly news: { readonly silent: readonly string[] },
   ) {}
 
-  /** A digest of the `requirepass` of this node, also if that is empty. */
+  /** A digest of this node's `requirepass`. An empty password has a digest too. */
   get requirepass(): string {
     return digestOf(this.parts.live.requirepassHash ?? '');
   }
@@ -36,7 +39,9 @@ export class OwnFacts {
     return acl.defaultUser.isOn && !acl.sharesDefaultPassword;
   }
 
-  /** Returns the name of each user with a digest of its rules and of the passwords at this node. */
+  /**
+   * Returns each user's name with a digest of its rules and passwords, as they apply on this node.
+   */
   users(): SettingPairs {
     const { acl, sharedSettings } = this.parts;
     const settings = sharedSettings.clusterSettings(userPrefix);
@@ -69,7 +74,10 @@ export class OwnFacts {
     return { cluster: report.clusterId ?? '', nodes, users: this.usersDigest };
   }
 
-  /** The log of a restored shard still describes the former cluster, so its news must not. */
+  /**
+   * Returns the news to send to other shards. A restored shard's log still describes the cluster
+   * that was backed up, so the current cluster's facts are substituted.
+   */
   newsFrom(state: ShardState): ShardNews {
     return newsOf(state.isRestored ? withShard(state, state.id, this.present()) : state);
   }

@@ -1,4 +1,8 @@
-/** Does the part of one shard in a repair. The rules are in statemachine/parts/shards/. */
+/**
+ * Runs this shard's part of a repair, which gives every slot exactly one owner again after shards
+ * have been restored or lost. The README lists the steps, and the rules that decide the owners are
+ * in statemachine/parts/shards/.
+ */
 import type { Server } from '../../server/server.js';
 import {
   Answer,
@@ -35,18 +39,23 @@ interface RepairParts extends CensusParts, Pick<Server, 'group' | 'clock'> {
 export interface RepairResult {
   /** The slots that this shard serves now, although it has none of their keys. */
   readonly emptySlots: SlotRanges;
-  /** The slots that belong to other shards by now. Their keys are deleted here. */
+  /** The slots that now belong to other shards. This shard deletes their keys. */
   readonly droppedSlots: SlotRanges;
-  /** Why the command must be sent again, after the other shards have got it; or null. */
+  /**
+   * Null if the repair is complete. Otherwise, the reason why the command must be sent to this
+   * shard again after it has been sent to the others.
+   */
   readonly waitsFor: string | null;
 }
 
 export interface PlannedRepair extends Omit<RepairResult, 'waitsFor'> {
   readonly id: string;
   readonly name: string;
-  /** The slots that had left this shard, and return with its restored keys. */
+  /**
+   * The slots that had migrated away since the backup, and now come back with their restored keys.
+   */
   readonly keptSlots: SlotRanges;
-  /** Set if the shards share their users, and only backups still have them. */
+  /** Set if the shards share their users, and the only remaining copies come from backups. */
   readonly hasOldUsers?: true;
 }
 
@@ -55,13 +64,16 @@ function changesOf(before: ShardNews, slots: SlotRanges) {
   return { emptySlots: subtract(slots, had), droppedSlots: subtract(had, slots) };
 }
 
-/** Returns what `reclaim` can change in an intact shard, and news alone would not. */
+/** Serializes the parts of an intact shard's state that `reclaim` can change but news can't. */
 function claimsOf({ owners, contested, shards }: ShardState): string {
   return JSON.stringify([owners, contested, shards.filter(({ isRemoved }) => isRemoved).length]);
 }
 
 export class Repairs {
-  /** Monotonic time since which other shards can call this restored one, or null. */
+  /**
+   * The monotonic time since which this restored shard has had a leader, so that other shards could
+   * contact it. Null if it has no leader or isn't restored.
+   */
   private listensSinceMs: number | null = null;
 
   constructor(private readonly parts: RepairParts) {}
@@ -72,7 +84,7 @@ export class Repairs {
     this.listensSinceMs = listens ? (this.listensSinceMs ?? clock.monotonicMs()) : null;
   }
 
-  /** Makes all checks of a repair, and returns what it would do in each shard. */
+  /** A dry run: performs all of a repair's checks, and returns what it would do to each shard. */
   async plan(request: CensusRequest): Promise<{ readonly shards: readonly PlannedRepair[] }> {
     const taker = new CensusTaker(this.parts, request);
     const census = await this.checkedCensus(taker);
@@ -99,7 +111,7 @@ export class Repairs {
     const first = await this.checkedCensus(taker);
     let changes: ReturnType<typeof changesOf>;
     try {
-      // Shards whose addresses have changed at the same time cannot tell each other.
+      // Two shards whose addresses changed at the same time can't find each other without this.
       for (const news of first.all.slice(1)) await log.learn(news);
       await orders.repair(first, taker.places);
       changes = await this.reclaim(await taker.confirmed(await this.endSteps(taker, first)));
@@ -107,7 +119,7 @@ export class Repairs {
       if (expected(error).code !== 'TRYAGAIN') throw error;
       return { emptySlots: [], droppedSlots: [], waitsFor: expected(error).reason };
     }
-    // The repair is over only when it would outlast another loss of any shard.
+    // Exchange news with every shard, so that the repair survives if any of them is lost next.
     for (const place of taker.places.values()) {
       const told = await peers
         .using(place, async (other) => {
@@ -124,7 +136,8 @@ export class Repairs {
     const { log, clock, shardName } = this.parts;
     const state = await log.current();
     if (state.isRestored) shardName.check(ownShard(state).name);
-    // A shard that was added after the backup is known only once it has called.
+    // A restored shard only learns about shards that were added after its backup when they contact
+    // it, so give them time to do that.
     for (this.check(); this.listensSinceMs !== null && !log.isStopped; ) {
       const leftMs = this.listensSinceMs + shardLimits.restoredListenMs - clock.monotonicMs();
       if (leftMs <= 0) break;
@@ -133,7 +146,10 @@ export class Repairs {
     return taker.first();
   }
 
-  /** The first round refuses the steps from damaged shards, and the second closes those to them. */
+  /**
+   * Ends the migration steps that involve a restored or lost shard, and returns a new census. The
+   * first round refuses steps from such shards, and the second round closes steps to them.
+   */
   private async endSteps(taker: CensusTaker, first: Census): Promise<Census> {
     const { log, peers } = this.parts;
     let census = await taker.again(first);
@@ -148,7 +164,10 @@ export class Repairs {
     return census;
   }
 
-  /** A shard in which nothing changes logs nothing, so it may still have older members. */
+  /**
+   * Applies the `reclaim` rule. An intact shard that wouldn't change doesn't log it, so that the
+   * repair works even if that shard has members that are too old to know the rule.
+   */
   private async reclaim(census: Census) {
     const { log, group } = this.parts;
     const before = log.known();

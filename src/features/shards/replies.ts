@@ -1,10 +1,12 @@
-/** Replies of the commands of shards, most of which wait for a log or for another shard. */
+/**
+ * Sends the replies of shard commands, most of which must wait for the log or for another shard.
+ */
 import type { Client } from '../../server/clients/client.js';
 import { jsonText } from '../../statemachine/api/links.js';
 import { Answer } from '../../statemachine/api/shards.js';
 import { expected } from './shard-log.js';
 
-/** Replies with OK, another text, an object as JSON, or the message of a ShardError. */
+/** Replies with the result of `run`: OK, a string or JSON. A ShardError becomes an error reply. */
 export async function replyLater(
   client: Client,
   run: () => Promise<string | boolean | object>,

@@ -1,6 +1,7 @@
 /**
- * Answers commands for other shards before they reach the log, and holds those whose slot is being
- * handed over. This node may lag, so the state machine checks each command again (slot-guard.ts).
+ * Redirects commands for other shards' slots before they reach the log, and makes commands wait
+ * while their slot is being handed over. This node's view may be stale, so the state machine checks
+ * each command again (slot-guard.ts).
  */
 
 import type { Args } from '../../resp/args.js';
@@ -29,7 +30,8 @@ const heldTooLong =
 const isMoved = (error: string): boolean => error.startsWith('MOVED ');
 
 export function slotOfCommand(spec: SpecBase & { readonly kind?: string }, args: Args): number {
-  // The name of an index has the slot of its keys.
+  // Search commands are routed by the index name, which hashes to the same slot as the index's
+  // keys.
   if (spec.name === 'ft.cursor') return slotOfKeys({ keys: oneKey }, args.from(1));
   if (spec.group === 'search' && args.count > 1) return slotOfKeys({ keys: oneKey }, args);
   const channels = spec.kind === 'local' ? (spec as LocalSpec).shardChannels : undefined;
@@ -45,15 +47,15 @@ export function refuse(error: string | null): Diversion | null {
 
 export class Router implements ShardRouter {
   mapRefusal: string | null = null;
-  /** Has a 1 for each slot whose commands wait. */
+  /** One byte per slot, which is 1 if commands for that slot must wait. */
   private held = slotTable([]);
-  /** The monotonic time at which each open hand-over was first seen, by its step. */
+  /** The monotonic time at which each handover in progress was first seen, by step. */
   private handOvers = new Map<string, number>();
   private readonly tlsAddresses = new Map<string, string>();
 
   constructor(private readonly parts: Pick<Server, 'group' | 'clock' | 'clientScheduler'>) {}
 
-  /** Call it after each change of the state. */
+  /** Updates the routing tables. Call this after every change to the shard's state. */
   use(state: ShardState): void {
     const { giving, taking, shards } = state;
     this.mapRefusal = mapRefusalOf(state);
@@ -78,9 +80,11 @@ export class Router implements ShardRouter {
     const refusal = refusalOfSlot(shard, slot);
     if (refusal === null || slot < 0) return refuse(refusal);
     if (this.held[slot] === 1 && !client.hasLeft) return this.hold(client);
-    // The log may have the answer to an earlier attempt. Otherwise it stores MOVED as the answer.
+    // A command that may be a retry (`TGCACHE ONCE`) must go through the log, which may hold the
+    // reply to an earlier attempt. If it doesn't, MOVED is stored as the reply.
     if (args.attempt !== null) return null;
-    // A client would follow MOVED without its watches. So EXEC fails as if a key had changed.
+    // A client that followed MOVED would lose its WATCHes. So the command is queued anyway, and
+    // EXEC fails as if a watched key had changed.
     const { queued, watchCount } = client.session;
     if (queued !== null && watchCount > 0 && spec.kind !== 'local') return null;
     return { kind: isMoved(refusal) ? 'moved' : 'refused', error: refusal };
@@ -100,7 +104,10 @@ export class Router implements ShardRouter {
   }
 }
 
-/** Returns NO_SLOT if EXEC finds its reply itself: it aborts, or it checks watched keys first. */
+/**
+ * Returns the slot of the queued commands, or NO_SLOT if EXEC shouldn't be routed because it will
+ * abort or must check its watched keys first.
+ */
 function slotOfTransaction({ session }: Client, { attempt }: Args): number {
   const { queued, dirty, isRedirected, watchCount } = session;
   if (queued === null || dirty || watchCount > 0) return NO_SLOT;

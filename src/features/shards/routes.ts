@@ -1,4 +1,4 @@
-/** Shows the shards over HTTP. */
+/** The HTTP routes that list the shards' names and report their status. */
 import { commandOf } from '../../resp/words.js';
 import { subcommandsOf } from '../../server/command-table.js';
 import { ownShard } from '../../statemachine/api/shards.js';

@@ -1,4 +1,4 @@
-/** TGCACHE SHARD, with which operators manage shards. Any node accepts it. */
+/** Parses and dispatches `TGCACHE SHARD`, which operators use to manage shards from any node. */
 import { type HostPort, readHostPort } from '../../net/host-port.js';
 import { type LocalSpec, local } from '../../server/local-spec.js';
 import type { Server } from '../../server/server.js';
@@ -21,7 +21,7 @@ type CommandParts = JoiningParts &
 const syntaxError = 'ERR syntax error. Try TGCACHE HELP.';
 const needsAllRights =
   'NOPERM shards trust each other completely, so this needs the rights +@all, ~* and &*';
-/** The subcommands that give permissions or take them away. */
+/** The subcommands that can grant or revoke access, and therefore require all permissions. */
 const aboutUsers = ['invite', 'join', 'rejoin', 'share', 'appoint', 'block', 'unblock', 'sync'];
 
 export function shardCommand(parts: CommandParts): LocalSpec {

@@ -1,4 +1,7 @@
-/** Reads the state of this shard as it is applied here, and changes it through the log. */
+/**
+ * Gives the rest of this feature access to the shard's replicated state: reads it from this node's
+ * state machine, changes it through the Raft log, and waits for it to change.
+ */
 import type { Group, SharedSettings } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import { noLeader, refusalText } from '../../group/refusals.js';
@@ -16,7 +19,9 @@ import {
 } from '../../statemachine/api/shards.js';
 import type { WriteSpec } from '../../statemachine/api/specs.js';
 
-/** An expected failure. Its message is an error for clients, which begins with its code. */
+/**
+ * An expected failure. Its message is an error reply for clients, and starts with an error code.
+ */
 export class ShardError extends Error {
   get code(): string {
     return this.message.split(' ', 1)[0]!;
@@ -28,7 +33,7 @@ export class ShardError extends Error {
   }
 }
 
-/** Returns an expected failure, and throws any other exception again. */
+/** Returns the error if it is a ShardError, and rethrows anything else. */
 export function expected(error: unknown): ShardError {
   if (error instanceof ShardError) return error;
   throw error;
@@ -55,14 +60,16 @@ export class ShardLog {
     return this.parts.group.state.shards.state;
   }
 
-  /** The state while this node does the work of a leader, and otherwise null. */
+  /**
+   * The state if this node is a running leader that has caught up with its log, and otherwise null.
+   */
   get asLeader(): ShardState | null {
     const { group, sharedSettings } = this.parts;
     const works = group.isLeader && !this.isStopped && sharedSettings.settingsKnown === 'current';
     return works ? this.state : null;
   }
 
-  /** Returns the state, which may be old. */
+  /** Returns this node's copy of the state, which may be stale. Throws if this isn't a shard. */
   known(): ShardState {
     const { state } = this;
     if (state === null) throw new ShardError(noShardError);
@@ -74,18 +81,18 @@ export class ShardLog {
     if (!(await group.catchUp())) throw new ShardError(noLeader(group));
   }
 
-  /** Returns the state with all that was acknowledged before the call. */
+  /** A linearizable read: the state includes every write that was acknowledged before the call. */
   async current(): Promise<ShardState> {
     await this.catchUp();
     return this.known();
   }
 
-  /** Resolves with the answer of a rule when it is applied here. */
+  /** Logs a rule, and resolves with its answer once this node has applied it. */
   apply<Name extends RuleName>(name: Name, details: DetailsOf<Name>): Promise<string> {
     return this.write(shardRuleSpec, name, jsonText(details ?? null));
   }
 
-  /** Logs the news of another shard, unless all of it is known. */
+  /** Logs another shard's news, unless it wouldn't change the state. */
   async learn(news: ShardNews): Promise<void> {
     const state = this.known();
     const rule = state.isRestored ? 'meet' : 'learn';
@@ -103,7 +110,7 @@ export class ShardLog {
     return String(outcome.reply);
   }
 
-  /** Resolves when the state may have changed, and at the latest after `ms`. */
+  /** Resolves when the state may have changed, or after `ms` if that comes first. */
   nextChange(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const end = () => {

@@ -1,6 +1,8 @@
 /**
- * The setting `shard-name` tells a node that it belongs to a shard, also if its disk does not. Its
- * cluster is then unassigned: it cannot know its slots, so it serves none and hands out no map.
+ * Stops a shard that has lost its data from coming back as an ordinary cluster that claims every
+ * slot. The `shard-name` setting tells a node that it belongs to a shard even if its disk is empty.
+ * A cluster that has this setting but no shard state is *unassigned*: it can't know its slots, so
+ * it serves none, and doesn't give clients a slot map.
  */
 
 import { blockedUsersSetting } from '../../group/group.js';
@@ -17,12 +19,13 @@ import { ShardError, type ShardLog } from './shard-log.js';
 import { unsupported } from './unsupported.js';
 
 /**
- * The shared setting with which `shard disable` overrides the name. Its value is the id of the
- * cluster, because a backup cannot know whether shards were enabled again after it.
+ * The shared setting that `shard disable` writes to override `shard-name`. Its value is the cluster
+ * ID, so the override doesn't apply to a restored backup, which can't know whether shards were
+ * enabled again later.
  */
 const disabledIn = 'shards-disabled-in';
 
-/** Scripts can use keys that they do not declare. */
+/** These commands always count as using keys, because a script can use keys it didn't declare. */
 const runsScript = /^(eval|evalsha|fcall)(_ro)?$/;
 
 type NameParts = Pick<Server, 'live' | 'sharedSettings' | 'report' | 'group' | 'dispatcher'>;
@@ -78,7 +81,10 @@ export class ShardName implements ShardRouter {
     );
   }
 
-  /** Makes this an ordinary cluster. The override comes first, so that no command is refused. */
+  /**
+   * Turns this shard into an ordinary cluster. `shard-name` is overridden first, because the
+   * cluster would otherwise be unassigned for a moment and refuse commands.
+   */
   async disable(): Promise<string> {
     const { log } = this;
     const { sharedSettings, report, group } = this.parts;
@@ -102,7 +108,7 @@ export class ShardName implements ShardRouter {
     if (!commands.some(usesKeys)) return refuse(unsupported(spec, args));
     const { sharedSettings, dispatcher, group } = this.parts;
     if (sharedSettings.settingsKnown === 'current') return refuse(this.mapRefusal);
-    // The state of the shard may still come, from the disk or from the leader.
+    // This node hasn't caught up, so the shard state may still arrive from its disk or the leader.
     const refusal = sharedSettings.settingsKnown === 'loading' ? 'loading' : 'no-leader';
     if (dispatcher.mayWait(client, refusal)) return wait;
     return refuse(refusalText(refusal, group, spec, args));

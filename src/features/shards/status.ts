@@ -1,4 +1,7 @@
-/** Asks all shards how they are. */
+/**
+ * Builds the reply to `TGCACHE SHARD STATUS`: asks every shard for a report, and compares the
+ * reports to find unserved or contested slots and differences in users, functions and settings.
+ */
 import type { SettingPairs } from '../../group/group.js';
 import { nodeOfShard, redisNodeId } from '../../group/nodes.js';
 import { formatHostPort } from '../../net/host-port.js';
@@ -79,12 +82,16 @@ export async function ownReport(parts: StatusParts): Promise<ShardMethods['repor
   return { report, users: facts.users(), setup: ownSetup(parts) };
 }
 
-/** Works without a leader too, as it is needed most when something is down. */
+/**
+ * Returns the status of all shards. This works without a leader, since outages are when it's
+ * needed.
+ */
 export async function statusOfAll(parts: StatusParts): Promise<ShardsStatus> {
   const status = await askAll(parts);
   const first = coverageOf(status.shards);
   if (first.twice.length + first.never.length === 0) return status;
-  // Shards answer at different times, so a slot that has just moved may seem to be wrong once.
+  // Shards answer at different times, so a slot that has just migrated may appear to have two
+  // owners or none. Only report the slots that look wrong twice in a row.
   const again = await askAll(parts);
   const { twice, never } = coverageOf(again.shards);
   return {
@@ -94,11 +101,11 @@ export async function statusOfAll(parts: StatusParts): Promise<ShardsStatus> {
   };
 }
 
-/** Returns the slots that several serving shards own, and those that none owns. */
+/** Returns the slots that more than one serving shard owns, and the slots that no shard owns. */
 function coverageOf(shards: readonly ShardStatus[]) {
   const members = shards.filter(({ isRemoved }) => !isRemoved);
   const reports = members.flatMap(({ report }) => (report?.isRestored === false ? [report] : []));
-  // A source owns its slots until it has heard that the target has taken them.
+  // Ignore migrating slots, which the source still owns until it learns that the target took them.
   const claims = reports.map(({ slots, moves }) => {
     const leaving = moves.flatMap(({ state, left }) => (state === 'running' ? left : []));
     return subtract(slots as SlotRanges, unite(leaving as SlotList as SlotRanges));

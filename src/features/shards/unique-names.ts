@@ -1,4 +1,7 @@
-/** Keeps the names of shards apart, because tools and HTTP choose shards by them. */
+/**
+ * Keeps shard names unique, because the command-line tool and the HTTP API select shards by name. A
+ * joining cluster reserves its name in advance, and any duplicate that slips through is renamed.
+ */
 import { changeRefusal } from '../../group/refusals.js';
 import type { Logger } from '../../log.js';
 import { Args } from '../../resp/args.js';
@@ -20,10 +23,13 @@ import { expected, ShardError, type ShardLog } from './shard-log.js';
 
 type Claim = ShardMethods['reserveName']['params'];
 
-/** The shared setting with the claims of the clusters that are joining. */
+/** The shared setting that lists the names reserved by joining clusters. */
 const reservedSetting = 'reserved-shard-names';
 
-/** Reserves a name in this shard, until it knows the new one. Returns false if it is taken. */
+/**
+ * Reserves a name until this shard learns about the joining shard, or the reservation expires.
+ * Returns false if the name is taken.
+ */
 export async function reserveName(
   { acl, clock, group, sharedSettings }: Pick<Server, 'acl' | 'clock' | 'group' | 'sharedSettings'>,
   log: ShardLog,
@@ -48,7 +54,10 @@ export async function reserveName(
   return isFree;
 }
 
-/** Throws if another cluster is joining with this name. All ask in one order, so one succeeds. */
+/**
+ * Reserves the name on every reachable shard, and throws if it is taken. All clusters ask the
+ * shards in the same order, so if two of them race for a name, one succeeds.
+ */
 export async function claimName(
   peers: PeerConnections,
   news: ShardNews,
@@ -62,13 +71,14 @@ export async function claimName(
     const isFree = await peers
       .using(shard, (other) => other.ask('reserveName', { id, name, cluster }), key)
       .catch(expected);
-    // A shard that is down or older does not prevent the join. `renaming` covers that case.
+    // A shard that is down or too old to answer doesn't block the join. `renaming` covers that
+    // case.
     if (isFree !== false) continue;
     throw new ShardError(`ERR another cluster is being added as ${name}: choose another name`);
   }
 }
 
-/** If two shards have got one name all the same, that with the higher id takes another. */
+/** The task that resolves a duplicate name: the shard with the higher ID renames itself. */
 export function renaming(log: ShardLog, logger: Pick<Logger, 'warn'>): Work {
   return {
     name: 'renaming this shard',

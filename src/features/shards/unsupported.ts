@@ -1,4 +1,7 @@
-/** What a shard refuses, because it would take one shard for all of them. */
+/**
+ * The commands and settings that a shard refuses, because they assume that one cluster has all
+ * keys.
+ */
 import type { Args } from '../../resp/args.js';
 import type { LiveSettings } from '../../server/live-settings.js';
 import type { SpecBase } from '../../statemachine/api/specs.js';
@@ -12,7 +15,9 @@ const settingError = (setting: string) =>
   `ERR shards do not work with '${setting}', because clients must see who has which slots`;
 const [standalone, allMasters] = ['cluster-enabled no', 'cluster-masters all'];
 
-/** Returns the error for a command without keys, or null. */
+/**
+ * Returns the error for a keyless command that shards don't support, or null if they support it.
+ */
 export function unsupported({ container, name }: SpecBase, args: Args): string | null {
   if (container === 'sentinel') return noSentinel;
   if (container === 'tgcache') {

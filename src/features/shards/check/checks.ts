@@ -1,7 +1,8 @@
 /**
- * TGCACHE SHARD-CHECK, which finds out what would stop working with shards. Each call begins or
- * renews a check at all members, and returns what they have seen. A node observes its commands only
- * while it has a check, which ends by itself if the caller is gone.
+ * `TGCACHE SHARD-CHECK`, which finds out what would stop working if this cluster were sharded. Each
+ * call starts or renews a check on every member, and returns what they have seen so far. A node
+ * only observes its commands while a check is running, and a check expires if the caller stops
+ * renewing it.
  */
 import { z } from 'zod';
 import { seesEverything } from '../../../server/acl/visible-arguments.js';
@@ -63,7 +64,7 @@ export class Checks {
 
   constructor(private readonly server: Server) {}
 
-  /** In the result, a member that has not answered is null. */
+  /** Collects every member's findings. A member that didn't answer appears as null. */
   private async askAll(id: string, isLast: boolean): Promise<object> {
     const { group, clusterRpc } = this.server;
     if (group.state.shards.state !== null && !this.running.has(id)) {
@@ -105,7 +106,7 @@ export class Checks {
     };
   }
 
-  /** Call it periodically. */
+  /** Ends the checks that haven't been renewed in time. Call this periodically. */
   endAbandoned(): void {
     for (const [id, { untilMs }] of this.running) {
       if (untilMs < this.server.clock.monotonicMs()) this.end(id);

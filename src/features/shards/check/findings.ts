@@ -1,4 +1,6 @@
-/** What a check reports. It is JSON, which the command line and other releases read. */
+/**
+ * The results of `TGCACHE SHARD-CHECK`. The command-line tool and other releases read them as JSON.
+ */
 
 export type FindingKind =
   | 'command'
@@ -15,22 +17,24 @@ export interface Finding {
   readonly kind: FindingKind;
   /** The command, script, user, index or setting. */
   readonly what: string;
-  /** The program (map-readers.ts). Empty if it is not known, or if no client is involved. */
+  /**
+   * The client program, as map-readers.ts identifies it. Empty if unknown or if there is no client.
+   */
   readonly client: string;
   count: number;
-  /** The first case. It has names of commands and keys, but no values. */
+  /** The first occurrence. It includes command and key names, but no values. */
   readonly example: string;
 }
 
 /** What one node has seen since a check began there. */
 export interface NodeFindings {
-  /** Changes when the check begins again at this node, as after a restart. */
+  /** A random ID that changes when the check starts over on this node, such as after a restart. */
   readonly run: string;
   readonly commands: number;
   readonly findings: readonly Finding[];
-  /** The Redis clients that have used keys, with the number of these commands. */
+  /** The Redis client programs that have used keys, each with its number of such commands. */
   readonly programs: readonly (readonly [program: string, commands: number])[];
   readonly mapReaders: readonly string[];
-  /** True if there were more findings or programs than a node keeps. */
+  /** True if the node reached its limit of findings or programs, so the lists are incomplete. */
   readonly isCut: boolean;
 }

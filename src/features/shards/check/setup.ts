@@ -1,17 +1,20 @@
-/** Finds what shards refuse among the users, indexes, links and settings. */
+/**
+ * The part of `SHARD-CHECK` that finds users, indexes, links and settings that won't work with
+ * shards.
+ */
 import type { User } from '../../../server/acl/user.js';
 import type { Server } from '../../../server/server.js';
 import { unsupportedSetting } from '../unsupported.js';
 import type { Finding, FindingKind } from './findings.js';
 
-/** Each client in cluster mode uses one of these. */
+/** A cluster client needs one of these commands to read the slot map. */
 const mapCommands = ['cluster|slots', 'cluster|shards', 'cluster|nodes'];
 
 function finding(kind: FindingKind, what: string, example = ''): Finding {
   return { kind, what, client: '', count: 1, example };
 }
 
-/** Returns what is the same at all nodes. */
+/** Returns the findings about replicated state, which are the same on every node. */
 export function findingsOfCluster({
   acl,
   table,

@@ -1,4 +1,7 @@
-/** Judges the commands of this node by the rules of shards, and counts what would fail. */
+/**
+ * The part of `SHARD-CHECK` that watches this node's commands, and counts those that would fail or
+ * behave differently on a shard, such as commands whose keys are in different slots.
+ */
 import type { Origin } from '../../../group/group.js';
 import type { Args } from '../../../resp/args.js';
 import { Client } from '../../../server/clients/client.js';
@@ -20,7 +23,7 @@ import { slotOfCommand } from '../router.js';
 import { unsupported } from '../unsupported.js';
 import type { Finding, FindingKind } from './findings.js';
 
-/** A shard that serves all slots refuses exactly what no shard can run. */
+/** A stand-in for a shard that serves every slot. Whatever it refuses can't run on any shard. */
 const wholeShard = {
   slots: {
     shard: {
@@ -35,7 +38,7 @@ const wholeShard = {
 const forAllKeys: ReadonlySet<string> = new Set(
   'scan keys dbsize randomkey flushall flushdb'.split(' '),
 );
-/** An example has at most this number of keys or commands, and this much of each key. */
+/** An example shows at most this many keys or commands, and truncates keys to `keyBytesMax`. */
 const examplePartsMax = 4;
 const keyBytesMax = 80;
 
@@ -63,11 +66,11 @@ export class Traffic implements CommandObserver {
   isCut = false;
   readonly findings = new Map<string, Finding>();
   readonly programs = new Map<string, number>();
-  /** The slot of the keys that each client watches. */
+  /** The slot of the keys that each client is watching with WATCH. */
   private readonly watches = new WeakMap<Client, Used>();
 
   accepted(client: Client, spec: SpecBase, args: Args): void {
-    // The console visits all shards by itself.
+    // Skip the console's commands, because the console knows how to query every shard.
     if (client.isOfConsole || spec.name === 'shard-check') return;
     this.commands++;
     if (isExec(spec)) this.transaction(client);
@@ -94,7 +97,7 @@ export class Traffic implements CommandObserver {
     });
   }
 
-  /** Returns the slot of the command. */
+  /** Checks one command, and returns its slot. */
   private command(client: Client, spec: SpecBase, args: Args): number {
     const slot = slotOfCommand(spec, args);
     const example = () => exampleOf(spec, args);
@@ -118,7 +121,7 @@ export class Traffic implements CommandObserver {
   }
 
   private transaction(client: Client): void {
-    // The first command of each slot shows the cause.
+    // Keep the first command for each slot, to show in the example why the transaction would fail.
     const bySlot = new Map<number, Used>();
     const add = (used: Used) => bySlot.has(used.slot) || bySlot.set(used.slot, used);
     for (const used of [this.watches.get(client) ?? []].flat()) add(used);
@@ -133,7 +136,8 @@ export class Traffic implements CommandObserver {
   }
 
   private countProgram(client: Client): void {
-    // Nodes forward HTTP requests, and the clients of tgcache itself find the shards.
+    // Only count clients that would need cluster mode. HTTP requests are forwarded between shards,
+    // and tgcache's own client finds the shards by itself.
     if (client.goesToLeader) return;
     const program = programOf(client);
     const count = this.programs.get(program) ?? 0;

@@ -1,6 +1,7 @@
 /**
- * Carries HTTP requests to other shards, over the connections between shards. So it needs no access
- * to their HTTP ports. A connection carries one request at a time, and is then kept for the next.
+ * Forwards HTTP requests to other shards. It tunnels them through the connections between shards,
+ * so it doesn't need access to their HTTP ports. A connection carries one request at a time, and is
+ * then kept for reuse. The other end is receiver.ts.
  */
 import type { Args } from '../../../resp/args.js';
 import type { Word } from '../../../resp/words.js';
@@ -27,7 +28,10 @@ import { slotOfCommand } from '../router.js';
 import { expected, type ShardLog } from '../shard-log.js';
 import { Piece } from './receiver.js';
 
-/** A restored or a removed shard does not know whether its users and owners are current. */
+/**
+ * Returns true if this shard can forward requests. That requires shared users, and a restored or
+ * removed shard can't know whether its users and slot map are current.
+ */
 export function forwardsHttp(state: ShardState | null): boolean {
   return state !== null && sharesUsers(state) && !state.isRestored && !ownShard(state).isRemoved;
 }
@@ -43,7 +47,7 @@ interface Idle {
   readonly sinceMs: number;
 }
 
-/** An answer with this status comes from a node that may have lost its leader. */
+/** A response with this status comes from a node that may have lost its leader. */
 const unavailable = Buffer.from('HTTP/1.1 503');
 
 export class Forwarder implements OtherShards {
@@ -60,13 +64,13 @@ export class Forwarder implements OtherShards {
     private readonly peers: PeerConnections,
   ) {}
 
-  /** Call it at the beginning of each request, while the cluster is a shard. */
+  /** Call this at the start of each request, while the cluster is a shard. */
   current(): OtherShards {
     this.lastState = this.log.known();
     return this;
   }
 
-  /** A request may still run when the last shard becomes an ordinary cluster. */
+  /** Falls back to the last known state, because a request may outlive `shard disable`. */
   private get state(): ShardState {
     return this.log.state ?? this.lastState!;
   }
@@ -128,8 +132,9 @@ export class Forwarder implements OtherShards {
   }
 
   /**
-   * With `mayRetry`, it yields nothing and returns false if the node has done nothing because it
-   * is stopping or cut off. Another node of the shard may then be asked.
+   * Sends the request over one connection, and yields the response in pieces. If `mayRetry` is set
+   * and the node refuses with 503 because it is stopping or has no leader, this yields nothing and
+   * returns false, so that the caller can try another node.
    */
   private async *exchange(
     shard: Shard,
@@ -167,7 +172,7 @@ export class Forwarder implements OtherShards {
           delivered = request.delivered();
         }
         if (bytes.length > 0) yield bytes;
-        // The reader may have waited for memory.
+        // Check again, because the consumer may have paused at the `yield` to wait for memory.
         if (delivered !== null) this.checkDelivery(shard, request, askedMs);
         isWhole = reply[0] !== Piece.more;
       }
@@ -181,9 +186,10 @@ export class Forwarder implements OtherShards {
     }
   }
 
-  /** Throws unless a popped element may still be passed to the client. */
+  /** Throws if it is too late to pass a popped element to the client. */
   private checkDelivery({ name }: Shard, request: ForwardedRequest, askedMs: number): void {
-    // A stopping node closes clients that still wait, and a job of BLMOVE would not return.
+    // Skip this check while the node is stopping. It then closes clients that are still waiting,
+    // and a job that BLMOVE has moved wouldn't be put back if we dropped the response.
     if (this.stoppedAtMs === null && !request.isWanted()) {
       throw new NoAnswer('the node has closed the client', true);
     }
@@ -203,7 +209,10 @@ export class Forwarder implements OtherShards {
     this.idle = this.idle.filter(({ connection }) => !connection.isClosed);
   }
 
-  /** Call it periodically. */
+  /**
+   * Closes connections that have been idle too long, or whose request is no longer wanted. Call
+   * this periodically.
+   */
   check(): void {
     if (this.idle.length + this.busy.size === 0) return;
     const nowMs = this.clock.monotonicMs();
@@ -214,26 +223,31 @@ export class Forwarder implements OtherShards {
     }
   }
 
-  /** The node still answers requests for a moment, so those are forwarded too. */
+  /**
+   * Closes the idle connections. A stopping node briefly keeps serving, so forwarding continues.
+   */
   stop(): void {
     this.stoppedAtMs = this.clock.monotonicMs();
     this.closeIdle(() => true);
   }
 }
 
-/** Returns false if the connection must be closed, which says that nothing was delivered. */
+/**
+ * Confirms to the other shard that the client has received a popped element. Returns false if the
+ * connection must be closed instead, which tells that shard that the element wasn't delivered.
+ */
 async function sendReceipt(connection: PeerConnection, delivered: Promise<boolean>) {
   if (!(await delivered)) return false;
   return !((await connection.call(['HTTP', 'DONE', '']).catch(expected)) instanceof Error);
 }
 
-/** Returns whether the beginning of an answer says that its node cannot serve. */
+/** Returns true if the start of a response shows that its node can't serve requests. */
 function seemsCutOff(bytes: Buffer): boolean {
   const head = bytes.subarray(0, 512);
   return head.includes(unavailable) || head.includes('\r\n-CLUSTERDOWN ');
 }
 
-/** Each piece is an argument, and so within the lowest `proto-max-bulk-len`. */
+/** Splits a request into command arguments that fit even the lowest `proto-max-bulk-len`. */
 function piecesOf(bytes: Uint8Array): Uint8Array[] {
   const size = shardLimits.moveBatchBytes;
   const count = Math.ceil(bytes.length / size);

@@ -1,4 +1,4 @@
-/** Puts together both ends of the forwarding of HTTP requests between shards. */
+/** Creates the sending and receiving ends of HTTP forwarding between shards. */
 
 import type { Client } from '../../../server/clients/client.js';
 import { clusterSecrets } from '../../../settings/cluster-secrets.js';
@@ -12,7 +12,8 @@ import { Receiver } from './receiver.js';
 export type Forwarding = ReturnType<typeof createForwarding>;
 
 export function createForwarding({ server, machine, config, use }: FeatureHost, log: ShardLog) {
-  // These connections outlive the others when the node stops.
+  // Forwarding has its own connections, which stay open while a stopping node finishes its
+  // requests.
   const peers = new PeerConnections({
     ...server,
     machine,

@@ -1,8 +1,12 @@
 /**
- * TGCACHE SHARD-PEER HTTP, the other end of forwarder.ts. SEND has a whole request, and READ asks
- * for more of its answer. Each reply has a piece of the answer. It comes within a second, and may
- * be empty, so that the sender can tell a slow request from a dead node. DONE is the receipt for
- * an answer that may have a popped element. Without it, the element returns to its key.
+ * `TGCACHE SHARD-PEER HTTP`, which runs the HTTP requests that forwarder.ts sends from other
+ * shards.
+ *
+ * - SEND carries a whole request, and READ asks for more of its response. Each is answered with a
+ *   piece of the response within a second. The piece may be empty, which lets the sender tell a
+ *   slow request from a dead node.
+ * - DONE is the *receipt*. It confirms that a response that may contain a popped element has
+ *   reached the client. Without a receipt, the element is put back into its key.
  */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
@@ -17,7 +21,10 @@ import { senderShape } from '../../http/forwarding/other-shards.js';
 import { shardLimits } from '../limits.js';
 import type { ShardLog } from '../shard-log.js';
 
-/** The first byte of a reply. */
+/**
+ * The first byte of a reply. It says whether more pieces follow, the response is complete, it was
+ * cut short, or it is complete and needs a receipt.
+ */
 export const Piece = { more: 0, last: 1, cut: 2, lastBeforeReceipt: 3 } as const;
 
 export class Receiver {
@@ -31,7 +38,7 @@ export class Receiver {
     private readonly serve: (socket: ForwardedSocket) => void,
   ) {}
 
-  /** An error reply to SEND means that the request has not begun. */
+  /** An error reply to SEND guarantees that the request hasn't started. */
   run(client: Client, args: Args, reply: ReplySink): Outcome {
     if (client.pending > 0) return 'drain';
     if (args.is(3, 'SEND')) {
@@ -43,7 +50,7 @@ export class Receiver {
       const request = Array.from({ length: args.count - 5 }, (_, at) =>
         Buffer.from(args.view(at + 5)),
       );
-      // The request reserves memory itself, and must not wait for that of this command.
+      // Release this command's memory, so that the request's own reservation doesn't wait for it.
       client.memory.releaseCommand();
       this.forget(client);
       this.sockets.set(client, new ForwardedSocket(data, request));
@@ -58,12 +65,17 @@ export class Receiver {
     return reply.ok();
   }
 
-  /** Returns true if closing this client could return a job that its worker has received. */
+  /**
+   * Returns true if closing this client could put back a job that a worker has already received.
+   */
   awaitsReceipt(client: Client): boolean {
     return this.sockets.get(client)?.awaitsReceipt === true;
   }
 
-  /** Call it periodically. It ends the blocking commands of senders that hang. */
+  /**
+   * Disconnects senders whose receipt is overdue, which ends their blocking commands. Call this
+   * periodically.
+   */
   check(): void {
     for (const [client, atMs] of this.repliedAtMs) {
       const isLate = this.clock.monotonicMs() - atMs > shardLimits.receiptMsMax;
@@ -76,9 +88,9 @@ export class Receiver {
     return whileWaiting(client, { clock, ms: shardLimits.forwardedPulseMs }, async (wait) => {
       socket.onChange = () => wait.end();
       if (!socket.hasNews) await new Promise<void>((resolve) => wait.onEnd(resolve));
-      // The sender has given up, so a blocking command must take nothing more.
+      // The sender has given up, so stop any blocking command before it pops an element.
       if (client.isGone) socket.destroy();
-      // A short answer ends in this iteration, and then needs no further round trip.
+      // Let a short response finish in this event loop iteration, which saves a round trip.
       await new Promise<void>((resolve) => clock.nextIteration(resolve));
       const isOver = socket.destroyed;
       const pieces = socket.takeAnswer();

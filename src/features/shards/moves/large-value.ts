@@ -1,4 +1,7 @@
-/** A value that goes to the target in pieces, and whose later changes are sent without the rest. */
+/**
+ * Copies a large value to a migration's target in pieces, and remembers what the target has, so
+ * that later changes can be sent without resending the whole value.
+ */
 import { createHash } from 'node:crypto';
 import type { Keyspace } from '../../../statemachine/api/keys.js';
 import type { MovedKeys, TreeChanges, TreeCopy } from '../../../statemachine/api/shards.js';
@@ -12,13 +15,16 @@ export interface CopyTools {
 }
 
 export class LargeValue {
-  /** The type, form and marks that the target has, or null if it has nothing yet. */
+  /**
+   * The type, form and eviction marks of the target's copy, packed into one number. If they change,
+   * the copy starts over. Null until the first piece is sent.
+   */
   private shape: number | null = null;
   private tree: TreeCopy = [];
-  /** The digest of each piece of a string at the target, and its length there. */
+  /** For a string: the digest of each piece of the target's copy, and that copy's length. */
   private digests: string[] = [];
   private length = 0;
-  /** The next piece to compare, and the version of the key when the first one was compared. */
+  /** The next piece to compare, and the key's version at the start of this pass over the string. */
   private nextPiece = 0;
   private version = 0;
 
@@ -28,8 +34,9 @@ export class LargeValue {
   ) {}
 
   /**
-   * Adds some of the differences to the batch. `changed` means that the end was reached, but that
-   * earlier pieces may have changed meanwhile.
+   * Adds some of the differences between the value and its copy to the batch. Returns `equal` if
+   * none are left, and `unfinished` if it stopped early. `changed` means that it reached the end of
+   * a string, but the string was modified during the pass and needs another one.
    */
   update(tools: CopyTools, record: number): 'equal' | 'changed' | 'unfinished' {
     const { keyspace, batch, trees } = tools;

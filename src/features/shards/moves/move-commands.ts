@@ -83,7 +83,7 @@ interface Request {
 }
 
 function requestsIn(args: Args): readonly Request[] {
-  // valkey-cli 9.1 sends a zero byte at the end of an argument.
+  // valkey-cli 9.1 appends a zero byte to an argument, which `printed` cuts off.
   const words = args.texts(2).map((_, nth) => args.printed(2 + nth).toLowerCase());
   const requests: Request[] = [];
   for (let at = 0; at < words.length; ) {
@@ -142,7 +142,10 @@ async function migrate(parts: MoveCommandParts, requests: readonly Request[]): P
   return log.apply('plan', { orders });
 }
 
-/** Throws unless the target can take all that is planned for it and has to arrive. */
+/**
+ * Throws unless the target has space for all migrations that are planned to it. If they may evict,
+ * only the keys that can't be evicted have to fit.
+ */
 function checkFit(
   state: ShardState,
   { to, mayEvict = false }: Order,
@@ -170,7 +173,8 @@ function checkFit(
         'wait for that, or use --evict',
     );
   }
-  // Such a key would make the target evict all others, and then be evicted itself.
+  // A key that exceeds the space would make the target evict all others, and then be evicted
+  // itself.
   const largest = Math.max(
     ...slots.flatMap(([first, last]) => sizes.largestBytes.slice(first, last + 1)),
   );

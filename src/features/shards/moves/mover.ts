@@ -1,4 +1,7 @@
-/** The leader of a source works through the moves in its log, one step at a time. */
+/**
+ * Runs on a source shard's leader, and works through the planned slot migrations one step at a
+ * time. It also settles any step that a failure or a previous leader has left open.
+ */
 import type { Logger } from '../../../log.js';
 import {
   Answer,
@@ -26,7 +29,7 @@ const nextMove = ({ moves }: ShardState) => moves.find(({ outcome }) => outcome 
 
 export class Mover {
   readonly task: LeaderTask;
-  /** While this is set, steps keep copying, but none begins its hand-over. */
+  /** While this is set, a step keeps copying keys but doesn't start its handover. */
   isPaused = false;
   private driver: StepDriver | null = null;
 
@@ -43,7 +46,7 @@ export class Mover {
     return this.driver?.phase === 'handing-over' || this.parts.log.state?.giving?.isGiven === true;
   }
 
-  /** Only the leader knows the progress within a step, and what it waits for. */
+  /** Returns each migration's status. Only the leader knows how the current step is progressing. */
   statuses(state: ShardState): readonly MoveStatus[] {
     const active = state.giving?.move ?? nextMove(state)?.name;
     return state.moves.map((move) => {
@@ -83,7 +86,7 @@ export class Mover {
         logger.warn({ to: target.name, reason: error.reason }, 'slot migration failed');
         await log.apply('stop', { name: move.name, outcome: 'failed', message: error.reason });
       }
-      // Commands may be waiting, so this does not wait for the next attempt.
+      // Settle the step now rather than at the next attempt, because commands may be waiting on it.
       if (log.asLeader !== null) await this.settle(log.known());
       throw error;
     }
@@ -91,7 +94,8 @@ export class Mover {
 
   private async step(move: Move, target: PeerConnection): Promise<void> {
     const { log, logger, group } = this.parts;
-    // A restored log must not use a number again, even one that no other shard has heard of yet.
+    // Step numbers follow the log's clock, so that a shard restored from a backup never reuses one,
+    // even if no other shard has heard of it yet.
     const step = Math.max(log.known().steps + 1, Math.floor(group.clockMs));
     const answer = await log.apply('begin', { step, slotsMax: shardLimits.stepSlotsMax });
     const { giving } = log.known();
@@ -106,7 +110,9 @@ export class Mover {
     logger.info({ to, slots: rangesText(giving.slots) }, 'migrated slots to another shard');
   }
 
-  /** Closes a step that has lost its driver. */
+  /**
+   * Closes an open step that nothing is driving. If its slots were given, the target decides how.
+   */
   private async settle(state: ShardState): Promise<void> {
     const { log } = this.parts;
     const { giving } = state;

@@ -1,6 +1,7 @@
 /**
- * Reads the keys of some slots into batches while clients write them. It notes only the names of
- * keys that change, and sends their present state. So scripts, expiry and eviction need no code.
+ * Copies the keys of migrating slots into batches while clients keep writing to them. It scans the
+ * keyspace once, records the names of the keys that change, and sends their current state. Because
+ * it copies state rather than commands, scripts, expiry and eviction need no special handling.
  */
 import type { KeyListeners } from '../../../server/pushes/key-listeners.js';
 import {
@@ -24,22 +25,22 @@ const textOf = (bytes: Uint8Array, start: number, end: number) =>
 export class SlotCopy implements KeyListener, CopyTools {
   readonly batch: MovedKeys;
   readonly trees: TreeChanges;
-  /** What the keys that were found so far count towards maxmemory. */
+  /** The memory that the keys scanned so far count toward `maxmemory`. */
   foundBytes = 0;
   private nextRecord = 0;
   private readonly endRecord: number;
   private readonly changedNames = new Set<string>();
   private changedBytes = 0;
-  /** Has a bit for each database of which the target has got keys. */
+  /** A bit mask of the databases from which keys have been sent. */
   private sentDatabases = 0;
-  /** The values in pieces by database and name, and those whose copy is not equal. */
+  /** The values that are sent in pieces, by database and key, and those with more left to send. */
   private readonly large = new Map<string, LargeValue>();
   private readonly unfinished = new Set<LargeValue>();
   /** Why the copy cannot be completed, or null. */
   private failure: string | null = null;
   readonly close: () => void;
 
-  /** `isMoving` has a 1 for each hash slot. For `shiftMs` see MovedKeys. */
+  /** `isMoving` has a 1 for each migrating hash slot. MovedKeys explains `shiftMs`. */
   constructor(
     readonly keyspace: Keyspace,
     listeners: Pick<KeyListeners, 'use'>,
@@ -58,28 +59,34 @@ export class SlotCopy implements KeyListener, CopyTools {
     };
   }
 
-  /** True once all keys were found that existed at the beginning. */
+  /** True once the scan has visited every key that existed when the copy began. */
   get isScanned(): boolean {
     return this.nextRecord >= Math.min(this.endRecord, this.keyspace.slotLimit);
   }
 
-  /** True if the target has the present state with the batch, except for the seals. */
+  /**
+   * True if the target will be up to date once it has the current batch and the result of `seal`.
+   */
   get isEqual(): boolean {
     return this.isScanned && this.changedNames.size + this.unfinished.size === 0;
   }
 
-  /** True if so many changes wait that the writes should stop. */
+  /**
+   * True if the backlog of changed keys is over half its limit, so the handover should start now.
+   */
   get isFallingBehind(): boolean {
     return 2 * this.changedBytes > shardLimits.changedNamesBytesMax;
   }
 
-  /** Does a bounded amount of work. Returns true if it has come to the end of everything. */
+  /**
+   * Adds a bounded amount of data to the batch. Returns true if it got through all pending work.
+   */
   fill(): boolean {
     if (this.keyspace.isReleased) this.flushed();
     if (this.failure !== null) throw new ShardError(`TRYAGAIN ${this.failure}`);
     const { batch } = this;
     const size = shardLimits.moveBatchBytes;
-    // Each kind of work gets a share, so that none starves the others.
+    // Changed keys, the scan and large values each get a share of the batch, so that none starves.
     batch.bytesMax = size;
     this.addChanged();
     const hasAllNames = this.changedNames.size === 0;
@@ -90,7 +97,10 @@ export class SlotCopy implements KeyListener, CopyTools {
     return hasAllNames && this.isScanned && this.unfinished.size === 0;
   }
 
-  /** Completes the values in pieces. Call it when the copy is equal, and nothing may change. */
+  /**
+   * Completes the values that were sent in pieces, by sending their deadlines and flags. Call this
+   * once `isEqual` is true and the keys can no longer change.
+   */
   seal(): void {
     for (const value of this.large.values()) {
       const record = this.recordOf(value);
@@ -112,7 +122,9 @@ export class SlotCopy implements KeyListener, CopyTools {
     }
   }
 
-  /** A change does not name its database, so a name stands for the keys in all of them. */
+  /**
+   * Adds the changed keys. A change doesn't identify its database, so all databases are checked.
+   */
   private addChanged(): void {
     const { keyspace, batch, large } = this;
     const { changingTreesMax, changingTreeBytesMin, wholeValueBytesMax } = shardLimits;
@@ -161,7 +173,7 @@ export class SlotCopy implements KeyListener, CopyTools {
     this.unfinished.delete(value);
   }
 
-  /** The values take turns. */
+  /** Continues the unfinished large values in round-robin order. */
   private addLarge(): void {
     const { unfinished } = this;
     for (const value of unfinished) {
@@ -198,7 +210,7 @@ export class SlotCopy implements KeyListener, CopyTools {
     this.changed(bytes, start, end);
   }
 
-  /** The target may have evicted its copy of the key. */
+  /** Resends the key, because the target may have evicted its copy while it was unprotected. */
   becameProtected(bytes: Uint8Array, start: number, end: number): void {
     this.changed(bytes, start, end);
   }

@@ -1,17 +1,20 @@
-/** Measures the hash slots. Writes count nothing for them, so this reads the names of all keys. */
+/**
+ * Measures each hash slot, for planning migrations. Writes don't keep per-slot counters, so this
+ * scans all keys, yielding to the event loop as it goes.
+ */
 import type { Server } from '../../../server/server.js';
 import { HASH_SLOTS, type SlotRanges } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
 import { ShardError } from '../shard-log.js';
 
-/** For each slot the number of its keys, and what they and its indexes count towards maxmemory. */
+/** Arrays indexed by slot. `bytes` is what a slot's keys and indexes count toward `maxmemory`. */
 export interface SlotSizes {
   readonly keys: readonly number[];
   readonly bytes: readonly number[];
-  /** The parts of both that may not be evicted. */
+  /** The keys and bytes that can't be evicted. */
   readonly protectedKeys: readonly number[];
   readonly protectedBytes: readonly number[];
-  /** The size of its largest key. */
+  /** The size of each slot's largest key. */
   readonly largestBytes: readonly number[];
   /** The slots with an index that is being built, so that its size is not known yet. */
   readonly growing: readonly number[];
@@ -45,7 +48,8 @@ export async function measureSlots({
   const indexes = extensions.all.flatMap((each) => each.slotBytes?.() ?? []);
   const growing = indexes.filter(({ isComplete }) => !isComplete).map(({ slot }) => slot);
   for (const { slot, bytes: derived } of indexes) {
-    // An index shrinks with the keys that are evicted.
+    // An index shrinks as keys are evicted, so it counts as protected in the same proportion as
+    // they do.
     protectedBytes[slot]! += Math.ceil((derived * protectedBytes[slot]!) / (bytes[slot] || 1));
     bytes[slot]! += derived;
   }

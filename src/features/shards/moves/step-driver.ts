@@ -1,6 +1,7 @@
 /**
- * Takes one step from its beginning to the answer of the target. Nothing here is resumed: after any
- * failure the step is settled, and a new one copies the slots again.
+ * Drives one migration step on the source's leader: announces it to the target, copies the keys,
+ * and hands the slots over. A step is never resumed. After any failure, mover.ts settles it and
+ * starts a new step, which copies the slots again.
  */
 import type { Server } from '../../../server/server.js';
 import { jsonText } from '../../../statemachine/api/links.js';
@@ -46,7 +47,10 @@ const waits: Partial<Record<StepPhase, string>> = {
   'awaiting-deletion': 'the target still has old keys of the slots',
   'awaiting-jobs': unreadJobs,
 };
-/** Interval at which given slots check whether their last changes have happened. */
+/**
+ * How often a handover checks whether it can send its final batch (see `sendLastChanges`). This is
+ * also the first delay in `awaitUnreadJobs`.
+ */
 const pollMs = 2;
 
 export class StepDriver {
@@ -74,12 +78,12 @@ export class StepDriver {
     this.wallAheadMs = parts.group.keyspace().wallAheadMs;
   }
 
-  /** What the step waits for, or an empty text. */
+  /** Describes what the step is waiting for, or is empty. */
   get waitsFor(): string {
     return waits[this.phase] ?? '';
   }
 
-  /** Approximate size of the keys that the target has got. */
+  /** Approximate size of the keys that have been sent to the target. */
   get copiedBytes(): number {
     return Math.min(this.copy?.foundBytes ?? 0, this.sentBytes);
   }
@@ -122,7 +126,7 @@ export class StepDriver {
       await this.awaitAnswers(0);
       await log.apply('give', { step: this.giving.step });
       await this.sendLastChanges(copy, behindMs);
-      // An index that has raised the level since the check may be unknown to the target.
+      // If a new index has raised our level since `checkTarget`, the target may not understand it.
       if (group.level > level) throw new ShardError('TRYAGAIN the level of the source has risen');
       const indexes = jsonText(group.state.indexes.inSlots((slot) => this.isMoving[slot] === 1));
       this.track(this.target.apply('take', this.place, [indexes, ...this.waitedNames()]));
@@ -150,7 +154,10 @@ export class StepDriver {
     }
   }
 
-  /** Copies until the changes during a round trip fit into a batch, or until that is hopeless. */
+  /**
+   * Copies until the changes made during one round trip fit into a single batch, which keeps the
+   * handover short. Gives up and returns if the writes keep outrunning the copy.
+   */
   private async catchUp(copy: SlotCopy): Promise<void> {
     const { catchUpBatchesMax, moveBatchBytes } = shardLimits;
     for (let [hadAll, rounds] = [false, 0]; !copy.isFallingBehind; ) {
@@ -163,7 +170,11 @@ export class StepDriver {
     }
   }
 
-  /** An element that has been handed out for long would hold up all given slots. */
+  /**
+   * Waits, while the slots are still being served, until clients have read the elements that are
+   * currently handed out to them. The handover has to wait for such elements, so a slow client
+   * would otherwise hold up every command for these slots.
+   */
   private async awaitUnreadJobs(copy: SlotCopy): Promise<void> {
     const old = new Set(this.handedOut());
     for (let ms = pollMs; this.handedOut().some((handed) => old.has(handed)); ms *= 2) {
@@ -175,8 +186,10 @@ export class StepDriver {
   }
 
   /**
-   * After GIVE, elements may still return to their keys. And what has expired here must be removed,
-   * or have expired by the clock of the target too, so that no client sees it again.
+   * Sends the final changes after the source has stopped serving the slots. Two things can delay
+   * the last batch. A popped element that its client hasn't read may still be put back. And a key
+   * that has expired here must either be deleted first or have expired by the target's clock too,
+   * so that it doesn't reappear there.
    */
   private async sendLastChanges(copy: SlotCopy, behindMs: number): Promise<void> {
     const { clock, log } = this.parts;
@@ -230,7 +243,7 @@ export class StepDriver {
     this.inFlight.push(answer.catch(expected));
   }
 
-  /** Waits until at most `left` messages lack their answers, and returns the last answer. */
+  /** Waits until at most `left` messages are unanswered, and returns the last answer. */
   private async awaitAnswers(left: number): Promise<string> {
     let last: string = Answer.ok;
     while (this.inFlight.length > left) {
@@ -260,7 +273,7 @@ export class StepDriver {
     throw new ShardError('TRYAGAIN the wall clock was corrected');
   }
 
-  /** Returns the elements that may still return to keys of the slots. */
+  /** Returns the popped elements that may still be put back into keys of the migrating slots. */
   private handedOut(): readonly Handed[] {
     const { all } = this.parts.group.state.handedOut;
     return all.filter(({ undo, answer }) => undo && this.isMoving[slotOfElements(answer)] === 1);

@@ -1,4 +1,7 @@
-/** Finds out whether another shard can take keys of this one as they are. */
+/**
+ * Checks whether a migration's target can take this shard's keys unchanged, by comparing the two
+ * shards' levels, clocks and settings. The target's side of these requests is here too.
+ */
 
 import { Level } from '../../../levels.js';
 import type { Server } from '../../../server/server.js';
@@ -12,13 +15,13 @@ import type { PeerConnection } from '../peers/peer-connections.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 import { measureSlots, sumOver } from './slot-sizes.js';
 
-/** A failure after which the move is not tried again. */
+/** A permanent failure, which ends the migration instead of causing a retry. */
 export class MoveFailure extends ShardError {}
 
 type SpaceParts = Pick<Server, 'group' | 'sharedSettings' | 'extensions' | 'report'>;
 type FactsParts = SpaceParts & Pick<Server, 'live' | 'settings'>;
 
-/** Maximum length of the words before a batch in its command. */
+/** Space to allow for the other arguments of the command that carries a batch. */
 const batchHeadBytesMax = 1024;
 const equalSettings = ['databases', 'evictable-queues', 'keep-prefixes', 'maxmemory-policy'];
 const upgradeFirst = 'upgrade all its nodes first, and send it TGCACHE RAISE-LEVEL';
@@ -38,7 +41,7 @@ function spaceBeside(parts: SpaceParts, bytes: number, keys: number): Space {
 
 export function freeSpace(parts: SpaceParts): Space {
   const { usedBytes, size } = parts.group.keyspace();
-  // The log reserves memory for indexes only some time after they have grown.
+  // The memory reserved for indexes in the log lags behind their growth, so use the larger figure.
   const reserved = Number(parts.sharedSettings.clusterSetting(indexBytesSetting));
   return spaceBeside(parts, usedBytes + Math.max(reserved, parts.extensions.usedBytes), size);
 }
@@ -48,7 +51,9 @@ async function spaceAfterEviction(parts: SpaceParts & Pick<Server, 'clock'>): Pr
   return spaceBeside(parts, sumOver(protectedBytes, allSlots), sumOver(protectedKeys, allSlots));
 }
 
-/** Returns the highest level that all nodes know, as far as they have reported theirs. */
+/**
+ * Returns the highest level that all nodes support, ignoring those that haven't reported theirs.
+ */
 function supportedLevel({ group }: Pick<Server, 'group'>): number {
   return Math.min(...group.nodes().flatMap(({ level }) => level ?? []));
 }
@@ -69,10 +74,12 @@ export function factsAsTarget(parts: FactsParts): TargetFacts {
   };
 }
 
-/** `behindMs` is at least how far the clock of the target is behind this one. */
+/** The target's clock is at most `behindMs` behind this shard's clock. */
 export type CheckedTarget = TargetFacts & { readonly behindMs: number };
 
-/** Throws a MoveFailure if the keys would not arrive unchanged. It raises no level. */
+/**
+ * Throws a MoveFailure if the keys wouldn't arrive unchanged. It doesn't raise the target's level.
+ */
 export async function checkTarget(
   parts: FactsParts,
   target: PeerConnection,
@@ -117,8 +124,8 @@ export async function checkTarget(
 }
 
 /**
- * Has the target raise its level to that of this shard, or throws. That ends the way back from its
- * upgrade, so it comes after all checks of all targets.
+ * Asks the target to raise its level to this shard's, and throws if it can't. The target can't be
+ * downgraded afterwards, so call this only once every target has passed all checks.
  */
 export async function matchLevel(
   { group }: Pick<Server, 'group'>,
@@ -131,7 +138,7 @@ export async function matchLevel(
   });
 }
 
-/** Raises the level of this shard for a source, as the use of a new feature would. */
+/** Raises this shard's level at a source's request, just as using a new feature would. */
 async function reachLevel(
   parts: Pick<Server, 'group'>,
   log: ShardLog,
@@ -139,13 +146,13 @@ async function reachLevel(
 ): Promise<true> {
   if (!Number.isInteger(wanted)) throw new ShardError('ERR a level must be a whole number');
   if (parts.group.level >= wanted) return true;
-  // This includes the node itself, which must not log a level that it does not know.
+  // `supportedLevel` includes this node, which must not log a level that it doesn't support.
   if (supportedLevel(parts) < wanted) throw new ShardError(`ERR ${upgradeFirst}`);
   await log.write(raiseLevelSpec, String(wanted));
   return true;
 }
 
-/** The answers to what a source may ask after the facts. */
+/** Handlers for the requests that a source may send after it has read this target's facts. */
 export function targetAnswers(server: Server, log: ShardLog) {
   return {
     spaceAfterEviction: () => spaceAfterEviction(server),

@@ -1,6 +1,6 @@
 /**
- * Passes published messages to one node of each other shard: at most once, and in their order.
- * A shard that cannot be reached misses them, like a member.
+ * Relays Pub/Sub messages to one node of every other shard, in order and at most once. An
+ * unreachable shard misses them, just as an unreachable member of a cluster does.
  */
 import type { PublishedMessage } from '../../../group/cluster-subscribers.js';
 import { otherShards, type Shard, shardOf } from '../../../statemachine/api/shards.js';
@@ -13,9 +13,9 @@ const overheadBytes = 200;
 
 interface Outbox {
   connection: PeerConnection | null;
-  /** Channel and payload of each message that is not sent yet. */
+  /** The unsent messages, as alternating channels and payloads. */
   words: Buffer[];
-  /** Size of these, and of those without an answer. */
+  /** Total size of the unsent messages, and of those that are sent but not yet acknowledged. */
   bytes: number;
 }
 
@@ -47,7 +47,9 @@ export class MessageRelay {
     }
   };
 
-  /** The messages that arrive during one round trip form the next batch. */
+  /**
+   * Drains the outbox. The messages that are published during one round trip form the next batch.
+   */
   private async send(shard: Shard, outbox: Outbox): Promise<void> {
     while (outbox.bytes > 0) {
       const { words, bytes } = outbox;

@@ -1,10 +1,13 @@
-/** What shards send each other. It is JSON, which two releases must both understand. */
+/**
+ * The requests that shards send each other, and their responses. They travel as JSON, and shards
+ * that run different releases must understand each other.
+ */
 import type { SettingPairs } from '../../../group/group.js';
 import type { Shard, ShardNews, Stamp, Standing } from '../../../statemachine/api/shards.js';
 import type { Setup } from '../setup/own-setup.js';
 import type { ShardReport } from '../shapes/shards.js';
 
-/** Null means no limit. */
+/** How much more a shard can store. Null means no limit. */
 export interface Space {
   readonly freeBytes: number | null;
   readonly freeKeys: number | null;
@@ -16,20 +19,22 @@ export interface TargetFacts extends Space {
   readonly batchBytesMax: number;
   readonly level: number;
   /**
-   * The highest level that its nodes know, the nodes that have not reported theirs, and whether a
-   * rise needs an order. Known from 0.8.0 on.
+   * The highest level that all the target's nodes support, the nodes that haven't reported theirs,
+   * and whether `auto-raise-level` is off. Releases before 0.8.0 omit these fields.
    */
   readonly supportedLevel?: number;
   readonly unreported?: readonly string[];
   readonly holdsLevel?: boolean;
-  /** The time in its log by the wall clock, and how far that is ahead of the log's time. */
+  /**
+   * The target's log time as a Unix time, and how far the wall clock is ahead of the log's clock.
+   */
   readonly unixMs: number;
   readonly wallAheadMs: number;
-  /** The settings that must be equal, because keys would be treated differently. */
+  /** The settings that must match on both shards, because they affect how keys are treated. */
   readonly settings: SettingPairs;
 }
 
-/** The settings that have changed since a stamp, or without one all that are shared. */
+/** The shared settings that have changed since a stamp, or all of them if `since` is null. */
 export interface Update {
   readonly since: Stamp | null;
   readonly settings: SettingPairs;
@@ -37,23 +42,26 @@ export interface Update {
 
 export interface SharingMessage {
   readonly standing: Standing;
-  /** True if the states of restored shards count. */
+  /** True during a repair, which is the only time that a restored shard's state is accepted. */
   readonly isRepair: boolean;
   /** Null unless the sender knows that the receiver has an older state. */
   readonly update: Update | null;
 }
 
-/** The methods for shared users have existed since level 8. */
+/** The requests for shared users. They require level 8. */
 interface SharingMethods {
   readonly sharing: { params: SharingMessage | null; result: SharingMessage };
-  /** Asks the ordering shard for a change. The stamp is null if `basis` is not its state. */
+  /**
+   * Asks the ordering shard to log a change that was computed from the state `basis`. The resulting
+   * stamp is null if that isn't the ordering shard's current state.
+   */
   readonly order: {
     params: { basis: Stamp; pairs: SettingPairs };
     result: { stamp: Stamp | null } | { error: string };
   };
-  /** Has the ordering shard pass its role to the shard with this id. */
+  /** Asks the ordering shard to pass its role to the shard with this ID. */
   readonly appoint: { params: string; result: Stamp };
-  /** What sharing would replace. `requirepass` is a digest. */
+  /** Returns the users and settings that `SHARE` would replace. `requirepass` is a digest. */
   readonly unshared: {
     params: null;
     result: {
@@ -67,32 +75,32 @@ interface SharingMethods {
 }
 
 export interface ShardMethods extends SharingMethods {
-  /** Sends the own news, unless it is null, and gets that of the other shard. */
+  /** Exchanges news. With null as the parameter, it only fetches the other shard's news. */
   readonly news: { params: ShardNews | null; result: ShardNews & { setupDigest?: string } };
-  /** `users` has a digest for each name. Older releases leave `setup` out. */
+  /** `users` pairs each user's name with a digest of its rules. Older releases omit `setup`. */
   readonly report: {
     params: null;
     result: { report: ShardReport; users: SettingPairs; setup?: Setup };
   };
-  /** The sources of the loaded scripts. Known from level 8 on. */
+  /** Returns the source code of the loaded scripts. Requires level 8. */
   readonly scripts: { params: null; result: readonly string[] };
-  /** The ids of ended logins of the console, with their expiry. Known from 0.8.0 on. */
+  /** Sends the IDs and expiry times of console logins that have logged out. Requires 0.8.0. */
   readonly logouts: { params: SettingPairs; result: true };
-  /** The answer is false if another shard has the name, or will. Known from 0.8.0 on. */
+  /** Returns false if another shard has the name or has reserved it. Requires 0.8.0. */
   readonly reserveName: { params: Pick<Shard, 'id' | 'name' | 'cluster'>; result: boolean };
   readonly target: { params: null; result: TargetFacts };
-  /** Has the target of a move raise its level to this one. Known from 0.8.0 on. */
+  /** Asks a migration's target to raise its level to this one. Requires 0.8.0. */
   readonly reachLevel: { params: number; result: true };
-  /** What would be free if all keys were evicted that may be. Known from level 8 on. */
+  /** Returns the space that would be free if every evictable key were evicted. Requires level 8. */
   readonly spaceAfterEviction: { params: null; result: Space };
-  /** What a new shard copies: shared settings with the users, and the sources of functions. */
+  /** Returns what a joining shard copies: the settings, the users and the function libraries. */
   readonly setup: {
     /** Older releases send null. */
     params: { canShare: true } | null;
     result: {
       settings: SettingPairs;
       libraries: readonly string[];
-      /** A digest of this setting, which cannot be copied. Null if it has no effect. */
+      /** A digest for comparison, since `requirepass` can't be copied. Null if it has no effect. */
       requirepass: string | null;
     };
   };
@@ -104,6 +112,6 @@ export type ShardHandlers = {
   ) => ShardMethods[Name]['result'] | Promise<ShardMethods[Name]['result']>;
 };
 
-/** The rules that a source may have its target apply, and a repair any shard. */
+/** The rules that another shard may ask this one to apply, during a migration or a repair. */
 export const peerRules = ['expect', 'ready', 'take', 'settle', 'close'] as const;
 export type PeerRule = (typeof peerRules)[number];

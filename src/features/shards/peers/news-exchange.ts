@@ -1,4 +1,7 @@
-/** The leader exchanges news with each other shard, and logs what it did not know. */
+/**
+ * The gossip between shards. A leader keeps exchanging news with every other shard and logs
+ * whatever is new to it. This also serves as the failure detector that marks a shard as silent.
+ */
 import type { Clock } from '../../../ports.js';
 import {
   newsOf,
@@ -15,18 +18,18 @@ import type { PeerConnection, PeerConnections } from './peer-connections.js';
 interface ExchangeParts extends TaskParts {
   readonly clock: Clock;
   readonly peers: PeerConnections;
-  /** Brings both shards to the same users. */
+  /** Syncs the shared users with the other shard. */
   readonly syncUsers: (other: PeerConnection) => Promise<unknown>;
 }
 
 interface Contact {
   readonly task: LeaderTask;
   connection: PeerConnection | null;
-  /** Monotonic time at which the shard last served, or at which this node began to ask. */
+  /** Monotonic time of the shard's last answer as a serving shard, or of our first attempt. */
   servedAtMs: number;
-  /** Stands for its functions and settings. Older releases send none. */
+  /** A digest of the shard's functions and settings. Older releases don't send one. */
   setupDigest?: string | undefined;
-  /** Monotonic time before which shared users are not compared again. */
+  /** The monotonic time at which the shared users are next due to be synced. */
   syncAtMs: number;
 }
 
@@ -35,13 +38,13 @@ export class NewsExchange {
 
   constructor(private readonly parts: ExchangeParts) {}
 
-  /** The ids of the shards that have not served for some time. Only the leader knows them. */
+  /** The IDs of the shards that haven't served for `silentShardMs`. Only the leader tracks this. */
   get silent(): readonly string[] {
     const sinceMs = this.parts.clock.monotonicMs() - shardLimits.silentShardMs;
     return [...this.contacts].flatMap(([id, { servedAtMs }]) => (servedAtMs < sinceMs ? [id] : []));
   }
 
-  /** The last answers of the other shards about their functions and settings. */
+  /** The latest digests of the other shards' functions and settings. */
   get setupDigests(): readonly string[] {
     return [...this.contacts.values()].flatMap(({ setupDigest }) => setupDigest ?? []);
   }
@@ -62,7 +65,7 @@ export class NewsExchange {
         this.contacts.delete(id);
       },
     });
-    // A new leader continues with what the last one has found.
+    // A shard that the previous leader found silent stays silent until it answers.
     const servedAtMs = silentShards(known).includes(id)
       ? Number.NEGATIVE_INFINITY
       : this.parts.clock.monotonicMs();
@@ -90,7 +93,7 @@ export class NewsExchange {
     if (!news.isRestored) contact.servedAtMs = clock.monotonicMs();
     contact.setupDigest = news.setupDigest;
     await log.learn(news);
-    // The node of a client passes its change on. This only catches up with what that has missed.
+    // The node that receives a change sends it to all shards. This sync catches any that it missed.
     if ((sharesUsers(sent) || sharesUsers(news)) && clock.monotonicMs() >= contact.syncAtMs) {
       await this.parts.syncUsers(connection);
       contact.syncAtMs = clock.monotonicMs() + shardLimits.newsIntervalMs / 2;

@@ -1,4 +1,7 @@
-/** TGCACHE SHARD-LOGIN and SHARD-PEER, which only the nodes of other shards can use. */
+/**
+ * The receiving end of connections between shards. `TGCACHE SHARD-LOGIN` authenticates another
+ * shard's node, which can then send requests with `TGCACHE SHARD-PEER`.
+ */
 import { loadingError, noLeader } from '../../../group/refusals.js';
 import type { PeerProof } from '../../../net/peer-proof.js';
 import type { Args } from '../../../resp/args.js';
@@ -62,10 +65,13 @@ export class PeerCommands {
 
   constructor(private readonly parts: PeerCommandParts) {}
 
-  /** The first call has the challenge of the client, and the second one its proof. */
+  /**
+   * Runs a challenge-response login: the first call has the client's challenge, the second its
+   * proof.
+   */
   private prove(client: Client, bytes: Uint8Array, reply: ReplySink): Outcome {
     const { log, peers, acl, sharedSettings } = this.parts;
-    // A node that is loading may not have read yet that it belongs to a shard.
+    // A node that is still loading may not know yet that it belongs to a shard.
     if (sharedSettings.settingsKnown === 'loading') return reply.error(loadingError);
     if (log.state === null) return reply.error(noShardError);
     const begun = this.proofs.get(client);
@@ -98,7 +104,8 @@ export class PeerCommands {
         const payload = Buffer.from(args.view(at + 1));
         pubsub.publishInShard({ kind: 'channel', channel: args.text(at), payload });
       }
-      // A node that is cut off does not reach the subscribers, so the sender tries another one.
+      // A node without a leader may be cut off from the subscribers, so make the sender try
+      // another.
       return group.leader() === null ? reply.error(noLeader(group)) : reply.ok();
     }
     const isRule = args.is(2, 'RULE') && peerRules.some((rule) => rule === name);

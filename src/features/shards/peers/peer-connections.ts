@@ -1,6 +1,6 @@
 /**
- * Connections to the nodes of other shards, on their ports for clients. Both sides prove that they
- * know the key of the shards and the cluster secret, in the same way as members do.
+ * Opens connections to other shards' nodes, on their client ports. Both sides prove that they know
+ * the shards' secret key and the cluster secret, using the same handshake as a cluster's members.
  */
 
 import { formatHostPort, type HostPort } from '../../../net/host-port.js';
@@ -18,7 +18,7 @@ import { shardLimits } from '../limits.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 import type { PeerRule, ShardMethods } from './methods.js';
 
-/** Where a shard is found. Without an id, any shard is accepted. */
+/** A shard's addresses. If `id` is null, whichever shard answers there is accepted. */
 export interface Destination {
   readonly id: string | null;
   readonly name: string;
@@ -34,7 +34,7 @@ interface PeerParts {
   readonly secrets: readonly string[];
 }
 
-/** A node runs and may belong to the shard, but it is loading or cannot reach a leader. */
+/** A node is running and may belong to the shard, but it is loading or can't reach a leader. */
 export class NotReady extends ShardError {}
 
 /** Returns whether a request has failed because the other node runs an older release. */
@@ -42,7 +42,9 @@ export function isUnknownMethod(error: unknown): boolean {
   return expected(error).message.endsWith('does not know the request');
 }
 
-/** All methods reject with a ShardError, also if the other node replies with an error. */
+/**
+ * An authenticated connection. Every failure, including an error reply, rejects with a ShardError.
+ */
 export class PeerConnection {
   constructor(private readonly client: RespClient) {}
 
@@ -59,17 +61,17 @@ export class PeerConnection {
     return JSON.parse(String(await this.send(words, withinMs)));
   }
 
-  /** Has the other shard apply a rule, and returns its answer. */
+  /** Asks the other shard to apply a rule, and returns the rule's answer. */
   apply<Name extends PeerRule>(name: Name, details: DetailsOf<Name>, more: readonly Word[] = []) {
     return this.write(['RULE', name, jsonText(details), ...more]);
   }
 
-  /** Copies the words before it returns. */
+  /** Sends a `SHARD-PEER` command. The words are copied synchronously, so buffers can be reused. */
   async write(words: readonly Word[]): Promise<string> {
     return String(await this.call(words));
   }
 
-  /** Like write(), for a reply that is no text. */
+  /** Like `write`, but returns the reply as bytes. */
   call(words: readonly Word[]): Promise<Buffer> {
     const mebibytes = words.reduce((sum, { length }) => sum + length, 0) / 2 ** 20;
     const ms = shardLimits.shardWriteMs + Math.ceil(mebibytes * shardLimits.shardWriteMsPerMiB);
@@ -89,9 +91,15 @@ export class PeerConnection {
 
 export class PeerConnections {
   private readonly open = new Set<RespClient>();
-  /** For each shard, the addresses that have failed since one has worked. They are tried last. */
+  /**
+   * For each shard, the addresses that failed before the last successful login. They are tried
+   * last.
+   */
   private readonly failed = new Map<string | null, ReadonlySet<string>>();
-  /** The name of the shard of each connection whose node has used the second secret. */
+  /**
+   * The connections that were authenticated with the second cluster secret, and their shards'
+   * names.
+   */
   private readonly bySecondSecret = new WeakMap<RespClient, string>();
 
   constructor(private readonly parts: PeerParts) {}
@@ -110,7 +118,7 @@ export class PeerConnections {
     );
   }
 
-  /** Connects to a node of the shard that has a leader, if possible to the leader itself. */
+  /** Connects to one of the shard's nodes that knows a leader, preferring the leader itself. */
   async connect(shard: Destination, key = this.parts.log.known().key): Promise<PeerConnection> {
     const before = this.failed.get(shard.id);
     const rank = (node: HostPort) => Number(before?.has(formatHostPort(node)) ?? false);
@@ -130,7 +138,7 @@ export class PeerConnections {
     throw new Failure(`CLUSTERDOWN the shard ${shard.name} does not answer (${list})`);
   }
 
-  /** Runs `use` with a connection of its own. */
+  /** Opens a new connection, passes it to `use`, and closes it afterwards. */
   async using<Result>(
     shard: Destination,
     use: (connection: PeerConnection) => Promise<Result>,

@@ -5,7 +5,7 @@ import { shardLimits } from '../limits.js';
 import type { PeerConnection } from '../peers/peer-connections.js';
 import { expected, type ShardLog } from '../shard-log.js';
 
-/** Returns the sources, from the oldest on. A node of an older release sends none. */
+/** Fetches the other shard's scripts, oldest first. Returns none if it runs an older release. */
 export function scriptsAt(other: PeerConnection): Promise<readonly string[]> {
   return other.ask('scripts', null, shardLimits.scriptsAnswerMs).catch((error: unknown) => {
     if (expected(error).reason.endsWith('does not know the request')) return [];

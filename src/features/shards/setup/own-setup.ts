@@ -1,4 +1,4 @@
-/** The functions and settings of this shard, in a form in which shards compare them. */
+/** Summarizes this shard's functions and settings, so that shards can detect when theirs differ. */
 import { createHash } from 'node:crypto';
 import type { SettingPairs } from '../../../group/group.js';
 import { commandLimits, evictableQueues, sharedValue } from '../../../group/shared-values.js';
@@ -6,19 +6,19 @@ import { Level } from '../../../levels.js';
 import type { Server } from '../../../server/server.js';
 import { commonSettings, comparable } from '../../../settings/shard-settings.js';
 
-/** Shards send it to each other, so its fields keep their names. */
+/** Shards send this to each other as JSON, so its fields must not be renamed. */
 export interface Setup {
   readonly settings: SettingPairs;
   /** The name of each library, with a digest of its code. */
   readonly libraries: SettingPairs;
-  /** The limits of one command. Known from 0.9.0 on. */
+  /** The per-command limits. Releases before 0.9.0 omit them. */
   readonly limits?: SettingPairs;
 }
 
 export type SetupParts = Pick<Server, 'group' | 'sharedSettings' | 'settings'>;
 
 const digestOf = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 32);
-/** A library never changes, but is replaced. */
+/** A cache of digests. It can't go stale, because a library is replaced rather than modified. */
 const libraryDigests = new WeakMap<object, string>();
 
 export function ownSetup(parts: SetupParts): Setup {
@@ -42,12 +42,18 @@ function commonSetup({ group, sharedSettings, settings }: SetupParts): Setup {
   };
 }
 
-/** A new shard copies these, and the tools compare them. But a change stays in its shard. */
+/**
+ * Returns the per-command limits. A new shard copies them and the tools compare them, but changing
+ * one only affects its own shard.
+ */
 export function ownLimits({ sharedSettings }: Pick<Server, 'sharedSettings'>): SettingPairs {
   return commandLimits.map((name) => [name, sharedSettings.clusterSetting(name) ?? '0']);
 }
 
-/** It leaves out the limits and an empty `evictable-queues`, to match older releases' digests. */
+/**
+ * Returns a digest of the setup. It omits the limits and an empty `evictable-queues`, so that it
+ * matches the digests of older releases.
+ */
 export function setupDigest(parts: SetupParts): string {
   const setup = commonSetup(parts);
   const settings = setup.settings.filter(

@@ -3,7 +3,7 @@
 /** Ranges of hash slots, each with its first and its last slot. */
 export type SlotList = readonly (readonly number[])[];
 
-/** The phases of a step of a move, in their order. Commands wait only in the last one. */
+/** The phases of a migration step, in order. Commands only have to wait during the last one. */
 export type StepPhase =
   | 'announcing'
   | 'awaiting-deletion'
@@ -20,14 +20,16 @@ export interface MoveStatus {
   /** The slots that are still at the source. */
   readonly left: SlotList;
   readonly state: 'running' | 'success' | 'cancelled' | 'failed';
-  /** The phase of its running step. Absent if it has none. */
+  /** The phase of the current step. Absent if no step is running. */
   readonly phase?: StepPhase;
-  /** Why it has failed, or what it waits for. Otherwise empty. */
+  /** Why the migration failed, or what it is waiting for. Otherwise empty. */
   readonly message: string;
-  /** Unix time in ms of the order, and of the last progress. */
+  /** When the migration was requested and when it last made progress, as Unix times in ms. */
   readonly createdMs: number;
   readonly updatedMs: number;
-  /** Size of the keys at the time of the order, and how much of that is copied. */
+  /**
+   * The size of the keys when the migration was requested, and how much of that has been copied.
+   */
   readonly bytes: number;
   readonly copiedBytes: number;
 }
@@ -39,11 +41,13 @@ export interface ShardReport {
   readonly usedBytes: number;
   /** 0 means no limit. */
   readonly maxmemory: number;
-  /** True if it serves nothing until it is repaired. */
+  /** True if the shard was restored from a backup, and serves nothing until it is repaired. */
   readonly isRestored: boolean;
-  /** What more it can take without evicting, after its search indexes. Null means no limit. */
+  /**
+   * How much more it can store without evicting, allowing for search indexes. Null means no limit.
+   */
   readonly freeBytes?: number | null;
-  /** The part of the setting that is reserved for search indexes. `maxmemory` is the rest. */
+  /** The memory reserved for search indexes. The `maxmemory` field is the setting minus this. */
   readonly indexBytes?: number;
   /** True if it has evicted keys, and is still at least half full. */
   readonly isEvicting?: boolean;
@@ -51,11 +55,14 @@ export interface ShardReport {
   readonly contestedSlots?: SlotList;
   /** The ids of its running nodes whose `shard-name` is not the name of the shard. */
   readonly unnamedNodes?: readonly string[];
-  /** True if it has not got the shared users yet. It takes no slots until then. */
+  /** True if it hasn't received the shared users yet. It can't take slots until it has. */
   readonly awaitsUsers?: boolean;
-  /** The ids of the other shards that it knows, and of a removed one whose answer it awaits. */
+  /**
+   * The IDs of the other shards it knows, including a removed one that still owes it a step's
+   * outcome.
+   */
   readonly knows: readonly string[];
-  /** The moves from this shard, from the oldest on. */
+  /** The migrations from this shard, oldest first. */
   readonly moves: readonly MoveStatus[];
 }
 
@@ -63,7 +70,7 @@ export interface ShardNodeStatus {
   readonly id: string;
   /** The id in CLUSTER NODES and CLUSTER MIGRATESLOTS. */
   readonly redisId: string;
-  /** HOST:PORT for Redis clients, for those with TLS, and for HTTP. */
+  /** The HOST:PORT addresses for Redis clients, Redis clients with TLS, and HTTP. */
   readonly address: string;
   readonly tlsAddress: string | null;
   readonly httpAddress: string | null;
@@ -73,11 +80,11 @@ export interface ShardNodeStatus {
 export interface ShardStatus {
   readonly id: string;
   readonly name: string;
-  /** Its own report of its slots, or else what was last heard. */
+  /** The slots that the shard reports, or its last known slots if it didn't answer. */
   readonly slots: SlotList;
   /** The last known leader comes first. */
   readonly nodes: readonly ShardNodeStatus[];
-  /** Only the shard that was asked is listed after its removal. */
+  /** A removed shard is only listed if it is the one that was asked. */
   readonly isRemoved: boolean;
   /** Null if the shard has not answered. `error` then says why. */
   readonly report: ShardReport | null;
@@ -93,16 +100,16 @@ export interface ShardsStatus {
   readonly orderingShard: string | null;
   /** The users that `shard block` has locked out. */
   readonly blockedUsers: readonly string[];
-  /** In the order of their names. */
+  /** Sorted by name. */
   readonly shards: readonly ShardStatus[];
   /** The slots of shards that do not answer, have no leader, or need a repair. */
   readonly unservedSlots: SlotList;
   /** The slots that more than one shard claims. They need a repair. */
   readonly contestedSlots: SlotList;
-  /** The users that are missing in a shard, or have other rules or passwords there. */
+  /** The users that are missing from a shard, or whose rules or passwords differ between shards. */
   readonly differentUsers: readonly string[];
-  /** The libraries of functions that are missing in a shard, or have other code there. */
+  /** The function libraries that are missing from a shard, or whose code differs between shards. */
   readonly differentLibraries: readonly string[];
-  /** Those of the settings that a new shard copies whose values differ. */
+  /** The settings that differ between shards, among those that a new shard copies. */
   readonly differentSettings: readonly string[];
 }

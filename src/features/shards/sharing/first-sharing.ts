@@ -1,4 +1,7 @@
-/** `TGCACHE SHARD SHARE`: the users, tokens and settings of this shard become those of all. */
+/**
+ * `TGCACHE SHARD SHARE`, which turns on shared users. This shard's users, tokens and settings
+ * replace those of every other shard.
+ */
 
 import { type SettingPairs, userPrefix } from '../../../group/group.js';
 import { Level } from '../../../levels.js';
@@ -24,7 +27,7 @@ export interface FirstSharingParts extends ExchangeParts, Pick<Server, 'settings
   readonly exchange: SharingExchange;
 }
 
-/** The reply. Each shard has the things that it gets, that are replaced and that it loses. */
+/** The command's reply, which lists the users, tokens and settings that change on each shard. */
 export interface SharingPlan {
   readonly wasShared: boolean;
   readonly shards: readonly {
@@ -91,7 +94,7 @@ function checkLevel(where: string, { olderNodes }: Unshared): void {
   throw levelError(where, `has an older version on ${olderNodes.join(', ')}`);
 }
 
-/** Returns the handler for the error of a shard that may not know the methods for sharing. */
+/** Returns an error handler that turns an unknown request into advice to upgrade that shard. */
 export function explainOlder(name: string): (error: unknown) => never {
   return (error) => {
     if (!isUnknownMethod(error)) throw error;
@@ -119,7 +122,9 @@ function planFor({ store, facts }: FirstSharingParts, { name }: Shard, other: Un
   return { name, added: labels('added'), replaced: labels('replaced'), removed: labels('removed') };
 }
 
-/** Settings and the default user have a value also if the log has none. */
+/**
+ * Classifies a change. Settings and the default user always exist, so they can only be replaced.
+ */
 function kindOf(setting: string, isBefore: boolean, isAfter: boolean): string {
   const alwaysExists = !setting.includes(':') || setting === `${userPrefix}default`;
   return alwaysExists || isBefore === isAfter ? 'replaced' : isAfter ? 'added' : 'removed';
@@ -131,7 +136,11 @@ function labelOf(setting: string): string {
   return setting === passwordIsShared ? 'the password of default' : `the setting ${setting}`;
 }
 
-/** Nodes keep these events if the log drops the setting, so it needs the value of this node. */
+/**
+ * Returns this node's keyspace notification setting if other shards have one in their logs and we
+ * don't. Nodes keep their current value when the log drops this setting, so sharing must set it
+ * explicitly.
+ */
 function ownKeyEvents(parts: FirstSharingParts, others: readonly Unshared[]): SettingPairs {
   const isStored = ({ settings }: Pick<Unshared, 'settings'>) =>
     settings.some(([name, value]) => name === keyEventsSetting && value !== '');

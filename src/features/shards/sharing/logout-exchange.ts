@@ -1,6 +1,6 @@
 /**
- * Takes the logouts of the console to the other shards, where requests and jobs of these logins may
- * run. A logout is never undone, so it needs no ordering shard.
+ * Sends console logouts to the other shards, which may be running requests and jobs for those
+ * logins. A logout is never undone, so it doesn't have to go through the ordering shard.
  */
 import type { SettingPairs } from '../../../group/group.js';
 import { changeRefusal } from '../../../group/refusals.js';
@@ -36,7 +36,7 @@ export class LogoutExchange {
     this.sent.set(other, new Set(own.map(([id]) => id)));
   }
 
-  /** Shards that do not answer get the logouts later, with the news of the leader. */
+  /** Shards that don't answer will receive the logouts later, along with the leader's news. */
   async sendToAll(): Promise<void> {
     const { log, peers } = this.parts;
     const shards = log.state === null ? [] : answeringShards(log.state);

@@ -1,4 +1,7 @@
-/** Takes a change of a client through the ordering shard to all others. */
+/**
+ * Applies a client's change to users, tokens or settings on every shard. The ordering shard logs it
+ * first, and the client's node then syncs all other shards before it replies.
+ */
 import type { SettingPairs } from '../../../group/group.js';
 import type { AclOutcome, ChangeRoute } from '../../../server/acl/acl-changes.js';
 import type { Server } from '../../../server/server.js';
@@ -28,8 +31,9 @@ type Order = ShardMethods['order'];
 const stampOf = ({ epoch, founder, version }: Stamp): Stamp => ({ epoch, founder, version });
 
 /**
- * Returns the pairs that other shards must get. With a policy they always get all of its flags:
- * a shard drops a flag when its level rises, and one of an older release does not name it.
+ * Returns the settings in `pairs` that differ from `present`. Setting the eviction policy always
+ * includes all its flags, because a shard drops a flag when its level rises, and an older shard
+ * doesn't send that flag at all.
  */
 export function changesToOrder(present: SettingPairs, pairs: SettingPairs): SettingPairs {
   const changes = new Map(changesBetween(present, pairs));
@@ -47,13 +51,16 @@ export class OrderedChanges implements ChangeRoute {
     return this.parts.store.isShared;
   }
 
-  /** A change without pairs has found nothing to delete, which must hold in all shards too. */
+  /**
+   * Stores a change. An empty change, such as deleting a user that doesn't exist, takes the same
+   * path as any other, because its result must be true on every shard too.
+   */
   async store(pairs: SettingPairs): Promise<AclOutcome> {
     const { store, sharedSettings } = this.parts;
     const shared = pairs.filter(([name]) => isSharedByShards(name));
     if (!store.isShared || (shared.length === 0 && pairs.length > 0)) {
       if (pairs.length === 0) return null;
-      // The stamp makes the change fail if sharing begins before it is logged.
+      // Including the stamp makes the write fail if sharing is turned on before it is logged.
       const guard = shared.length > 0 ? store.pairsOf([sharingSetting]) : [];
       return sharedSettings.changeSettings([...pairs, ...guard], true);
     }
@@ -71,7 +78,10 @@ export class OrderedChanges implements ChangeRoute {
     }
   }
 
-  /** Does the part of the ordering shard. A refusal is an answer, because it is certain. */
+  /**
+   * Logs a change on the ordering shard. A failure is returned rather than thrown, so that the
+   * caller can tell it from a lost response, whose outcome is unknown.
+   */
   async order({ basis, pairs }: Order['params']): Promise<Order['result']> {
     const { store } = this.parts;
     let isOutdated = false;
@@ -89,7 +99,10 @@ export class OrderedChanges implements ChangeRoute {
     }
   }
 
-  /** Returns the stamp of the change, or null if it must be computed again from a newer state. */
+  /**
+   * Sends a change to the ordering shard. Returns its stamp, or null if it was computed from a
+   * stale state and must be computed again.
+   */
   private async submit(order: Order['params']): Promise<Stamp | null> {
     const { store, exchange } = this.parts;
     const { news, sharing } = store.standing;
@@ -111,7 +124,7 @@ export class OrderedChanges implements ChangeRoute {
         );
       });
       const stamp = stampIn(answer);
-      // If this fails, the next attempt or the confirmation finds that this shard is behind.
+      // A failure is harmless: the next attempt or `confirm` will notice that this shard is behind.
       await exchange.sync(other).catch(expected);
       return stamp;
     } finally {
@@ -157,7 +170,7 @@ export class OrderedChanges implements ChangeRoute {
     );
   }
 
-  /** Throws unless all shards have the change. */
+  /** Syncs the other shards, and throws unless all of them have the change. */
   private async confirm(stamp: Stamp): Promise<void> {
     const { store, exchange } = this.parts;
     const { missing } = hasChange(store.sharing, stamp)

@@ -1,4 +1,8 @@
-/** Ends the logins that a shard has accepted before it was current, or during a missed block. */
+/**
+ * Ends logins that a shard accepted while its copy of the shared users was stale. A restored or
+ * joining shard rechecks all logins once it has caught up. A user's logins also end if the user was
+ * blocked and unblocked again without this shard seeing the block.
+ */
 import type { Server } from '../../../server/server.js';
 import { missedBlocks, ownSlots } from '../../../statemachine/api/shards.js';
 import type { ShardLog } from '../shard-log.js';
@@ -16,7 +20,7 @@ export function endOutdatedLogins(
     const blocked = sharedSettings.settingsKnown === 'loading' ? [] : missedBlocks(known, sharing);
     const others = wasOutdated && isShared ? 'check' : 'keep';
     known = sharing;
-    // A shard that serves slots when sharing begins has accepted its logins rightly.
+    // A shard that already owns slots when sharing is turned on accepted its logins legitimately.
     const isJoining =
       isShared && sharing.isJoining && (wasOutdated || ownSlots(state!).length === 0);
     wasOutdated = state?.isRestored === true || isJoining;

@@ -1,6 +1,7 @@
 /**
- * Keeps what this shard shares with the others in its shared settings. Each write also replaces the
- * setting with the stamp, and is logged only if that is still the one from which it was computed.
+ * Stores this shard's copy of the shared users, tokens and settings in the cluster's shared
+ * settings. Every write is a compare-and-swap on the `sharing` setting, which holds the stamp, so a
+ * write that was computed from a stale state is never logged.
  */
 
 import { blockedUsersSetting, type SettingPairs, userPrefix } from '../../../group/group.js';
@@ -34,10 +35,10 @@ import type { OwnFacts } from '../own-facts.js';
 import type { SharingMessage, Update } from '../peers/methods.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 
-/** The settings that shards share besides the users. A new shard copies them in any case. */
+/** The settings that shards share besides users. A new shard copies them even if sharing is off. */
 export const copiedSettings = [...commonSettings, ...policyFlags, passwordIsShared];
 const sharedPrefixes = [userPrefix, tokenPrefix, lastRulesPrefix, historyPrefix];
-/** The shared setting that has the Sharing as JSON. */
+/** The name of the shared setting that holds this shard's `Sharing`, as JSON. */
 export const sharingSetting = 'sharing';
 
 export function isSharedByShards(name: string): boolean {
@@ -85,7 +86,10 @@ export class SharedStore {
     return names.map((name) => [name, this.parts.sharedSettings.clusterSetting(name) ?? '']);
   }
 
-  /** Returns the message for a shard, with the settings that it lacks if it would take them. */
+  /**
+   * Builds a sync message. It includes the settings that `other` lacks if it would accept our
+   * state.
+   */
   messageFor(other: Standing | null, isRepair: boolean): SharingMessage {
     const { standing } = this;
     if (other === null || !isNewerStamp(merged(other, standing, isRepair), other.sharing)) {
@@ -100,7 +104,10 @@ export class SharedStore {
     return { standing, isRepair, update };
   }
 
-  /** Logs what is new in the message. A newer state is left out unless its settings are there. */
+  /**
+   * Merges another shard's message into our state. A newer stamp is only adopted if the message
+   * also carries the settings that go with it.
+   */
   async take({ standing: told, isRepair, update }: SharingMessage): Promise<void> {
     await this.parts.log.learn(told.news);
     if (this.sharing.epoch === 0) {
@@ -116,10 +123,11 @@ export class SharedStore {
     });
   }
 
-  /** Makes the settings of this shard the first shared state, unless it has one. */
+  /** Starts the first epoch from this shard's settings, unless it already has a shared state. */
   async found(settings: SettingPairs = []): Promise<void> {
     await this.start();
-    // Other shards would take their own users of the same names for deleted ones.
+    // Clear the users' histories. Otherwise, other shards would conclude that their own users with
+    // the same names had been deleted.
     const histories = changesBetween(this.parts.sharedSettings.clusterSettings(historyPrefix), []);
     const pairs = [...settings, ...histories];
     await this.write((own) =>
@@ -127,7 +135,10 @@ export class SharedStore {
     );
   }
 
-  /** Afterwards no change that was meant for this shard alone is logged any more. */
+  /**
+   * Turns sharing on and writes a stamp, which makes any unshared change that is still in flight
+   * fail.
+   */
   private async start(): Promise<void> {
     if (!this.isShared) await this.parts.log.apply('share', undefined);
     await this.write(({ sharing }) => [sharing]);
@@ -138,7 +149,10 @@ export class SharedStore {
     return Math.floor(group.clockMs + group.keyspace().wallAheadMs);
   }
 
-  /** Logs what `make` returns for the present state. It may be called several times. */
+  /**
+   * Logs what `make` computes from the current state. If another write wins, `make` is called
+   * again.
+   */
   async write(make: (own: Standing) => Written): Promise<Stamp> {
     const { log, sharedSettings, group } = this.parts;
     for (let tries = 0; tries < shardLimits.sharingTriesMax; tries++) {
@@ -157,7 +171,7 @@ export class SharedStore {
     throw new ShardError('TRYAGAIN too many changes of users are being made at once');
   }
 
-  /** Removes the stamp of a cluster that has been a shard before. */
+  /** Removes any stamp that is left from an earlier time as a shard. */
   async forget(): Promise<void> {
     const { sharedSettings, group } = this.parts;
     if (sharedSettings.clusterSetting(sharingSetting) === null) return;
@@ -165,7 +179,10 @@ export class SharedStore {
     if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
   }
 
-  /** Throws unless all members of this cluster can share. They cannot be downgraded afterwards. */
+  /**
+   * Raises the cluster to the level that shared users need, after which its members can't be
+   * downgraded. Throws if any member is too old.
+   */
   async raiseLevel(): Promise<void> {
     const { group, log } = this.parts;
     if (group.level >= Level.sharedUsers) return;

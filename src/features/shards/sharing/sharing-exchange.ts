@@ -1,4 +1,7 @@
-/** Brings two shards to the newer of their shared states, and has all shards confirm one. */
+/**
+ * Syncs the shared users between shards. Two shards compare their stamps and both end up with the
+ * newer state. Confirming a change repeats this with every shard.
+ */
 import type { Clock } from '../../../ports.js';
 import {
   activeOrderer,
@@ -38,7 +41,7 @@ export interface Confirmations {
   readonly missing: readonly Missing[];
 }
 
-/** Throws if this shard takes no part in changes. */
+/** Throws if this shard is restored or removed, and so can't take part in changes. */
 export function checkMember({ news }: Standing): void {
   if (news.isRestored) throw new ShardError(restoredError);
   if (ownShard(news).isRemoved) throw new ShardError('ERR this shard was removed: ask another');
@@ -47,14 +50,17 @@ export function checkMember({ news }: Standing): void {
 export class SharingExchange {
   constructor(private readonly parts: ExchangeParts) {}
 
-  /** Without a message, it only reports what this shard has. */
+  /** Handles another shard's sync request. If `told` is null, it only reports our stamp. */
   async answer(told: SharingMessage | null): Promise<SharingMessage> {
     const { store } = this.parts;
     if (told !== null) await store.take(told);
     return store.messageFor(told?.standing ?? null, told?.isRepair ?? false);
   }
 
-  /** Returns what the other shard has afterwards. The first round finds out what it lacks. */
+  /**
+   * Syncs with another shard, and returns its resulting state. The first round trip fetches what we
+   * lack and reveals what it lacks, and a second one sends that if necessary.
+   */
   async sync(other: PeerConnection, isRepair = false): Promise<Standing> {
     const { store } = this.parts;
     const send = async (message: SharingMessage) => {
@@ -67,7 +73,10 @@ export class SharingExchange {
     return next.update === null ? first : send(next);
   }
 
-  /** Syncs with each shard until it confirms, but waits only for as long as an election takes. */
+  /**
+   * Syncs with every shard until its state satisfies `confirms`, and lists the shards for which
+   * that didn't happen. It retries for `sharingWaitMs`, which is long enough for an election.
+   */
   async confirm(confirms: (sharing: Sharing) => boolean): Promise<Confirmations> {
     const { store, peers, log, clock } = this.parts;
     const untilMs = clock.monotonicMs() + shardLimits.sharingWaitMs;
@@ -104,8 +113,9 @@ export class SharingExchange {
   }
 
   /**
-   * Begins a new epoch, after this shard has synced with those that gave the `answers`. The
-   * ordering shard does that if it can, because it may be ordering a change right now.
+   * Makes `to` the ordering shard by starting a new epoch. This shard must already have synced with
+   * the shards that gave the `answers`. If possible, the current ordering shard starts the epoch,
+   * because it may be ordering a change right now.
    */
   async passRole(
     to: string,
@@ -123,7 +133,7 @@ export class SharingExchange {
     }
   }
 
-  /** Does the part of the ordering shard in `passRole`. */
+  /** The ordering shard's side of `passRole`. */
   appoint(to: string): Promise<Stamp> {
     const { store } = this.parts;
     return store.write((own) => {

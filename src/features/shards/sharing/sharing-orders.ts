@@ -1,4 +1,7 @@
-/** What operators do with shared users: they block one, pass the ordering role on, and repair. */
+/**
+ * The operator commands for shared users: blocking and unblocking a user, appointing a new ordering
+ * shard, and what must happen to the shared users when a shard leaves or is repaired.
+ */
 import type { HostPort } from '../../../net/host-port.js';
 import type { Server } from '../../../server/server.js';
 import {
@@ -34,10 +37,10 @@ interface OrderParts extends ExchangeParts, Pick<Server, 'acl'> {
   readonly exchange: SharingExchange;
 }
 
-/** The shards that have not confirmed an order. It reaches them when they answer again. */
+/** Lists the shards that haven't confirmed a command. It will reach them when they answer again. */
 export interface OrderResult {
   readonly missing: readonly Missing[];
-  /** Set if this shard is restored or removed, and so has asked no other. */
+  /** Set if this shard is restored or removed, and so didn't contact any other shard. */
   readonly isAlone?: true;
 }
 
@@ -70,7 +73,7 @@ export class SharingOrders {
   async unblock(user: string): Promise<OrderResult> {
     const { store, acl, exchange } = this.parts;
     const takesPart = isMember((await this.current()).news);
-    // The block may not have arrived here yet.
+    // The block may not have reached this shard yet, so sync with the others first.
     if (takesPart && !blockedUsers(store.sharing).includes(user))
       await exchange.confirm(() => true);
     if (acl.find(user) === null && markOf(store.sharing, user) === 0) {
@@ -88,7 +91,10 @@ export class SharingOrders {
     throw new ShardError(`TRYAGAIN the user was ${isBlocked ? 'unblocked' : 'blocked'} meanwhile`);
   }
 
-  /** Makes this the ordering shard. All others must answer, so that their changes are not lost. */
+  /**
+   * Makes this the ordering shard. Every shard except the old ordering shard must answer, so that
+   * no change that they have is lost.
+   */
   async appoint(): Promise<OrderResult> {
     const { store, exchange } = this.parts;
     checkMember(await this.current());
@@ -108,7 +114,7 @@ export class SharingOrders {
     return { missing: (await exchange.confirm((each) => hasChange(each, sharing))).missing };
   }
 
-  /** Makes sure that a shard that stays has the ordering role, and all that this one has. */
+  /** Ensures that a remaining shard has the ordering role and all of our changes, or throws. */
   async beforeLeaving(): Promise<void> {
     const { store, exchange } = this.parts;
     if (!isCurrent(store.standing) || otherShards(store.standing.news).length === 0) return;
@@ -126,7 +132,10 @@ export class SharingOrders {
     throw new ShardError(`TRYAGAIN another shard must order the changes of users, but ${why}`);
   }
 
-  /** Throws if a shard of the repair cannot share. Returns true if only backups have the users. */
+  /**
+   * Throws if a shard in the repair is too old to share users. Returns true if no shard is current,
+   * so that the users will come from a backup.
+   */
   async checkRepair({ all }: Census, places: Places): Promise<boolean> {
     const { store, peers } = this.parts;
     if (!all.some(sharesUsers)) return false;
@@ -137,7 +146,10 @@ export class SharingOrders {
     return ![store.standing, ...others].some(isCurrent);
   }
 
-  /** Takes the newest surviving state, and ends the epochs of which a lost log may know more. */
+  /**
+   * Adopts the newest surviving state and starts a new epoch, because a lost log may have ordered
+   * further changes in the old one, and their messages may still arrive.
+   */
   async repair(census: Census, places: Places): Promise<void> {
     const { store, exchange, peers } = this.parts;
     const { all, lost } = census;
@@ -151,7 +163,7 @@ export class SharingOrders {
     await exchange.passRole(ordererAfter(census, store.sharing), answers, places);
   }
 
-  /** Syncs with a restored shard at a new address, so that the present logins work there. */
+  /** Syncs with a restored shard at a new address, so that current credentials work there. */
   async syncWith(address: HostPort): Promise<void> {
     const { exchange, peers, facts } = this.parts;
     await this.current();

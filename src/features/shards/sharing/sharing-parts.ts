@@ -1,4 +1,4 @@
-/** Puts the parts of sharing together, and handles other shards' requests about it. */
+/** Creates the parts that implement shared users, and the handlers for other shards' requests. */
 
 import { Level } from '../../../levels.js';
 import type { Server } from '../../../server/server.js';
@@ -46,12 +46,18 @@ export function createSharing(server: Server, given: Given) {
       await exchange.sync(other);
       await logouts.send(other);
     },
-    /** A shard takes no slots while it may accept logins that were revoked. */
+    /**
+     * Refuses to be a migration's target until we have the shared users, as we may accept revoked
+     * logins.
+     */
     ifCurrent<Answer>(answer: () => Answer): Answer {
       if (!store.isShared || !store.sharing.isJoining) return answer();
       throw new ShardError('TRYAGAIN the target has not got the shared users yet');
     },
-    /** An older release would join without ever following the users. */
+    /**
+     * Refuses a joining cluster that is too old to share users, since it would never receive
+     * changes.
+     */
     ifShareable<Answer>(details: ShardMethods['setup']['params'], answer: () => Answer): Answer {
       if (!store.isShared || details?.canShare) return answer();
       throw new ShardError(
