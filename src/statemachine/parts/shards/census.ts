@@ -1,6 +1,8 @@
 /**
- * What a repair concludes from the news of all shards at one moment: which shards must be asked,
- * which steps must be closed first, and which shard gets each slot.
+ * The decisions that a repair makes from a *census*, which is the news from all shards at one
+ * moment: which shards must still be asked, which migration steps must be closed first, and which
+ * shard gets each slot. A shard is *damaged* if it was restored from a backup or lost, and
+ * otherwise *intact*. See "Repair" in features/shards/README.md.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { type Closing, givenSlots } from './giving.js';
@@ -18,9 +20,9 @@ import { hasSlot } from './slot-ranges.js';
 import type { StepName } from './taking.js';
 
 export interface Census {
-  /** The news of each shard that has answered. A restored one describes its new cluster. */
+  /** The news from each shard that answered. A restored shard's news describes its new cluster. */
   readonly all: readonly ShardNews[];
-  /** The ids of the other shards, of which the operator says that they will never run again. */
+  /** The IDs of the shards that the operator has declared lost for good. */
   readonly lost: readonly string[];
   /** The epoch of the highest fencing token that the operator knows, or 0. */
   readonly usedEpoch: number;
@@ -40,7 +42,7 @@ export function wasReplaced(news: ShardNews, all: readonly ShardNews[]): boolean
   return !news.isRestored && repairs > ownShard(news).repairs;
 }
 
-/** Returns the shards without news that may own slots, or know the outcome of a step. */
+/** Returns the shards that haven't answered, but may own slots or know the outcome of a step. */
 export function missingShards(all: readonly ShardNews[]): readonly Shard[] {
   return knownShards(all)
     .filter(({ id }) => !all.some((news) => news.id === id))
@@ -56,13 +58,16 @@ function intactShard({ all }: Census, id: string): ShardNews | undefined {
   return all.find((news) => news.id === id && !news.isRestored);
 }
 
-/** Returns the shard that gets the slots that are left over. All repairs choose the same one. */
+/**
+ * Returns the *heir*, which gets the slots that no shard has a claim to. It is the remaining shard
+ * with the lowest ID, so that every shard's repair chooses the same one.
+ */
 export function heirIn(census: Census): string {
   const members = membersIn(census);
   return (members.length > 0 ? members : census.all).map(({ id }) => id).sort()[0]!;
 }
 
-/** Returns the ids of the clusters that have lost their log, or its end. */
+/** Returns the cluster IDs of the restored and lost shards. */
 export function damagedClusters({ all, lost }: Census): readonly string[] {
   const gone = knownShards(all).filter(({ id }) => lost.includes(id));
   const restored = all.filter(({ isRestored }) => isRestored).map(ownShard);
@@ -70,8 +75,9 @@ export function damagedClusters({ all, lost }: Census): readonly string[] {
 }
 
 /**
- * Returns an epoch above all that were used. Each move is in two logs, so its epoch is forgotten
- * only if both are damaged. Then the first shard that is repaired skips epochs for all of them.
+ * Returns an epoch that is higher than any that has been used. Every migration is recorded in two
+ * logs, so its epoch can only be forgotten if both are damaged. In that case, the first shard to be
+ * repaired skips a range of epochs on behalf of all of them.
  */
 export function freshEpoch(census: Census): number {
   const { all, usedEpoch } = census;
@@ -92,7 +98,7 @@ export function newestRun({ all }: Census, slot: number): Run {
   return best(all.map(({ owners }) => runOf(owners, slot)))!;
 }
 
-/** Returns true if the open step of this source is known to be taken. */
+/** Returns true if the target is known to have taken this source's open step. */
 function wasTaken(census: Census, { id, giving }: ShardNews): boolean {
   if (!giving?.isGiven) return false;
   const target = intactShard(census, giving.to);
@@ -107,8 +113,9 @@ export type StepEnding = { readonly at: string } & (
 );
 
 /**
- * Returns what ends the next steps that a damaged shard has left open. Its last messages may still
- * arrive, so only the log of the other side is certain. Take a new census afterwards.
+ * Returns the next rules to apply to end the open steps between intact and damaged shards. A
+ * damaged shard's last messages may still arrive, so the outcome must be recorded in the other
+ * shard's log. Take a new census after applying them.
  */
 export function stepEndings(census: Census): readonly StepEnding[] {
   const refusals = census.all.flatMap(({ id: at, taking }) =>
@@ -116,7 +123,7 @@ export function stepEndings(census: Census): readonly StepEnding[] {
       .filter(([from, step]) => isOpen(step) && intactShard(census, from) === undefined)
       .map(([from, { step }]): StepEnding => ({ at, rule: 'settle', details: { from, step } })),
   );
-  // Until these are refused, given slots could still be passed on to a third shard.
+  // Refuse steps from damaged shards first, or slots given to one could still reach a third shard.
   if (refusals.length > 0) return refusals;
   return census.all.flatMap((news): StepEnding[] => {
     const { id: at, giving } = news;
@@ -130,14 +137,15 @@ export function stepEndings(census: Census): readonly StepEnding[] {
 export interface Verdict {
   readonly run: Run;
   /**
-   * - `claimed`: an intact shard owns the slots, which counts more than any hint.
-   * - `restored`: a restored shard has their keys, or was their last owner.
-   * - `inherited`: neither is the case, so they go to the heir.
+   * Why the owner gets these slots:
+   * - `claimed`: it is an intact shard that owns them, which outweighs any hint.
+   * - `restored`: it is a restored shard that has their keys, or was their last owner.
+   * - `inherited`: neither applies to any shard, so they go to the heir.
    */
   readonly reason: 'claimed' | 'restored' | 'inherited';
 }
 
-/** Returns the owner of each slot. It stays the same while one shard after another is repaired. */
+/** Decides who owns each slot. The result stays the same as the shards are repaired one by one. */
 export function verdicts(census: Census): readonly Verdict[] {
   const { all } = census;
   const [fresh, heir] = [freshEpoch(census), heirIn(census)];
@@ -177,7 +185,9 @@ export function lastOwners({ all }: Census): Owners {
   return all.map(({ owners }) => owners).reduce((known, told) => overlay(known, told, outranks));
 }
 
-/** Returns a text that changes whenever news changes in a way that matters to a census. */
+/**
+ * Serializes the parts of the news that determine ownership, so that two censuses can be compared.
+ */
 export function ownershipOf({ id, owners, giving, isRestored }: ShardNews): string {
   return JSON.stringify([id, owners, isRestored, giving?.isGiven ? giving.step : null]);
 }

@@ -1,4 +1,8 @@
-/** The rules of the source of a move. It never takes given slots back without the target. */
+/**
+ * The source's rules for a slot migration. A step is opened with `begin`, stops serving its slots
+ * with `give`, and ends with `close`. Once the slots are given, the source never serves them again
+ * unless the target has refused the step. The target's rules are in taking.ts.
+ */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Level } from '../../../levels.js';
 import { highestEpoch, withOwner } from './owners.js';
@@ -28,7 +32,7 @@ import {
 
 export type Order = Pick<Move, 'name' | 'to' | 'slots' | 'bytes' | 'mayEvict'>;
 
-/** Returns the slots whose commands this shard runs. */
+/** Returns the slots for which this shard currently runs commands. */
 export function servedSlots(state: ShardState): SlotRanges {
   if (state.isRestored || ownShard(state).isRemoved) return [];
   return subtract(ownSlots(state), unite(givenSlots(state), state.contested ?? []));
@@ -38,7 +42,7 @@ export function givenSlots({ giving }: ShardNews): SlotRanges {
   return giving?.isGiven ? giving.slots : [];
 }
 
-/** Adds all of these moves, or none. */
+/** Plans the requested migrations. If any of them is invalid, none is added. */
 export function plan(
   state: ShardState,
   { orders }: { readonly orders: readonly Order[] },
@@ -72,7 +76,7 @@ function orderError(state: ShardState, { to, slots }: Order): string | null {
 }
 
 /**
- * Opens the next step. The answer is OK only once for each number, so a step has one driver.
+ * Opens the next step. Each step number is only answered with OK once, so only one node drives it.
  */
 export function begin(
   state: ShardState,
@@ -95,7 +99,7 @@ export function give(state: ShardState, { step }: { readonly step: number }): Ru
   return [{ ...state, giving: { ...state.giving, isGiven: true } }, Answer.ok];
 }
 
-/** Closes a step without the target, which is possible until it is given. */
+/** Closes a step without asking the target, which is only safe before the slots are given. */
 export function abandon(state: ShardState, { step }: { readonly step: number }): Ruling {
   if (state.giving?.step !== step || state.giving.isGiven) return [state, Answer.outdated];
   return [withEndedMoves({ ...state, giving: null }), Answer.ok];
@@ -103,10 +107,13 @@ export function abandon(state: ShardState, { step }: { readonly step: number }):
 
 export interface Closing {
   readonly step: number;
-  /** The final answer of the target. */
+  /** True if the target took the slots, and false if it refused the step for good. */
   readonly isTaken: boolean;
   readonly bytes: number;
-  /** The new epoch of slots that return from a lost log, which may have served them. */
+  /**
+   * A new epoch for slots that come back from a restored or lost target, which may have served
+   * them.
+   */
   readonly epoch?: number;
 }
 
@@ -136,13 +143,16 @@ export function close(
 }
 
 interface Stop {
-  /** Null stands for all moves. */
+  /** The migration to stop, or null for all of them. */
   readonly name: string | null;
   readonly outcome: 'cancelled' | 'failed';
   readonly message: string;
 }
 
-/** Ends moves. Slots that were taken stay at the target, and a given step comes to its own end. */
+/**
+ * Cancels or fails migrations. Slots that the target has taken stay there, and a step whose slots
+ * are already given stays open until the target decides its outcome.
+ */
 export function stop(
   state: ShardState,
   { name, outcome, message }: Stop,
@@ -164,7 +174,7 @@ export function withFailedMoves(state: ShardState, message: string, facts: RuleF
   return stop(state, { name: null, outcome: 'failed', message }, facts)[0];
 }
 
-/** Records that no key of these slots is left. */
+/** Records that the sweep has deleted all keys of these slots. */
 export function swept(state: ShardState, slots: SlotRanges): ShardState {
   return withEndedMoves({ ...state, sweep: null, leftovers: subtract(state.leftovers, slots) });
 }

@@ -1,4 +1,4 @@
-/** What holds for the state of a shard after every rule. */
+/** Asserts the invariants of slot ownership after every rule, so that a bug can't go unnoticed. */
 import { assert } from '../../../errors.js';
 import { openTakings, ownSlots, type ShardState, shardOf } from './shard-state.js';
 import { countSlots, subtract, unite } from './slot-ranges.js';

@@ -1,6 +1,7 @@
 /**
- * The rules with which nodes of level 7 repair. This release never logs them (see repair.ts), but
- * must apply them unchanged: they are in older logs, and an older member may log them.
+ * The repair rules of level 7. This release repairs with repair.ts and never logs these rules. It
+ * must still apply them unchanged, because older logs contain them and an older member may log
+ * them.
  */
 import { close } from './giving.js';
 import { newestShards, withShard } from './membership.js';
@@ -42,7 +43,9 @@ function wasTaken(owners: Owners, { slots, epoch }: Step): boolean {
   return runOf(owners, slots[0]![0])[2] >= epoch;
 }
 
-/** Lets a restored shard serve again: the slots that are its own now, with the keys that it has. */
+/**
+ * Lets a restored shard serve again. It serves the slots it owns now, with whatever keys it has.
+ */
 export function repair(before: ShardState, { others }: AllNews): Ruling {
   const { id } = before;
   if (!before.isRestored) return [before, Answer.ok];
@@ -50,7 +53,8 @@ export function repair(before: ShardState, { others }: AllNews): Ruling {
     return [before, 'TRYAGAIN another shard still expects slots from this one'];
   }
   const owners = newestOwners(before, others);
-  // An answer of the former cluster may still reach a source, so only the log there is certain.
+  // An answer from the cluster that was backed up may still reach a source, so the source must
+  // record the step's outcome in its own log first.
   const source = others.find(({ giving }) => giving?.to === id && giving.isGiven);
   if (source?.giving) {
     const name = { from: source.id, step: source.giving.step };
@@ -69,7 +73,8 @@ export function repair(before: ShardState, { others }: AllNews): Ruling {
     const steps = Math.max(state.steps, news.taking[id]?.step ?? 0);
     const shards = newestShards(state, news.shards);
     state = { ...state, steps, shards };
-    // Messages of earlier steps may still arrive, which the lost part of the log had answered.
+    // Refuse all earlier steps. The lost part of the log answered them, but messages may still
+    // arrive.
     const step = Math.max(news.steps, state.taking[news.id]?.step ?? 0);
     state = withOutcome(state, { from: news.id, step }, 'refused');
   }
@@ -92,7 +97,7 @@ export function giveUp(before: ShardState, { lost, others }: Loss, facts: RuleFa
   return close(state, { step: giving.step, isTaken, bytes: 0 }, facts);
 }
 
-/** Takes the slots of a lost shard, without keys, after all shards have given it up. */
+/** Takes over a lost shard's slots, without their keys, once every shard has applied `giveUp`. */
 export function inherit(state: ShardState, { lost, others }: Loss): Ruling {
   const all = [state, ...others];
   const isInvolved = ({ giving, taking }: ShardNews) =>
@@ -101,7 +106,7 @@ export function inherit(state: ShardState, { lost, others }: Loss): Ruling {
   if (all.some(({ isRestored }) => isRestored)) {
     return [state, 'TRYAGAIN a restored shard must be repaired first'];
   }
-  // Only one shard can be the heir, so two repairs at once cannot both take the slots.
+  // Only the shard with the lowest ID inherits, so concurrent repairs can't both take the slots.
   const heirs = all.filter((news) => !shardOf(news, news.id)!.isRemoved).map(({ id }) => id);
   if (heirs.sort()[0] !== state.id) return [state, Answer.ok];
   const newest = newestOwners(state, others);

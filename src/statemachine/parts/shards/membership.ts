@@ -21,13 +21,16 @@ import {
 import { countSlots, intersect, type SlotRanges, unite } from './slot-ranges.js';
 import { withoutOpenStep } from './taking.js';
 
-/** How a cluster begins as a shard. The first one owns all slots, and later ones none. */
+/** A new shard's initial state. The first shard starts with all slots, and later ones with none. */
 export interface Beginning {
   readonly id: string;
   readonly key: string;
   readonly shards: readonly Shard[];
   readonly owners: Owners;
-  /** Set if the cluster takes the place of a shard. It then begins as a restored one. */
+  /**
+   * Set if the cluster replaces a shard that lost its state, and lists the slots whose keys it has.
+   * The cluster then starts out as a restored shard.
+   */
   readonly held?: SlotRanges;
   readonly isShared?: true | undefined;
 }
@@ -51,13 +54,16 @@ export function withShard(state: ShardState, id: string, change: Partial<Shard>)
   return { ...state, shards };
 }
 
-/** Records the present facts of this shard. */
+/** Records this shard's current nodes and users, under a new version. */
 export function describe(state: ShardState, { facts }: { readonly facts: ShardFacts }): Ruling {
   const version = ownShard(state).version + 1;
   return [withShard(state, state.id, { ...facts, version }), Answer.ok];
 }
 
-/** Returns the newest facts of each shard. Those of this one stay, and a removal is final. */
+/**
+ * Merges two lists of shards, keeping the newest facts about each. Other shards can't overwrite our
+ * own facts, and a removal is final unless a later repair has brought the shard back.
+ */
 export function newestShards(
   state: Pick<ShardNews, 'id' | 'shards'>,
   told: readonly Shard[],
@@ -67,7 +73,8 @@ export function newestShards(
     const known = shards.get(shard.id) ?? shard;
     const ahead = shard.repairs - known.repairs || shard.version - known.version;
     const newest = ahead > 0 && shard.id !== state.id ? shard : known;
-    // A cluster that was replaced says nothing about its successor.
+    // A removal only counts if it applies to the shard's latest cluster, not to one that was
+    // replaced.
     const repairs = Math.max(known.repairs, shard.repairs);
     const isRemoved = [known, shard].some((each) => each.isRemoved && each.repairs === repairs);
     shards.set(shard.id, { ...newest, isRemoved });
@@ -79,14 +86,16 @@ interface Told {
   readonly news: ShardNews;
 }
 
-/** A restored shard notes which shards exist, so that its repair must ask them. */
+/** Records on a restored shard which other shards exist, so that its repair has to ask them. */
 export function meet(state: ShardState, { news }: Told): Ruling {
   if (!state.isRestored) return [state, Answer.ok];
   const others = news.shards.filter(({ id }) => id !== state.id);
   return [{ ...state, shards: newestShards(state, others) }, Answer.ok];
 }
 
-/** Stops serving the slots to which the sender itself has a newer claim. */
+/**
+ * Marks our slots as contested, and stops serving them, if the sender has a newer claim to them.
+ */
 function withContested(state: ShardState, news: ShardNews, facts: RuleFacts): ShardState {
   const claims = news.owners.filter((run) => run[3] === news.id);
   const outranked = slotsOf(overlay(state.owners, claims, outranks), news.id);
@@ -96,12 +105,16 @@ function withContested(state: ShardState, news: ShardNews, facts: RuleFacts): Sh
   return withFailedMoves({ ...state, contested }, 'another shard claims slots of this one', facts);
 }
 
-/** Takes in news of any age. News never grants a slot, and never deletes the keys of one. */
+/**
+ * Merges another shard's news, which may be arbitrarily stale. News never gives this shard a slot,
+ * and never makes it delete the keys of a slot that it owns.
+ */
 export function learn(state: ShardState, { news }: Told, facts: RuleFacts): Ruling {
   const isLevel7 = facts.level < Level.shardRepairs;
   const sender = shardOf(state, news.id);
   const ahead = sender === null ? 0 : ownShard(news).repairs - sender.repairs;
-  // A repair brings a removed shard back if only its backup has the keys of a slot.
+  // Ignore news from a removed shard, unless it has been repaired since. A repair brings a removed
+  // shard back if only its backup has a slot's keys.
   const isReplaced = ahead < 0 || (sender?.isRemoved === true && (ahead === 0 || isLevel7));
   if (state.isRestored || news.isRestored || isReplaced) return [state, Answer.ok];
   if ((shardOf(news, state.id)?.repairs ?? 0) > ownShard(state).repairs) {
@@ -114,19 +127,21 @@ export function learn(state: ShardState, { news }: Told, facts: RuleFacts): Ruli
   const learned = { ...state, owners, shards: newestShards(state, news.shards) };
   const step = state.taking[news.id]?.step ?? 0;
   const isClosed = news.steps >= step && news.giving?.step !== step;
-  // A shard that has left has no open step, and is not asked again.
+  // Refuse any open step from a shard that has left, because we won't get news from it again.
   const hasLeft = learned.shards.filter(({ isRemoved }) => isRemoved).map(({ id }) => id);
   const ended = isClosed ? [news.id, ...hasLeft] : hasLeft;
   const next = ended.reduce(withoutOpenStep, learned);
   return [isLevel7 ? next : withContested(next, news, facts), Answer.ok];
 }
 
-/** Records that this shard has the users of all shards from now on. */
+/** Records that this shard shares its users with the other shards from now on. */
 export function share(state: ShardState): Ruling {
   return [{ ...state, isShared: true }, Answer.ok];
 }
 
-/** Removes this shard. It refuses all steps from now on, and still answers for earlier ones. */
+/**
+ * Removes this shard. It refuses new steps from now on, but still reports earlier steps' outcomes.
+ */
 export function leave(state: ShardState): Ruling {
   if (state.isRestored) return [state, restoredError];
   const count = countSlots(ownSlots(state));

@@ -1,18 +1,26 @@
 /**
- * Writes a batch of keys for another shard. Trees travel as their items, so every type arrives
- * unchanged. A record has its kind u8, the database u8 and the key, and then:
+ * Encodes batches of migrating keys, which store-moved-keys.ts decodes on the target. Collections
+ * are stored as trees, and travel as the raw items of those trees, so every type arrives unchanged.
  *
- * - `gone`: nothing;
- * - `whole`: the type u8, a string or the form, leaf size and items of a tree, and the facts;
- * - `open`: type u8 and form u8 of a value that follows in pieces, and is empty so far;
- * - `openMarked`: the same and marks u8, in a step that may evict;
- * - `range`: the length of that string, an offset, and the bytes from there on;
- * - `splice`: a position in that tree, the number of items to remove there, and those to insert;
- * - `seal`: the facts of that value. Until then nothing in it expires. In a step that may evict,
- *   the type u8 comes first, because the value may be gone.
+ * A batch is a sequence of entries. Each starts with its kind (u8), the database (u8) and the key.
+ * The rest depends on the kind:
  *
- * The facts are marks u8, the deadline f64 if there is one, and the handle of a tree. Numbers are
- * those of lengths.ts. A text follows its length. Items follow their length plus one, and end at 0.
+ * - `gone` deletes the key, and has no further fields.
+ * - `whole` is a complete value: its type (u8), then either a string or a tree's form, leaf size
+ *   and items, and then the key's facts.
+ * - `open` starts an empty value whose contents follow in pieces: its type (u8) and form (u8).
+ * - `openMarked` replaces `open` in a step that may evict, and adds the marks (u8).
+ * - `range` is a piece of an open string: the string's total length, an offset, and the bytes
+ *   there.
+ * - `splice` edits an open tree: a position, the number of items to remove, and the items to
+ *   insert.
+ * - `seal` completes an open value with its facts. Until then, nothing in the value expires. In a
+ *   step that may evict, the type (u8) comes first, because the target may have evicted the value.
+ *
+ * A key's *facts* are its marks (u8, see `KeyMark`), its deadline (f64) if it has one, and a tree's
+ * handle. Other numbers use the variable-length encoding of lengths.ts. Keys and strings are
+ * prefixed with their length. Each item is prefixed with its length plus one, so that 0 can end the
+ * list.
  */
 
 import { Level } from '../../../levels.js';
@@ -35,7 +43,11 @@ export const RecordKind = {
   seal: 5,
   openMarked: 6,
 } as const;
-/** With `counted`, the marks also have `proven`, and the uses of the key from USES_SHIFT on. */
+/**
+ * The bits of a key's marks: it has a deadline (`due`), is protected (`kept`), and so on. If
+ * `counted` is set, the marks also carry the key's eviction state, which is `proven` and a use
+ * count in the bits from USES_SHIFT up.
+ */
 export const KeyMark = {
   due: 1,
   kept: 2,
@@ -44,24 +56,26 @@ export const KeyMark = {
   counted: 16,
   proven: 32,
 } as const;
-/** No bit is left for Protection.untilDue, so it has two that otherwise exclude each other. */
+/**
+ * Encodes Protection.untilDue. No bit is free, so it uses two that are otherwise never both set.
+ */
 export const untilDueMarks = KeyMark.kept | KeyMark.evictable;
 export const USES_SHIFT = 6;
 
-/** Maximum length of the numbers and facts that follow a text in a record. */
+/** The spare capacity to keep after each string, for the numbers and facts that may follow it. */
 const fieldsBytesMax = 64;
 
-/** Methods take the record (the slot of the keyspace) of a live key. */
+/** Builds one batch. A `record` parameter is a live key's record in the keyspace. */
 export class MovedKeys {
-  /** At least what the batch adds to the memory of the target. */
+  /** An upper bound on the memory that the batch will add to the target. */
   charge = 0;
   length = 0;
-  /** From this length on the batch counts as full. */
+  /** The length at which the batch counts as full. */
   bytesMax = 0;
   private bytes = new Uint8Array(1024);
   private view = new DataView(this.bytes.buffer);
 
-  /** `shiftMs` is how far the time of the target's log is ahead of this one. */
+  /** `shiftMs` is how far the target's log time is ahead of ours. It is added to all timestamps. */
   constructor(
     private readonly keyspace: Keyspace,
     private readonly shiftMs: number,
@@ -72,7 +86,9 @@ export class MovedKeys {
     return this.length >= this.bytesMax;
   }
 
-  /** Returns the records, which are valid until the next one is added, and begins again. */
+  /**
+   * Returns the batch and starts a new one. The bytes are only valid until the next entry is added.
+   */
   take(): Uint8Array {
     const records = this.bytes.subarray(0, this.length);
     [this.length, this.charge] = [0, 0];
@@ -111,21 +127,23 @@ export class MovedKeys {
     return rootIn(this.keyspace.valueBuffer(record), this.keyspace.valueStart(record));
   }
 
-  /** Returns the type and the form in one number. A value in pieces must keep both. */
+  /**
+   * Packs the type and form into one number. If it changes, a value sent in pieces must start over.
+   */
   shapeOf(record: number): number {
     const type = this.keyspace.typeOf(record);
     return isTree(type) ? type | (this.keyspace.nodes.form(this.rootOf(record)) << 8) : type;
   }
 
   /**
-   * Returns the marks that tell the target whether it may evict an incomplete value. If they
-   * change, the value must be opened again, because it may be gone there.
+   * Returns the marks that tell the target whether it may evict the value while it is incomplete.
+   * If they change, the value must be opened again, because the target may have evicted it.
    */
   openingMarks(record: number): number {
     const { keyspace } = this;
     if (!this.mayEvict) return 0;
     if (keyspace.isEvictable(record)) return isVolatile(keyspace.policy) ? KeyMark.due : 0;
-    // The target knows the prefixes and the policy, but no other reason to protect the key.
+    // The target applies `keep-prefixes` and the policy itself, so only other reasons need a mark.
     const reason = keyspace.protection(record);
     return reason === Protection.waitedFor || reason === Protection.byValue ? KeyMark.kept : 0;
   }
@@ -137,7 +155,7 @@ export class MovedKeys {
     this.bytes[this.length++] = shape >>> 8;
     if (this.mayEvict) this.bytes[this.length++] = this.openingMarks(record);
     const { keyspace } = this;
-    // The items of a tree count when they are sent.
+    // Leave out a tree's items, which are added to the charge as they are sent.
     this.charge +=
       keyspace.charge(record) - keyspace.valueSize(record) + keyspace.valueLength(record);
   }
@@ -157,7 +175,7 @@ export class MovedKeys {
       this.number(removed);
       this.number(0);
     };
-    /** The position at which the last record would insert another item. */
+    /** The position at which an insert can extend the last entry instead of starting a new one. */
     let next = -1;
     return {
       isFull: () => this.isFull,
@@ -209,7 +227,7 @@ export class MovedKeys {
     );
   }
 
-  /** Returns the length of the item. */
+  /** Writes one item of a tree, with its timestamps shifted, and returns its length. */
   private item(type: number, form: number, leaf: number, place: number): number {
     const { nodes } = this.keyspace;
     nodes.read(leaf, place);

@@ -1,9 +1,13 @@
-/** The owner of each hash slot, as one shard knows it. */
+/**
+ * A shard's slot map, which gives every hash slot an owner and an epoch. It is run-length encoded:
+ * `[[0, 99, 1, 'a'], [100, 16383, 2, 'b']]` means that shard `a` owns slots 0 to 99 at epoch 1, and
+ * shard `b` owns the rest at epoch 2.
+ */
 import { type SlotRanges, unite } from './slot-ranges.js';
 
 /** Consecutive slots with one owner. The epoch of a slot grows whenever its owner changes. */
 export type Run = readonly [first: number, last: number, epoch: number, owner: string];
-/** Runs in the order of their slots. */
+/** Runs sorted by slot. */
 export type Owners = readonly Run[];
 
 export function slotsOf(owners: Owners, shard: string): SlotRanges {
@@ -14,7 +18,7 @@ export function highestEpoch(owners: Owners): number {
   return owners.reduce((highest, run) => Math.max(highest, run[2]), 0);
 }
 
-/** Returns the run with this slot. `owners` must have all slots. */
+/** Finds the run that contains this slot by binary search. `owners` must cover all slots. */
 export function runOf(owners: Owners, slot: number): Run {
   let [low, high] = [0, owners.length - 1];
   while (low < high) {
@@ -25,7 +29,10 @@ export function runOf(owners: Owners, slot: number): Run {
   return owners[low]!;
 }
 
-/** Replaces the known owners by those of `news`, which may have gaps, wherever `wins` agrees. */
+/**
+ * Merges `news`, which may have gaps, into `known`. A run replaces a known one where `wins` is
+ * true.
+ */
 export function overlay(
   known: Owners,
   news: Owners,
@@ -53,7 +60,10 @@ export function isNewer(told: Run, known: Run): boolean {
   return told[2] > known[2];
 }
 
-/** Orders any two claims to a slot. Only lost logs can give two owners the same epoch. */
+/**
+ * Returns true if the first claim to a slot beats the second. The higher epoch wins, and the lower
+ * shard ID breaks a tie, which can only happen after a log was lost.
+ */
 export function outranks(one: Run, other: Run): boolean {
   return one[2] === other[2] ? one[3] < other[3] : isNewer(one, other);
 }

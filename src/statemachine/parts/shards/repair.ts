@@ -1,4 +1,7 @@
-/** The rules for logs that have lost their end, or are lost as a whole. */
+/**
+ * The rules that recover from a shard being restored from a backup or lost altogether. census.ts
+ * decides who gets each slot, and `reclaim` applies that decision to this shard.
+ */
 import {
   type Census,
   damagedClusters,
@@ -32,7 +35,8 @@ export function restored(before: ShardState, facts: RuleFacts): ShardState {
   const state = Object.keys(before.taking).reduce(withoutOpenStep, { ...before, giving: null });
   const stopped = withFailedMoves(state, 'the shard was restored', facts);
   const moves = stopped.moves.map((move) => ({ ...move, isOver: true }));
-  // The lost part of the log may have taken the steps that were open.
+  // Forget the steps that were open rather than refuse them: the lost part of the log may have
+  // taken them.
   const ended = Object.entries(before.taking).filter(([, taking]) => !isOpen(taking));
   return { ...stopped, moves, taking: Object.fromEntries(ended), isRestored: true };
 }
@@ -69,47 +73,56 @@ export function reclaim(before: ShardState, census: Census, facts: RuleFacts): R
   return [state, Answer.ok];
 }
 
-/** A restored shard replaces all its owners. An intact one leaves its hints to the news. */
+/**
+ * Returns the runs that a repair writes into this shard's slot map. A restored shard replaces its
+ * whole map. An intact shard only changes the slots that it gains, loses or must claim again, and
+ * learns the rest from news.
+ */
 function changedOwners({ id, owners, isRestored }: ShardState, census: Census): Owners {
   const fresh = freshEpoch(census);
   return verdicts(census).flatMap(({ run, reason }): Run[] => {
     const [first, last, , owner] = run;
     const newest = newestRun(census, first);
     if (owner === id && reason === 'claimed') {
-      // A hint from a lost log would otherwise mislead the other shards for ever.
+      // If a hint from a lost log outranks our claim, raise our epoch, or it would mislead others
+      // forever.
       return outranks(newest, run) ? [[first, last, fresh, id]] : [];
     }
     if (owner === id) return [run];
     if (!isRestored) return runOf(owners, first)[3] === id ? [run] : [];
-    // The heir chooses the epoch of what it inherits.
+    // Keep the last known owner of inherited slots for now, because the heir chooses their new
+    // epoch.
     return [reason === 'inherited' ? [first, last, newest[2], newest[3]] : run];
   });
 }
 
-/** Lets a restored cluster take the place of the one before. */
+/** Makes a restored cluster the successor of the cluster that its backup came from. */
 function asSuccessor(
   before: ShardState,
   census: Census,
   { unixMs, wallAheadMs }: RuleFacts,
 ): ShardState {
   const { id } = before;
-  // Steps are numbered by the time of the log. So news ends those that no target has reported.
+  // Step numbers follow the log's clock. Advancing `steps` to the present makes our news end any
+  // step of the old cluster that no target has reported.
   const steps = Math.max(before.steps, Math.floor(unixMs - wallAheadMs));
   const { held: _, ...repaired } = before;
   let state: ShardState = { ...repaired, steps, isRestored: false };
   for (const news of census.all) {
-    // The former addresses of restored shards may belong to the clusters of which they are copies.
+    // Record restored shards' new addresses, since the old ones may still reach the original
+    // clusters.
     const { cluster, nodes, users } = ownShard(news);
     if (news.isRestored) state = withShard(state, news.id, { cluster, nodes, users });
     if (news.id === id) continue;
     state = { ...state, steps: Math.max(state.steps, news.taking[id]?.step ?? 0) };
-    // Messages of earlier steps may still arrive, which the lost part of the log had answered.
+    // Refuse all earlier steps. The lost part of the log answered them, but messages may still
+    // arrive.
     const step = Math.max(news.steps, state.taking[news.id]?.step ?? 0);
     state = withOutcome(state, { from: news.id, step }, 'refused');
   }
   const known = knownShards(census.all).find((shard) => shard.id === id)!;
   return withShard(state, id, {
-    // With the time, this is also above the repairs that all shards have forgotten.
+    // Using the time makes this exceed even the repair counts that every shard has forgotten.
     repairs: Math.max(known.repairs + 1, unixMs),
     isRemoved: known.isRemoved && ownSlots(state).length === 0,
     epochMin: freshEpoch(census),

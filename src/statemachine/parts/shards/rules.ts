@@ -1,4 +1,7 @@
-/** All rules that the log can apply to the state of a shard. The log contains their names. */
+/**
+ * The table of rules, which are pure functions from a shard's state to its next state and an
+ * answer. Log entries refer to rules by name, so the names must not change.
+ */
 import { abandon, begin, close, give, plan, stop } from './giving.js';
 import { giveUp, inherit, repair } from './level-7-repair.js';
 import { describe, learn, leave, meet, share } from './membership.js';

@@ -1,12 +1,14 @@
 /**
- * The commands with which shards write to the log. Clients cannot send them (features/shards/).
+ * The internal log commands that change a shard's state. features/shards/ writes them, and clients
+ * can't send them.
  *
- * - SHARD-BEGIN has a Beginning as JSON, and makes the cluster a shard. SHARD-END undoes that.
- *   If the Beginning has `held` or `isShared`, a random hexadecimal number follows it.
- * - SHARD-RULE has the name of a rule, and its details as JSON. After those of `take` follow the
- *   indexes of the slots as JSON, and their names that clients have waited for.
- * - SHARD-STORE has an InStep as JSON, and a batch of keys (moved-keys.ts).
- * - SHARD-SWEEP deletes some of the keys that belong to other shards.
+ * - SHARD-BEGIN takes a `Beginning` as JSON, and makes the cluster a shard. If the `Beginning` has
+ *   `held` or `isShared`, a random hexadecimal number follows it.
+ * - SHARD-END makes the shard an ordinary cluster again.
+ * - SHARD-RULE takes a rule's name, and its details as JSON. For `take`, these are followed by the
+ *   slots' search indexes as JSON, and by the names of their keys that clients have blocked on.
+ * - SHARD-STORE takes a `BatchHead` as JSON, and a batch of keys (moved-keys.ts).
+ * - SHARD-SWEEP deletes some of the leftover keys in slots that belong to other shards.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -48,7 +50,8 @@ function begin(shards: Shards, args: Args, { parts }: ApplyContext): string {
   const mayHaveKeys = heldSlots(state).length > 0;
   const error = beginError(shards, parts.get(LinkState).homes, mayHaveKeys);
   if (error !== null) return error;
-  // Shards count versions from random places, so an ETag of one does not match in another.
+  // Each shard starts its key versions at a random offset, so one shard's ETags don't match in
+  // another.
   const random = state.isRestored ? args.text(2) : state.id;
   if (!mayHaveKeys) shards.keyspace.skipVersions(Number.parseInt(random.slice(0, 7), 16) * 4);
   shards.use(state);
@@ -87,7 +90,7 @@ function applyRule(shards: Shards, state: ShardState, args: Args, { parts }: App
   return answer;
 }
 
-/** `charge` is at least what the batch adds. */
+/** `charge` is an upper bound on the memory that the batch adds. */
 export type BatchHead = InStep & { readonly charge: number };
 
 function storeBatch(shards: Shards, state: ShardState, args: Args): string {
@@ -104,7 +107,8 @@ function storeBatch(shards: Shards, state: ShardState, args: Args): string {
   const isFull = mayEvict
     ? lacksMemory && !keyspace.canEvict()
     : lacksMemory || (maxmemory > 0 && usedBytes + head.charge > maxmemory);
-  // The state changes last, because a capacity may interrupt the batch and undo its keys.
+  // Update the state last, because hitting a capacity limit may interrupt the batch and undo its
+  // keys.
   if (isFull || !storeMovedKeys(keyspace, args.view(2), mayEvict)) {
     shards.use(settle(next, head)[0]);
     return Answer.full;
@@ -113,7 +117,10 @@ function storeBatch(shards: Shards, state: ShardState, args: Args): string {
   return answer;
 }
 
-/** A key keeps its record, and these slots get no new keys, so one pass finds them all. */
+/**
+ * Deletes the next portion of leftover keys. A key never changes its record, and these slots get no
+ * new keys, so a single pass over the records finds them all.
+ */
 function sweep(shards: Shards, state: ShardState): string {
   const { keyspace } = shards;
   const { slots, at: from } = state.sweep ?? { slots: state.leftovers, at: 0 };
@@ -139,7 +146,7 @@ function ofShard(run: (...all: Parameters<typeof applyRule>) => string): Run {
     shards.state === null ? noShardError : run(shards, shards.state, ...rest);
 }
 
-/** An entry with more bytes may take long to apply. */
+/** A larger entry may be slow to apply. */
 const quickBytesMax = 1024 * 1024;
 
 function command(opcode: number, name: string, run: Run, ...flags: CommandFlag[]): WriteSpec {

@@ -1,6 +1,7 @@
 /**
- * What a shard has in its log about itself and the others. It is immutable JSON, which snapshots
- * contain and other shards read, so its fields keep their names.
+ * The replicated state that a shard keeps about itself and the other shards. It is immutable JSON
+ * that is stored in snapshots and sent to other shards, so its fields must not be renamed.
+ * features/shards/README.md explains slot ownership, migration steps and repairs.
  */
 import { highestEpoch, type Owners, runOf, slotsOf } from './owners.js';
 import type { SlotRanges } from './slot-ranges.js';
@@ -16,13 +17,16 @@ export interface ShardNode {
   readonly zone: string | null;
   /** False if the leader has no connection to it. */
   readonly connected: boolean;
-  /** The ids of the shards that do not serve, as far as this node can tell. Only leaders check. */
+  /**
+   * The IDs of the *silent* shards, which this node hasn't seen serving lately. Only leaders set
+   * it.
+   */
   readonly silent?: readonly string[];
 }
 
 /** What the leader of a shard reports about it. */
 export interface ShardFacts {
-  /** The id of the cluster, which changes at a restore. */
+  /** The cluster ID, which changes when the shard is restored from a backup. */
   readonly cluster: string;
   /** The leader comes first. */
   readonly nodes: readonly ShardNode[];
@@ -36,40 +40,50 @@ export interface Shard extends ShardFacts {
   readonly name: string;
   /** Grows whenever a restored cluster takes the place of the one before. */
   readonly repairs: number;
-  /** Grows with each change of the facts in that cluster. */
+  /**
+   * Grows whenever the facts change. It is only comparable between entries with equal `repairs`.
+   */
   readonly version: number;
   readonly isRemoved: boolean;
-  /** The lowest epoch of its fencing tokens since its last repair. */
+  /** The lowest epoch that the shard puts into fencing tokens. A repair sets it. */
   readonly epochMin?: number;
-  /** The ids of the restored and lost clusters for whose forgotten epochs `epochMin` allows. */
+  /**
+   * The IDs of the restored and lost clusters whose forgotten epochs `epochMin` has skipped past.
+   */
   readonly skippedFor?: readonly string[];
 }
 
-/** An order to move slots from this shard to another. */
+/** A migration of slots from this shard to another. */
 export interface Move {
   readonly name: string;
   readonly to: string;
   readonly slots: SlotRanges;
-  /** The slots that the target has not taken. */
+  /** The slots that the target hasn't taken yet. */
   readonly left: SlotRanges;
   /** Set when no further step will begin. */
   readonly outcome: 'success' | 'cancelled' | 'failed' | null;
-  /** True when its last step is closed too, and the keys that have left are deleted here. */
+  /**
+   * True once the last step is closed too, and the migrated keys have been deleted from this shard.
+   */
   readonly isOver: boolean;
   readonly message: string;
-  /** Unix time in ms of the order, and of the last progress. */
+  /** When the migration was requested and when it last made progress, as Unix times in ms. */
   readonly createdMs: number;
   readonly updatedMs: number;
-  /** Size of the keys at the time of the order, and of those in the steps that were taken. */
+  /** The size of the keys when the migration was requested, and of those in completed steps. */
   readonly bytes: number;
   readonly movedBytes: number;
-  /** True if the target may evict keys to make space, also those that arrive. */
+  /** True if the target may evict keys to make space, including the arriving ones. */
   readonly mayEvict?: boolean;
 }
 
-/** One attempt to move some slots. */
+/**
+ * One attempt to migrate some slots. `Giving` is the source's view, and `Taking` is the target's.
+ */
 export interface Step {
-  /** The source numbers its steps, and has at most one open. */
+  /**
+   * The step's number. A source numbers its steps in increasing order, and has at most one open.
+   */
   readonly step: number;
   readonly slots: SlotRanges;
   /** The epoch of the slots once the target has taken them. */
@@ -79,39 +93,48 @@ export interface Step {
 export interface Giving extends Step {
   readonly move: string;
   readonly to: string;
-  /** True once the source no longer serves the slots. Only the target's answer ends that. */
+  /**
+   * True once the source has stopped serving the slots. Only the target's answer can end the step
+   * then.
+   */
   readonly isGiven: boolean;
 }
 
 export interface Taking extends Step {
-  /** From `ready` on, commands for the slots wait here. The last two are final. */
+  /** In `ready`, commands for the slots wait on the target. `taken` and `refused` are final. */
   readonly phase: 'copying' | 'ready' | 'taken' | 'refused';
-  /** Number of batches of keys that are stored. */
+  /** The number of batches of keys that have been stored. */
   readonly batches: number;
-  /** What the keyspace had when the step began. The copy is void if one of them changes. */
+  /**
+   * The keyspace's eviction count and clock offset when the step began. If either changes, the copy
+   * may lack keys or have wrong deadlines, so the step is refused.
+   */
   readonly evicted: number;
   readonly wallAheadMs: number;
-  /** Set if the step may evict. Then this must stay the same, instead of `evicted`. */
+  /**
+   * Set if the step may evict: `RuleFacts.protection` at its start, which is checked instead of
+   * `evicted`.
+   */
   readonly protection?: string;
 }
 
-/** What other shards learn. */
+/** The part of a shard's state that it sends to other shards. */
 export interface ShardNews {
   readonly id: string;
-  /** All shards, also this one and those that were removed. */
+  /** All known shards, including this one and those that were removed. */
   readonly shards: readonly Shard[];
-  /** A run that names this shard is certain. The others are hints. */
+  /** The slot map. Runs that this shard owns are authoritative, and the others are only hints. */
   readonly owners: Owners;
-  /** The number of the newest step that has begun here. */
+  /** The number of the latest step that this shard has begun as a source. */
   readonly steps: number;
   readonly giving: Giving | null;
-  /** The newest step of each source, by its id. */
+  /** The latest step from each source, by the source's ID. */
   readonly taking: Readonly<Record<string, Taking>>;
   /** True from a restore until the repair. The shard serves nothing meanwhile. */
   readonly isRestored: boolean;
   /**
-   * Set until the repair of a cluster that had no state of a shard: the slots whose keys it has.
-   * All of its owners are hints meanwhile.
+   * The slots whose keys this cluster has, if it replaced a shard without having any shard state of
+   * its own. It stays set until the repair, and meanwhile all of `owners` are only hints.
    */
   readonly held?: SlotRanges | undefined;
   /** Set if all shards have the same users, tokens and settings. */
@@ -119,20 +142,24 @@ export interface ShardNews {
 }
 
 /**
- * An unset field must be absent rather than undefined. A snapshot drops an undefined field, so a
- * restored node would later add it in another position, and get another digest.
+ * A shard's full state. An unset field must be absent rather than undefined. A snapshot drops an
+ * undefined field, so a node that loaded the snapshot would later add the field in another
+ * position, and its state digest would differ from the other nodes'.
  */
 export interface ShardState extends ShardNews {
   readonly held?: SlotRanges;
   readonly isShared?: true;
-  /** The secret of all shards that belong together. */
+  /** The secret key with which the shards authenticate each other. */
   readonly key: string;
   readonly moves: readonly Move[];
-  /** Own slots to which another shard has a newer claim. Their keys stay until a repair. */
+  /**
+   * Slots that we own, but to which another shard has a newer claim. Their keys stay until a
+   * repair.
+   */
   readonly contested?: SlotRanges;
   /** The slots of other shards that may still have keys here. */
   readonly leftovers: SlotRanges;
-  /** Those of them that are being deleted, and the next record to check. */
+  /** The leftover slots whose keys are being deleted, and the next record to check. */
   readonly sweep: { readonly slots: SlotRanges; readonly at: number } | null;
 }
 
@@ -159,12 +186,12 @@ export function otherShards({ shards, id }: ShardNews): readonly Shard[] {
   return shards.filter((shard) => shard.id !== id && !shard.isRemoved);
 }
 
-/** Returns the slots whose keys belong here, including those of an open step. */
+/** Returns the slots that this shard owns, including those that an open step is giving away. */
 export function ownSlots({ owners, id }: ShardNews): SlotRanges {
   return slotsOf(owners, id);
 }
 
-/** Returns the slots of which this shard has a complete set of keys, however old. */
+/** Returns the slots for which this shard has a complete set of keys, even if they are stale. */
 export function heldSlots(news: ShardNews): SlotRanges {
   return news.held ?? ownSlots(news);
 }
@@ -198,25 +225,25 @@ export function openTakings({ taking }: ShardNews): readonly Taking[] {
   return Object.values(taking).filter(isOpen);
 }
 
-/** What the rules know about the rest of the state. */
+/** What the rules need to know about the keyspace. */
 export interface RuleFacts {
   readonly level: number;
-  /** The settings that decide which keys may be evicted, as one text. */
+  /** The settings that decide which keys may be evicted, joined into one string. */
   readonly protection: string;
   readonly unixMs: number;
   readonly evicted: number;
   readonly wallAheadMs: number;
 }
 
-/** The state after a rule, and its answer. An answer of several words is an error. */
+/** The state after a rule, and the rule's answer. An answer that contains a space is an error. */
 export type Ruling = readonly [state: ShardState, answer: string];
 
-/** The answers that are no errors. */
+/** The answers that aren't errors. */
 export const Answer = {
   ok: 'OK',
-  /** The target cannot begin the step yet. */
+  /** The target can't begin the step yet, because it may still have keys in those slots. */
   busy: 'BUSY',
-  /** The target has the slots, or has had them. */
+  /** The target took the slots, although it may have passed them on since. */
   taken: 'TAKEN',
   /** The step will never be taken. */
   refused: 'REFUSED',

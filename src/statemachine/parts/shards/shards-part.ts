@@ -1,4 +1,6 @@
-/** The owners of slots as a part of the state. A snapshot has it as JSON. */
+/**
+ * Registers the shard's state as a part of the state machine, and stores it in snapshots as JSON.
+ */
 import { corrupt } from '../../keyspace/snapshots/snapshot-format.js';
 import { jsonText } from '../links/stored-texts.js';
 import type { Part, PartHost } from '../part.js';

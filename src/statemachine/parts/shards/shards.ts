@@ -26,15 +26,18 @@ export function slotTable(slots: SlotRanges): Uint8Array {
   return table;
 }
 
-/** Returns whether the cluster is no shard, or the only one. */
+/** Returns true if the cluster isn't a shard, or is the only shard that it has ever known. */
 export const isAlone = (state: ShardState | null) => state === null || state.shards.length === 1;
 
 export class Shards {
   /** Null unless the cluster is a shard. */
   state: ShardState | null = null;
-  /** The highest epoch when it last ceased to be one. Fencing tokens must not fall below it. */
+  /**
+   * The highest epoch when the cluster last stopped being a shard. Fencing tokens must not go below
+   * it.
+   */
   formerEpoch = 1;
-  /** Number of changes, without those that only count batches and records. */
+  /** Counts changes to the state, except those that only advance a batch count or the sweep. */
   version = 0;
   private served = allSlots;
 
@@ -55,7 +58,9 @@ export class Shards {
   use(state: ShardState | null): void {
     if (state === this.state) return;
     const { keyspace, served: before } = this;
-    // Positions name no shard from now on, like those from before there were others.
+    // History positions stop identifying their shard from now on, so they look like those from
+    // before there were other shards. Fence the history so that the old ones can't be confused with
+    // new ones.
     if (isAlone(state) && !isAlone(this.state)) keyspace.history.fence();
     this.state = state;
     this.version++;
@@ -85,7 +90,9 @@ const down = 'CLUSTERDOWN Hash slot not served:';
 const givenUpRefusal = `${down} the other shards have given up this one`;
 const restoredRefusal = `${down} this shard was restored; run 'tgcache-node shard repair'`;
 
-/** Returns why this shard cannot know who owns the slots, as an error for clients; or null. */
+/**
+ * Returns the error for clients if this shard can't know who owns the slots, and otherwise null.
+ */
 export function mapRefusalOf(state: ShardState): string | null {
   if (state.isRestored) return restoredRefusal;
   return ownShard(state).isRemoved && heldSlots(state).length > 0 ? givenUpRefusal : null;

@@ -1,13 +1,17 @@
 /**
- * The rules by which shards share their users, tokens and settings (features/shards/).
- * The types are JSON that shards store and send each other, so their fields keep their names.
+ * The rules by which shards share their users, tokens and settings. One *ordering shard* gives each
+ * change a version, and the others copy whichever state has the newest stamp. See "Shared users" in
+ * features/shards/README.md. Shards store and exchange these types as JSON, so their fields must
+ * not be renamed.
  */
 import { type Census, heirIn, knownShards, membersIn, wasReplaced } from './census.js';
 import { ownShard, type Shard, type ShardNews, shardOf } from './shard-state.js';
 
-/** Names one state of all that is shared. Equal stamps mean equal contents. */
+/** Identifies one version of the shared state. Equal stamps mean equal contents. */
 export interface Stamp {
-  /** Grows whenever the ordering role is passed on. 0 until the shard has got a state. */
+  /**
+   * Grows whenever the ordering role is passed on. It is 0 until the shard has received a state.
+   */
   readonly epoch: number;
   /** The id of the shard with whose state the epoch began. */
   readonly founder: string;
@@ -15,21 +19,26 @@ export interface Stamp {
   readonly version: number;
 }
 
-/** A user with a mark that only grows. An odd mark is a block, and the next even one lifts it. */
+/**
+ * A user and a mark that only grows. An odd mark blocks the user, and the next even one unblocks
+ * it.
+ */
 export type Block = readonly [user: string, mark: number];
 
 export interface Sharing extends Stamp {
   /** The id of the shard whose log orders the changes of this epoch. */
   readonly orderer: string;
-  /** The names of the settings that each of the last changes has set, from the oldest on. */
+  /** For each recent change, oldest first, the names of the settings that it wrote. */
   readonly recent: readonly (readonly string[])[];
-  /** In the order of their users. They need no ordering shard, so the stamp does not cover them. */
+  /** Sorted by user. Blocks bypass the ordering shard, so the stamp doesn't cover them. */
   readonly blocks: readonly Block[];
-  /** True while changes may be acknowledged without this shard, because others do not know it. */
+  /**
+   * True while other shards may not know about this one, and so may acknowledge changes without it.
+   */
   readonly isJoining: boolean;
 }
 
-/** What a shard has at one moment of its log. */
+/** A shard's news and its sharing state, taken at the same log position. */
 export interface Standing {
   readonly news: ShardNews;
   readonly sharing: Sharing;
@@ -58,12 +67,18 @@ export function isNewerStamp(one: Stamp, other: Stamp): boolean {
   return one.epoch === other.epoch ? one.founder < other.founder : one.epoch > other.epoch;
 }
 
-/** Returns true if the state has this change. A later epoch may have begun without it. */
+/**
+ * Returns true if the state is known to include this change. That requires the same epoch, because
+ * a later epoch may have begun without the change.
+ */
 export function hasChange(sharing: Stamp, change: Stamp): boolean {
   return isSameEpoch(sharing, change) && sharing.version >= change.version;
 }
 
-/** Returns the names that may differ in an older state, or null if all may. */
+/**
+ * Returns the names of the settings changed since `older`, or null if `recent` doesn't reach that
+ * far.
+ */
 export function changedSince(sharing: Sharing, older: Stamp): readonly string[] | null {
   const { recent, version } = sharing;
   const missed = version - older.version;
@@ -75,12 +90,15 @@ export function isMember(news: ShardNews): boolean {
   return !news.isRestored && !ownShard(news).isRemoved;
 }
 
-/** Returns true if each acknowledged change is in this shard, now and later. */
+/** Returns true if this shard has every acknowledged change, and will get all future ones. */
 export function isCurrent({ news, sharing }: Standing): boolean {
   return isMember(news) && !sharing.isJoining;
 }
 
-/** Adds a change of these settings. Returns null unless the shard may order it after `basis`. */
+/**
+ * Returns the state after a change to these settings. Returns null unless this is the ordering
+ * shard and its stamp is still `basis`, from which the change was computed.
+ */
 export function ordered(own: Standing, basis: Stamp, names: readonly string[]): Sharing | null {
   const { news, sharing } = own;
   const isUnchanged = hasChange(basis, sharing) && hasChange(sharing, basis);
@@ -91,15 +109,19 @@ export function ordered(own: Standing, basis: Stamp, names: readonly string[]): 
   return { ...sharing, version: sharing.version + 1, recent };
 }
 
-/** Begins an epoch with the own state. With the time, it is also above those of lost logs. */
+/**
+ * Starts a new epoch from this shard's state. Epochs are timestamps, so the new one also exceeds
+ * any that only a lost log knew about.
+ */
 export function appointed({ news, sharing }: Standing, orderer: string, unixMs: number): Sharing {
   const epoch = Math.max(sharing.epoch + 1, unixMs);
   return { ...sharing, epoch, founder: news.id, version: 0, orderer, recent: [], isJoining: false };
 }
 
 /**
- * Takes in what another shard has had at any time. Its settings must be taken too if the stamp
- * changes. A restored shard may be a test, so it counts only in a repair.
+ * Merges another shard's state, which may be arbitrarily stale. If the stamp changes, the caller
+ * must copy that shard's settings too. A restored shard may only be a test, so its state is ignored
+ * except in a repair.
  */
 export function merged({ news, sharing }: Standing, told: Standing, isRepair: boolean): Sharing {
   if (!isMember(told.news) && !(isRepair && told.news.isRestored)) return sharing;
@@ -116,9 +138,10 @@ export function merged({ news, sharing }: Standing, told: Standing, isRepair: bo
 }
 
 /**
- * Returns the shards that must still confirm. An answer may name further ones. A removal counts
- * only if the first answer has it, before the others were asked: a shard that leaves later may
- * have begun an epoch without the change, and have passed it to one that has confirmed.
+ * Returns the shards that have yet to confirm a change, including any that we only learned about
+ * from an answer. A removed shard is only exempt if it was already removed in `answers[0]`, which
+ * was taken before the others were asked. A shard that leaves later may have begun an epoch without
+ * the change, and passed that epoch to a shard that has already confirmed.
  */
 export function unconfirmed(
   answers: readonly Standing[],
@@ -132,7 +155,10 @@ export function unconfirmed(
   return knownShards(all).filter((shard) => !hasLeft(shard) && !confirmed.includes(shard.id));
 }
 
-/** Returns the id of the ordering shard if it can begin the next epoch, which loses no change. */
+/**
+ * Returns the ordering shard's ID if it answered and can start the next epoch itself, which loses
+ * no changes. Otherwise returns null.
+ */
 export function activeOrderer(newest: Sharing, answers: readonly Standing[]): string | null {
   const answer = answers.find(({ news }) => news.id === newest.orderer);
   const isActive = answer && isMember(answer.news) && isSameEpoch(answer.sharing, newest);
@@ -150,7 +176,7 @@ export function blockedUsers({ blocks }: Sharing): readonly string[] {
   return blocks.filter(isActive).map(([user]) => user);
 }
 
-/** Returns the users with a block that was set and lifted between two states of a shard. */
+/** Returns the users that were both blocked and unblocked between two states of a shard. */
 export function missedBlocks(before: Sharing, { blocks }: Sharing): readonly string[] {
   const isMissed = (block: Block) => !isActive(block) && markOf(before, block[0]) < block[1] - 1;
   return blocks.filter(isMissed).map(([user]) => user);
@@ -160,7 +186,10 @@ export function markOf({ blocks }: Sharing, user: string): number {
   return blocks.find(([name]) => name === user)?.[1] ?? 0;
 }
 
-/** With the time, a block also outranks an earlier lifting of which this shard has not heard. */
+/**
+ * Blocks a user. The mark is based on the time, so it outranks earlier unblocks that we haven't
+ * seen.
+ */
 export function blocked(sharing: Sharing, user: string, unixMs: number): Sharing {
   const mark = 2 * Math.max(Math.ceil(markOf(sharing, user) / 2), unixMs) + 1;
   return { ...sharing, blocks: newestBlocks([...sharing.blocks, [user, mark]]) };

@@ -45,7 +45,7 @@ export function countSlots(slots: SlotRanges): number {
   return slots.reduce((sum, [first, last]) => sum + last - first + 1, 0);
 }
 
-/** Returns the lowest slots, at most `count`. */
+/** Returns the lowest `count` slots, or all of them if there are fewer. */
 export function firstSlots(slots: SlotRanges, count: number): SlotRanges {
   const found: SlotRange[] = [];
   let left = count;
@@ -57,7 +57,7 @@ export function firstSlots(slots: SlotRanges, count: number): SlotRanges {
   return found;
 }
 
-/** Returns the ranges as in "0-99 200-200". */
+/** Formats the ranges like "0-99 200-200". */
 export function rangesText(slots: SlotRanges): string {
   return slots.map((range) => range.join('-')).join(' ');
 }

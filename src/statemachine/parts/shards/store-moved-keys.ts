@@ -1,4 +1,7 @@
-/** Stores a batch of keys from another shard (moved-keys.ts). No client sees them yet. */
+/**
+ * Decodes a batch of migrating keys, in the format that moved-keys.ts describes, and stores them on
+ * the target. The keys stay hidden from clients until the step is taken.
+ */
 import { TgError } from '../../../errors.js';
 import { Level } from '../../../levels.js';
 import { ByteRange, viewOf } from '../../bytes/byte-ranges.js';
@@ -11,15 +14,18 @@ import { lengthBytes, readLength } from '../../keyspace/trees/lengths.js';
 import { handleOf } from '../../values/tree-access.js';
 import { KeyMark, RecordKind, USES_SHIFT, untilDueMarks } from './moved-keys.js';
 
-/** The items of a value of any type, without their meaning. */
+/** Gives access to the raw items of a collection of any type, without interpreting them. */
 class BareItems extends Collection {}
 
-/** An incomplete value gets this TTL if it needs one to be evicted. No step takes that long. */
+/**
+ * The placeholder TTL of an incomplete value, which makes it evictable under a policy that only
+ * evicts keys with a TTL. It is far longer than any step takes.
+ */
 const incompleteTtlMs = 365 * 86_400_000;
 
 /**
- * Returns false if the keys do not fit: one would exceed maxkeys, or a value in pieces was evicted.
- * With `mayEvict`, that holds only for keys that may not be evicted.
+ * Stores a batch. Returns false if the keys don't fit, because one would exceed `maxkeys` or an
+ * incomplete value was evicted. With `mayEvict`, only the keys that can't be evicted have to fit.
  */
 export function storeMovedKeys(keyspace: Keyspace, bytes: Uint8Array, mayEvict = false): boolean {
   const reader = new BatchReader(keyspace, bytes, mayEvict);
@@ -72,7 +78,7 @@ class BatchReader {
     return true;
   }
 
-  /** Skips a piece of a value that was evicted. Returns false if the value has to arrive. */
+  /** Skips an entry for a value that was evicted. Returns false if that value must not be lost. */
   private skip(kind: number): boolean {
     if (kind === RecordKind.seal) {
       const type = this.byte();
@@ -87,7 +93,7 @@ class BatchReader {
     return true;
   }
 
-  /** A key that has changed comes again, and then needs no further place. */
+  /** Checks `maxkeys`. A key that is being resent after a change doesn't add to the count. */
   private hasRoom(): boolean {
     const { keyspace } = this;
     if (this.mayEvict || keyspace.maxkeys === 0 || keyspace.size < keyspace.maxkeys) return true;
@@ -153,7 +159,8 @@ class BatchReader {
 
   private insertItems(tree: ItemTree, position: number): void {
     const { bytes } = this;
-    // Between two leaves of a sorted tree, only the bytes of an item tell where it belongs.
+    // At the boundary between two leaves of a sorted tree, a position doesn't say which leaf an
+    // item belongs in, so seek by the item's bytes.
     const isInside = tree.isSorted && position < tree.size;
     tree.seekAt(position);
     for (let isFirst = true, length = this.number(); length > 0; length = this.number()) {
@@ -173,7 +180,8 @@ class BatchReader {
     if (isTree(type)) {
       const items = this.itemsOf(type);
       keyspace.openTree(record, items);
-      // A new key gets the timer of its members, and its place in the order of eviction.
+      // Store the tree as a new key, which sets up its members' expiry timer and its eviction
+      // order.
       const root = items.tree.share();
       keyspace.remove(record);
       return this.putTree(type, root);
@@ -184,7 +192,10 @@ class BatchReader {
     this.mark(record);
   }
 
-  /** Reads the facts of a tree, and stores it. Equal items have an equal charge. */
+  /**
+   * Reads the key's facts, and stores the tree. The source's handle is reused with the new root,
+   * because the same items take up the same memory here.
+   */
   private putTree(type: number, root: number): void {
     const { handle, value } = this;
     const deadline = this.deadline();

@@ -1,6 +1,8 @@
 /**
- * The rules of the target of a move. Its log decides whether a step is taken or refused, and it
- * remembers that until the same source begins a later step.
+ * The target's rules for a slot migration. A step is opened with `expect`, receives keys with
+ * `store`, and ends with `take` or `settle`. The target's log decides whether a step is taken or
+ * refused, and remembers the outcome until the same source begins a later step. The source's rules
+ * are in giving.ts.
  */
 
 import { Level } from '../../../levels.js';
@@ -21,7 +23,7 @@ import {
 } from './shard-state.js';
 import { overlaps, type SlotRanges, unite } from './slot-ranges.js';
 
-/** Names a step of another shard. */
+/** Identifies a step by its source's ID and its number. */
 export interface StepName {
   readonly from: string;
   readonly step: number;
@@ -42,7 +44,7 @@ export function withoutOpenStep(state: ShardState, from: string): ShardState {
   return withTaking({ ...state, leftovers }, from, { ...taking, phase: 'refused' });
 }
 
-/** Records the end of a step that is not open here. */
+/** Records a step's outcome, after refusing any step from the same source that is still open. */
 export function withOutcome(
   state: ShardState,
   { from, step }: StepName,
@@ -52,7 +54,9 @@ export function withOutcome(
   return withTaking(withoutOpenStep(state, from), from, { ...unused, step, phase });
 }
 
-/** Returns the answer for a step about which nothing can be decided any more, or null. */
+/**
+ * Returns the answer for a step whose outcome can no longer change here, or null if it still can.
+ */
 function finalAnswer(state: ShardState, { from, step }: StepName): string | null {
   const known = state.taking[from];
   if (state.isRestored && known?.step !== step) return restoredError;
@@ -62,7 +66,7 @@ function finalAnswer(state: ShardState, { from, step }: StepName): string | null
   return known.phase === 'taken' ? Answer.taken : Answer.refused;
 }
 
-/** Returns the slots of which keys may be here. */
+/** Returns the slots in which this shard may have keys. */
 export function slotsWithKeys(state: ShardState): SlotRanges {
   return unite(ownSlots(state), state.leftovers, ...openTakings(state).map(({ slots }) => slots));
 }
@@ -90,7 +94,10 @@ export function settle(state: ShardState, name: StepName): Ruling {
   return final === null ? [withOutcome(state, name, 'refused'), Answer.refused] : [state, final];
 }
 
-/** Continues an open step whose copy lacks nothing so far, and settles any other. */
+/**
+ * Calls `next` if the step is open and its copy is still complete and valid. Otherwise, it settles
+ * the step.
+ */
 function advance(
   state: ShardState,
   message: InStep,
@@ -105,7 +112,7 @@ function advance(
   if (taking.protection !== undefined) {
     return taking.protection === facts.protection ? next(taking) : settle(state, message);
   }
-  // Before the first batch, an eviction cannot have taken a key of the step.
+  // An eviction before the first batch can't have removed any of the step's keys.
   if (taking.batches === 0 && facts.level >= Level.evictingMoves) {
     return next({ ...taking, evicted: facts.evicted });
   }
@@ -120,7 +127,7 @@ export function store(state: ShardState, message: InStep, facts: RuleFacts): Rul
   ]);
 }
 
-/** The source is about to give the slots, and to send clients here. */
+/** Makes commands for the slots wait, because the source is about to start sending clients here. */
 export function ready(state: ShardState, message: InStep, facts: RuleFacts): Ruling {
   return advance(state, message, facts, (taking) => [
     withTaking(state, message.from, { ...taking, phase: 'ready' }),
