@@ -46,7 +46,7 @@ export class LeaderTask {
   private async repeat(): Promise<void> {
     const { log, faults } = this.parts;
     this.isRunning = true;
-    // The caller may be in the middle of applying entries.
+    // Defer the work, because the caller may be in the middle of applying entries.
     await Promise.resolve();
     for (let state = this.needed, failures = 0; state !== null; state = this.needed) {
       try {

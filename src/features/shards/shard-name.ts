@@ -43,7 +43,7 @@ export class ShardName implements ShardRouter {
     return !disabled || disabled !== report.clusterId;
   }
 
-  /** Says why an unassigned cluster serves nothing, and what to do. */
+  /** Explains why an unassigned cluster serves nothing, and what the operator should do. */
   get advice(): string {
     return (
       `shard-name is ${this.parts.live.shardName}, but this cluster does not know its slots; ` +

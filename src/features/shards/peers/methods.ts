@@ -42,7 +42,7 @@ export interface Update {
 
 export interface SharingMessage {
   readonly standing: Standing;
-  /** True during a repair, which is the only time that a restored shard's state is accepted. */
+  /** True if a restored shard's state is accepted, as it is in a repair and in `SHARD SYNC`. */
   readonly isRepair: boolean;
   /** Null unless the sender knows that the receiver has an older state. */
   readonly update: Update | null;

@@ -30,7 +30,8 @@ function commonSetup({ group, sharedSettings, settings }: SetupParts): Setup {
     (settings.isClusterWide(name) ? sharedValue(sharedSettings, name) : null) ??
     settings.redisValue(name) ??
     '';
-  // A shard that runs 0.12.0 would report an empty value as a difference from its own settings.
+  // Omit an unset `evictable-queues` below its level, or a 0.12.0 shard would report it as a
+  // difference.
   const isKnown = (name: string) =>
     name !== evictableQueues || group.level >= Level.evictableQueues || inForce(name) !== '';
   return {

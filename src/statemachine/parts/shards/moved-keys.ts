@@ -44,9 +44,9 @@ export const RecordKind = {
   openMarked: 6,
 } as const;
 /**
- * The bits of a key's marks: it has a deadline (`due`), is protected (`kept`), and so on. If
- * `counted` is set, the marks also carry the key's eviction state, which is `proven` and a use
- * count in the bits from USES_SHIFT up.
+ * The bits of a key's marks, which say that it has a deadline (`due`), is protected from eviction
+ * (`kept`), and so on. If `counted` is set, the marks also say whether it has left probation
+ * (`proven`), and have its use count in the bits from USES_SHIFT up.
  */
 export const KeyMark = {
   due: 1,

@@ -41,7 +41,7 @@ export function restored(before: ShardState, facts: RuleFacts): ShardState {
   return { ...stopped, moves, taking: Object.fromEntries(ended), isRestored: true };
 }
 
-/** Takes the slots that the census gives to this shard, and drops those that it gives to others. */
+/** Takes the slots that the census assigns to this shard, and drops those assigned to others. */
 export function reclaim(before: ShardState, census: Census, facts: RuleFacts): Ruling {
   const { id, isRestored } = before;
   const wait = (why: string): Ruling => [before, `TRYAGAIN ${why}`];

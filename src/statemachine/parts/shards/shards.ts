@@ -58,9 +58,9 @@ export class Shards {
   use(state: ShardState | null): void {
     if (state === this.state) return;
     const { keyspace, served: before } = this;
-    // History positions stop identifying their shard from now on, so they look like those from
-    // before there were other shards. Fence the history so that the old ones can't be confused with
-    // new ones.
+    // The positions of guarded fills stop identifying their shard from now on, so they look like
+    // those from before there were other shards. Fence the history, so that those old ones are
+    // refused.
     if (isAlone(state) && !isAlone(this.state)) keyspace.history.fence();
     this.state = state;
     this.version++;
