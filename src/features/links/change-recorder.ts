@@ -1,7 +1,7 @@
 /**
- * Records which keys change while other clusters copy them from this one. It listens to the entries
- * that are applied here and writes the names of keys into the log of changed keys. Values are read
- * when a link sends them, so a key that changes often costs little.
+ * Records which keys change, for as long as other clusters copy keys from this one. It listens to
+ * the entries that this node applies, and writes the names of changed keys to the key log
+ * (key-log.ts). Values are only read when a link sends them, so a hot key costs little.
  */
 
 import type { Group, SharedSettings } from '../../group/group.js';
@@ -23,15 +23,16 @@ export interface ChangeRecorderParts {
 }
 
 /**
- * Events that change nothing, or that happen in the other cluster too: it expires its copies by
- * itself.
+ * The classes of keyspace events that aren't recorded. Misses (`m`) and new-key events (`n`) aren't
+ * changes by themselves, and the other cluster expires its own copies (`x`).
  */
 const ignored: ReadonlySet<EventClass> = new Set(['m', 'n', 'x']);
-/** Expired fields belong to these too, but their event has the class of hashes. */
+/** The expiry of hash fields is ignored too, but its event is in the hash class rather than `x`. */
 const fieldsExpired = 'hexpired';
 /**
- * Events that change no value, only when it expires, or add a consumer to a stream. Some of them
- * follow another event that named the members.
+ * Events that don't require resending the whole value even if they name no members. They only
+ * change an expiry time or add a stream consumer, or they follow an event that already named the
+ * members.
  */
 const withoutValue: ReadonlySet<string> = new Set([
   'expire',
@@ -47,15 +48,18 @@ type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
 
 export class ChangeRecorder implements KeyListener {
   private prefixes: readonly Uint8Array[] = [];
-  /** The prefixes whose home is about to move. Otherwise each cluster evicts by its own limits. */
+  /**
+   * The prefixes whose home is about to move. Evictions are only recorded under these prefixes,
+   * because each cluster normally evicts according to its own limits.
+   */
   private moving: readonly Uint8Array[] = [];
   private isOn = false;
   /**
-   * The names of members that the current command has changed so far; null if they are too many.
+   * The members that the current command has changed so far, or null if there are too many to list.
    */
   private named: readonly Uint8Array[] | null = noMembers;
   private names: Uint8Array[] = [];
-  /** One object serves all changes, as each write of a client calls this. */
+  /** Reused for every change, to avoid an allocation on each client write. */
   private readonly change: Mutable<KeyChange> = {
     kind: RecordKind.key,
     bytes: new Uint8Array(0),
@@ -76,7 +80,10 @@ export class ChangeRecorder implements KeyListener {
     parts.sharedSettings.onSettings(() => this.follow());
   }
 
-  /** Records as long as another cluster is registered, beginning with the next entry. */
+  /**
+   * Turns recording on or off, starting with the next entry. It is on while any reader is
+   * registered.
+   */
   private follow(): void {
     const { sharedSettings, listeners, group, keyLog } = this.parts;
     const all = readersIn(sharedSettings).flatMap(({ prefixes }) => Object.keys(prefixes));
@@ -90,7 +97,10 @@ export class ChangeRecorder implements KeyListener {
     else keyLog.restart(endOf(group.appliedIndex));
   }
 
-  /** Called when a snapshot replaced the state, also at a start. */
+  /**
+   * Called when a snapshot has replaced the state, including at startup. If that skipped entries
+   * whose changes weren't recorded, the key log starts over.
+   */
   replaced(): void {
     const { keyLog, group } = this.parts;
     if (keyLog.through < group.appliedIndex) keyLog.restart(endOf(group.appliedIndex));
@@ -101,7 +111,7 @@ export class ChangeRecorder implements KeyListener {
     this.replaced();
   }
 
-  /** Called periodically. */
+  /** Writes the recorded changes to disk. Called periodically. */
   tick(): void {
     if (this.isOn) void this.parts.keyLog.store(this.parts.group.appliedIndex);
   }
@@ -145,11 +155,11 @@ export class ChangeRecorder implements KeyListener {
     if (ignored.has(kind) || name === fieldsExpired) return;
     if (kind === 'e' && !this.moving.some((prefix) => startsWith(bytes, start, end, prefix)))
       return;
-    // A command that needs room may evict a key, or delete a hash whose last fields have expired,
-    // before the event of its own key. So these events leave the names to that one.
+    // A command that needs space may evict a key, or delete a hash whose last fields have expired,
+    // before it emits the event for its own key. Leave the collected members for that event.
     if (name === 'del' || kind === 'e')
       return this.add(RecordKind.key, bytes, start, end, database, noMembers);
-    // Likewise, a key may lose an imposed TTL while a command changes another one.
+    // Likewise, a key may lose a TTL that a setting imposed while a command changes another key.
     if (name === 'persist')
       return this.add(RecordKind.members, bytes, start, end, database, noMembers);
     const { named } = this;
@@ -159,7 +169,10 @@ export class ChangeRecorder implements KeyListener {
     this.add(record, bytes, start, end, database, named ?? noMembers);
   }
 
-  /** Events of the same command have already reported what was named before them. */
+  /**
+   * Called when a command has changed a consumer group, possibly without an event. It records the
+   * members that no earlier event of that command has reported.
+   */
   regrouped(bytes: Uint8Array, start: number, end: number, database: number): void {
     const { named } = this;
     if (named === noMembers) return;
@@ -168,7 +181,10 @@ export class ChangeRecorder implements KeyListener {
     this.add(record, bytes, start, end, database, named ?? noMembers);
   }
 
-  /** A key that was evicted here may still exist in the other cluster, and is deleted there. */
+  /**
+   * Called when a command doesn't find a key. The key may have been evicted here and still exist in
+   * the other cluster, so it is recorded as changed, which deletes it there.
+   */
   lacked(bytes: Uint8Array, start: number, end: number, database: number): void {
     this.add(RecordKind.key, bytes, start, end, database, noMembers);
   }
@@ -183,7 +199,7 @@ export class ChangeRecorder implements KeyListener {
   ): void {
     const { keyLog, group } = this.parts;
     const index = group.appliedIndex + 1;
-    // After a start, entries are applied again whose changes are known.
+    // After a restart, the node reapplies entries whose changes are already in the key log.
     if (index <= keyLog.through) return;
     for (const prefix of this.prefixes) {
       if (!startsWith(bytes, start, end, prefix)) continue;
@@ -201,8 +217,8 @@ export class ChangeRecorder implements KeyListener {
   }
 
   /**
-   * All keys of a database have changed. Links copy what there is now, as the changes would be too
-   * many.
+   * Called when a whole database has changed. That is too many changes to record, so the key log
+   * starts over, and readers copy all keys again.
    */
   databases(): void {
     const { keyLog, group } = this.parts;

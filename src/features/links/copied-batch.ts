@@ -1,6 +1,7 @@
 /**
- * Checks the keys that another cluster sends, before they are written into the log. Three replies
- * describe each key (statemachine/parts/links/copied-keys.ts).
+ * Validates the keys that another cluster sends, before they are written to our log. Each key
+ * arrives as three array elements: its form, its name and its value
+ * (statemachine/parts/links/copied-keys.ts).
  */
 import { firstLevel } from '../../levels.js';
 import type { Reply } from '../../resp/reply.js';
@@ -9,10 +10,14 @@ import { DATABASES_MAX, KEY_BYTES_MAX } from '../../statemachine/api/keys.js';
 import { Form, memberCommands, startsWith } from '../../statemachine/api/links.js';
 import { typeOfDump } from '../../statemachine/api/values.js';
 
-/** The form of a key, its database, and when it expires. */
+/**
+ * Matches the first element: the form's letter, the database and the expiry time, as in `s 0 0`.
+ */
 const formPattern = /^([sdxm]) (\d{1,2}) \d{1,16}(\.\d{1,20})?( |$)/;
 
-/** Returns what is wrong with the keys of a batch, or null. `level` is that of this cluster. */
+/**
+ * Returns what is wrong with a batch's keys, or null if they are valid. `level` is this cluster's.
+ */
 export function faultIn(
   words: readonly Reply[],
   prefixes: readonly Uint8Array[],
@@ -38,7 +43,7 @@ function isValue(form: string, value: Reply): boolean {
   return Buffer.isBuffer(value) && (form !== Form.dump || typeOfDump(value) !== null);
 }
 
-/** Returns the level that all members need to store the same for a value that is known. */
+/** Returns the cluster level that is needed to store a value that has passed `isValue`. */
 function levelOf(form: string, value: Reply): number {
   if (form === Form.dump) return typeOfDump(value as Buffer)!.level;
   const commands = form === Form.members ? (value as readonly (readonly Buffer[])[]) : [];
@@ -51,7 +56,7 @@ function isMemberCommand(command: Reply): boolean {
   return memberCommands.has(String(command[0]));
 }
 
-/** Returns the deleted keys of a batch. */
+/** Returns only the part of a batch that deletes keys. */
 export function deletionsIn(words: readonly Reply[]): readonly Reply[] {
   const isDeleted = (at: number) => String(words[at - (at % 3)]).startsWith(Form.gone);
   return words.filter((_, at) => isDeleted(at));

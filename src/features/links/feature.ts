@@ -1,4 +1,7 @@
-/** Links between clusters: what this one copies from others, and what others copy from it. */
+/**
+ * The entry point of the links feature, which copies keys between clusters. It creates the parts
+ * that copy from other clusters, and the parts that let other clusters copy from this one.
+ */
 
 import { LogWriter } from '../../group/log-writer.js';
 import type { LinkStatus } from '../../group/node-reports.js';
@@ -17,7 +20,10 @@ import { linkRoutes } from './routes.js';
 
 declare module '../../group/peer-rpc.js' {
   interface RpcMethods {
-    /** Lists the clusters that read from the node, and hurries them up to a log index. */
+    /**
+     * Lists the clusters that read from the node, and has it send them all changes up to a log
+     * index.
+     */
     'link-readers': { params: number; result: readonly ReaderReport[] };
     /** Asks the leader for the status of its links. */
     'link-statuses': { params: null; result: readonly LinkStatus[] };

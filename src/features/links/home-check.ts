@@ -1,9 +1,9 @@
 /**
- * Delays writes after all nodes of this cluster were down. Meanwhile another cluster may have
- * become the home of keys that this one still takes for its own. So the first leader accepts writes
- * of such keys only when it has asked the linked clusters, or after a few seconds if they do not
- * answer. Until it has applied what was in its log at the election, it does not know its homes and
- * links either, and accepts no write at all.
+ * Delays writes after all of this cluster's nodes were down, because another cluster may have
+ * become the home of some of our prefixes in the meantime. The first leader only accepts writes to
+ * those prefixes once it has heard from the linked clusters, or after a few seconds if they don't
+ * answer. Until it has applied the entries that were in its log when it was elected, it doesn't
+ * even know its homes and links, so it delays all writes.
  */
 import type { Group, WriteGate, WriteHold } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
@@ -46,7 +46,10 @@ export class HomeCheck implements WriteGate {
     });
   }
 
-  /** Called when all linked clusters have answered. Without known homes there may be others. */
+  /**
+   * Releases the writes, because all linked clusters have answered. It does nothing until the homes
+   * are known, since there may be links that we haven't seen yet.
+   */
   end(): void {
     const { hold } = this;
     if (hold === null || !this.areHomesKnown) return;

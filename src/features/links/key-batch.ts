@@ -1,8 +1,8 @@
 /**
- * Collects keys in their present state, for one answer to another cluster. Three replies describe
- * each key, as the arguments of LINK-APPLY do (statemachine/parts/links/copied-keys.ts), except
- * that commands for changed members are arrays of their words. Long values are not copied until
- * they are sent.
+ * Builds one batch for another cluster, from the keys' current state. Each key is sent as three
+ * array elements, in the same format as LINK-APPLY's arguments
+ * (statemachine/parts/links/copied-keys.ts), except that the commands for changed members are
+ * nested arrays. Large values aren't copied until they are sent.
  */
 import { limits } from '../../limits.js';
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
@@ -17,8 +17,8 @@ export class KeyBatch {
   count = 0;
   private readonly encoded = new ReplyBuffer(() => {}, true);
   /**
-   * The keys in the batch, each with its members, or null if it is there as a whole. A key is its
-   * slot, or its name if it does not exist.
+   * Prevents duplicates. It maps each key in the batch to the members that were added, or to null
+   * if the whole value was. A key is identified by its record, or by its name if it doesn't exist.
    */
   private readonly added = new Map<number | string, Set<string> | null>();
 
@@ -35,7 +35,7 @@ export class KeyBatch {
     return this.encoded.length;
   }
 
-  /** Adds the key with its whole value, or that it does not exist. */
+  /** Adds a key with its whole value, or as a deletion if it doesn't exist. */
   add(database: number, bytes: Uint8Array, start: number, end: number): void {
     const { keyspace, encoded } = this;
     const slot = keyspace.find(bytes, start, end, database);
@@ -51,8 +51,8 @@ export class KeyBatch {
   }
 
   /**
-   * Adds only these members of a large value, as they are now, and when the key expires. Other
-   * values are added as a whole.
+   * Adds the current state of just these members of a large collection, and the key's expiry time.
+   * Any other value is added whole.
    */
   addMembers(
     database: number,
@@ -105,7 +105,7 @@ export class KeyBatch {
     encoded.bulk(bytes, start, end);
   }
 
-  /** Writes an array of `head` and the keys. */
+  /** Writes the batch as one array: `head`, followed by the keys. */
   writeTo(reply: ReplySink, head: string): void {
     reply.array(1 + 3 * this.count);
     reply.text(head);
@@ -118,7 +118,7 @@ export class KeyBatch {
   }
 }
 
-/** Returns the marks of a key, each after a space. */
+/** Returns the words that follow a key's form (see `Mark`), each preceded by a space. */
 function marksOf(keyspace: StreamedView, slot: number): string {
   const kept = keyspace.protection(slot) === Protection.waitedFor ? ` ${Mark.kept}` : '';
   return isImposed(keyspace.deadline(slot)) ? `${kept} ${Mark.imposed}` : kept;

@@ -1,13 +1,12 @@
 /**
- * The log of changed keys: what each node records while other clusters copy keys from this one. All
- * nodes record the same, so a position means the same at each of them, and a link can continue
- * anywhere.
+ * The key log, which lists the keys that have changed, so that a link can send just those. All
+ * nodes record the same changes at the same positions, so a link can resume on any node.
  *
- * The log consists of segments. The newest ones are in memory, and all of them in files, up to a
- * limit; then the oldest is deleted. Files are written some time later and never synced. So each
- * write ends with a mark that says up to which entry the log is complete. After a start the node
- * applies its log again from a snapshot on. If a mark reaches that far, recording continues after
- * it, and otherwise the log of changed keys begins again.
+ * The log is a list of segments. Each one has a file, and the newest are also kept in memory. When
+ * the files exceed their size limit, the oldest is deleted. They are written in the background and
+ * never synced, so each write ends with a *mark* that says up to which Raft entry the key log is
+ * complete. After a restart, the node reapplies its Raft log from a snapshot. If the last mark
+ * reaches that snapshot, recording continues after the mark. Otherwise, the key log starts over.
  */
 
 import { copyBytes, equalBytes } from '../../statemachine/api/bytes.js';
@@ -16,23 +15,23 @@ import { isAfter, type Position } from '../changes/change.js';
 import { type KeyChange, KeyRecord, RecordKind, recordBytes, writeRecord } from './key-record.js';
 import { linkLimits } from './limits.js';
 
-/** Each file begins with the position before its first change: index f64, place f64. */
+/** Each file starts with the position just before its first change: index (f64) and place (f64). */
 const fileHeadBytes = 16;
-/** Longer keys are not compared with the next one. */
+/** Keys longer than this aren't checked for consecutive duplicates. */
 const comparedBytesMax = 1024;
 const noBytes = new Uint8Array(0);
 
 export const endOf = (index: number): Position => ({ index, place: Number.POSITIVE_INFINITY });
 
 class Segment {
-  /** Null if it is only in its file. */
+  /** Null if the segment is only on disk. */
   bytes: Buffer | null = null;
   used = fileHeadBytes;
-  /** Number of bytes that are in the file. */
+  /** The number of bytes that have been written to the file. */
   stored = 0;
   next: Segment | null = null;
   isDropped = false;
-  /** True if the whole log was replaced, so that nothing will follow this segment. */
+  /** True if the log has started over, so that no segment will ever follow this one. */
   isReplaced = false;
 
   constructor(
@@ -55,15 +54,15 @@ export class KeyLog {
   private newest: Segment;
   private last: Position = endOf(0);
   /**
-   * The key of the newest change, which is often recorded twice. The length is -1 if it was too
-   * long, or if only members have changed.
+   * The key of the latest change, kept because a command often reports the same key twice.
+   * `lastLength` is -1 if that key was too long, or if only some of its members changed.
    */
   private readonly lastKey = new Uint8Array(comparedBytesMax);
   private lastLength = -1;
   private lastDatabase = 0;
-  /** Everything up to this entry is recorded. Only maintained by store() and after a start. */
+  /** The Raft index up to which the log is known to be complete. `add` doesn't advance it. */
   through = 0;
-  /** Ends when all files are written. Only one write is in progress. */
+  /** Serializes the writes to the files, and resolves when the last one is done. */
   private storing: Promise<void> = Promise.resolve();
 
   /** `files` is null if changes are only kept in memory. */
@@ -74,14 +73,15 @@ export class KeyLog {
     this.first = this.newest = new Segment(1, endOf(0)).begin(0);
   }
 
-  /** Reads what the last process has recorded. */
+  /** Recovers the log from the files that the previous process wrote. */
   async open(): Promise<void> {
     await this.tryFiles(async (files) => {
       const segments: Segment[] = [];
       for (const { file, bytes } of await files.list()) {
         const head = await files.read(file, fileHeadBytes);
         if (head.length < fileHeadBytes) {
-          // A new segment with this number would be appended to the torn beginning.
+          // Delete a file with a torn header, or a new segment with its number would be appended to
+          // it.
           await files.remove(file);
           continue;
         }
@@ -90,7 +90,8 @@ export class KeyLog {
         segment.used = segment.stored = bytes;
         segments.push(segment);
       }
-      // A file without a mark ends within an entry, which may have begun in the file before it.
+      // Delete the newest files until one has a mark. A file without a mark may end in the middle
+      // of an entry, and that entry may have begun in the file before it.
       for (let newest = segments.pop(); newest !== undefined; newest = segments.pop()) {
         if (this.readMarks(newest, await files.read(newest.file))) {
           segments.push(newest);
@@ -105,7 +106,8 @@ export class KeyLog {
   }
 
   /**
-   * Finds the last mark. What follows it will be recorded again. Returns false if there is no mark.
+   * Cuts a segment off after its last mark, since whatever follows will be recorded again. Returns
+   * false if it has no mark.
    */
   private readMarks(segment: Segment, bytes: Buffer): boolean {
     const record = new KeyRecord();
@@ -142,7 +144,7 @@ export class KeyLog {
     return sum;
   }
 
-  /** Forgets everything. The log then has the changes after `from`. */
+  /** Discards the whole log, which will then have the changes after `from`. */
   restart(from: Position): void {
     const { file } = this.newest;
     for (let each: Segment | null = this.first; each !== null; each = each.next) {
@@ -167,7 +169,10 @@ export class KeyLog {
     this.lastDatabase = database;
   }
 
-  /** Depends only on the changes, so that all nodes give them the same numbers. */
+  /**
+   * Returns true if a change duplicates the previous one. This must depend only on the changes
+   * themselves, so that all nodes number them in the same way.
+   */
   private repeats({ kind, database, bytes, start, end }: KeyChange): boolean {
     const { lastKey, lastLength } = this;
     if (lastLength !== end - start || kind !== RecordKind.key) return false;
@@ -184,14 +189,16 @@ export class KeyLog {
     newest.used += length;
   }
 
-  /** Begins the next segment. */
+  /** Starts a new segment, with space for at least `length` bytes. */
   private turn(length: number): void {
     const next = new Segment(this.newest.file + 1, this.last).begin(fileHeadBytes + length);
     this.newest.next = next;
     this.newest = next;
   }
 
-  /** Writes new changes to the files, and a mark that the log is complete up to this entry. */
+  /**
+   * Appends a mark saying that the log is complete up to this entry, and writes out what is new.
+   */
   store(appliedIndex: number): Promise<void> {
     if (appliedIndex > this.through) {
       const mark = { database: 0, kind: RecordKind.mark, bytes: noBytes, start: 0, end: 0 };
@@ -217,7 +224,10 @@ export class KeyLog {
       this.dropFirst();
   }
 
-  /** Keeps only the newest segments in memory. Without files the others are lost. */
+  /**
+   * Frees the memory of all but the newest segments. If there are no files, the older ones are
+   * lost.
+   */
   private limitMemory(): void {
     const segments: Segment[] = [];
     for (let each = this.first; each !== this.newest; each = each.next!) segments.push(each);
@@ -241,7 +251,10 @@ export class KeyLog {
     if (segment.stored > 0) void this.tryFiles((files) => files.remove(segment.file));
   }
 
-  /** After an error the files are not used any more, so links may have to copy all keys again. */
+  /**
+   * Runs a file operation. After any error, the log stops using files, so links may need a full
+   * copy.
+   */
   private async tryFiles(use: (files: ChangeFiles) => Promise<void>): Promise<void> {
     const { files } = this;
     if (files === null) return;
@@ -261,7 +274,9 @@ export class KeyLog {
     return bytes;
   }
 
-  /** Returns a cursor for the changes after this position, or null if the log lacks some. */
+  /**
+   * Returns a cursor over the changes after this position, or null if some of them were discarded.
+   */
   after(position: Position): KeyLogCursor | null {
     if (isAfter(this.floor, position)) return null;
     let segment = this.first;
@@ -270,13 +285,17 @@ export class KeyLog {
   }
 }
 
-/** The number of a mark is higher than that of any change. */
+/** The position of a mark, which comes after every change in its entry. */
 const endPlace = (index: number): Position => ({ index, place: 2 ** 32 - 1 });
 
-/** Reads changes one after the other. Call load() before the first one, and when `needsLoad`. */
+/**
+ * Iterates over the changes. Call `load` before the first one, and whenever `needsLoad` is true.
+ */
 export class KeyLogCursor {
   readonly record = new KeyRecord();
-  /** The segment that is being read; other cursors and the log may have discarded it. */
+  /**
+   * The current segment's contents, which stay readable here even if the log discards the segment.
+   */
   private bytes: Buffer | null = null;
   private at = fileHeadBytes;
   private isUnreadable = false;
@@ -288,7 +307,7 @@ export class KeyLogCursor {
     private readonly read: (file: number) => Promise<Buffer | null>,
   ) {}
 
-  /** True if the next changes were deleted. */
+  /** True if the next changes were discarded or can't be read. */
   get isLost(): boolean {
     const { isReplaced, isDropped } = this.segment;
     return this.isUnreadable || isReplaced || (isDropped && this.bytes === null);
@@ -312,7 +331,7 @@ export class KeyLogCursor {
     const { record } = this;
     for (;;) {
       if (this.bytes === null) return false;
-      // The file may be longer than what is known to be valid.
+      // The file may continue beyond `used`, with records that no mark covers.
       if (!record.read(this.bytes, this.at, Math.min(this.segment.used, this.bytes.length))) {
         if (this.segment.next === null) return false;
         this.segment = this.segment.next;

@@ -1,10 +1,15 @@
 /**
- * The format of a change in the log of changed keys (key-log.ts): which key has changed, with which
- * log entry, and for a value with many members, which of them. Values are read when the change is
- * sent. All numbers are little endian.
+ * The binary format of a change in the key log (key-log.ts). It says which key changed, in which
+ * Raft entry and, for a collection, which members. Values aren't stored, because they are read when
+ * the change is sent. All numbers are little-endian.
  *
- * length of the record u32, index of the entry f64, number of the change in it u32, database u8,
- * kind u8, length of the key u32, key; then for each member its length u32 and its name
+ *     u32  total length
+ *     f64  index of the Raft entry
+ *     u32  number of the change within that entry (`place`)
+ *     u8   database
+ *     u8   kind
+ *     u32  length of the key, followed by the key
+ *     u32  length of a member, followed by its name (repeated for each member)
  */
 import { copyBytes } from '../../statemachine/api/bytes.js';
 import type { Position } from '../changes/change.js';
@@ -12,16 +17,16 @@ import type { Position } from '../changes/change.js';
 export const RecordKind = {
   /** The whole value has changed. */
   key: 0,
-  /** Only these members have changed, or, without any, when the key expires. */
+  /** Only the listed members have changed. If none is listed, only the key's expiry time has. */
   members: 1,
-  /** No change: everything up to this entry is in the log. */
+  /** Not a change, but a marker that the key log is complete up to this entry. */
   mark: 2,
 } as const;
 
 export const recordHeadBytes = 22;
 const At = { index: 4, place: 12, database: 16, kind: 17, keyBytes: 18 } as const;
 
-/** A change to record. The names of members are copies. */
+/** A change to record. The key is a range of `bytes`, while the members' names are copies. */
 export interface KeyChange {
   readonly database: number;
   readonly kind: number;
@@ -59,12 +64,14 @@ export function writeRecord(
   }
 }
 
-/** A record at a position of a buffer. One object reads many. */
+/** A reusable view of one encoded change in a buffer. */
 export class KeyRecord {
   bytes: Buffer = Buffer.alloc(0);
   private at = 0;
 
-  /** Returns false if the record is not complete. */
+  /**
+   * Points the view at the change that starts at `at`. Returns false if that change is truncated.
+   */
   read(bytes: Buffer, at: number, end: number): boolean {
     this.bytes = bytes;
     this.at = at;

@@ -1,19 +1,20 @@
 /**
- * Keys of which this cluster has got only a change, but lacks the rest, because they were evicted
- * here. The other cluster sends them as a whole on request. Until then the stored position stays
- * before that change, so that the next connection or leader gets it again, and asks again.
+ * Tracks the keys for which a link received only some changed members, but that this cluster has
+ * evicted. The link asks the other cluster for their whole values. Until those arrive, the stored
+ * position stays before the change, so that a new connection or leader would receive the change and
+ * ask again.
  */
 import type { Word } from '../../resp/words.js';
 
 interface LackingKey {
   readonly words: readonly [database: Word, key: Word];
-  /** The position before its change. */
+  /** The position just before the key's change. */
   at: string;
 }
 
 export class LackingKeys {
   private readonly keys: LackingKey[] = [];
-  /** The first ones are already asked for. */
+  /** The number of keys at the front of `keys` that have already been requested. */
   private asked = 0;
 
   get isEmpty(): boolean {
@@ -24,25 +25,27 @@ export class LackingKeys {
     this.keys.push({ words: [database, key], at });
   }
 
-  /** Returns the next keys to ask for. */
+  /** Returns up to `most` keys that haven't been requested yet, and marks them as requested. */
   ask(most: number): readonly LackingKey[] {
     const next = this.keys.slice(this.asked, this.asked + most);
     this.asked += next.length;
     return next;
   }
 
-  /** The answer to the oldest request with this number of keys is here. */
+  /** Removes the `count` keys of the oldest request, whose answer has arrived. */
   received(count: number): void {
     this.keys.splice(0, count);
     this.asked -= count;
   }
 
-  /** Returns the position to store when the link has come to `at`. */
+  /** Returns the position that is safe to store when the link has reached `at`. */
   positionBefore(at: string): string {
     return this.keys[0]?.at ?? at;
   }
 
-  /** A copy of all keys begins, which no earlier position is a part of. */
+  /**
+   * Clears the positions when a full copy begins, because it can't be resumed from an earlier one.
+   */
   restart(): void {
     for (const key of this.keys) key.at = '';
   }

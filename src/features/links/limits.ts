@@ -3,33 +3,33 @@ import { KiB, MiB } from '../../limits.js';
 
 export const linkLimits = {
   /**
-   * The log of changed keys for links to other clusters: size of a segment, number of segments in
-   * memory, and total size on the disk. Links that are further behind copy all keys again.
+   * The key log's segment size, the number of segments kept in memory, and its total size on disk.
+   * A link that falls further behind than that copies all keys again.
    */
   linkSegmentBytes: 1 * MiB,
   linkSegmentsInMemory: 16,
   linkLogBytesMax: 1024 * MiB,
-  /** Number of prefixes of a link, and of clusters that copy keys from this one. */
+  /** Maximum number of prefixes per link, and of clusters that copy keys from this one. */
   linkPrefixesMax: 1000,
   linkReadersMax: 100,
   /**
-   * Limits of what a link sends at once: keys, and time to collect them. Values above
-   * `linkSmallValueBytes` are sent by their changed members where that is possible.
+   * Maximum number of keys in a batch, and of the time spent collecting them. For a value above
+   * `linkSmallValueBytes`, only the changed members are sent if possible.
    */
   linkBatchKeysMax: 2000,
   linkBatchMsMax: 5,
   linkSmallValueBytes: 4 * KiB,
   /**
-   * Minimum time between two batches, so that many changes travel together, and maximum time
-   * without one, which shows that the link works.
+   * The minimum time between batches, which lets changes accumulate, and the maximum time, after
+   * which an empty batch is sent as a heartbeat.
    */
   linkPauseMs: 10,
   linkSilenceMs: 1000,
-  /** Number of batches that the other cluster may send before it knows that they were applied. */
+  /** The number of batches that a link requests ahead of those that it has applied. */
   linkBatchesInFlight: 32,
   /**
-   * A value that changes often and has to be sent as a whole is sent at most at this speed, in
-   * bytes per ms, and at most this number of such values is remembered.
+   * The rate limit for each large value that changes often and must be resent whole, and the
+   * maximum number of such values that are tracked.
    */
   linkWholeBytesPerMs: 1 * KiB,
   linkWholeValuesMax: 1000,

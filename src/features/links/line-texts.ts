@@ -1,4 +1,7 @@
-/** Says why two clusters exchange no keys under a prefix (lines.ts), and what to do about it. */
+/**
+ * The error messages that explain why two clusters exchange no keys under a prefix (see lines.ts),
+ * and what the operator can do about it.
+ */
 import type { Reason } from './lines.js';
 
 export function reasonText(reason: Reason, prefix: string, source: string, reader: string): string {
@@ -34,7 +37,7 @@ export function reasonText(reason: Reason, prefix: string, source: string, reade
   }
 }
 
-/** Describes the first of several refused prefixes. Returns null if there is none. */
+/** Explains the first refused prefix and counts the others. Returns null if none was refused. */
 export function refusedText(
   refused: Readonly<Record<string, Reason>>,
   source: string,

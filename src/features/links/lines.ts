@@ -1,75 +1,92 @@
 /**
- * The rules by which a cluster changes what it knows about the home of one prefix (README.md). They
- * are pure, and nothing else changes a home, so test/features/links/explorer/ runs them through
- * every order of commands and messages.
+ * The rules by which a cluster updates its view of one prefix's home. A *line* is what the README
+ * calls a lineage: the history within which epochs can be compared. A *source* is a cluster that we
+ * copy from, and a *reader* is one that copies from us.
+ *
+ * The rules are pure functions, and nothing else changes a home, so the model checker in
+ * test/features/links/explorer/ can run them against every order of commands and messages.
  */
 import type { Home } from '../../statemachine/api/links.js';
 
-/** What a cluster knows about one prefix. */
+/** What the cluster called `own` knows about one prefix. */
 export interface PrefixState {
   readonly own: string;
   /** Null if the prefix is not linked. */
   readonly home: Home | null;
-  /** The clusters from which it has links for the prefix, sorted by name. */
+  /** The sources from which this cluster has a link for the prefix, sorted by name. */
   readonly links: readonly string[];
-  /** The clusters of its line that have links for the prefix from here. */
+  /** The clusters in the same lineage that copy the prefix from this one. */
   readonly readers: readonly string[];
   readonly past: Past;
-  /** From where the home `of` gets keys under overlapping prefixes (nesting.ts). */
+  /** The origins of the prefix's keys, as reported while `of` was its home (nesting.ts). */
   readonly origins?: { readonly of: string; readonly all: readonly Origin[] } | undefined;
 }
 
-/** Says that some keys of a prefix come from the home of another prefix. */
+/**
+ * Says that some keys under a prefix are really written in `home`, under an overlapping `prefix`.
+ */
 export interface Origin {
   readonly prefix: string;
   readonly home: string;
-  /** What these keys begin with: the longest prefix on their way. */
+  /**
+   * The prefix of the affected keys, which is the longest of the prefixes that they pass through.
+   */
   readonly keys: string;
 }
 
-/** What a cluster remembers when its links are gone. */
+/** What a cluster remembers about a prefix after its links and readers are gone. */
 export interface Past {
-  /** Its role as the home, which it has again when it meets a cluster of that line. */
+  /** Set if it was the home. It resumes that role when it meets a cluster of the same lineage. */
   readonly home?: Home | undefined;
-  /** The last epoch that it knew in each line that it has left. */
+  /** The last epoch that it knew in each lineage that it has left. */
   readonly epochs?: Readonly<Record<string, number>> | undefined;
 }
 
-/** The reasons for which two clusters exchange neither keys nor homes (line-texts.ts). */
+/**
+ * The reasons why two clusters exchange neither keys nor homes. line-texts.ts explains each one.
+ */
 export const reasons = ['pending', 'unlinked', 'line', 'tie', 'stranger'] as const;
 export type Reason = (typeof reasons)[number];
 
-/** Returns whether the cluster has a link, and has not joined the line of any source yet. */
+/** Returns true if the cluster has a link, but hasn't joined any source's lineage yet. */
 export const isPending = (home: Home | null): boolean =>
   home?.epoch === 0 && home.line === undefined;
 
 const writerOf = (home: Home | null) => home?.link ?? home?.via.at(-1);
 
-/** Returns whether the position of a link counts: nothing else has written the keys since. */
+/**
+ * Returns true if a link's stored position is still valid, because it was the last to write the
+ * keys.
+ */
 export const continues = ({ home }: PrefixState, link: string): boolean => writerOf(home) === link;
 
-/** Returns the link that brings the keys: that from the home, or else the first one by name. */
+/** Returns the link that supplies the keys: the one from the home, or else the first by name. */
 export function sourceLinkOf({ own, home, links }: PrefixState): string | undefined {
   if (home === null || home.home === own) return undefined;
   return links.includes(home.home) ? home.home : links[0];
 }
 
-/** Returns what a connection of a link relies on. Its batches count only while that stays. */
+/**
+ * Summarizes the state that a link's connection depends on. If it changes, its batches are stale.
+ */
 export function basisOf(state: PrefixState, link: string): string {
   const { home, links } = state;
   const roles = [links.includes(link), sourceLinkOf(state) === link, continues(state, link)];
   return [home?.line, home?.epoch, home?.home, ...roles].join();
 }
 
-/** Returns why two homes cannot be compared, or null. One without a line may belong to any. */
+/** Returns why two homes conflict, or null. A home without a lineage matches any lineage. */
 export function conflictOf(one: Home, other: Home): Reason | null {
   if (one.line !== undefined && other.line !== undefined && one.line !== other.line) return 'line';
   return one.epoch > 0 && one.epoch === other.epoch && one.home !== other.home ? 'tie' : null;
 }
 
-// What operators do
+// Rules for operators' commands
 
-/** Makes the home fit the links and readers, after these have changed. */
+/**
+ * Updates the home after the links or readers have changed. With neither left, the cluster leaves
+ * its lineage. If it has links but doesn't know the home, it is pending on one of them.
+ */
 export function settled(state: PrefixState): PrefixState {
   const { home, links, readers } = state;
   if (links.length === 0) return readers.length === 0 ? left(state) : state;
@@ -92,9 +109,10 @@ function lastEpochOf({ home, past }: PrefixState): number {
 }
 
 /**
- * Adds a link. `theirs` is the home that the source knows, or null if it knows none, or undefined
- * if it has not answered. A cluster leaves its line only with REPLACE, and only for a source that
- * is certainly not in it. Returns the name of a third cluster if that one keeps it in its line.
+ * Adds a link. `theirs` is the home according to the source: null if the source knows none, and
+ * undefined if it hasn't answered. A cluster only leaves its lineage with REPLACE, and only for a
+ * source that is certainly not in that lineage. If a third cluster prevents it from leaving, that
+ * cluster's name is returned instead of a state.
  */
 export function added(
   state: PrefixState,
@@ -112,21 +130,22 @@ export function added(
   const stays = { ...state, links };
   if (!replaces || theirs === undefined) return stays;
   const third = [...links, ...readers].find((name) => name !== source);
-  // A source without a home may be about to join this line, so no home gives way to it.
+  // A source without a home may be about to join our lineage. So stay in it if we are the home, or
+  // if a third cluster shares it.
   if (theirs === null && (home.home === own || third !== undefined)) return stays;
   if (theirs !== null && conflictOf(home, theirs) !== 'line') return stays;
   return third ?? settled(left(stays));
 }
 
-/** Lets a pending link go on, after no key was found that it would replace without REPLACE. */
+/** Lets a pending link without REPLACE proceed, once no keys were found that it would overwrite. */
 export function foundEmpty(state: PrefixState): PrefixState {
   const { home } = state;
   return { ...state, home: home && { ...home, keepsKeys: undefined } };
 }
 
 /**
- * Removes a link, a reader or both. Returns the name of another reader if that one would be left
- * with copies that nothing keeps current.
+ * Removes a link, a reader or both. If that would leave a remaining reader with copies that nothing
+ * keeps up to date, that reader's name is returned instead of a state.
  */
 export function removed(
   state: PrefixState,
@@ -145,7 +164,10 @@ export function given(state: PrefixState, to: string): PrefixState {
   return { ...state, home: { home: to, epoch: epoch + 1, via: [], isLast: true, line } };
 }
 
-/** The time is far ahead of any count of moves, so the last force wins, as far as clocks agree. */
+/**
+ * Makes this cluster the home by force. The new epoch is the current time, which far exceeds any
+ * count of moves, so the latest FORCE wins as long as the clocks agree.
+ */
 export function forced(
   state: PrefixState,
   nowMs: number,
@@ -161,7 +183,9 @@ function entered(state: PrefixState, home: Home): PrefixState {
   return { ...state, home, past: { epochs: state.past.epochs } };
 }
 
-/** News can take the role of the home away, but never grants it. */
+/**
+ * Adopts a home with a higher epoch. This can take the home role away from us, but never grants it.
+ */
 function heard(state: PrefixState, { home, epoch }: Home): PrefixState {
   const { own } = state;
   const known = state.home!;
@@ -169,14 +193,16 @@ function heard(state: PrefixState, { home, epoch }: Home): PrefixState {
   return { ...state, home: { home, epoch, via: [], line: known.line, link: writerOf(known) } };
 }
 
-// What the source of a link does
+// Rules for the source of a link
 
-/** What a cluster says about a prefix when its link connects. */
+/** What a reader says about a prefix when its link connects. */
 export interface Caller {
   readonly name: string;
-  /** Null if it is pending. */
+  /** The home according to the reader, or null if its link is pending. */
   readonly home: Home | null;
-  /** Whether this is the link that brings its keys. */
+  /**
+   * True if the reader gets the prefix's keys through this link, rather than just news of the home.
+   */
   readonly wantsKeys: boolean;
 }
 
@@ -186,8 +212,8 @@ export function refusalOf(state: PrefixState, caller: Caller): Reason | null {
   if (home === undefined) return theirs === null && caller.wantsKeys ? null : 'unlinked';
   if (isPending(home)) return 'pending';
   if (theirs === null) return null;
-  // Without lines, a cluster that no link joins with this one may have any history. It is accepted
-  // only if neither of them can lose the role of the home by that.
+  // Without lineages, a cluster that isn't linked with this one could have any history. Only accept
+  // it if that can't cost either cluster its role as the home.
   const hasLines = home.line !== undefined && theirs.line !== undefined;
   const isKnown = hasLines || links.includes(caller.name) || readers.includes(caller.name);
   const isOlderCopy = theirs.epoch < home.epoch && ![caller.name, own].includes(theirs.home);
@@ -196,7 +222,7 @@ export function refusalOf(state: PrefixState, caller: Caller): Reason | null {
     : 'stranger';
 }
 
-/** Registers a reader, unless it is refused. The first reader of a prefix begins its line. */
+/** Registers a reader, unless it is refused. A prefix's first reader starts a new lineage. */
 export function called(
   state: PrefixState,
   caller: Caller,
@@ -212,9 +238,9 @@ export function called(
 }
 
 /**
- * Returns the home as a reader learns it from here, with the clusters through which its copies
- * would come. `via` is empty if it gets no keys: they are not complete, came through that reader,
- * or are from an earlier epoch than it knows.
+ * Returns the home to report to a reader, with the clusters that its copies would come through in
+ * `via`. An empty `via` means that the reader gets no keys, because ours are incomplete, came
+ * through that reader, or are from an earlier epoch than it knows.
  */
 export function offerTo(state: PrefixState, caller: Caller): Home {
   const { own } = state;
@@ -224,9 +250,9 @@ export function offerTo(state: PrefixState, caller: Caller): Home {
   return { home, epoch, via: isFit ? path : [], line };
 }
 
-// What the reader of a link does
+// Rules for the reader of a link
 
-/** Takes the news of a source. A pending cluster joins its line. */
+/** Applies a source's news about the home. A pending cluster joins the source's lineage. */
 export function told(state: PrefixState, link: string, theirs: Home): PrefixState {
   const { own, home, past } = state;
   if (!isPending(home)) return heard(state, theirs);
@@ -239,8 +265,9 @@ export function told(state: PrefixState, link: string, theirs: Home): PrefixStat
 }
 
 /**
- * Takes the answer to a new connection, before any key is written. Releases up to 0.5.0 name their
- * home only later. A link that continues gets the news together with the keys that belong to it.
+ * Applies a source's answer to a new connection, before any key is written. `theirs` may be
+ * missing, because releases up to 0.5.0 only report their home later. A link that resumes from its
+ * position ignores the answer, and gets the news together with the keys that belong to it.
  */
 export function answered(
   state: PrefixState,
@@ -255,8 +282,9 @@ export function answered(
 }
 
 /**
- * Takes a home that has come with all its keys. Only this grants the role of the home, and never
- * for an epoch that this cluster has known before, as it may have passed that one on.
+ * Adopts a home once all its keys have arrived. Apart from FORCE, this is the only way to take over
+ * the home role. It never grants the role for an epoch that this cluster has already known, because
+ * it may have passed that epoch's role on.
  */
 export function copied(state: PrefixState, sent: Home): PrefixState {
   const { home, epoch, via } = sent;

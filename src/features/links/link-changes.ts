@@ -1,7 +1,7 @@
 /**
- * Changes the shared settings of links, from any node. A change is computed from settings that
- * contain everything that was acknowledged before, and logged only if they are still the same;
- * otherwise it is computed again.
+ * Changes the links' shared settings from any node, using optimistic concurrency. The node catches
+ * up with the leader, computes the change, and logs it on the condition that the settings are still
+ * the same. If they aren't, it computes the change again.
  */
 
 import type { Group, SharedSettings } from '../../group/group.js';
@@ -29,7 +29,9 @@ export interface LinkChangesParts {
   readonly random: Random;
 }
 
-/** An attempt fails only because another change was made, such as that of each reader. */
+/**
+ * An attempt only fails if another change succeeded, and every reader may be registering at once.
+ */
 const attemptsMax = linkLimits.linkReadersMax;
 const notCurrent = 'TRYAGAIN no leader confirmed in time that this node knows the present links';
 const noArgs = new Args();
@@ -38,15 +40,15 @@ export class LinkChanges {
   constructor(private readonly parts: LinkChangesParts) {}
 
   /**
-   * Applies everything that was acknowledged before. Call it before settings decide what to do: a
-   * node that lags, or has just started, would accept a change that then has no effect. Returns an
-   * error text if no leader confirms it.
+   * Waits until this node has applied every acknowledged write, and returns an error message if no
+   * leader confirms that. Call it before acting on the settings. Otherwise, a node that is lagging
+   * or has just started could accept a change that then has no effect.
    */
   async catchUp(): Promise<string | null> {
     return (await this.parts.group.catchUp()) ? null : notCurrent;
   }
 
-  /** Returns the name for a line that begins here, unless a member may not keep it. */
+  /** Returns a random name for a new lineage, or undefined if the level is too low for lineages. */
   newLine(): string | undefined {
     const { group, random } = this.parts;
     return group.level < Level.homeLineages
@@ -54,7 +56,7 @@ export class LinkChanges {
       : Buffer.from(random.bytes(8)).toString('hex');
   }
 
-  /** Logs an entry that changes nothing. Returns an error text, or null. */
+  /** Logs a no-op entry. Returns an error message, or null on success. */
   async advance(): Promise<string | null> {
     const { group, sharedSettings, logWriter } = this.parts;
     const name = sharedSettings.clusterSetting(ownNameSetting) ?? '';
@@ -63,7 +65,10 @@ export class LinkChanges {
     return outcome.reply instanceof Error ? outcome.reply.message : null;
   }
 
-  /** `compute` may return an error text instead. Returns an error text, or null when it is done. */
+  /**
+   * Logs the changes that `compute` returns, calling it again after a conflict. It may return an
+   * error message instead. The result is an error message, or null on success.
+   */
   async change(compute: () => readonly SettingChange[] | string): Promise<string | null> {
     const { group, sharedSettings, logWriter } = this.parts;
     for (let attempt = 1; ; attempt++) {
@@ -79,13 +84,15 @@ export class LinkChanges {
         .flatMap(([name, value]) => [name, known(name), value])
         .map((text) => Buffer.from(text, 'latin1'));
       if (words.length === 0) return null;
-      // A new cluster answers reads before it has logged its level, on which lines depend.
+      // A new cluster serves reads before it has logged its level, which decides whether it uses
+      // lineages. Log a no-op, so that the level is known when the change is computed again.
       if (group.level === firstLevel && attempt === 1) {
         const error = await this.advance();
         if (error !== null) return error;
         continue;
       }
-      // A change also depends on settings that it only reads, and the version stands for these.
+      // A change also depends on settings that it only reads. Checking the version covers all of
+      // them.
       const version = known(versionSetting);
       const counted = [versionSetting, version, nextVersion(version)];
       const outcome = await logWriter.write(linkSetSpec, [...counted, ...words]);

@@ -1,8 +1,8 @@
 /**
- * One link, on the leader: reads keys and their changes from another cluster and writes them into
- * the log of this one. Each batch contains the position that it leads to. So whatever fails, the
- * link continues exactly after the last batch that was applied, with another leader or another node
- * of the other cluster too.
+ * Runs one link on the leader: reads keys and their changes from another cluster, and writes them
+ * to this cluster's log. Each batch is logged together with the position that it reaches. So after
+ * any failure, the link resumes exactly after the last applied batch, even with a new leader here
+ * or another node there.
  */
 
 import type { GroupReport } from '../../group/group.js';
@@ -44,32 +44,34 @@ export interface LinkClientParts extends LinkConnectionParts, LinkHomesParts {
   readonly report: Pick<GroupReport, 'clusterId'>;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Returns the certificates of this node for TLS. Rejects if their files cannot be used. */
+  /** Returns this node's TLS certificates. Rejects if their files can't be used. */
   readonly loadCredentials: () => Promise<Credentials>;
-  /** Called when a link has heard where the other cluster has the homes. */
+  /** Called when a link has learned the other cluster's view of the homes. */
   readonly onContact: () => void;
 }
 
-/** Pause before the next attempt after an error. It doubles up to the maximum. */
+/**
+ * The delay before reconnecting after an error. It doubles with each failure, up to the maximum.
+ */
 const pauseMsMin = 100;
 const pauseMsMax = 5000;
-/** A batch may wait for this time while this cluster is overloaded. */
+/** Timeout for logging a batch, which may be slow while this cluster is overloaded. */
 const replyTimeoutMs = 10_000;
-/** Interval in which the position is stored although no key has changed. */
+/** How often the position is stored when no key has changed. */
 const storedEveryMs = 60_000;
-/** A link that is behind for longer is reported in the log. Checked in this interval. */
+/** A warning is logged if a link stays behind for this long. It is checked every `checkDelayMs`. */
 const delayMsMax = 30_000;
 const checkDelayMs = 5000;
 const noPosition: LinkPosition = { batch: 0, at: '', prefixes: [], copy: null };
 
-/** The connection in use and what it was opened for. */
+/** The current connection, with the source's answer to OPEN. */
 interface Session extends Opened {
   readonly connection: LinkConnection;
   readonly linkHomes: LinkHomes;
   readonly wanted: readonly Uint8Array[];
 }
 
-/** A request for the next batch, with the number of keys that are asked for as a whole. */
+/** A request in flight for a batch. `keys` is the number of lacking keys that it asks for. */
 interface NextBatch {
   readonly reply: Promise<Reply>;
   readonly keys: number;
@@ -93,17 +95,15 @@ export class LinkClient {
   private connection: LinkConnection | null = null;
   private readonly writer: LogWriter;
   private position = noPosition;
-  /** The position of the last batch, which may be after the stored one. */
+  /** The position of the last batch received, which may be ahead of the stored position. */
   private reached = '';
   private lacking = new LackingKeys();
-  /**
-   * If the memory was full: up to this log index of the other cluster only deletions are applied.
-   */
+  /** Set once memory is full. Up to this index in the source's log, only deletions are applied. */
   private deletesUntil: number | null = null;
   private storedMs = 0;
-  /** Number of nodes in a row that do not have the changes after the position any more. */
+  /** The number of consecutive source nodes that no longer have the changes after our position. */
   private tooOldCount = 0;
-  /** True if the last node was left because it leads its cluster. */
+  /** True if the previous connection was dropped because its node is the source's leader. */
   private hasLeftLeader = false;
   private wake: () => void = () => {};
   private readonly startedMs: number;
@@ -147,7 +147,9 @@ export class LinkClient {
     return this.definition.prefixes.map(errorOf).find((error) => error !== null) ?? null;
   }
 
-  /** A link that was never current is behind since it began, as far as this leader knows. */
+  /**
+   * The time since the link was last up to date, or since this leader started it if it never was.
+   */
   private get behindMs(): number {
     return this.parts.clock.monotonicMs() - (this.currentMs ?? this.startedMs);
   }
@@ -172,7 +174,10 @@ export class LinkClient {
     this.wake();
   }
 
-  /** Called when shared settings have changed. Connects again if the homes have changed. */
+  /**
+   * Called when the shared settings have changed. Reconnects if the homes or the position were
+   * changed.
+   */
   check(): void {
     const { session } = this;
     if (session === null) return;
@@ -194,7 +199,7 @@ export class LinkClient {
         pauseMs = pauseMsMin;
       } catch (error) {
         const isOutdated = error instanceof Outdated;
-        // It is logged when the link does not work for longer (checkDelay).
+        // Don't log the error here. `checkDelay` does that if the link stays down.
         if (!isOutdated) this.error = error instanceof Error ? error.message : String(error);
         const hasWorked = isOutdated || this.keys + this.copies > before;
         pauseMs = hasWorked ? pauseMsMin : Math.min(2 * pauseMs, pauseMsMax);
@@ -236,7 +241,7 @@ export class LinkClient {
     const opened = this.isStopped ? null : await this.open(connection, linkHomes);
     if (opened === null || this.isStopped || this.leaves(opened)) return;
     this.session = { ...opened, connection, linkHomes, wanted: opened.served.map(decodePrefix) };
-    // A home may have moved while the other cluster answered.
+    // A home may have moved while we were waiting for the answer.
     this.check();
     if (connection.isClosed) return;
     const error = refusedText(opened.refused ?? {}, this.name, ownName(sharedSettings) ?? '');
@@ -259,15 +264,16 @@ export class LinkClient {
   }
 
   /**
-   * Clients may have written while LINK ADD looked for keys. They cannot since the link is pending,
-   * so only this second look is certain.
+   * Verifies that a pending link without REPLACE won't overwrite any keys. LINK ADD has already
+   * looked for them, but clients could still write during that scan. They can't now that the link
+   * is pending, so only this second scan is conclusive.
    */
   private async checkPending(): Promise<void> {
     const { sharedSettings, linkChanges } = this.parts;
     const homes = homesIn(sharedSettings);
     const { prefixes } = this.definition;
     const kept = prefixes.filter((prefix) => homes.get(prefix)?.keepsKeys);
-    // Releases up to 0.5.0 store no home for a pending link.
+    // Releases up to 0.5.0 don't store a home for a pending link.
     const pending = [...kept, ...prefixes.filter((prefix) => !homes.has(prefix))];
     if (pending.length === 0) return;
     if (await hasKeys(this.parts, kept)) {
@@ -284,13 +290,16 @@ export class LinkClient {
     if (error !== null) throw new Error(`this cluster has not stored the homes: ${error}`);
   }
 
-  /** The leader has the most to do, so another node is better if one can be reached. */
+  /**
+   * Returns true if we should try another node, because this one is the leader and the busiest. It
+   * never does so twice in a row, in case only the leader can be reached.
+   */
   private leaves({ isLeader }: Opened): boolean {
     this.hasLeftLeader = isLeader && !this.hasLeftLeader && this.servers.length > 1;
     return this.hasLeftLeader;
   }
 
-  /** Returns null if another node should be asked. */
+  /** Sends OPEN and returns the answer, or null if another node should be tried. */
   private async open(
     connection: LinkConnection,
     { asked: prefixes, known: homes, continued }: LinkHomes,
@@ -316,7 +325,8 @@ export class LinkClient {
           { home, epoch, via, line },
         ]),
       ),
-      // A copy of all keys that has begun must be completed: its end deletes what it did not bring.
+      // A full copy that has begun must be completed, because its end deletes the keys that it
+      // didn't send.
       lastHomeOf: prefixes.filter((each) => homes.get(each)?.isLast && !copies.includes(each)),
       takesRefused: true,
     };
@@ -334,9 +344,10 @@ export class LinkClient {
   }
 
   /**
-   * Forgets that keys are here whose changes do not come by this link now, or that others have
-   * written since. All of them are copied when they come again. The same holds for a copy that was
-   * interrupted. A link that brings nothing keeps its position, so its keys still count.
+   * Removes prefixes from the stored position, and from any interrupted full copy, if this link no
+   * longer supplies them or something else has written their keys since. They will be copied in
+   * full if they come back. A link that currently supplies nothing keeps its position, so that its
+   * keys still count as complete.
    */
   private async dropUnserved({ served, linkHomes }: Session): Promise<void> {
     const { at, prefixes, copy } = this.position;
@@ -349,12 +360,13 @@ export class LinkClient {
   }
 
   /**
-   * Requests several batches ahead, so that the distance between the clusters does not limit the
-   * speed. A batch is requested for each one that was applied.
+   * Requests and applies batches until the connection ends. Requests are pipelined, so that latency
+   * doesn't limit throughput: each applied batch triggers one new request.
    */
   private async readBatches(session: Session): Promise<void> {
     const { connection } = session;
-    // A home asks for no keys, but it lacks those of a source that knows another home.
+    // A home asks for no keys, so it normally counts as up to date. But it mustn't acknowledge
+    // anything if the source believes in another home, because it then lacks the source's writes.
     const agrees = Object.values(session.refused ?? {}).every(
       (reason) => reason === 'pending' || reason === 'unlinked',
     );
@@ -425,15 +437,15 @@ export class LinkClient {
     const state = served.length === 0 ? 'idle' : copying.length > 0 ? 'copies' : 'follows';
     this.state = this.error === null ? state : 'waits';
     this.share = batch.share;
-    // The keys of a copy that are not here yet are not counted as entries.
+    // During a full copy, a count of log entries wouldn't include the keys that are still to come.
     this.behindEntries = copying.length > 0 ? null : batch.behind;
     const bringsAll = this.error === null && served.length === linkHomes.asked.length;
     if (bringsAll && this.behindEntries === 0) this.currentMs = clock.monotonicMs();
   }
 
   /**
-   * Continues while the memory is full, as the other cluster may have deleted keys. Other changes
-   * are left out. So the position stays, and they come again on the next connection.
+   * Applies only a batch's deletions, which may free memory when this cluster is full. The position
+   * doesn't advance, so the skipped changes come again on the next connection.
    */
   private async onlyDelete(
     untilIndex: number,
@@ -448,8 +460,7 @@ export class LinkClient {
   }
 
   /**
-   * Writes a batch into the log and waits until it is applied. Returns false if there is no memory
-   * for its keys.
+   * Logs a batch and waits until it is applied. Returns false if there is no memory for its keys.
    */
   private async write(
     next: NextPosition,
@@ -487,7 +498,9 @@ export class LinkClient {
     return true;
   }
 
-  /** Deletes the keys that were here before all keys were copied, and that do not exist there. */
+  /**
+   * Ends a full copy by deleting the keys that it didn't touch, since the source doesn't have them.
+   */
   private async removeOthers(): Promise<void> {
     const { prefixes, since } = this.position.copy!;
     let found: Buffer[] = [];
@@ -516,7 +529,10 @@ function wrongAnswer(fault: string): Error {
   return new Error(`the other cluster has sent what this version does not understand (${fault})`);
 }
 
-/** Returns the last log index of the other cluster whose changes are all here. */
+/**
+ * Returns the last index in the source's log whose changes are all included in a position. For
+ * example, `42` gives 42, but `42-3` is in the middle of that entry and gives 41.
+ */
 function completeIndex(at: string): number {
   return Number.parseInt(at, 10) - (at.includes('-') ? 1 : 0);
 }

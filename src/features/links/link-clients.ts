@@ -1,6 +1,6 @@
 /**
- * Runs all links of this cluster while this node is the leader, and sends single commands to the
- * other clusters at any node.
+ * Keeps a LinkClient running for each of this cluster's links while this node is the leader. It
+ * also lets any node send a single command to a linked cluster.
  */
 
 import type { LinkStatus } from '../../group/node-reports.js';
@@ -12,7 +12,7 @@ import { LinkConnection } from './link-connection.js';
 import { type LinkDefinition, linksIn } from './link-settings.js';
 import { type LinkAccess, type LinkClients, NoAnswer } from './link-status.js';
 
-/** Time after which the next node of another cluster is tried in parallel. */
+/** The delay before the other cluster's next node is tried in parallel. */
 const nextServerMs = 500;
 
 const paused: Omit<LinkStatus, 'name'> = {
@@ -60,7 +60,7 @@ export class RunningLinks implements LinkClients {
     this.clients = [];
   }
 
-  /** Starts and stops clients so that they fit the settings and the role of this node. */
+  /** Starts and stops clients to match the settings and this node's role. */
   private follow(): void {
     const { group } = this.parts;
     if (this.isStopped || (!group.isLeader && this.clients.length === 0)) return;
@@ -68,7 +68,7 @@ export class RunningLinks implements LinkClients {
     this.checkHomes();
   }
 
-  /** Ends the check of homes when all clusters that may know a new one have answered. */
+  /** Releases the writes that home-check.ts delays, once every linked cluster has answered. */
   private checkHomes(): void {
     const { group, sharedSettings } = this.parts;
     const { homeCheck } = this;
@@ -96,7 +96,8 @@ export class RunningLinks implements LinkClients {
   async ask(link: LinkAccess, words: readonly string[], signal?: AbortSignal): Promise<Reply> {
     const connections: LinkConnection[] = [];
     let isFound = false;
-    // The first node that answers gets the command. The others may be paused, or are not needed.
+    // Only the first node that completes a login gets the command, so a paused node can't run it
+    // later.
     const connect = async (server: string, nth: number) => {
       if (nth > 0) await this.pause(nth * nextServerMs);
       const credentials = link.tls ? await this.parts.loadCredentials() : null;
@@ -127,7 +128,7 @@ export class RunningLinks implements LinkClients {
   }
 }
 
-/** Names each reason once, after the servers that it concerns. */
+/** Formats the errors, grouping the servers that failed for the same reason. */
 function reasonsOf(servers: readonly string[], errors: readonly Error[]): string {
   const reasons = errors.map(({ message }, nth) => message.replace(`${servers[nth]}: `, ''));
   return [...new Set(reasons)]

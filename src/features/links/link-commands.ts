@@ -1,6 +1,6 @@
 /**
- * TGCACHE LINK, with which operators manage links to other clusters; TGCACHE LINK-WAIT for clients;
- * and TGCACHE LINK-READ, which other clusters send to copy keys from this one.
+ * The commands for links. Operators manage links with `TGCACHE LINK`, clients wait for their writes
+ * to be copied with `TGCACHE LINK-WAIT`, and other clusters copy our keys with `TGCACHE LINK-READ`.
  */
 
 import type { Group, GroupReport } from '../../group/group.js';
@@ -20,7 +20,6 @@ import type { LinkReaders } from './link-readers.js';
 import { comparisonEnded, type Links, type NewLink, prefixText } from './links.js';
 import { denialOf } from './prefix-rights.js';
 
-/** The parts of the server that these commands use. */
 export interface LinkCommandParts {
   readonly group: Group;
   readonly report: GroupReport;
@@ -70,7 +69,8 @@ export function linkCommands(parts: LinkCommandParts): LocalSpec[] {
       -3,
       {
         ...shared,
-        // It is not in the category `read`, as users that may read keys need not be links.
+        // Not in the `read` category, because permission to read keys shouldn't allow opening a
+        // link.
         acl: ['slow', 'blocking', 'dangerous'],
         flags: ['noscript', 'blocking', 'no_multi'],
         summary: 'Sends keys and their changes to another cluster.',
@@ -83,7 +83,7 @@ export function linkCommands(parts: LinkCommandParts): LocalSpec[] {
   ];
 }
 
-/** Replies with an error text, or OK. */
+/** Replies with the error message that `change` resolves to, or with OK if it resolves to null. */
 async function answer(client: Client, change: Promise<string | null>): Promise<void> {
   const error = await change;
   if (error === null) client.reply.ok();
@@ -126,7 +126,7 @@ async function link(parts: LinkCommandParts, client: Client, args: Args): Promis
   return changeLink(parts, client, name, [], () => change(links, name));
 }
 
-/** The changes that need only the name of the link. */
+/** The subcommands whose only argument is the link's name. */
 const changes = new Map<string, (links: Links, name: string) => Promise<string | null>>([
   ['pause', (links, name) => links.pause(name, true)],
   ['resume', (links, name) => links.pause(name, false)],
@@ -135,8 +135,8 @@ const changes = new Map<string, (links: Links, name: string) => Promise<string |
 ]);
 
 /**
- * Changes a link if the user may write all its keys, as the link replaces and deletes them.
- * `prefixes` are those that the change adds.
+ * Changes a link, provided that the user may write all its keys, because a link overwrites and
+ * deletes them. `prefixes` are the ones that the change adds.
  */
 async function changeLink(
   parts: LinkCommandParts,
@@ -151,7 +151,7 @@ async function changeLink(
   return error === null ? answer(client, change()) : client.reply.error(error);
 }
 
-/** Returns the error if the user of TGCACHE LINK may not read, or write, all these keys. */
+/** Returns an error if a TGCACHE LINK user may not read or write every key under these prefixes. */
 function denial(
   { table }: LinkCommandParts,
   { user }: Client,
@@ -169,7 +169,7 @@ function replyJson(reply: ReplySink, text: string): void {
   else reply.error(text);
 }
 
-/** The words of ADD without a value, and what they set. */
+/** The options of ADD that take no value, and the fields that they set. */
 const flags = [
   ['TLS', 'tls'],
   ['REPLACE', 'replaces'],
@@ -219,7 +219,7 @@ function waitForLink(
     client.reply.error('ERR timeout is not an integer or out of range');
     return Promise.resolve();
   }
-  // All earlier writes of the client are answered, so they are committed.
+  // The client's earlier writes have all been answered, so the commit index covers them.
   const committed = report.raftNumbers().commitIndex;
   const ms = Number(timeout);
   const untilMs = ms === 0 ? Infinity : clock.monotonicMs() + ms;
@@ -257,7 +257,10 @@ async function read(parts: LinkCommandParts, client: Client, args: Args): Promis
   });
 }
 
-/** Answers a cluster that is about to link to this one. Both may have copies from the same home. */
+/**
+ * Reports our homes to a cluster that is about to link to us. We may both be copies of the same
+ * home.
+ */
 async function answerHomes(parts: LinkCommandParts, client: Client, args: Args): Promise<void> {
   const prefixes = args.texts(3);
   const error = unreadable(parts, client, prefixes);
@@ -280,7 +283,7 @@ async function open(parts: LinkCommandParts, client: Client, text: string): Prom
   client.reply.text(JSON.stringify({ ...opened, takesEvicted: true }));
 }
 
-/** Returns the error if the user of a link may not read all these keys. */
+/** Returns an error if a link's user may not read every key under these prefixes. */
 function unreadable(
   { table }: LinkCommandParts,
   { user }: Client,
@@ -319,7 +322,7 @@ function next(parts: LinkCommandParts, client: Client, args: Args): Promise<void
 
 const isCount = (text: string) => /^\d{1,15}$/.test(text);
 
-/** Returns the keys that are asked for as a whole, or null if the arguments are wrong. */
+/** Parses the keys whose whole values NEXT asks for. Returns null if the arguments are invalid. */
 function missingIn({ served }: LinkReader, args: Args, first: number): readonly KeyName[] | null {
   if (!isCount(args.text(3))) return null;
   const prefixes = served.map(decodePrefix);

@@ -12,7 +12,7 @@ import type { Clock } from '../../ports.js';
 import type { Reply } from '../../resp/reply.js';
 import { encodeCommand, type Word } from '../../resp/words.js';
 
-/** How to log in to the other cluster. Empty texts mean the default user, or no password. */
+/** How to log in to the other cluster. An empty string means the default user, or no password. */
 export interface LinkLogin {
   readonly user: string;
   readonly password: string;
@@ -20,13 +20,13 @@ export interface LinkLogin {
 
 export interface LinkConnectionParts {
   readonly clock: Pick<Clock, 'after'>;
-  /** Opens connections without TLS. If absent, the network of the machine is used. */
+  /** Opens connections without TLS. Defaults to the machine's real network. */
   readonly connect?: Connect;
 }
 
 /**
- * The other node sends something every second while it works. A new connection may take longer, as
- * the node first asks its leader for the newest users.
+ * The idle timeout. A working node sends something every second, but a new connection may take
+ * longer, because the node first asks its leader for the latest users.
  */
 const silence = { ms: 10_000, text: 'nothing was received for 10 s' };
 
@@ -45,8 +45,7 @@ export class LinkConnection {
   }
 
   /**
-   * Starts to connect. Commands can be sent at once. Without credentials the connection is not
-   * encrypted.
+   * Starts connecting. Commands can be sent immediately. If `credentials` is null, TLS isn't used.
    */
   static open(
     address: HostPort,
@@ -58,8 +57,9 @@ export class LinkConnection {
   }
 
   /**
-   * Logs in. Rejects if the other node refuses the login or does not answer. Without this round
-   * trip, a node that was paused would run later what nobody waits for any more.
+   * Logs in, and rejects if the node refuses or doesn't answer. It makes a round trip even without
+   * a password. Otherwise, a paused node could run our next command long after we had given up on
+   * it.
    */
   async login({ user, password }: LinkLogin): Promise<void> {
     const isDefault = user === '' && password === '';
@@ -80,12 +80,12 @@ export class LinkConnection {
     );
   }
 
-  /** Like ask(), for a command that may take long. `signal` closes the connection. */
+  /** Like `ask`, for a slow command. Aborting `signal` closes the connection. */
   async askWithoutTimeout(words: readonly Word[], signal: AbortSignal): Promise<Reply> {
     const close = () => this.close();
     if (signal.aborted) close();
     signal.addEventListener('abort', close, { once: true });
-    // The system still notices a dead connection.
+    // The operating system still detects a dead connection.
     this.client.limitSilence(null);
     try {
       return await this.ask(...words);

@@ -1,6 +1,7 @@
 /**
- * The homes as one connection of a link knows them. It stores what the source says about them. If
- * anything else changes them, the connection is outdated, and none of its batches may be written.
+ * Tracks the homes on behalf of one link connection, and stores what the source reports about them.
+ * If anything else changes those homes, the connection is *outdated*, and none of its batches may
+ * be logged any more.
  */
 
 import type { Group, SharedSettings } from '../../group/group.js';
@@ -28,20 +29,23 @@ export interface LinkHomesParts {
   readonly linkChanges: LinkChanges;
 }
 
-/** Ends a connection whose homes have changed. The link connects again, so this is no fault. */
+/** Ends a connection whose homes have changed. It isn't a failure: the link simply reconnects. */
 export class Outdated extends Error {}
 
 type SentHomes = Readonly<Record<string, SentHome>>;
 
 export class LinkHomes {
-  /** The prefixes that the link brought when it connected. */
+  /** The prefixes whose keys the link requested when it connected. */
   readonly asked: readonly string[];
-  /** The homes that this cluster knew then, except those of pending links. */
+  /** The homes that this cluster knew at that time, except for pending ones. */
   readonly known = new Map<string, Home>();
-  /** The prefixes for which the position of the link counted then. */
+  /** The prefixes for which the link's stored position was valid at that time. */
   readonly continued = new Set<string>();
   private readonly bases = new Map<string, string>();
-  /** The homes that wait for their keys. */
+  /**
+   * The homes that the source has reported, but that can't be stored until all their keys have
+   * arrived.
+   */
   private readonly offered = new Map<string, SentHome>();
   private checkedVersion: string | null = null;
   private isStoring = false;
@@ -67,7 +71,10 @@ export class LinkHomes {
     this.isEnded = true;
   }
 
-  /** Compares with the settings. While this link stores homes itself, it does that afterwards. */
+  /**
+   * Returns true if the homes have changed. While we are storing them ourselves, `store` checks
+   * later.
+   */
   isOutdated(): boolean {
     if (!this.isStoring) this.compare();
     return this.isEnded;
@@ -84,7 +91,7 @@ export class LinkHomes {
   }
 
   /**
-   * Returns the version of the settings under which a batch may be applied.
+   * Returns the `link-version` under which a batch may be applied.
    *
    * @throws Outdated
    */
@@ -96,7 +103,10 @@ export class LinkHomes {
     return version;
   }
 
-  /** Stores the answer to the request. The position must have lost the prefixes that begin here. */
+  /**
+   * Stores the homes from the answer to OPEN. The caller must first remove the prefixes that start
+   * over from the link's position.
+   */
   open(opened: Opened): Promise<void> {
     const { link } = this;
     const found = this.usable(opened.homes ?? opened.moved);
@@ -107,7 +117,10 @@ export class LinkHomes {
     });
   }
 
-  /** Takes the homes of a batch before its keys. Those of served prefixes wait for all keys. */
+  /**
+   * Stores a batch's homes before its keys. Homes of served prefixes are held until all keys are
+   * here.
+   */
   async hear(homes: SentHomes, served: readonly string[]): Promise<void> {
     const found = this.usable(homes);
     for (const [prefix, home] of found) if (served.includes(prefix)) this.offered.set(prefix, home);
@@ -122,7 +135,9 @@ export class LinkHomes {
     return this.offered.size > 0;
   }
 
-  /** Returns the homes that move here. They are logged together with the last keys. */
+  /**
+   * Returns the homes that are moving to this cluster. They are logged together with the last keys.
+   */
   grants(): SentHomes {
     if (!this.hasOffers) return {};
     const prefixStateOf = prefixStatesIn(this.parts.sharedSettings);
@@ -134,7 +149,10 @@ export class LinkHomes {
     );
   }
 
-  /** Stores the other homes, when their keys are here. Grants wait while any key is lacking. */
+  /**
+   * Stores the held homes now that their keys have arrived, except for those that move to this
+   * cluster. Those stay held for as long as any key is lacking.
+   */
   async complete(): Promise<void> {
     const grants = this.grants();
     const others = [...this.offered.keys()].filter((prefix) => !Object.hasOwn(grants, prefix));
@@ -142,7 +160,10 @@ export class LinkHomes {
     for (const prefix of others) this.offered.delete(prefix);
   }
 
-  /** Returns the homes of linked prefixes. Throws if an older source has accepted a conflict. */
+  /**
+   * Filters the homes down to our linked prefixes. Throws on a conflict that an older source let
+   * through.
+   */
   private usable(homes: SentHomes): ReadonlyMap<string, SentHome> {
     const { group, sharedSettings } = this.parts;
     const found = new Map<string, SentHome>();

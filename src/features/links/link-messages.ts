@@ -1,6 +1,7 @@
 /**
- * Checks the JSON that clusters send each other. All of it may end up in the log or in shared
- * settings, so nothing is used that has another form. Later releases may add fields.
+ * The JSON messages that linked clusters exchange, and their validation. Any field may end up in
+ * the log or in the shared settings, so a malformed message is rejected. Unknown fields are
+ * allowed, because later releases may add some.
  */
 
 import {
@@ -15,53 +16,63 @@ import { linkLimits } from './limits.js';
 import { type Origin, type Reason, reasons } from './lines.js';
 import type { PrefixDigest } from './prefix-digest.js';
 
-/** What the other cluster asks for, as JSON. */
+/** What a reader sends with OPEN. */
 export interface LinkRequest {
-  /** Its name. */
+  /** The reader's name. */
   readonly reader: string;
-  /** The name that it has for this cluster. */
+  /** The reader's name for the source. */
   readonly source: string;
-  /** The prefixes that both share, and those that it wants now. */
+  /** All of the link's prefixes, and the subset whose keys the reader wants now. */
   readonly linked: readonly string[];
   readonly prefixes: readonly string[];
-  /** The cluster and the position of its copy; null if it has none. */
+  /**
+   * The source's cluster ID and the position that the reader has reached, or null if it has none.
+   */
   readonly from: { readonly cluster: string; readonly at: string } | null;
-  /** The prefixes whose keys it has as of that position, and those that it was copying. */
+  /**
+   * The prefixes that are complete as of that position, and those whose full copy was interrupted.
+   */
   readonly has: readonly string[];
   readonly copies: readonly string[];
-  /** Whether all keys are sent if the changes after the position are not here any more. */
+  /** If true, the source sends all keys when it no longer has the changes after the position. */
   readonly copiesAgain: boolean;
   readonly bytesPerSecond: number;
-  /** The homes that it knows. */
+  /** The homes according to the reader. */
   readonly homes: Readonly<Record<string, Home>>;
   /**
-   * The prefixes whose last home it was, so that it needs only the changes since the move. 0.4.0
-   * says that with `isLast` in `homes`. Later releases do not, because a node of 0.4.0 would then
-   * leave out the writes that share a log entry with the move. It ignores this field, and sends all
-   * keys.
+   * The prefixes whose previous home was the reader, so that it only needs the changes since the
+   * move. 0.4.0 says this with `isLast` in `homes`. Later releases don't, because a 0.4.0 source
+   * would then skip the writes that share a log entry with the move. Such a source ignores this
+   * field, and sends all keys.
    */
   readonly lastHomeOf?: readonly string[];
-  /** True if it understands `refused` in the answer. Releases up to 0.5.0 get an error instead. */
+  /**
+   * True if the reader understands `refused` in the answer. Releases up to 0.5.0 get an error
+   * instead.
+   */
   readonly takesRefused?: boolean;
 }
 
-/** What each batch begins with, as JSON. */
+/** The JSON header of each batch. `at` is the position that the batch brings the reader to. */
 export interface BatchHead {
   readonly at: string;
-  /** The prefixes of which all keys are being sent. */
+  /** The prefixes for which a full copy is in progress. */
   readonly copying: readonly string[];
-  /** True for the first batch of such a copy. */
+  /** True for the first batch of a full copy. */
   readonly isFirst: boolean;
-  /** Share of the copy that is sent, from 0 to 1. */
+  /** The fraction of the full copy that has been sent, from 0 to 1. */
   readonly share: number;
-  /** Number of log entries here after the position. */
+  /** The number of entries in the source's log after the position. */
   readonly behind: number;
-  /** The homes that the other cluster does not know yet. */
+  /** The homes that the reader doesn't know yet. */
   readonly homes: Readonly<Record<string, SentHome>>;
 }
 
 export interface SentHome extends Home {
-  /** Only for the new home, and not from 0.4.0. The state machine checks it when it uses it. */
+  /**
+   * The keys that must not be evicted. It is only sent to the new home, and 0.4.0 doesn't send it.
+   * The state machine validates it when it uses it.
+   */
   readonly kept?: ProtectedAtHome;
 }
 
@@ -73,22 +84,22 @@ interface WithOrigins {
 export const originsIn = ({ origins = {} }: WithOrigins, prefix: string): readonly Origin[] =>
   Object.hasOwn(origins, prefix) ? origins[prefix]! : [];
 
-/** The answer to an open request. */
+/** The source's answer to OPEN. `served` lists the prefixes whose keys it will send. */
 export interface Opened extends WithOrigins {
   readonly cluster: string;
   readonly isLeader: boolean;
   readonly served: readonly string[];
-  /** The homes that have moved away from this cluster. */
+  /** The prefixes that the reader still believes it is the home of, with their new homes. */
   readonly moved: Readonly<Record<string, Home>>;
   /** The homes of all prefixes that are not refused. Releases up to 0.5.0 send only `moved`. */
   readonly homes?: Readonly<Record<string, Home>>;
-  /** The prefixes of which neither keys nor homes are sent. */
+  /** The prefixes for which neither keys nor homes are sent, with the reasons. */
   readonly refused?: Readonly<Record<string, Reason>>;
-  /** True if requests for batches may say how many linked keys were evicted. 0.4.0 refuses that. */
+  /** True if NEXT may include the reader's count of evicted linked keys. 0.4.0 rejects that. */
   readonly takesEvicted?: boolean;
 }
 
-/** The answer to the question for homes. */
+/** The answer to `TGCACHE LINK-READ HOMES`. */
 export interface KnownHomes extends WithOrigins {
   readonly homes: Readonly<Record<string, Home>>;
 }
@@ -121,7 +132,10 @@ const areOrigins = byPrefix(
     all.length <= linkLimits.linkPrefixesMax &&
     all.every((each) => isName(each?.home) && arePrefixes([each.prefix, each.keys])),
 );
-/** A position in the changes, and the next slot of a copy. */
+/**
+ * Matches a position such as `42`, `42-3` or `42-3/1000`. The parts are a log index, the number of
+ * a change within that entry, and the next record of a full copy.
+ */
 const isPlace = matches(/^\d{1,15}(-\d{1,10})?(\/\d{1,15})?$/);
 const isCluster = matches(/^[\w.-]{0,64}$/);
 
@@ -131,7 +145,9 @@ function isPosition(found: unknown): boolean {
   return from === null || (isCluster(from.cluster) && isPlace(from.at));
 }
 
-/** Returns the message, or a text that names the first field that is wrong. */
+/**
+ * Parses and validates a message. If it is invalid, returns a description of the first bad field.
+ */
 function read<Message extends object>(
   fields: Readonly<Record<keyof Message, Check>>,
   text: string,

@@ -26,7 +26,7 @@ export function linkFindings({ name, state, behindMs, server }: LinkStatus): Fin
     : [];
 }
 
-/** Names the prefixes whose home another cluster has taken, while no link brings their keys. */
+/** Warns about prefixes whose home is another cluster, but whose keys no link is copying. */
 export function linkNotices(settings: Settings): Notice[] {
   return [...allPrefixStates(settings)].flatMap(([prefix, { own, home, links }]) => {
     if (home === null || home.home === own || links.length > 0) return [];

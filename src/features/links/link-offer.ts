@@ -1,4 +1,7 @@
-/** What this cluster answers to the request of a link, by the rules of homes (lines.ts). */
+/**
+ * Computes a source's *offer*, which is its answer to a reader's OPEN: the prefixes that it will
+ * send, those that it refuses, and their homes. The rules are in lines.ts.
+ */
 
 import type { Home } from '../../statemachine/api/links.js';
 import { linkLimits } from './limits.js';
@@ -48,7 +51,10 @@ export function offerOf(settings: Settings, asked: LinkRequest): Offer {
   };
 }
 
-/** Returns whether a connection can go on. Within their lines, homes may move meanwhile. */
+/**
+ * Returns true if a connection can continue under the new offer. Homes may move within their
+ * lineage.
+ */
 export function areAlike(one: Offer, other: Offer): boolean {
   const termsOf = ({ served, homes, refused, origins }: Offer) =>
     JSON.stringify([
@@ -56,7 +62,8 @@ export function areAlike(one: Offer, other: Offer): boolean {
       refused,
       origins,
       Object.values(homes).map(({ line }) => line),
-      // Origins are stored together with the home that they belong to.
+      // A reader stores origins together with their home, so it must reconnect if such a home
+      // moves.
       Object.keys(origins).map((prefix) => homes[prefix]?.home),
     ]);
   return termsOf(one) === termsOf(other);

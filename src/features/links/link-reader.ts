@@ -1,12 +1,12 @@
 /**
- * Sends the keys under some prefixes, and then their changes, to another cluster. One reader
- * belongs to one connection. It answers each request with one batch: keys in their present state,
- * and the position that they bring the other cluster to. When it has sent all changes, the other
- * cluster has the keys as they were here at one moment.
+ * The source's side of one link connection. It sends all keys under some prefixes to another
+ * cluster, and then their changes. Each request is answered with one batch, which has the keys'
+ * current state and the position that it brings the other cluster to. Once all changes are sent,
+ * the other cluster has the keys exactly as they were here at one moment.
  *
- * A key may have changed again since the change that is being read. Then its newest state is sent,
- * perhaps twice, and after a break some changes arrive again. That does no harm, as only states are
- * sent.
+ * A key may have changed again since the change that is being read, so its latest state may be sent
+ * twice. Some changes are also sent again after a reconnect. Both are harmless, because applying a
+ * key's state is idempotent.
  */
 
 import type { Group, SharedSettings } from '../../group/group.js';
@@ -42,12 +42,15 @@ export const tooOld =
   'copy all keys';
 export const reopen = 'REOPEN the homes of the prefixes have changed';
 
-/** A value that was sent as a whole and is large. */
+/** A large value that was recently sent whole, and is therefore rate-limited. */
 interface LargeValue {
   readonly intervalMs: number;
-  /** When it may be sent again. */
+  /** The monotonic time at which it may be sent again. */
   dueMs: number;
-  /** The key, and the position before its first change since; null if it has not changed. */
+  /**
+   * Set if it has changed since it was sent: its key, and the position before the first such
+   * change.
+   */
   held: { readonly key: KeyName; readonly since: Position } | null;
 }
 
@@ -59,30 +62,38 @@ export interface KeyName {
 export class LinkReader {
   /** The log index up to which the other cluster has everything. */
   acknowledged = 0;
-  /** Number of linked keys that the other cluster has ever evicted; 0 if it does not say. */
+  /**
+   * The total number of linked keys that the other cluster has evicted, or 0 if it doesn't report
+   * it.
+   */
   evicted = 0;
   readonly openedMs: number;
-  /** The prefixes that are sent. The others do not come from here now. */
+  /** The prefixes whose keys this connection sends, which may be fewer than were requested. */
   readonly served: readonly string[];
   private readonly wanted: readonly Uint8Array[];
   private copying: readonly string[] = [];
   private copied: readonly Uint8Array[] = [];
-  /** The next slot to send; null if no copy is in progress. */
+  /** The next keyspace record of the full copy, or null if no full copy is in progress. */
   private slot: number | null = null;
   private isFirst = false;
-  /** True until the other cluster knows that the copy is complete. */
+  /** True from the end of a full copy until a batch has told the other cluster about it. */
   private hasCopied = false;
   private readonly large = new Map<string, LargeValue>();
   private readonly sentHomes = new Map<string, string>();
-  /** The homes that the other cluster does not know; null if they have to be looked up again. */
+  /**
+   * A cache of the homes that the other cluster doesn't know yet. Null if it must be recomputed.
+   */
   private unsentHomes: readonly UnsentHome[] | null = null;
   private nextMs = 0;
-  /** Before this time no keys are sent, so that the limit of the link is kept. */
+  /** The link's rate limit allows no more keys before this monotonic time. */
   private allowedMs = 0;
   /** True if the last batch said that the other cluster has everything. */
   private hasSaidAll = false;
   private isEnded = false;
-  /** Somebody waits for the changes up to this log index, so no value is held for longer. */
+  /**
+   * Someone is waiting for the changes up to this log index, so they bypass the large-value rate
+   * limit.
+   */
   private urgentIndex = 0;
   /** Ends the current wait. */
   private wake: () => void = () => {};
@@ -92,7 +103,9 @@ export class LinkReader {
     readonly offer: Offer,
     private readonly cursor: KeyLogCursor,
     private readonly parts: LinkReaderParts,
-    /** Since which log index the changes under each prefix are recorded for the other cluster. */
+    /**
+     * For each prefix, the log index since which its changes have been recorded for this reader.
+     */
     private readonly recorded: Readonly<Record<string, number>>,
   ) {
     this.openedMs = parts.clock.monotonicMs();
@@ -103,19 +116,20 @@ export class LinkReader {
   }
 
   /**
-   * Begins at the position of the other cluster, or with all keys. Returns an error text if that is
-   * not possible here. The other cluster must be registered.
+   * Creates a reader that resumes at the other cluster's position, or starts a full copy. Returns
+   * an error message if this node can't do that. The other cluster must already be registered.
    */
   static open(asked: LinkRequest, cluster: string, parts: LinkReaderParts): LinkReader | string {
     const { sharedSettings, keyLog, group } = parts;
     const offer = offerOf(sharedSettings, asked);
     const { served, homes, refused } = offer;
-    // The links may have changed since the other cluster was registered.
+    // The links may have changed since the other cluster was registered, so it has to ask again.
     if (!asked.linked.every((prefix) => prefix in homes || prefix in refused)) return reopen;
     const [at, slot] = placeIn(asked.from?.cluster === cluster ? asked.from.at : '');
     const recorded = recordedFor(sharedSettings, asked);
     const isRecorded = (prefix: string) => (recorded[prefix] ?? Infinity) <= (at?.index ?? -1);
-    // A copy continues at its slot. Without one it begins again.
+    // An interrupted full copy resumes at its record. If the position has none, the copy starts
+    // over.
     const isBegun = (prefix: string) => slot !== null && asked.copies.includes(prefix);
     const known = served.filter(
       (prefix) => (asked.has.includes(prefix) || isBegun(prefix)) && isRecorded(prefix),
@@ -140,7 +154,10 @@ export class LinkReader {
     return reader;
   }
 
-  /** Copies the keys under some prefixes, and those of a copy that had come to this slot. */
+  /**
+   * Starts a full copy of the `fresh` prefixes, and of the `begun` ones, whose copy was interrupted
+   * at the record `slot`. It only resumes at that record if there are no fresh prefixes.
+   */
   private copy(fresh: readonly string[], begun: readonly string[], slot: number | null): void {
     if (fresh.length === 0 && (begun.length === 0 || slot === null)) return;
     this.copying = [...begun, ...fresh];
@@ -149,15 +166,15 @@ export class LinkReader {
     this.slot = this.isFirst ? 0 : slot;
   }
 
-  /** Ends the reader, so that the other cluster connects again. */
+  /** Ends the reader, which makes the other cluster reconnect. */
   end(): void {
     this.isEnded = true;
     this.wake();
   }
 
   /**
-   * Answers the next request as soon as possible, even if there are no changes, and sends all
-   * changes up to this log index.
+   * Sends all changes up to this log index as soon as possible, and answers requests without delay,
+   * even if there are no changes, until the other cluster has acknowledged that index.
    */
   hurry(upTo: number): void {
     this.urgentIndex = Math.max(this.urgentIndex, upTo);
@@ -170,15 +187,15 @@ export class LinkReader {
     this.unsentHomes = null;
     const { served, offer } = this;
     const recorded = recordedFor(sharedSettings, this.asked);
-    // If the other cluster was removed here, its changes were not recorded for some time.
+    // If the reader was removed and registered again, there is a gap in its recorded changes.
     const isRecorded = served.every((prefix) => recorded[prefix] === this.recorded[prefix]);
     if (!areAlike(offer, offerOf(sharedSettings, this.asked)) || !isRecorded) this.end();
     else this.wake();
   }
 
   /**
-   * Returns the next batch when there are changes, or after a while without any. `missing` are keys
-   * that the other cluster needs as a whole.
+   * A long poll: returns the next batch once there are changes, or an empty one after a while.
+   * `missing` lists the keys whose whole values the other cluster needs.
    */
   async next(missing: readonly KeyName[]): Promise<{ head: BatchHead; keys: KeyBatch } | string> {
     const { clock } = this.parts;
@@ -187,7 +204,7 @@ export class LinkReader {
     await this.waitForLimit();
     if (this.cursor.needsLoad) await this.cursor.load();
     if (!this.hasMore && missing.length === 0) await this.news(linkLimits.linkSilenceMs);
-    // The next changes may be in another segment, which is only on the disk.
+    // The next changes may be in a segment that is only on disk.
     while (this.cursor.needsLoad && !this.cursor.isLost) await this.cursor.load();
     await this.parts.group.untilKeys();
     if (this.isEnded) return reopen;
@@ -200,8 +217,8 @@ export class LinkReader {
   }
 
   /**
-   * Waits until the limit of the link allows more keys, or until a batch without keys is needed: it
-   * shows that the link works, and how far it is behind.
+   * Waits until the link's rate limit allows more keys, or until an empty batch is needed to show
+   * that the link works and how far behind it is.
    */
   private async waitForLimit(): Promise<void> {
     const { clock } = this.parts;
@@ -234,14 +251,14 @@ export class LinkReader {
   }
 
   /**
-   * True while somebody waits for an acknowledgement. It comes after all requests that the other
-   * cluster has already sent, so these are answered at once.
+   * True while someone is waiting for an acknowledgement. It will only come with a request after
+   * those that are already pipelined, so these are answered immediately.
    */
   private get isAwaited(): boolean {
     return this.acknowledged < Math.min(this.urgentIndex, this.parts.group.appliedIndex);
   }
 
-  /** Waits for changes, but not longer than this time. */
+  /** Waits for the next change, or for `ms` if that comes first. */
   private news(ms: number): Promise<void> {
     const { clock, changeRecorder } = this.parts;
     return new Promise((resolve) => {
@@ -266,12 +283,12 @@ export class LinkReader {
     let checks = 0;
     const isOver = () => {
       if (keys.isFull || isLimited) return true;
-      // Reading the clock takes as long as a short key.
+      // Only read the clock occasionally, because that costs as much as adding a short key.
       const isDue = ++checks % limits.keyScanSlotsBetweenChecks === 0;
       return isDue && clock.monotonicMs() - beganMs > linkLimits.linkBatchMsMax;
     };
     const homes = this.homesToSend;
-    // The other cluster learns of a moved home only after all changes.
+    // A moved home is only announced after all changes, so stop holding back large values.
     if (homes.some(({ isLater }) => isLater)) this.urgentIndex = group.appliedIndex;
     for (const { database, bytes } of missing) keys.add(database, bytes, 0, bytes.length);
     if (!isLimited) this.addHeld(keys, beganMs);
@@ -324,9 +341,11 @@ export class LinkReader {
     }
   }
 
-  // Large values without named members, such as lists and long strings
+  // Rate limiting for large values without named members, such as lists and strings
 
-  /** Returns whether the change of a large value is sent later, because it was sent just before. */
+  /**
+   * Returns true if a change is held back, because its value is large and was sent only recently.
+   */
   private holds(keyspace: StreamedView, record: KeyRecord): boolean {
     const { database, bytes, keyStart, keyEnd } = record;
     const slot = keyspace.find(bytes, keyStart, keyEnd, database);
@@ -352,7 +371,10 @@ export class LinkReader {
     return index <= this.urgentIndex;
   }
 
-  /** Adds the held values that are due, and forgets those that have not changed since. */
+  /**
+   * Adds the held values that are due, and stops tracking those that haven't changed since being
+   * sent.
+   */
   private addHeld(keys: KeyBatch, nowMs: number): void {
     for (const [name, value] of this.large) {
       if (keys.isFull) return;
@@ -367,7 +389,7 @@ export class LinkReader {
     }
   }
 
-  /** Returns the position before the first change that is held, which comes again after a break. */
+  /** Moves a position back to before the first held change, so that a reconnect would resend it. */
   private safePosition(position: Position): Position {
     let first = position;
     for (const { held } of this.large.values()) {
@@ -379,8 +401,9 @@ export class LinkReader {
   // Homes
 
   /**
-   * The homes that the other cluster does not know and may learn now. A home that has moved is sent
-   * later, after all changes before that, as the other cluster may be the new one.
+   * The homes that the other cluster doesn't know yet, and that we may announce. A move is marked
+   * `isLater`, and is only announced after all earlier changes, because that cluster may be the new
+   * home.
    */
   private get homesToSend(): readonly UnsentHome[] {
     this.unsentHomes ??= this.findUnsentHomes();
@@ -416,13 +439,17 @@ export class LinkReader {
     );
   }
 
-  /** With a limit, a batch has what may be sent in a second. A longer value is sent alone. */
+  /**
+   * With a rate limit, a batch holds one second's worth of bytes, unless a single value is larger.
+   */
   private get batchBytesMax(): number {
     const { linkBatchBytesMax } = limits;
     return Math.min(this.asked.bytesPerSecond || linkBatchBytesMax, linkBatchBytesMax);
   }
 
-  /** Leaves time for more changes, and for the limit of the link. */
+  /**
+   * Schedules the next batch, to honor the link's rate limit and to let more changes accumulate.
+   */
   private pace(bytes: number, isAtEnd: boolean): void {
     const { bytesPerSecond } = this.asked;
     const nowMs = this.parts.clock.monotonicMs();
@@ -439,7 +466,7 @@ interface UnsentHome {
   readonly isLater: boolean;
 }
 
-/** Returns the last log index whose changes are all sent. */
+/** Returns the last log index whose changes are all included in a position. */
 const completeIndex = ({ index, place }: Position) => (Number.isFinite(place) ? index - 1 : index);
 
 const idOf = ({ home, epoch, via, line }: Home) => `${line} ${epoch} ${home} ${via.join()}`;
@@ -452,8 +479,8 @@ function recordedFor(
 }
 
 /**
- * Returns the prefixes whose last home was the other cluster, with the log index after which it
- * needs the changes.
+ * Returns the prefixes whose home moved here from the reader. It already has their keys, so each
+ * comes with the log index after which it needs the changes.
  */
 function returnedTo(
   settings: SharedSettings,
@@ -466,14 +493,14 @@ function returnedTo(
     const there = homes[prefix];
     const isLast = there?.epoch === epoch && (lastHomeOf.includes(prefix) || there.isLast === true);
     if (!prefixes.includes(prefix) || !isLast || since === undefined) continue;
-    // The entry that moved the home may also contain the first writes of clients.
+    // Include the entry that moved the home, because it may also contain the first client writes.
     const before = since - 1;
     if ((recorded[prefix] ?? Number.POSITIVE_INFINITY) <= before) found.set(prefix, before);
   }
   return found;
 }
 
-/** Parses a position in a batch: that of the changes, and the next slot of a copy. */
+/** Parses a position like `42-3/1000` into its key log position and the full copy's next record. */
 function placeIn(text: string): readonly [at: Position | null, slot: number | null] {
   const [at = '', slot] = text.split('/');
   return [positionIn(at), slot === undefined ? null : Number(slot)];

@@ -1,6 +1,6 @@
 /**
- * The clusters that copy keys from this one, at this node. A cluster registers with its first
- * request: from then on all nodes record the changes that it needs.
+ * Manages this node's connections from *readers*, the clusters that copy keys from this one. A
+ * reader's first request registers it, and from then on all nodes record the changes that it needs.
  */
 
 import type { GroupReport } from '../../group/group.js';
@@ -23,7 +23,7 @@ export interface ReaderReport {
   readonly name: string;
   /** The log index up to which that cluster has everything. */
   readonly acknowledged: number;
-  /** Number of linked keys that it has ever evicted. Nodes of 0.4.0 leave this out. */
+  /** The total number of linked keys that it has evicted. 0.4.0 nodes omit this. */
   readonly evicted?: number;
 }
 
@@ -33,7 +33,9 @@ export interface LinkReadersParts extends LinkReaderParts {
   readonly peerRpc: PeerRpc;
 }
 
-/** Interval in which other nodes are asked how far a cluster has come, and their minimum time. */
+/**
+ * How often the other nodes are polled for a reader's progress, and the minimum timeout for that.
+ */
 const askOthersMs = 50;
 
 export class LinkReaders {
@@ -62,7 +64,10 @@ export class LinkReaders {
     }));
   }
 
-  /** Called by other nodes, which wait until a cluster has everything up to this log index. */
+  /**
+   * Reports our readers' progress to a caller that is waiting for a log index, and hurries them up
+   * to it.
+   */
   answer(upTo: unknown): readonly ReaderReport[] {
     if (typeof upTo === 'number') {
       for (const reader of this.byClient.values()) reader.hurry(upTo);
@@ -70,7 +75,9 @@ export class LinkReaders {
     return this.reports;
   }
 
-  /** Begins to send keys on this connection. Returns an error text if that is not possible. */
+  /**
+   * Registers a reader and opens its connection. Returns an error message if that isn't possible.
+   */
   async open(client: Client, asked: LinkRequest): Promise<LinkReader | string> {
     const { group, report, linkChanges } = this.parts;
     this.forget(client);
@@ -81,7 +88,7 @@ export class LinkReaders {
     if (typeof reader === 'string') return reader;
     const { refused, homes } = reader.offer;
     const text = refusedText(refused, asked.source, asked.reader);
-    // The link of an older release would otherwise seem to work.
+    // An older reader ignores `refused`, so send it an error, or its link would appear to work.
     const fails =
       Object.keys(homes).length === 0 || asked.prefixes.some((each) => !(each in homes));
     if (text !== null && fails && asked.takesRefused !== true) return `ERR ${text}`;
@@ -89,7 +96,7 @@ export class LinkReaders {
     return reader;
   }
 
-  /** Returns the settings that the first request of a cluster changes, or an error text. */
+  /** Returns the setting changes that register a reader, or an error message. */
   private registration(asked: LinkRequest): readonly SettingChange[] | string {
     const { sharedSettings, group, linkChanges } = this.parts;
     const own = ownName(sharedSettings);
@@ -113,7 +120,8 @@ export class LinkReaders {
         : { prefix, state: settled({ ...state, readers: others }) };
     });
     const since = group.appliedIndex;
-    // A move may have set an index that no position reaches, so that all keys are copied again.
+    // To force a full copy, a move may have set an unreachable index. Replace it with the current
+    // one.
     const prefixes = next
       .filter(({ state }) => state.readers.includes(asked.reader))
       .map(({ prefix }) => [prefix, Math.min(known?.prefixes[prefix] ?? since, since)]);
@@ -125,8 +133,8 @@ export class LinkReaders {
   }
 
   /**
-   * Waits until another cluster has everything that is committed here now. Returns the report that
-   * shows it, null if the time is over, or an error text.
+   * Waits until a reader has all changes up to `index`, whichever node it is connected to. Returns
+   * the report that proves it, null on a timeout, or an error message.
    */
   async wait(
     name: string,

@@ -1,10 +1,16 @@
 /**
- * The shared settings of links as objects. `link-name` is the name of this cluster, `link:NAME`
- * describes the link from another one, `link-position:NAME` how far it has come, `link-reader:NAME`
- * a cluster that copies keys from here, `link-home:PREFIX` where keys are written,
- * `link-past:PREFIX` what is remembered of removed links, `link-move:PREFIX` a move that is being
- * prepared, `link-origins:PREFIX` the homes of overlapping prefixes from which its keys come, and
- * `link-version` counts their changes. Prefixes are texts of encodePrefix().
+ * Parses the shared settings in which links keep their state. Prefixes appear in them in the form
+ * that encodePrefix() produces.
+ *
+ * - `link-name` is this cluster's name.
+ * - `link:NAME` defines the link from another cluster.
+ * - `link-position:NAME` is how far that link has come.
+ * - `link-reader:NAME` registers a cluster that copies keys from this one.
+ * - `link-home:PREFIX` says which cluster may write the keys.
+ * - `link-past:PREFIX` is what is remembered after the prefix's links are removed.
+ * - `link-move:PREFIX` is a move of the home that is being prepared.
+ * - `link-origins:PREFIX` lists the homes of overlapping prefixes that its keys come from.
+ * - `link-version` counts the changes to these settings.
  */
 
 import type { SharedSettings } from '../../group/group.js';
@@ -24,49 +30,49 @@ export const pastPrefix = 'link-past:';
 export const originsPrefix = 'link-origins:';
 export const movePrefix = 'link-move:';
 
-/** A link that brings keys from another cluster. */
+/** A link that copies keys from another cluster. */
 export interface LinkDefinition {
-  /** Client addresses of some of its nodes, as HOST:PORT,... */
+  /** The client addresses of some of that cluster's nodes, as HOST:PORT,... */
   readonly servers: string;
-  /** An empty text means the default user. */
+  /** An empty string means the default user. */
   readonly user: string;
   readonly password: string;
   readonly tls: boolean;
   readonly prefixes: readonly string[];
   readonly isPaused: boolean;
-  /** Maximum speed; 0 means no limit. */
+  /** The rate limit. 0 means no limit. */
   readonly bytesPerSecond: number;
 }
 
 /** A cluster that copies keys from this one. */
 export interface LinkedReader {
   readonly name: string;
-  /** Since which log index the changes under each prefix are recorded. */
+  /** For each prefix, the log index since which its changes have been recorded. */
   readonly prefixes: Readonly<Record<string, number>>;
 }
 
 /**
- * A move of a home for which all keys are copied again, because one of the clusters has evicted
- * some. While it is prepared, evictions under its prefix are copied as deletions.
+ * A move of a home that needs a full copy first, because one of the two clusters has evicted keys.
+ * While it is being prepared, evictions under its prefix are copied as deletions.
  */
 export interface PreparedMove {
   readonly to: string;
-  /** The epoch of the present home. The move is over when that changes, also by force. */
+  /** The current home's epoch. The move is void once that changes, including by FORCE. */
   readonly epoch: number;
-  /** Number of linked keys that the new home had evicted before that copy. */
+  /** The number of linked keys that the new home had evicted before the full copy. */
   readonly evicted: number;
 }
 
 export type Settings = Pick<SharedSettings, 'clusterSetting' | 'clusterSettings'>;
 
-/** Settings are latin1, with one character per byte of UTF-8. */
+/** Decodes a setting, whose value holds UTF-8 bytes as one latin1 character each. */
 const textOf = (value: string) => Buffer.from(value, 'latin1').toString();
 
 export function definitionText(link: LinkDefinition): string {
   return Buffer.from(JSON.stringify(link)).toString('latin1');
 }
 
-/** Returns the settings that begin with this as objects, each after the rest of its name. */
+/** Parses the settings whose names start with `begin`, and pairs each with the rest of its name. */
 function objectsIn<Value>(
   settings: Settings,
   begin: string,
@@ -107,7 +113,7 @@ export function homesIn(settings: Settings): ReadonlyMap<string, Home> {
   return new Map(objectsIn(settings, homePrefix, homeIn));
 }
 
-/** Returns whether all keys under the prefix are here, as of some moment. */
+/** Returns true if this cluster has a complete set of the prefix's keys, even if it is stale. */
 export function isWhole(settings: Settings, prefix: string): boolean {
   const known = homesIn(settings).get(prefix);
   if (known?.home === ownName(settings) || known?.isLast === true) return true;

@@ -1,4 +1,7 @@
-/** The links that bring keys from other clusters, as src/node runs them on the leader. */
+/**
+ * The interface through which link commands read the links' status and contact other clusters.
+ * link-clients.ts implements it.
+ */
 
 import type { LinkStatus } from '../../group/node-reports.js';
 import type { Reply } from '../../resp/reply.js';
@@ -7,11 +10,11 @@ import type { LinkDefinition } from './link-settings.js';
 /** What is needed to reach another cluster. */
 export type LinkAccess = Pick<LinkDefinition, 'servers' | 'user' | 'password' | 'tls'>;
 
-/** The error if another cluster has not answered a command. */
+/** The error for a command that the other cluster didn't answer. */
 export class NoAnswer extends Error {
   constructor(
     message: string,
-    /** True if the command was sent. Then it may have taken effect, or may still do so. */
+    /** True if the command was sent, in which case it may have taken effect, or may still do so. */
     readonly wasSent: boolean,
   ) {
     super(message);
@@ -22,8 +25,8 @@ export interface LinkClients {
   /** Empty unless this node is the leader. */
   readonly statuses: readonly LinkStatus[];
   /**
-   * Sends a command once to the other cluster of a link, on a connection of its own. The reply may
-   * be an Error, such as NoAnswer. With `signal`, which ends it, the command may take any time.
+   * Sends a command to a link's cluster on a new connection, without retrying. The reply may be an
+   * Error, such as NoAnswer. With `signal`, there is no timeout, and the signal aborts the command.
    */
   ask(link: LinkAccess, words: readonly string[], signal?: AbortSignal): Promise<Reply>;
 }

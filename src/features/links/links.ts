@@ -1,6 +1,8 @@
 /**
- * What operators do with the links of this cluster. All of it is stored in the shared settings of
- * links, so any node accepts it, and the leader then runs the links (src/features/links).
+ * Implements the operator commands for links: adding, pausing and removing them, moving a prefix's
+ * home, and comparing keys. They only change shared settings, so any node accepts them, and the
+ * leader then runs the links (link-clients.ts). Methods that make a change return an error message,
+ * or null on success.
  */
 
 import type { Group, SharedSettings } from '../../group/group.js';
@@ -57,7 +59,7 @@ export interface LinksParts extends PrefixScanParts {
 /** A new link as an operator describes it. */
 export interface NewLink {
   readonly name: string;
-  /** The name of this cluster; null if it has one. */
+  /** The name to give this cluster (`AS`). It may be null if the cluster already has one. */
   readonly ownName: string | null;
   readonly servers: string;
   readonly user: string;
@@ -65,21 +67,21 @@ export interface NewLink {
   readonly tls: boolean;
   readonly prefixes: readonly string[];
   readonly bytesPerSecond: number;
-  /** Whether keys that exist under the prefixes may be replaced. */
+  /** True if the link may overwrite and delete existing keys under its prefixes (`REPLACE`). */
   readonly replaces: boolean;
-  /** Whether prefixes that the link has and that are not named here are dropped. */
+  /** True if an existing link may lose the prefixes that aren't listed here (`DROP`). */
   readonly drops: boolean;
 }
 
-/** What the source of a link has said about each prefix. Its home is null if it has none. */
+/** What a link's source reports about each prefix. `home` is null if the source knows none. */
 type SourceHomes = ReadonlyMap<
   string,
   { readonly home: Home | null; readonly origins: readonly Origin[] }
 >;
 
-/** Maximum time that another cluster may need for the last changes before it becomes the home. */
+/** How long a move waits for the new home to catch up. */
 const copiedWithinMs = 4000;
-/** A new link waits this long for its source, unless it cannot be added without an answer. */
+/** How long adding a link waits for the source, unless it can't be added without an answer. */
 const contactMs = 2000;
 const checkContactMs = 10;
 const noPrefix = (prefix: string) => `ERR no link has the prefix '${prefix}'`;
@@ -92,7 +94,7 @@ const notAName = (name: string) =>
 export class Links {
   constructor(private readonly parts: LinksParts) {}
 
-  /** Each method returns an error text, or null when the change is made. */
+  /** Adds a link, or redefines an existing one. */
   async add(link: NewLink): Promise<string | null> {
     const fault = faultOf(link);
     if (fault !== null) return fault;
@@ -116,8 +118,9 @@ export class Links {
   }
 
   /**
-   * Gives a pending link the time to join its source. A link back that is added there right after
-   * this command would otherwise be pending too, and each would wait for the other.
+   * Gives a pending link time to join its source's lineage. Otherwise, a link in the opposite
+   * direction that is added right afterwards would be pending too, and each would wait for the
+   * other.
    */
   private async firstContact({ name, prefixes, servers }: NewLink): Promise<void> {
     const { sharedSettings, clock } = this.parts;
@@ -127,7 +130,8 @@ export class Links {
       if (!prefixes.some((prefix) => isPending(homes.get(prefix) ?? null))) return;
       const status = (await this.statuses()).find((each) => each.name === name);
       if (status?.state === 'paused') return;
-      // If one of several nodes cannot be reached, the next one may still answer.
+      // Stop on an error, unless one of several nodes was unreachable and the next may still
+      // answer.
       if (status?.error && (status.server !== null || !servers.includes(','))) return;
       await sleep(clock, checkContactMs);
     }
@@ -135,19 +139,20 @@ export class Links {
 
   private async replacesKeys(link: NewLink): Promise<boolean> {
     const prefixStateOf = prefixStatesIn(this.parts.sharedSettings);
-    // A link back to a cluster that copies from here replaces no keys whose home is here.
+    // A link back from one of our readers doesn't overwrite keys whose home is here.
     const prefixes = link.prefixes.filter((prefix) => {
       const { own, home, links, readers } = prefixStateOf(prefix);
       return !links.includes(link.name) && !(home?.home === own && readers.includes(link.name));
     });
     if (!(await hasKeys(this.parts, prefixes))) return false;
-    // Keys that no link brings may have been written here, even if the home is elsewhere now.
+    // Keys that no link supplies may have been written here, even if their home is now elsewhere.
     const shared = prefixes.filter((prefix) => {
       const { own, home, links } = prefixStateOf(prefix);
       return home?.home === own || (links.length > 0 && !isPending(home));
     });
     const theirs = await this.askHomes(link, shared);
-    // Two copies from the same home are equal. A cluster without a home for the prefix sends none.
+    // Nothing is lost if both clusters copy the same home, or if the source has no home and sends
+    // no keys.
     const isCopy = (prefix: string) => {
       const home = theirs.get(prefix)?.home;
       if (home === undefined) return false;
@@ -159,7 +164,7 @@ export class Links {
     );
   }
 
-  /** Returns the home that the source knows for each prefix, or nothing if it does not say. */
+  /** Asks the source for its home of each prefix. The result is empty if it doesn't answer. */
   private async askHomes(link: NewLink, prefixes: readonly string[]): Promise<SourceHomes> {
     if (prefixes.length === 0) return new Map();
     const words = ['TGCACHE', 'LINK-READ', 'HOMES', ...prefixes];
@@ -175,7 +180,7 @@ export class Links {
     );
   }
 
-  /** Returns the homes that this cluster knows for these prefixes, or an error text. */
+  /** Returns the homes that this cluster knows for these prefixes, or an error message. */
   async homesOf(prefixes: readonly string[]): Promise<KnownHomes | string> {
     const outdated = await this.parts.linkChanges.catchUp();
     if (outdated !== null) return outdated;
@@ -208,7 +213,8 @@ export class Links {
     const known = others.flatMap(([, each]) => each.prefixes);
     const overlap = overlapIn([...new Set([...known, ...prefixes])]);
     if (overlap !== null) return overlap;
-    // No cluster could write the keys that both prefixes cover, and they would go in a circle.
+    // If a link back had a different but overlapping prefix, the keys under both would travel in a
+    // circle, and no cluster could write them.
     const fresh = prefixes.filter((prefix) => !present?.prefixes.includes(prefix));
     const circle = overlapIn([...new Set([...this.copiedBy(name), ...fresh])]);
     if (circle !== null) return `${circle}: a link back needs the same prefix as that in '${name}'`;
@@ -224,7 +230,7 @@ export class Links {
       tls,
       prefixes,
       bytesPerSecond,
-      // Someone may have paused it to keep keys that the other cluster does not have any more.
+      // Stay paused, since the operator may be preserving keys that the other cluster has lost.
       isPaused: present?.isPaused ?? false,
     };
     const ended = this.homesWithout(dropped, name, null);
@@ -239,7 +245,7 @@ export class Links {
     ];
   }
 
-  /** Returns what a new link changes in the homes of its prefixes, or an error text. */
+  /** Returns the changes that a new link makes to its prefixes' homes, or an error message. */
   private homesWith(
     { name, prefixes, replaces }: NewLink,
     own: string,
@@ -264,7 +270,8 @@ export class Links {
     }
     if (reader !== undefined)
       changes.push([readerPrefix + name, jsonText(Object.fromEntries(read))]);
-    // A former role as the home ends when a link with another prefix replaces some of its keys.
+    // Forget that we were once the home of an overlapping prefix, since this link overwrites its
+    // keys.
     for (const [setting] of sharedSettings.clusterSettings(pastPrefix)) {
       const former = setting.slice(pastPrefix.length);
       if (!prefixes.some((each) => each !== former && overlapIn([each, former]) !== null)) continue;
@@ -285,7 +292,7 @@ export class Links {
     });
   }
 
-  /** Has all keys of a link copied again. */
+  /** Starts a full copy, by clearing the link's position. */
   copyAgain(name: string): Promise<string | null> {
     return this.parts.linkChanges.change(() => {
       if (!linksIn(this.parts.sharedSettings).has(name)) return noLink(name);
@@ -294,8 +301,8 @@ export class Links {
   }
 
   /**
-   * Removes the link from a cluster, and forgets that it copies keys from here. The keys stay.
-   * Without a link, a prefix whose home is there may be written here.
+   * Removes the link from a cluster, and unregisters that cluster as a reader. The copied keys
+   * stay, and become writable here if no other link supplies their prefix.
    */
   async remove(name: string): Promise<string | null> {
     const { sharedSettings, linkClients, linkChanges } = this.parts;
@@ -331,7 +338,9 @@ export class Links {
     });
   }
 
-  /** Returns what changes when these prefixes lose a link, a reader or both, or an error text. */
+  /**
+   * Returns the changes for when these prefixes lose a link, a reader or both, or an error message.
+   */
   private homesWithout(
     prefixes: readonly string[],
     link: string | null,
@@ -354,7 +363,7 @@ export class Links {
     return changes;
   }
 
-  /** Returns the prefixes of a link, or an error text. They are empty if there is no such link. */
+  /** Returns a link's prefixes, which are empty if there is no such link, or an error message. */
   async linkedPrefixes(name: string): Promise<readonly string[] | string> {
     const { sharedSettings, linkChanges } = this.parts;
     const outdated = await linkChanges.catchUp();
@@ -367,7 +376,7 @@ export class Links {
     return Object.keys(reader?.prefixes ?? {});
   }
 
-  /** Called by another cluster that does not copy keys from here any more. */
+  /** Unregisters a reader that has told us that it no longer copies keys from this cluster. */
   async forgetReader(name: string): Promise<string | null> {
     return this.parts.linkChanges.change(() => {
       const homes = this.homesWithout(this.copiedBy(name), null, name);
@@ -376,8 +385,8 @@ export class Links {
   }
 
   /**
-   * Moves the home of a prefix. The present home is asked for it. With `isIncomplete` it also moves
-   * if evictions have made the keys of the two clusters differ.
+   * Moves a prefix's home, by asking the current home to hand it over. With `isIncomplete`, it
+   * moves even if evictions have left the two clusters with different keys.
    */
   async moveHome(prefix: string, to: string, isIncomplete: boolean): Promise<string | null> {
     const { sharedSettings, linkClients, linkChanges } = this.parts;
@@ -408,8 +417,8 @@ export class Links {
   }
 
   /**
-   * Makes another cluster the home, in the present one. From then on no cluster accepts writes
-   * until the other one has the last changes. So it must have almost all of them before.
+   * Runs on the current home, and hands the role to another cluster. After that, neither accepts
+   * writes until the new home has the final changes, so this first waits for it to nearly catch up.
    */
   async giveHome(prefix: string, to: string, isIncomplete: boolean): Promise<string | null> {
     const { group, clock, linkChanges, sharedSettings } = this.parts;
@@ -428,7 +437,8 @@ export class Links {
     return linkChanges.change(() => {
       const next = this.givenHome(prefix, to);
       if (typeof next === 'string' || next.length === 0) return next;
-      // The other cluster has only confirmed that it knows the home of that time.
+      // The other cluster's acknowledgement only applies to the epoch and lineage that we saw
+      // earlier.
       const now = homesIn(sharedSettings).get(prefix)!;
       const isSame = now.epoch === epoch && now.line === line;
       return isSame ? next : `ERR the home of '${prefix}' has changed meanwhile: send this again`;
@@ -436,12 +446,12 @@ export class Links {
   }
 
   /**
-   * Waits until another cluster has all changes so far. Returns the number of linked keys that it
-   * has ever evicted, or an error text.
+   * Waits until another cluster has all changes so far. Returns the total number of linked keys
+   * that it has evicted, or an error message.
    */
   private async waitForChanges(name: string, untilMs: number): Promise<number | string> {
     const { group, linkReaders, linkChanges } = this.parts;
-    // The number comes with each acknowledgement, and only that of a new entry is certainly recent.
+    // The count comes with each acknowledgement. Log a new entry, so that the one we get is fresh.
     const error = await linkChanges.advance();
     if (error !== null) return error;
     const report = await linkReaders.wait(name, group.appliedIndex, untilMs, () => false);
@@ -454,9 +464,10 @@ export class Links {
   }
 
   /**
-   * Evictions are not copied. So if one of the two clusters has evicted linked keys, the new home
-   * copies all keys again while clients still write here. A copy that takes longer than this
-   * command continues, and serves the next one. Returns null if both have the same keys now.
+   * Ensures that the new home has the same keys as this cluster, and returns null if it does.
+   * Evictions aren't copied, so if either cluster has evicted linked keys, the new home makes a
+   * full copy while clients keep writing here. A copy that outlasts this command continues, and
+   * counts when the command is repeated.
    */
   private async makeEqual(
     prefix: string,
@@ -482,7 +493,7 @@ export class Links {
     return typeof now === 'string' ? now : this.checkEvictions(prefix, to, now - evicted);
   }
 
-  /** Gives up a prepared move if the new home has evicted keys since its copy began. */
+  /** Abandons a prepared move if the new home has evicted any keys since its full copy began. */
   private async checkEvictions(prefix: string, to: string, count: number): Promise<string | null> {
     if (count === 0) return null;
     const error = await this.parts.linkChanges.change(() => [[movePrefix + prefix, '']]);
@@ -530,8 +541,8 @@ export class Links {
   }
 
   /**
-   * Makes this cluster the home at once, because the present one is lost. With `isIncomplete` also
-   * if only a part of its keys was copied.
+   * Makes this cluster the home immediately (`FORCE`), for when the current home is lost. With
+   * `isIncomplete`, it does so even if only some of the keys have been copied.
    */
   async takeHome(prefix: string, to: string, isIncomplete: boolean): Promise<string | null> {
     const { sharedSettings, linkChanges } = this.parts;
@@ -562,7 +573,7 @@ export class Links {
     const statuses = await this.statuses();
     const link = statuses.find(({ name }) => prefixesOf(sharedSettings, name).includes(prefix));
     const share = link?.share ?? 0;
-    // A new leader does not know the share before the link works.
+    // A new leader doesn't know the fraction until the link has connected.
     return share > 0 && share < 1 ? `only ${Math.floor(share * 100)} % of` : 'not all of';
   }
 
@@ -585,19 +596,20 @@ export class Links {
     };
   }
 
-  /** Returns what the leader knows. */
+  /** Asks the leader for the links' statuses. Returns none if it doesn't answer. */
   private async statuses(): Promise<readonly LinkStatus[]> {
     const statuses = await this.parts.peerRpc.callLeader('link-statuses', null);
     return Array.isArray(statuses) ? statuses : [];
   }
 
-  /** Returns null if `signal` has ended it. */
+  /** Computes the digest of the keys under a prefix. Returns null if `signal` aborts it. */
   digest(prefix: string, signal: AbortSignal): Promise<PrefixDigest | null> {
     return digestOf(this.parts, decodePrefix(prefix), signal);
   }
 
   /**
-   * Compares the keys under a prefix with those of another cluster. Returns JSON, or an error text.
+   * Compares the keys under a prefix with another cluster's. Returns both digests as JSON, or an
+   * error message.
    */
   async compare(name: string, prefix: string, signal: AbortSignal): Promise<string> {
     const { sharedSettings, linkClients } = this.parts;
@@ -621,7 +633,10 @@ export class Links {
 
 export const comparisonEnded = 'ERR the comparison was ended';
 
-/** Returns an error of another cluster. Those with the code ERR name the clusters themselves. */
+/**
+ * Adds the other cluster's name to its error, except to ERR errors, which already name the
+ * clusters.
+ */
 function errorFrom(name: string, { message }: Error): string {
   return message.replace(/^(?!ERR )([A-Z]+) /, `$1 the cluster '${name}' answered: `);
 }
@@ -658,7 +673,7 @@ function faultOf({ name, ownName: own, servers, prefixes }: NewLink): string | n
   return prefixes.length === 0 ? 'ERR name at least one PREFIX' : overlapIn(prefixes);
 }
 
-/** Each key must belong to one prefix. */
+/** Returns an error if one prefix starts with another, because a key must belong to only one. */
 function overlapIn(prefixes: readonly string[]): string | null {
   for (const [nth, one] of prefixes.entries()) {
     const other = prefixes.find((each, at) => at !== nth && each.startsWith(one));
@@ -667,5 +682,5 @@ function overlapIn(prefixes: readonly string[]): string | null {
   return null;
 }
 
-/** Returns the prefix of a command's argument as settings contain it. */
+/** Encodes a prefix from a command's argument in the form that the settings use. */
 export const prefixText = (argument: Uint8Array) => encodePrefix(argument);

@@ -1,7 +1,9 @@
 /**
- * The rules for prefixes that overlap, such as `k:` and `k:a:` (README.md). Each prefix has a home
- * of its own in lines.ts, but that cluster may itself get the keys under the other prefix. The
- * rules are pure, and test/features/links/explorer/nesting.ts runs them in every order.
+ * The rules for overlapping prefixes, such as `k:` and `k:a:`. lines.ts gives each prefix its own
+ * home, but the home of `k:a:` may itself be copying those keys from the home of `k:`, which is
+ * then their *origin*. These rules use origins to prevent keys from having two homes, or from being
+ * copied in a ring and having none (see the README). They are pure functions, and
+ * test/features/links/explorer/nesting.ts runs them in every order.
  */
 import { type Origin, type PrefixState, sourceLinkOf } from './lines.js';
 
@@ -11,7 +13,7 @@ export type PrefixStates = ReadonlyMap<string, PrefixState>;
 const overlap = (one: string, other: string) => one.startsWith(other) || other.startsWith(one);
 const isHomeOf = (state?: PrefixState) => !!state && state.home?.home === state.own;
 
-/** Returns the origins that the source has named. They count only while the home stays. */
+/** Returns the origins that our source has reported. They are void once the home has moved. */
 function heardIn(state?: PrefixState): readonly Origin[] {
   const heard = isHomeOf(state) ? undefined : state?.origins;
   return heard !== undefined && heard.of === state?.home?.home ? heard.all : [];
@@ -30,11 +32,11 @@ function foreignAround(all: PrefixStates, prefix: string): readonly Origin[] {
 export const isHomeAround = (all: PrefixStates, prefix: string): boolean =>
   [...all].some(([other, each]) => other !== prefix && overlap(other, prefix) && isHomeOf(each));
 
-/** Returns the origins that a reader of the prefix learns from this cluster. */
+/** Returns the origins to report to a reader of this prefix. */
 export function originsFor(all: PrefixStates, prefix: string, reader: string): readonly Origin[] {
   const state = all.get(prefix);
   const found = [
-    // The home itself knows better than what it once said.
+    // If the reader is the home, don't echo its own origins back to it, since ours may be stale.
     ...(state?.home?.home === reader ? [] : heardIn(state)),
     ...foreignAround(all, prefix).flatMap((each) => [each, ...heardIn(all.get(each.prefix))]),
   ]
@@ -43,7 +45,9 @@ export function originsFor(all: PrefixStates, prefix: string, reader: string): r
   return [...new Map(found.map((each) => [JSON.stringify(each), each])).values()];
 }
 
-/** Keeps the origins that the link of the keys has named, for the time when it is down. */
+/**
+ * Stores the origins from the link that supplies the keys, so that they are known while it is down.
+ */
 export function withOrigins(
   state: PrefixState,
   link: string,
@@ -54,7 +58,10 @@ export function withOrigins(
   return { ...state, origins: all.length === 0 ? undefined : { of: home, all } };
 }
 
-/** Returns the origin by which a reader would get its own keys back. It gets none then. */
+/**
+ * Finds an origin that is the reader itself, which would get its own keys back. It is then sent
+ * none.
+ */
 export const ringIn = (origins: readonly Origin[], prefix: string, reader: string) =>
   origins.find((each) => each.home === reader && each.prefix !== prefix);
 
@@ -65,7 +72,7 @@ const ringText = ({ keys, prefix }: Origin) =>
   `the keys under '${keys}' go from here to its source as a part of '${prefix}', so no cluster ` +
   `could write them: use the prefix '${prefix}' in all links of a ring`;
 
-/** Returns why a prefix gets no new link, or null. `origins` are those that its source names. */
+/** Returns why a link for this prefix can't be added, or null. `origins` come from its source. */
 export function addRefusal(
   all: PrefixStates,
   own: string,
@@ -74,7 +81,7 @@ export function addRefusal(
 ): string | null {
   const ring = ringIn(origins, prefix, own);
   if (ring !== undefined) return `ERR the link would close a ring, as ${ringText(ring)}`;
-  // Two links of one cluster never overlap, so a prefix with a link is one that is being dropped.
+  // A cluster's links never overlap, so an overlapping prefix that has a link is being dropped.
   const lost = foreignAround(all, prefix).find((each) => all.get(each.prefix)!.links.length === 0);
   return lost === undefined ? null : `ERR ${comesFrom(lost)}: link '${lost.prefix}' instead`;
 }
@@ -100,8 +107,8 @@ export function forceRefusal(all: PrefixStates, prefix: string): string | null {
 }
 
 /**
- * Returns the error of a link whose keys have two homes or none, or null. Commands that did not
- * know of each other can lead there, and so could those of releases up to 0.6.0.
+ * Returns the error for a link whose keys have two homes or none, or null. Concurrent commands can
+ * cause that, and so could any commands in releases up to 0.6.0.
  */
 export function nestingError(
   all: PrefixStates,
@@ -115,7 +122,7 @@ export function nestingError(
     const ring = ringIn(origins, prefix, own);
     return ring === undefined ? null : `remove this link, which closes a ring: ${ringText(ring)}`;
   }
-  // Keys have no rival if this cluster does not write them, or if they came from here.
+  // An origin doesn't compete with us for keys that we don't write, or that came from us anyway.
   const harmless = [...foreignAround(all, prefix), ...origins.filter(({ home }) => home === own)];
   const rival = origins.find((each) => !harmless.some(({ keys }) => each.keys.startsWith(keys)));
   if (rival === undefined) return null;

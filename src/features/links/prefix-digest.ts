@@ -1,7 +1,7 @@
 /**
- * A digest of all keys under a prefix with their types and values. It does not depend on how the
- * state is stored, so two clusters with the same keys have the same digest. While keys change, it
- * describes no single moment.
+ * Computes a digest of all keys under a prefix, including their types and values, for
+ * `LINK COMPARE`. It doesn't depend on how the keys are stored, so two clusters with the same keys
+ * get the same digest. The scan isn't a snapshot, so concurrent writes can make digests differ.
  */
 import { createHash, type Hash } from 'node:crypto';
 import { agreedLimits } from '../../agreed-limits.js';
@@ -16,7 +16,7 @@ export interface PrefixDigest {
   readonly digest: string;
 }
 
-/** Digests are added modulo this number, so their order does not matter. */
+/** The keys' digests are summed modulo this number, so their order doesn't matter. */
 const digestRange = 2 ** 48;
 const digestBytes = 6;
 
@@ -28,7 +28,7 @@ class Sum {
   }
 }
 
-/** Returns null if `signal` has ended it. */
+/** Returns null if `signal` aborts the scan. */
 export async function digestOf(
   parts: PrefixScanParts,
   prefix: Uint8Array,
@@ -99,7 +99,10 @@ async function addDump(
   }
 }
 
-/** Returns the digest of the members. It includes their order if clients have chosen it. */
+/**
+ * Returns the digest of a collection's members. Their order only counts if clients chose it, as in
+ * a list.
+ */
 async function digestOfMembers(
   { clock }: PrefixScanParts,
   keyspace: StreamedView,

@@ -1,13 +1,17 @@
-/** Checks the permissions of users for all keys under the prefixes of links. */
+/** Checks whether a user's ACL rules cover every key under a link's prefixes. */
 import { Args } from '../../resp/args.js';
 import type { CheckedSpec } from '../../server/acl/selector.js';
 import type { User } from '../../server/acl/user.js';
 import { decodePrefix } from '../../statemachine/api/links.js';
 
-/** A key under any prefix: a user with permission for this one has it for all of them. */
+/**
+ * A suffix that no real pattern names, so a pattern that matches it is taken to cover the prefix.
+ */
 const anyKey = Buffer.from('\x01any key\x02');
 
-/** Returns the error if the user may not use all these keys with this command, or null. */
+/**
+ * Returns an error if the user may not use all keys under the prefixes with this command, or null.
+ */
 export function denialOf(
   user: User,
   spec: CheckedSpec,

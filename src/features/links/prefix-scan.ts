@@ -1,5 +1,6 @@
 /**
- * Visits all keys under some prefixes, in all databases, for about a ms per event loop iteration.
+ * Scans the keys under some prefixes in all databases, without blocking the node: it yields to the
+ * event loop about once per millisecond.
  */
 
 import type { Group } from '../../group/group.js';
@@ -14,8 +15,8 @@ export interface PrefixScanParts {
 }
 
 /**
- * `visit` returns false to end the scan. If it returns a promise, the scan waits for it. A key that
- * exists throughout is visited once.
+ * Returns false to end the scan. If it returns a promise, the scan waits for it. A key that exists
+ * throughout the scan is visited exactly once.
  */
 export type VisitSlot = (keyspace: StreamedView, slot: number) => boolean | Promise<boolean>;
 
@@ -42,7 +43,7 @@ export async function visitPrefixes(
   }
 }
 
-/** Returns whether there is a key under one of these prefixes, which are encoded. */
+/** Returns true if any key exists under these prefixes, which are in encodePrefix() form. */
 export async function hasKeys(
   parts: PrefixScanParts,
   prefixes: readonly string[],

@@ -1,4 +1,6 @@
-/** Reads what the rules of homes need (lines.ts) from the shared settings, and writes it back. */
+/**
+ * Converts between the shared settings and the `PrefixState` that the rules in lines.ts work on.
+ */
 
 import { homePrefix, homeText, jsonIn, jsonText } from '../../statemachine/api/links.js';
 import { type Caller, isPending, type PrefixState, settled, sourceLinkOf } from './lines.js';
@@ -21,7 +23,7 @@ export function prefixStatesIn(
   own = ownName(settings) ?? '',
 ): (prefix: string) => PrefixState {
   const [homes, links, readers] = [homesIn(settings), [...linksIn(settings)], readersIn(settings)];
-  // Releases up to 0.5.0 store links without a home. Such a link is pending.
+  // Releases up to 0.5.0 store links without a home, which `settled` turns into pending ones.
   return (prefix) =>
     settled({
       own,
@@ -41,7 +43,7 @@ export function allPrefixStates(settings: Settings): PrefixStates {
   return new Map([...homesIn(settings).keys()].map((prefix) => [prefix, prefixStateOf(prefix)]));
 }
 
-/** Returns the settings of a prefix state. Links and readers have their own. */
+/** Returns the settings that store a prefix's state, except for its links and readers. */
 export function stored(
   prefix: string,
   { home, past, origins }: PrefixState,
@@ -54,7 +56,7 @@ export function stored(
   ];
 }
 
-/** Returns the prefixes that this link brings now. */
+/** Returns the prefixes whose keys this link currently supplies. */
 export function prefixesOf(settings: Settings, link: string): readonly string[] {
   const prefixStateOf = prefixStatesIn(settings);
   const linked = linksIn(settings).get(link)?.prefixes ?? [];

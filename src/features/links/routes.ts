@@ -1,4 +1,4 @@
-/** Shows the links between this cluster and others. */
+/** The HTTP route that reports the links between this cluster and others. */
 
 import { type Exchange, sendJson } from '../http/exchange.js';
 import type { Route } from '../http/route.js';
