@@ -1,14 +1,16 @@
 /**
- * Writes keys that a link copies from another cluster. What arrives is the state of a key after its
- * change, so it does not matter if it arrives twice. Each change consists of three arguments:
+ * Writes the keys that a link copies from another cluster. A change carries the key's resulting
+ * state, so applying it twice is harmless. Each change has three arguments:
  *
- * - its form: a letter, the number of the database, and the time at which the key expires, in Unix
- *   ms, or 0. Marks may follow (Mark), and later releases may add further words;
- * - the key;
- * - the value: a string, a payload of DUMP, nothing for a deleted key, or packed words.
+ * - The form, which is a `Form` letter, the database number, and the expiry time in Unix ms or 0.
+ *   `Mark` words may follow, and later releases may add other words. For example, `s 0 0 kept` is a
+ *   protected string in database 0 that never expires.
+ * - The key.
+ * - The value, which is a string, a DUMP payload, empty for a deleted key, or packed commands.
  *
- * For a large value only the changed members are sent, as commands in the packed words. They are
- * applied only if the key exists, because the other members may have been evicted here.
+ * For a large collection, only the changed members are sent, as packed commands (packed-words.ts).
+ * They are only applied if the key exists, because this cluster may have evicted it along with all
+ * its other members.
  */
 
 import { firstLevel, Level } from '../../../levels.js';
@@ -30,13 +32,18 @@ import { unpackWords } from './packed-words.js';
 export const Form = { string: 's', dump: 'd', gone: 'x', members: 'm' } as const;
 
 export const Mark = {
-  /** Clients have waited for the key, so the copy is never evicted either. */
+  /**
+   * Clients have blocked on the key, which protects it from eviction, so the copy is protected too.
+   */
   kept: 'kept',
-  /** The deadline is imposed (keyspace/records/deadline.ts). */
+  /**
+   * The deadline came from `default-ttl` or `max-ttl`, not from a client
+   * (keyspace/records/deadline.ts).
+   */
   imposed: 'imposed',
 } as const;
 
-/** The commands that a large value is changed with. */
+/** The commands that may be used to update a large collection's members. */
 export const memberCommands: ReadonlySet<string> = new Set(
   valueTypes.flatMap((type) => type.memberCommands?.names ?? []),
 );
@@ -45,13 +52,10 @@ export function formText(form: string, database: number, dueMs: number, marks = 
   return `${form} ${database} ${dueMs}${marks}`;
 }
 
-/**
- * Applies the change in the arguments from `at` on. Returns false if the key must be sent as a
- * whole.
- */
+/** Applies the change whose arguments start at `at`. Returns false if the whole value is needed. */
 export function applyCopied(context: ApplyContext, args: Args, at: number): boolean {
   const [form, database, dueMs, ...words] = args.text(at).split(' ');
-  // The link has checked this before it wrote the batch into the log.
+  // The link validated this before it logged the batch.
   const number = Number(database);
   if (!(number >= 0 && number < DATABASES_MAX)) return true;
   context.database = number;
@@ -71,7 +75,7 @@ export function applyCopied(context: ApplyContext, args: Args, at: number): bool
   return true;
 }
 
-/** Returns the level that all members need for the change in the arguments from `at` on. */
+/** Returns the cluster level that is needed for the change whose arguments start at `at`. */
 export function levelOfCopied(args: Args, at: number): number {
   const form = args.text(at, 1);
   if (form === Form.dump) return typeOfDump(args.view(at + 2))?.level ?? firstLevel;
@@ -85,13 +89,14 @@ export function levelOfCopied(args: Args, at: number): number {
 function deadlineOf({ keyspace }: ApplyContext, wallMs: number, marks: readonly string[]): number {
   if (wallMs === 0) return 0;
   const exact = deadlineAtWall(keyspace, wallMs);
-  // A fraction of a millisecond in the message must not be taken for a mark.
+  // A deadline's fraction encodes its kind, so round up any fraction that came from the message.
   const due = Number.isInteger(exact) ? exact : byWall(Math.ceil(exact));
   return marks.includes(Mark.imposed) ? imposed(due) : due;
 }
 
 function removeCopy(context: ApplyContext, args: Args, key: number): void {
-  // Clusters that copy from here may still have a key that was evicted, and peek() tells them.
+  // Our own readers may still have a key that we evicted. peek() records the miss, which deletes it
+  // there.
   removeOrInvalidate(context, args, key, context.peek(args, key));
 }
 
@@ -101,12 +106,12 @@ function restoreCopy(context: ApplyContext, args: Args, key: number, due: number
   const reader = openDump(payload, stringBytesMax, context.level);
   const isKnown = type !== null && type.level <= context.level;
   const value = isKnown ? type.restore(reader, context.keyspace) : null;
-  // All members may have expired on the way.
+  // The value may be empty by now, if all its members expired in transit.
   if (type === null || value === null) removeCopy(context, args, key);
   else putCopy(context, args, key, value, type.code, due);
 }
 
-/** Stores the value with exactly its deadline: `default-ttl` and `max-ttl` do not apply. */
+/** Stores the value with exactly the given deadline, ignoring `default-ttl` and `max-ttl`. */
 function putCopy(
   context: ApplyContext,
   args: Args,

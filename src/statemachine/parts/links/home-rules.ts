@@ -1,4 +1,7 @@
-/** Finds out whether a command writes keys under linked prefixes (homes.ts). */
+/**
+ * Refuses writes to keys whose home is another cluster, by finding the linked prefixes (homes.ts)
+ * that a command writes to.
+ */
 import { Level, newestLevel } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import { encodePrefix, startsWith } from '../../bytes/prefixes.js';
@@ -6,7 +9,7 @@ import type { SpecBase, WriteGuard, WriteSpec } from '../../specs/command-spec.j
 import { keyPositions, useOfKey } from '../../specs/key-arguments.js';
 import type { Homes, LinkedPrefix } from './homes.js';
 
-/** Commands that change databases as a whole. */
+/** Commands that change whole databases, and so count as writing to every prefix. */
 const wholeDatabases: ReadonlySet<string> = new Set(['flushall', 'flushdb', 'swapdb']);
 
 export class HomeGuard implements WriteGuard {
@@ -21,7 +24,7 @@ export class HomeGuard implements WriteGuard {
   }
 }
 
-/** Returns the error for a write of keys whose home is another cluster, or null. */
+/** Returns the error for a command that writes keys whose home is another cluster, or null. */
 export function homeRefusal(
   { elsewhere }: Homes,
   spec: SpecBase,
@@ -40,7 +43,7 @@ export function mayWriteCopied({ here }: Homes, spec: SpecBase, args: Args): boo
   return mayWriteAny || writtenOf(here, spec, args, newestLevel()) !== undefined;
 }
 
-/** Returns the first of these prefixes with a key that the command writes. */
+/** Returns a prefix under which the command writes a key, or undefined if there is none. */
 function writtenOf(
   prefixes: readonly LinkedPrefix[],
   spec: SpecBase,
@@ -48,9 +51,9 @@ function writtenOf(
   level: number,
 ): LinkedPrefix | undefined {
   if (prefixes.length === 0 || wholeDatabases.has(spec.name)) return prefixes[0];
-  // The commands of a script are checked one by one.
+  // A script's commands are checked individually as it runs them.
   if (spec.group === 'scripting' || spec.keys.first === 0) return undefined;
-  // As in Redis, XREADGROUP needs only the permission to read, although it changes the group.
+  // XREADGROUP changes its consumer group, although its key is declared read-only, as in Redis.
   const changesGroup =
     level >= Level.groupReadsOnlyAtHome &&
     (spec as Partial<WriteSpec>).waiting?.reads !== undefined;

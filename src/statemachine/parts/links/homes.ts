@@ -1,23 +1,27 @@
 /**
- * The homes of linked prefixes. Keys under a prefix may only be written in one cluster, its home.
- * Others have copies, which a link writes (link-commands.ts). The homes are shared settings, so
- * each node refuses the same writes when it applies them.
+ * Tracks the homes of linked prefixes. Clients may only write a prefix's keys in one cluster, its
+ * *home*. Other clusters have copies, which only a link writes (link-commands.ts). Homes are stored
+ * as shared settings, so every node refuses the same writes when it applies the log.
+ * features/links/README.md explains epochs and lineages.
  */
 import { decodePrefix, startsWith } from '../../bytes/prefixes.js';
 import type { SharedSettingsMap } from '../shared-settings.js';
 import { isName, jsonIn, jsonText } from './stored-texts.js';
 
-/** The setting with the name of this cluster among those that are linked. */
+/** The setting that holds the name by which linked clusters know this one. */
 export const ownNameSetting = 'link-name';
-/** The settings with the home of each prefix begin with this. Their names end with the prefix. */
+/** A prefix's home is stored in the setting `link-home:PREFIX`. */
 export const homePrefix = 'link-home:';
 /**
- * The settings that describe the links begin with this. Their values are JSON, of which only the
- * field `servers` is used here.
+ * A link is defined by the setting `link:NAME`. Its value is JSON, of which the state machine only
+ * uses the `servers` field.
  */
 export const linkPrefix = 'link:';
 
-/** The setting that counts the changes of links and homes. Each of them depends on the last. */
+/**
+ * The setting that counts changes to links and homes. Each change must name the version it is based
+ * on.
+ */
 export const versionSetting = 'link-version';
 
 export const nextVersion = (version: string) => String(Number(version) + 1);
@@ -26,25 +30,31 @@ export interface Home {
   /** The name of the cluster in which the keys may be written. */
   readonly home: string;
   /**
-   * Increases when the home moves. The highest one of a line counts. It is 0 while a link has not
-   * learned the home, and `home` is its source then.
+   * Increases whenever the home moves, and the highest epoch in a lineage wins. It is 0 until a new
+   * link has learned the home, and `home` is then the link's source.
    */
   readonly epoch: number;
-  /** The history to which the epoch belongs. Homes from before `Level.homeLineages` have none. */
+  /** The lineage that the epoch belongs to. Homes from before `Level.homeLineages` have none. */
   readonly line?: string | undefined;
-  /** The link that wrote the keys last, while `via` does not say so. */
+  /** The link that last wrote the keys, if that isn't the last cluster in `via`. */
   readonly link?: string | undefined;
-  /** True until a link that was added without REPLACE has found no key that it would replace. */
+  /**
+   * Set for a link added without REPLACE, until a scan has confirmed that it won't overwrite any
+   * keys.
+   */
   readonly keepsKeys?: true | undefined;
-  /** The clusters through which the copies come, from the home to the one before this. */
+  /**
+   * The clusters that our copies come through, starting with the home and ending with our source.
+   */
   readonly via: readonly string[];
   /**
-   * True in the last home, until its copies come from the next one: it still has all keys, and
-   * passes them on.
+   * Set in the previous home until it starts copying from the new one. It still has all the keys,
+   * so it keeps sending them to its readers.
    */
   readonly isLast?: true;
   /**
-   * In a cluster that has taken over: the log index at which it had all changes of the last home.
+   * Set in a cluster that has taken over: the log index at which it had all the previous home's
+   * changes.
    */
   readonly since?: number;
 }
@@ -58,7 +68,7 @@ export function isHome(found: unknown): found is Home {
   return (isLast === undefined || isLast === true) && (since === undefined || isCount(since));
 }
 
-/** Returns the home that a setting describes, or null if it describes none. */
+/** Parses a home setting. Returns null if it isn't valid. */
 export function homeIn(value: string): Home | null {
   const found = jsonIn(value);
   return isHome(found) ? found : null;
@@ -85,12 +95,12 @@ function isUnder(
 }
 
 export class Homes {
-  /** The prefixes whose keys other clusters copy from this one. */
+  /** The linked prefixes whose home is this cluster. */
   here: readonly LinkedPrefix[] = [];
   /** The prefixes whose keys only another cluster may write. */
   elsewhere: readonly LinkedPrefix[] = [];
 
-  /** Reads the settings again. Call it when one of them has changed. */
+  /** Reloads the homes from the settings. Call this whenever one of them has changed. */
   use(settings: SharedSettingsMap): void {
     const ownName = settings.get(ownNameSetting) ?? '';
     const links = new Map(
@@ -107,7 +117,7 @@ export class Homes {
     this.elsewhere = linked.filter(({ home }) => home !== ownName);
   }
 
-  /** Returns whether clients of this cluster may write the key, although its prefix is linked. */
+  /** Returns true if the key is under a linked prefix whose home is this cluster. */
   isHere(bytes: Uint8Array, start: number, end: number): boolean {
     return isUnder(this.here, bytes, start, end);
   }

@@ -1,16 +1,15 @@
 /**
- * The two commands with which links write to the log. Clients cannot send them: the nodes create
- * them (features/links/).
+ * The two internal log commands of links. features/links/ writes them, and clients can't send them.
  *
- * LINK-SET changes settings of links if they still have the values that the sender knows, except
- * for positions. Its arguments are the name, the known value and the new value of each.
+ * LINK-SET is a compare-and-swap on the links' settings. It takes a name, the expected value and
+ * the new value for each setting. Positions are changed without comparing them.
  *
- * LINK-APPLY writes keys that a link has copied, and how far it has come. Its arguments are the
- * name of the link, the number of the batch that it follows, the new position as JSON, the homes
- * that move here as JSON, and three arguments for each key (copied-keys.ts). It replies with the
- * numbers of the keys that must be sent as a whole. Then the position stays before the batch, so
- * that these keys are not forgotten if the link is interrupted, and this cluster does not become a
- * home.
+ * LINK-APPLY writes a batch of copied keys together with the link's new position. It takes the
+ * link's name, the number of the previous batch, the new position as JSON, the homes that are
+ * moving here as JSON, and three arguments per key (copied-keys.ts). It replies with the indexes of
+ * any keys whose whole values are needed. If there are some, this cluster doesn't become a home
+ * yet, and the position stays before the batch, so that they aren't forgotten if the link is
+ * interrupted.
  */
 
 import { Level } from '../../../levels.js';
@@ -34,42 +33,47 @@ import { LinkState, positionPrefix } from './link-state.js';
 import { keepAsLastHome } from './protected-at-home.js';
 import { isStorable, jsonIn, jsonText } from './stored-texts.js';
 
-/** The error of both commands if a setting has another value by now. */
+/** The error from either command if a setting no longer has the expected value. */
 export const changedError = 'CHANGED another node has changed the links';
-/** The error of LINK-APPLY if the link has come further, or was removed. */
+/** The error from LINK-APPLY if another batch was applied first, or the link was removed. */
 export const otherBatchError = 'OTHERBATCH another batch was applied';
 const notStorable = 'ERR a setting of links contains characters that cannot be stored';
 const noPosition = 'ERR the position of a link cannot be read';
 
 const firstKey = 5;
 const argumentsOfKey = 3;
-/** An entry with more bytes may take long to apply. */
+/** A larger entry may be slow to apply. */
 const quickBytesMax = 64 * 1024;
 
 /** How far a link has come. */
 export interface LinkPosition {
   /** Number of the last batch. */
   readonly batch: number;
-  /** The position in the changes of the other cluster, as that one has written it. */
+  /** The position in the source's key log, exactly as the source formatted it. */
   readonly at: string;
-  /** The prefixes whose keys are here as of that position. */
+  /** The prefixes whose keys are complete as of that position. */
   readonly prefixes: readonly string[];
   /**
-   * The prefixes that are being copied as a whole, and the number of changes in this cluster when
-   * that began. Keys under them that have not changed since do not exist in the other cluster.
+   * The full copy in progress: its prefixes, and this keyspace's change count when it began. When
+   * it ends, any key under them that hasn't changed since then doesn't exist in the source.
    */
   readonly copy: { readonly prefixes: readonly string[]; readonly since: number } | null;
 }
 
-/** What LINK-APPLY gets: `since` is only known when it is applied. */
+/**
+ * The position as LINK-APPLY receives it. It lacks `since`, which is only known when it is applied.
+ */
 export interface NextPosition {
   readonly at: string;
   readonly prefixes: readonly string[];
-  /** `keep` continues the copy, and null ends it. */
+  /** A list of prefixes starts a full copy, `keep` continues the current one, and null ends it. */
   readonly copies: readonly string[] | 'keep' | null;
-  /** With `keep`: the prefixes whose copy ends here, because they do not come by this link now. */
+  /**
+   * With `keep`: the prefixes to drop from the full copy, because this link no longer supplies
+   * them.
+   */
   readonly dropped?: readonly string[];
-  /** The version of the settings of links under which it was accepted; not from 0.5.0. */
+  /** The `link-version` under which the link accepted the batch. Releases up to 0.5.0 omit it. */
   readonly version?: string;
 }
 
@@ -78,7 +82,7 @@ function set(context: ApplyContext, args: Args, reply: ReplySink): void {
   for (let at = 1; at < args.count; at += 3) {
     const name = args.text(at);
     if (!isStorable(name, args.text(at + 2))) return reply.error(notStorable);
-    // Positions change all the time, and are only removed here.
+    // Don't compare positions, which change constantly. LINK-SET only ever removes them.
     if (name.startsWith(positionPrefix)) continue;
     if (links.get(name) !== args.text(at + 1)) return reply.error(changedError);
   }
@@ -96,15 +100,16 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (next === null || !isStorable(setting, '')) return reply.error(noPosition);
   const hasLines = context.level >= Level.homeLineages && next.version !== undefined;
   if (hasLines && next.version !== links.get(versionSetting)) return reply.error(changedError);
-  // A whole copy does not name the absent keys that the other cluster has deleted.
+  // A full copy doesn't report the source's deletions of keys that we don't have. So fence the
+  // history of removals, which refuses the guarded fills that are in progress.
   if (next.copies !== null && next.copies !== 'keep') keyspace.history.fence();
   const since = keyspace.changes;
   const missing: number[] = [];
   for (let key = firstKey; key < args.count; key += argumentsOfKey) {
     const start = args.start(key + 1);
     const end = args.end(key + 1);
-    // This cluster may have become the home while the batch was on its way. But a copy stays one if
-    // a reader has made this cluster the home of a longer or shorter prefix.
+    // Skip the key if this cluster became its home while the batch was in flight. But it remains a
+    // copy if a reader has only made us the home of an overlapping longer or shorter prefix.
     const isHere = links.homes.isHere(args.bytes, start, end);
     if (isHere && !(hasLines && links.homes.isElsewhere(args.bytes, start, end))) continue;
     if (!applyCopied(context, args, key)) missing.push((key - firstKey) / 3);
@@ -122,8 +127,9 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
 }
 
 /**
- * Returns the place to continue at if some keys of the batch are still missing: that of the batch
- * before. An empty one has all keys copied, as a copy that begins with this batch has no place yet.
+ * Returns the position to store if some of the batch's keys are still missing, which is the
+ * previous batch's position. If this batch starts a full copy, there is none, and the empty
+ * position makes the copy start over.
  */
 function placeBefore(before: LinkPosition | null, { copies }: NextPosition): string {
   return Array.isArray(copies) ? '' : (before?.at ?? '');
@@ -141,7 +147,10 @@ function copyAfter(
   return copy === null || left.length === 0 ? null : { ...copy, prefixes: left };
 }
 
-/** The homes come after the keys: when this cluster becomes a home, it has all of them. */
+/**
+ * Stores the batch's homes after its keys, so that this cluster only becomes a home with all of
+ * them.
+ */
 function applyHomes(
   context: ApplyContext,
   homes: unknown,
@@ -169,9 +178,8 @@ function applyHomes(
 }
 
 /**
- * Returns whether a home replaces the known one below `Level.homeLineages`, where batches have no
- * version.
- * The logs of releases up to 0.5.0 need this to lead to the same state.
+ * Returns true if a home replaces the known one below `Level.homeLineages`, where batches have no
+ * version. Logs from releases up to 0.5.0 depend on this rule to produce the same state.
  */
 function wasAccepted({ home, epoch }: Home, known: Home | null, isOwn: boolean): boolean {
   if (epoch !== known?.epoch) return epoch > (known?.epoch ?? 0);
@@ -198,7 +206,7 @@ export const linkSetSpec: WriteSpec = {
   isSecret: () => true,
 };
 
-/** Returns whether the batch writes keys, and does not only delete some. */
+/** Returns true if the batch writes any key, rather than only deleting keys. */
 function writesKeys(args: Args): boolean {
   for (let key = firstKey; key < args.count; key += argumentsOfKey) {
     if (!args.text(key).startsWith(Form.gone)) return true;

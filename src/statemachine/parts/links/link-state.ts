@@ -1,20 +1,21 @@
 /**
- * The shared settings of links. Unlike other settings, commands of the log change them, because the
- * position of a link must change together with the keys that it has copied.
+ * Gives the links' log commands access to their shared settings. Unlike other settings, these are
+ * changed by commands, because a link's position must change atomically with the keys that it has
+ * copied.
  */
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import type { SharedSettingsMap } from '../shared-settings.js';
 import { Homes } from './homes.js';
 
 /**
- * The settings with the position of each link begin with this. Nodes do not have to look at them
- * again after each change.
+ * A link's position is stored in the setting `link-position:NAME`. It changes with every batch, so
+ * updating it doesn't make the node reload the settings.
  */
 export const positionPrefix = 'link-position:';
 
 export class LinkState {
   readonly homes = new Homes();
-  /** Number of changes except those of positions. */
+  /** Counts changes to the settings, except for updates to positions. */
   version = 0;
 
   constructor(
@@ -24,7 +25,7 @@ export class LinkState {
     this.readHomes();
   }
 
-  /** Returns an empty text if there is no such setting. */
+  /** Returns an empty string if there is no such setting. */
   get(name: string): string {
     return this.settings.get(name) ?? '';
   }

@@ -1,4 +1,6 @@
-/** Links and homes as a part of the state. Snapshots have them among the shared settings. */
+/**
+ * Registers links as a part of the state machine. Snapshots store their state as shared settings.
+ */
 
 import type { Part } from '../part.js';
 import { HomeGuard } from './home-rules.js';

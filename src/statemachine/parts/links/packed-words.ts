@@ -1,6 +1,7 @@
 /**
- * Several commands on one key in one argument: for each its name and arguments without the key, as
- * strings after their lengths in four bytes, and the number of these strings before them.
+ * Packs several commands for one key into a single argument of LINK-APPLY. Each command is a word
+ * count followed by its words, without the key, and each word is a length followed by its bytes.
+ * Counts and lengths are little-endian u32. For example, `HSET key f v` becomes `3 4 hset 1 f 1 v`.
  */
 import { Args } from '../../../resp/args.js';
 import { latin1Text } from '../../bytes/latin1.js';
@@ -26,9 +27,9 @@ export function packWords(commands: readonly (readonly Uint8Array[])[]): Uint8Ar
 }
 
 /**
- * Returns the commands in the argument after the key, each with the key in its place: after the
- * name, or after that of a subcommand, as in `xgroup|setid`. They use one object, one after the
- * other.
+ * Unpacks the commands in the argument after `key`, and puts the key back into each one: after the
+ * command's name, or after the subcommand's in a command like `xgroup|setid`. The same Args object
+ * is reused for every command.
  */
 export function* unpackWords(args: Args, key: number): Generator<readonly [string, Args]> {
   const { bytes } = args;

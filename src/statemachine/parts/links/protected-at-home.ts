@@ -1,7 +1,8 @@
 /**
- * What the home of a prefix never evicts, apart from the keys that exist: the names for which
- * clients have waited, and `keep-prefixes`. It travels with the news of a move, and the new home
- * adds it to what it keeps itself. All texts are those of encodePrefix().
+ * Carries eviction protection over when a prefix's home moves. Besides individual keys, a home
+ * protects the key names that clients have blocked on, and its `keep-prefixes`. These are sent with
+ * the announcement of the move, and the new home adds them to its own. All strings are in
+ * encodePrefix() form.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -18,7 +19,7 @@ export interface ProtectedAtHome {
 
 const setting = 'keep-prefixes';
 
-/** Returns what this cluster keeps under a linked prefix. */
+/** Returns what this cluster protects under a linked prefix. */
 export function protectedUnder(prefix: string, kept: ProtectedNames): ProtectedAtHome {
   const isUnder = (text: string) => text.startsWith(prefix);
   const names = kept.allWaitedFor.map((name) => encodePrefix(latin1Bytes(name)));
@@ -31,7 +32,7 @@ export function protectedUnder(prefix: string, kept: ProtectedNames): ProtectedA
   };
 }
 
-/** Keeps what the last home of the prefix has sent. Whatever is not under the prefix is ignored. */
+/** Protects what the previous home has sent, ignoring anything that isn't under the prefix. */
 export function keepAsLastHome(
   { keyspace, parts }: ApplyContext,
   prefix: string,
@@ -52,7 +53,7 @@ export function keepAsLastHome(
   if (added.length === 0) return;
   const links = parts.get(LinkState);
   const own = links.get(setting).split(' ').filter(Boolean);
-  // If the setting cannot hold them all, the linked prefix stands for its parts.
+  // If they don't all fit into the setting, protect the whole linked prefix instead.
   const isTooMany = own.length + added.length > agreedLimits.keepPrefixesMax && prefix !== '';
   const text = [...own, ...(isTooMany ? [prefix] : added)].join(' ');
   links.set(setting, text);

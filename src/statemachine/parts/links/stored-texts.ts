@@ -1,8 +1,8 @@
 /**
- * The texts that links store in shared settings. Snapshots contain each setting as a line with the
- * name, `=` and the value, and one byte per character. So other texts are refused, and a text that
- * cannot be read counts as missing: an entry of the log must have an effect on every node, and
- * never an error.
+ * Helpers for the strings that links store in shared settings. A snapshot stores each setting as a
+ * `name=value` line with one byte per character, so strings that don't fit that format are refused.
+ * A stored string that can't be parsed counts as missing, because applying a log entry must never
+ * throw.
  */
 
 const namePattern = /^[\w.-]{1,64}$/;
@@ -12,7 +12,7 @@ export function isName(found: unknown): found is string {
   return typeof found === 'string' && namePattern.test(found);
 }
 
-/** Returns the value as JSON of ASCII characters. */
+/** Serializes a value as JSON, escaping all non-ASCII characters. */
 export function jsonText(value: unknown): string {
   return JSON.stringify(value).replace(
     /[^\0-\x7f]/g,
@@ -20,7 +20,7 @@ export function jsonText(value: unknown): string {
   );
 }
 
-/** Returns the object that a JSON text describes, or null if it describes none. */
+/** Parses a JSON object. Returns null if the string is invalid or isn't an object. */
 export function jsonIn(text: string): object | null {
   try {
     const found: unknown = JSON.parse(text);
@@ -31,7 +31,7 @@ export function jsonIn(text: string): object | null {
   }
 }
 
-/** Returns whether a snapshot can contain the setting. */
+/** Returns true if a snapshot can store the setting. */
 export function isStorable(name: string, value: string): boolean {
   return /^[^=\n]+$/.test(name) && !/[^\0-\xff]|\n/.test(name + value);
 }
