@@ -1,36 +1,42 @@
 /**
- * Describes a part of the state beside the keys. Only entries of the log change it, so it is equal
- * on all nodes. The floors below do not name it: machine/parts.ts lists all parts and calls them.
+ * The interface of a *part*, which is a piece of replicated state other than keys. Only log entries
+ * change a part, so it is the same on all nodes. Lower layers don't refer to any specific part:
+ * machine/parts.ts lists them all and calls them through this interface.
  */
 import type { Keyspace } from '../keyspace/keyspace.js';
 import type { DatabaseWatcher, WriteGuard, WriteSpec } from '../specs/command-spec.js';
 import type { SharedSettingsMap } from './shared-settings.js';
 
-/** The rest of the state. */
+/** The rest of the state, which a part may use. */
 export interface PartHost {
   readonly keyspace: Keyspace;
   readonly settings: SharedSettingsMap;
 }
 
-/** `State` is a class that no other part has. Commands find it with `context.parts.get()`. */
+/**
+ * `State` must be a class that no other part uses. Commands look it up with `context.parts.get()`.
+ */
 export interface Part<State extends object = object> {
   /**
-   * The commands that change it. Scripts cannot send them, and clients only those of the server.
+   * The commands that change the part. Scripts can't call them, and clients can only send those
+   * that the server exposes.
    */
   readonly commands: readonly WriteSpec[];
-  /** Returns the state, unless `stored` restores it. */
+  /** Creates the initial state. It isn't called if `stored` restores the state from a snapshot. */
   create(host: PartHost): State;
   /** Absent if all of its state is in the shared settings. */
   readonly stored?: StoredPart<State>;
   writeGuard?(state: State): WriteGuard;
   databaseWatcher?(state: State): DatabaseWatcher;
-  /** The state comes from a backup or a survivor, and becomes that of a new cluster. */
+  /** Called when the state from a backup or a surviving node becomes the start of a new cluster. */
   beginLog?(state: State): void;
 }
 
-/** What a part adds to a snapshot, and so to the digest, which is a hash of the same bytes. */
+/**
+ * How a part is stored in snapshots. The state digest hashes the same bytes, so it covers the part.
+ */
 export interface StoredPart<State> {
-  /** The name of its summary among the settings in the header. */
+  /** The name under which its summary appears among the settings in the snapshot's header. */
   readonly name: string;
   /** Identifies its chunks. Kinds below 100 belong to the keyspace. */
   readonly chunkKind: number;
@@ -39,11 +45,14 @@ export interface StoredPart<State> {
 }
 
 /**
- * A part as it was when the view was opened. One that was never used has no summary and no chunks,
- * so releases without the part have the same snapshot.
+ * A part as it was when the view was opened. A part that was never used must have no summary and no
+ * chunks, so that its snapshot matches that of a release without the part.
  */
 export interface PartView {
-  /** One line, by which the restorer knows whether it has got all chunks. */
+  /**
+   * A line for the snapshot's header, which lets the restorer check that it has received all
+   * chunks.
+   */
   readonly summary: string | null;
   /** Returns null after the last chunk. */
   next(): Uint8Array | null;
@@ -51,7 +60,7 @@ export interface PartView {
 }
 
 export interface PartRestorer<State> {
-  /** Returns false if the chunk has another kind. */
+  /** Consumes a chunk. Returns false if the chunk is of another kind. */
   take(chunk: Uint8Array): boolean;
   /** Call after the last chunk. Throws CORRUPT if the chunks do not match the summary. */
   finish(summary: string | null, host: PartHost): State;

@@ -1,6 +1,7 @@
 /**
- * The settings that all nodes share, by name. There can be thousands of users, so those whose names
- * begin alike, such as "user:", are found without a search through all others.
+ * The replicated settings that all nodes share, by name. There can be thousands of users, so
+ * settings are also grouped by their prefix, such as `user:`, and a group can be listed without
+ * scanning all the others.
  */
 export class SharedSettingsMap {
   private readonly all = new Map<string, string>();
@@ -32,7 +33,7 @@ export class SharedSettingsMap {
     else this.groups.set(begin, group);
   }
 
-  /** Returns the settings whose names begin with `prefix`, in the order of a snapshot. */
+  /** Returns the settings whose names start with `prefix`, sorted as they are in a snapshot. */
   startingWith(prefix: string): readonly (readonly [string, string])[] {
     return this.unsorted(prefix).sort();
   }
@@ -52,7 +53,7 @@ export class SharedSettingsMap {
   }
 }
 
-/** Returns the name up to the first colon, or an empty text if there is none. */
+/** Returns the name up to and including its first colon, or an empty string if it has none. */
 function beginOf(name: string): string {
   return name.slice(0, name.indexOf(':') + 1);
 }

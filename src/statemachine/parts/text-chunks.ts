@@ -1,4 +1,7 @@
-/** Chunks of a snapshot that contain text, with one char per byte. */
+/**
+ * Lets parts store their state in a snapshot as latin1 text. The text is split into numbered
+ * chunks, each with a checksum.
+ */
 
 import { agreedLimits } from '../../agreed-limits.js';
 import { textOfBytes } from '../bytes/latin1.js';
@@ -7,13 +10,15 @@ import type { PartView } from './part.js';
 
 const chunkChars = agreedLimits.snapshotChunkBytes / 2;
 
-/** Returns the view of a table with `count` rows, whose texts must not change any more. */
+/**
+ * Returns a view that writes `texts`, with `count` as its summary. The texts must no longer change.
+ */
 export function tableView(kind: number, count: number, texts: Iterable<string>): PartView {
   const chunks = textChunks(kind, texts);
   return { summary: count === 0 ? null : String(count), next: () => chunks.next().value ?? null };
 }
 
-/** Returns chunks with these texts, which are divided among them at any place. */
+/** Concatenates the texts and splits them into chunks, without regard to their boundaries. */
 function* textChunks(
   kind: number,
   texts: Iterable<string>,
@@ -29,13 +34,13 @@ function* textChunks(
   if (text !== '') yield textChunk(kind, text, chunks);
 }
 
-/** Collects the text in the chunks of tableView(). */
+/** Reassembles the text from the chunks that tableView() wrote. */
 export class ChunkedText {
   private readonly texts: string[] = [];
 
   constructor(private readonly kind: number) {}
 
-  /** Returns false if the chunk has something else. */
+  /** Consumes a chunk. Returns false if the chunk is of another kind. */
   take(bytes: Uint8Array): boolean {
     const text = textInChunk(this.kind, bytes, this.texts.length);
     if (text !== null) this.texts.push(text);
@@ -47,7 +52,7 @@ export class ChunkedText {
   }
 }
 
-/** `nth` is the number of chunks of this kind before this one. */
+/** Encodes one chunk. `nth` is its position among the chunks of this kind, starting at 0. */
 export function textChunk(kind: number, text: string, nth: number): Uint8Array {
   const words = new Int32Array(CHUNK_HEADER_BYTES / 4 + 1 + Math.ceil(text.length / 4));
   const bytes = new Uint8Array(words.buffer);
@@ -59,7 +64,7 @@ export function textChunk(kind: number, text: string, nth: number): Uint8Array {
   return bytes;
 }
 
-/** Returns the text, or null if the chunk has another kind. */
+/** Decodes a chunk, verifying its checksum and position. Returns null if it is of another kind. */
 export function textInChunk(kind: number, bytes: Uint8Array, nth: number): string | null {
   const aligned = bytes.byteOffset % 4 === 0 ? bytes : new Uint8Array(bytes);
   const words = new Int32Array(aligned.buffer, aligned.byteOffset, aligned.length >> 2);

@@ -1,22 +1,24 @@
 /**
- * The commands of the log that serve waiting clients. Clients cannot send them: the nodes
- * create them (features/waiting/).
+ * The internal log commands that serve blocked clients, so that a popped element isn't lost if its
+ * client or node disappears. features/waiting/ writes them, and clients can't send them.
  *
- * HAND-OUT runs a command such as BLPOP for a client. Its arguments are the process of the client's
- * node, the number of the wait, how far the client has waited (`Wait`), session and number of
- * TGCACHE ONCE, and the command. All nodes apply it, and the one with the client replies. If it
- * finds nothing, the client keeps waiting.
+ * HAND-OUT runs a command such as BLPOP on behalf of a client. Its arguments are the ID of the node
+ * process that has the client, the number of the wait within that process, the stage of the wait
+ * (`Wait`), the TGCACHE ONCE session and number, and the command. All nodes apply it, and the one
+ * with the client replies. If the command finds nothing, the client keeps waiting.
  *
- * Without TGCACHE ONCE, the session is empty, and the elements stay in the table of handed-out
- * elements until their client has them. With it, the reply is stored in the session instead: a
- * client that did not get it asks for it again, at any node.
+ * Without TGCACHE ONCE, the session is empty, and the popped elements stay in the table of
+ * handed-out elements (handed-out.ts) until their client has them. With it, the reply is stored in
+ * the session instead, and a client that missed it can ask any node for it again.
  *
- * SETTLE ends entries of the table of handed-out elements. Its arguments are what to do, the
- * process, and the numbers of the waits; without a number, the process is lost, and all of its
- * waits are meant. `done` removes the entries, and `return` also puts their elements back.
- * `restore` adds an entry again that was removed too early, so that it can return. Its arguments
- * are those of the entry: process, wait, database, the command that adds the elements, the deadline
- * of their key, and the reply.
+ * SETTLE updates that table. Its arguments are an action, a process and the numbers of its waits.
+ * If there are no numbers, the process has been lost, and the action applies to all its waits.
+ *
+ * - `done` removes the entries.
+ * - `return` removes them and puts their elements back.
+ * - `restore` re-adds an entry that was removed too early, so that its elements can be returned. It
+ *   takes the entry's fields instead: the process, the wait, the database, the command that puts
+ *   the elements back, their key's deadline, and the reply.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -46,22 +48,22 @@ import { Sessions } from '../once/sessions.js';
 import type { HandOutListener } from './hand-out-listener.js';
 import { type Handed, HandedOut } from './handed-out.js';
 
-/** How far the client has waited. */
+/** The stage that a client's wait has reached. */
 export const Wait = {
-  /** The command runs in any case, so a value of another type is an error. */
+  /** The first try. The command always runs, so a key of the wrong type is an error. */
   new: '0',
-  /** The command runs only if one of its keys has elements. */
+  /** The client is blocked. The command only runs if one of its keys has elements. */
   waits: '1',
-  /** Its time is over. If there is no element, its session stores that as the reply. */
+  /** The wait has timed out. If there is still no element, the session stores nil as the reply. */
   ends: '2',
 } as const;
 
-/** The positions of the session and of the command among the arguments of HAND-OUT. */
+/** The positions of the session and the command among HAND-OUT's arguments. */
 const attemptAt = 4;
 const commandAt = 6;
-/** Session and number of a client that does not use TGCACHE ONCE. */
+/** The session and number to log for a client that doesn't use TGCACHE ONCE. */
 export const noAttempt = ['', '0'] as const;
-/** The stored reply of a command that has found nothing. */
+/** The stored reply of a command that found nothing. */
 export const nilAnswer = '*-1\r\n';
 const described = {
   keys: noKeys,
@@ -90,7 +92,8 @@ function handOut(context: ApplyContext, args: Args, reply: ReplySink): void {
     const attempt = attemptName(args.text(attemptAt), args.text(attemptAt + 1));
     return listenerOf(context)?.handedOut?.(owner, wait, answer, attempt);
   }
-  // A new leader may not know yet that the one before it has served the client.
+  // A new leader may log this again, not knowing that the previous leader already served the
+  // client.
   const known = handedOut.find(owner, wait);
   const dues = known === null ? deadlinesOf(context, spec, args.from(commandAt)) : null;
   const found = () => (handedOut.isFull ? null : answerOf(context, args, spec));
@@ -103,7 +106,7 @@ function handOut(context: ApplyContext, args: Args, reply: ReplySink): void {
   listenerOf(context)?.handedOut?.(owner, wait, answer);
 }
 
-/** Returns the deadlines of the keys of a command that have one, by their names. */
+/** Returns the deadlines of the command's keys, by key name. Keys without a TTL are left out. */
 function deadlinesOf(context: ApplyContext, spec: WriteSpec, args: Args): Map<string, number> {
   const { keyspace } = context;
   const dues = new Map<string, number>();
@@ -115,12 +118,14 @@ function deadlinesOf(context: ApplyContext, spec: WriteSpec, args: Args): Map<st
   return dues;
 }
 
-/** Returns the name of an attempt: its session and number, without `:oldest`. */
+/** Identifies a TGCACHE ONCE attempt by its session and number, without any `:oldest` suffix. */
 export function attemptName(session: string, number: string): string {
   return `${session} ${Number.parseInt(number, 10)}`;
 }
 
-/** Returns the answer that the session has stored, or stores what the command has found now. */
+/**
+ * Returns the session's stored reply, or else runs the command and stores its reply if it has one.
+ */
 function answerOnce(context: ApplyContext, args: Args, spec: WriteSpec): string | null {
   const sessions = context.parts.get(Sessions);
   const known = sessions.find(args.from(attemptAt));
@@ -137,14 +142,17 @@ function answerOnce(context: ApplyContext, args: Args, spec: WriteSpec): string 
   return answer;
 }
 
-/** Records answers that are never sent in pieces. */
+/** A recorder that never lets a reply be streamed. */
 class WholeAnswer extends AnswerRecorder {
   override defers(): boolean {
     return false;
   }
 }
 
-/** Values of other types do not end a wait. Only a new command reports them as an error. */
+/**
+ * Returns true if the command should run. A key of the wrong type doesn't wake a blocked client,
+ * and is only reported as an error on the first try.
+ */
 function wakesUp(context: ApplyContext, args: Args, spec: WriteSpec): boolean {
   const { type, reads } = spec.waiting!;
   const isOld = context.level < Level.wholeBlockedCommands;
@@ -156,7 +164,7 @@ function wakesUp(context: ApplyContext, args: Args, spec: WriteSpec): boolean {
   });
 }
 
-/** Runs the command for a client. Returns null if it has found nothing. */
+/** Runs the command for a client, and returns its reply, or null if it found nothing. */
 function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | null {
   const { keyspace } = context;
   const command = args.from(commandAt);
@@ -174,7 +182,9 @@ function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | 
   return isNil(recorder.answer) ? null : recorder.answer;
 }
 
-/** Returns the strings and numbers in a stored reply, without the structure of its arrays. */
+/**
+ * Returns the strings and doubles in a stored reply as a flat list, ignoring its array structure.
+ */
 function scalarsIn(answer: string): string[] {
   const found: string[] = [];
   for (let at = 0; at < answer.length; ) {
@@ -192,12 +202,14 @@ function scalarsIn(answer: string): string[] {
 
 const slotOfName = (name: string) => slotOf(latin1Bytes(name), 0, name.length);
 
-/** Returns the hash slot to which the elements in this reply would return. */
+/** Returns the hash slot of the key from which this reply's elements were popped. */
 export function slotOfElements(answer: string): number {
   return slotOfName(scalarsIn(answer)[0]!);
 }
 
-/** In a shard the name gets a hash tag if that is needed to keep its slot. */
+/**
+ * Returns `returned:NAME`. On a shard, a hash tag is added if needed to keep the key in its slot.
+ */
 function returnedName({ keyspace }: ApplyContext, name: string): string {
   const isApart =
     keyspace.slots.shard !== null && slotOfName(`returned:${name}`) !== slotOfName(name);
@@ -205,19 +217,20 @@ function returnedName({ keyspace }: ApplyContext, name: string): string {
 }
 
 /**
- * Puts elements back to the end from which they were removed. If their key has another type now, or
- * is written in another cluster, they go to a key with `returned:` before its name. A key that is
- * created for them expires when the former one would have.
+ * Pushes elements back onto the end that they were popped from. If their key now has another type,
+ * or its home is another cluster, they go to the key `returned:NAME` instead. If a key has to be
+ * created for them, it gets the original key's deadline.
  */
 function putBack(context: ApplyContext, handed: Handed): void {
   const { undo, answer, database, due } = handed;
   if (undo === null) return;
   const spec = specByName(undo) as WriteSpec;
-  // The last one of several elements was the farthest from the end. Scores follow their members.
+  // Push the elements in reverse, which restores their order. For a sorted set, reversing also puts
+  // each score before its member, as ZADD expects.
   const [key, ...elements] = scalarsIn(answer);
   elements.reverse();
   const count = undo === 'zadd' ? elements.length / 2 : elements.length;
-  // A member that was added again meanwhile keeps its new score.
+  // A member that has been added again in the meantime keeps its new score.
   if (undo === 'zadd') elements.unshift('NX');
   const argsWith = (name: string) => new ScriptArgs().of([undo, name, ...elements]);
   const renamed = (name: string) => returnedName(context, name);
@@ -247,7 +260,8 @@ function settle(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (args.is(1, 'RESTORE')) {
     const [wait, database] = [Number(args.text(3)), Number(args.text(4))];
     if (handedOut.find(owner, wait) !== null) return;
-    // Once a slot is given away, the elements whose replies were sent count as delivered.
+    // Once their slot is no longer served here, elements whose replies were sent count as
+    // delivered.
     const { shard } = context.keyspace.slots;
     if (shard !== null && refusalOfSlot(shard, slotOfElements(args.text(7))) !== null) return;
     return handedOut.add({
@@ -264,7 +278,7 @@ function settle(context: ApplyContext, args: Args, reply: ReplySink): void {
       ? handedOut.all.filter((handed) => handed.owner === owner).map(({ wait }) => wait)
       : Array.from({ length: args.count - 3 }, (_, nth) => Number(args.text(3 + nth)));
   if (args.count === 3) listenerOf(context)?.processLost?.(owner);
-  // The element that was removed last was the farthest from the end of its list.
+  // Undo the latest pop first, which restores the order of the list.
   for (const wait of waits.reverse()) {
     const handed = handedOut.take(owner, wait);
     if (handed !== null && args.is(1, 'RETURN')) putBack(context, handed);

@@ -1,16 +1,18 @@
-/** What a listener of the keyspace learns about waiting clients, in order with the changes. */
+/**
+ * The events about blocked clients that a keyspace listener receives, in order with key changes.
+ */
 import type { KeyListener } from '../../keyspace/records/key-listener.js';
 
 export interface HandOutListener extends KeyListener {
-  /** The command with this name is about to run for a waiting client. */
+  /** The named command is about to run for a blocked client. */
   handingOut?(owner: string, wait: number, command: string): void;
   /**
-   * A command was run for a waiting client. `answer` is its stored reply, or null if it has found
-   * nothing. `attempt` is the name of the attempt of TGCACHE ONCE, if the client uses it.
+   * A command has run for a blocked client. `answer` is its stored reply, or null if it found
+   * nothing. `attempt` identifies the TGCACHE ONCE attempt, if the client uses that.
    */
   handedOut?(owner: string, wait: number, answer: string | null, attempt?: string): void;
-  /** Elements that a waiting client did not get are in this key again. `key` is latin1. */
+  /** Elements that a blocked client didn't receive were put back into this key, given as latin1. */
   returned?(key: string, database: number, elements: number): void;
-  /** A process of a node was given up, so its waiting clients get nothing more. */
+  /** A node's process was declared lost, so its blocked clients will receive nothing more. */
   processLost?(owner: string): void;
 }

@@ -1,4 +1,4 @@
-/** The elements that waiting clients are getting, as a part of the state. */
+/** Registers the table of elements popped for blocked clients as a part of the state machine. */
 
 import type { Part } from '../part.js';
 import { handOutSpec, settleSpec } from './hand-out-commands.js';

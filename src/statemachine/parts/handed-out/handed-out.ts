@@ -1,33 +1,34 @@
 /**
- * The elements that were removed from keys for clients that waited for them, until the node of the
- * client reports that the reply has left. They are part of the state and equal on every node. So an
- * element returns to its key if the client or its node is lost first.
+ * The table of *handed-out* elements, which have been popped for a blocked client but may not have
+ * reached it yet. An entry stays until the client's node reports that the reply was sent. The table
+ * is replicated, so if the client or its node is lost first, any node can put the elements back.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { DatabaseWatcher, Undo } from '../../specs/command-spec.js';
 
-/** An element, or several of one key, with the client that gets it. */
+/** One or more elements from a single key, and the client that they were popped for. */
 export interface Handed {
-  /** The process of the node that has the client (processName). */
+  /** The node process that the client is connected to (see `processName`). */
   readonly owner: string;
-  /** The number of the wait in that process. */
+  /** The number that this process gave to the client's wait. */
   readonly wait: number;
   readonly database: number;
-  /** Null if the elements must not return: they are in another key, or their key was flushed. */
-  readonly undo: Undo | null;
   /**
-   * The deadline of the key when the elements were removed, or 0 (keyspace/records/deadline.ts).
+   * The command that puts the elements back. Null if they must not be put back, because they were
+   * moved to another key or their database was flushed.
    */
+  readonly undo: Undo | null;
+  /** The key's deadline when the elements were popped, or 0 (keyspace/records/deadline.ts). */
   readonly due: number;
-  /** The reply of the command (parts/once/answers.ts). */
+  /** The command's reply, in the format of parts/once/answers.ts. */
   readonly answer: string;
 }
 
 /** Approximate memory of an entry in addition to its reply. */
 const overheadBytes = 200;
 
-/** Returns the name by which the state knows a process of a node. */
+/** Returns the ID of one run of a node, whose random part tells it from runs before a restart. */
 export function processName(node: string, random: string): string {
   return `${node}/${random}`;
 }
@@ -68,7 +69,7 @@ export class HandedOut implements DatabaseWatcher {
     this.bytes += overheadBytes + handed.answer.length;
   }
 
-  /** Removes and returns an entry, or null if it was settled already. */
+  /** Removes and returns an entry. Returns null if it has already been settled. */
   take(owner: string, wait: number): Handed | null {
     const handed = this.find(owner, wait);
     if (handed === null) return null;
@@ -93,13 +94,18 @@ export class HandedOut implements DatabaseWatcher {
     });
   }
 
-  /** Leaves the map as it was, because a script may be undone. */
+  /**
+   * Builds a new map rather than changing the current one, which a script's rollback may restore.
+   */
   private replace(change: (handed: Handed) => Handed): void {
     if (this.count === 0) return;
     this.entries = new Map([...this.entries].map(([name, handed]) => [name, change(handed)]));
   }
 
-  /** Until the savepoint ends, only flushed() and swapped() are called. */
+  /**
+   * Starts a savepoint. No copy is needed, as only `flushed` and `swapped` are called until it
+   * ends.
+   */
   beginUndoable(): void {
     this.before.push(this.entries);
   }

@@ -1,6 +1,6 @@
 /**
- * Converts the table of handed-out elements to chunks of a snapshot and back. The text consists of
- * a line for each entry, followed by its reply.
+ * Stores the table of handed-out elements in snapshots, and restores it. Each entry is a line of
+ * the form `wait database undo due length owner`, followed by its reply, which has that length.
  */
 
 import { corrupt } from '../../keyspace/snapshots/snapshot-format.js';

@@ -1,6 +1,8 @@
 /**
- * The history of removals as a part of the state, and TGCACHE FENCE. A snapshot has a line of JSON
- * with the fences and the lengths of the rings, followed by the bytes of the rings.
+ * Registers the history of recent removals as a part of the state machine, and defines TGCACHE
+ * FENCE. Guarded fills use this history to refuse values that were invalidated while being
+ * computed. A snapshot stores it as a line of JSON with the fences and the ring buffers' lengths,
+ * followed by the ring buffers' bytes.
  */
 
 import { Level } from '../../../levels.js';

@@ -1,6 +1,7 @@
 /**
- * What the state knows of search: the definitions of indexes and their size are shared settings.
- * As in Redis, a flush deletes the definitions. Each node derives the indexes themselves.
+ * The replicated state of search indexes. Only their definitions and total size are replicated, as
+ * shared settings, and each node builds the indexes itself. As in Redis, a flush deletes the
+ * definitions.
  */
 
 import { Level } from '../../../levels.js';
@@ -11,7 +12,9 @@ import { noCheck, oneKey, withKeyUses, writeSpec } from '../../specs/spec-helper
 import type { Part } from '../part.js';
 import type { SharedSettingsMap } from '../shared-settings.js';
 
-/** No node logs these settings below `Level.searchIndexes`. */
+/**
+ * The names of the settings for definitions and size. They aren't used below `Level.searchIndexes`.
+ */
 export const indexPrefix = 'index:';
 export const indexBytesSetting = 'search-bytes';
 
@@ -24,24 +27,27 @@ export function slotOfIndex(name: string): number {
   return slotOf(latin1Bytes(name), 0, name.length);
 }
 
-/** The keys keep this share of maxmemory, however large the indexes are. */
+/** Keys always get at least this fraction of `maxmemory`, however large the indexes are. */
 const keysShareMin = 1 / 32;
 
 export class IndexDefinitions implements DatabaseWatcher {
-  /** Increases when this part changes the settings. It is no part of the state. */
+  /** Increases whenever this class changes the settings. It isn't replicated. */
   version = 0;
   /** The definitions that were deleted since each savepoint. */
   private readonly deleted: (readonly [string, string])[][] = [];
 
   constructor(private readonly settings: SharedSettingsMap) {}
 
-  /** Returns what the indexes leave of maxmemory. */
+  /** Returns how much of `maxmemory` is left for keys after the indexes. */
   limitOfKeys(maxmemory: number): number {
     const left = maxmemory - Number(this.settings.get(indexBytesSetting));
     return Math.max(left, Math.ceil(maxmemory * keysShareMin));
   }
 
-  /** An empty text stands for no definition. Returns false unless the present one is `known`. */
+  /**
+   * A compare-and-swap: replaces an index's definition with `text` if it is currently `known`, and
+   * otherwise returns false. An empty string means that the index doesn't exist.
+   */
   replace(name: string, known: string, text: string): boolean {
     if ((this.settings.get(settingOfIndex(name)) ?? '') !== known) return false;
     this.settings.set(settingOfIndex(name), text);
@@ -66,7 +72,7 @@ export class IndexDefinitions implements DatabaseWatcher {
     }
   }
 
-  /** The indexes stay with database 0. */
+  /** SWAPDB changes nothing here, because indexes always belong to database 0. */
   swapped(): void {}
 
   beginUndoable(): void {
@@ -83,9 +89,10 @@ export class IndexDefinitions implements DatabaseWatcher {
 }
 
 /**
- * Has the arguments of replace(), and replies with its result. The name counts as a key, so that a
- * shard refuses the command unless it serves that slot. If the definition needs more than
- * `Level.searchIndexes`, that level follows, because the state machine does not parse definitions.
+ * INDEX-SET takes the arguments of `IndexDefinitions.replace`, and replies with its result. The
+ * index name counts as a key, so a shard refuses the command unless it serves that slot. If the
+ * definition needs a level above `Level.searchIndexes`, that level is passed as a fourth argument,
+ * because the state machine doesn't parse definitions.
  */
 export const indexSetSpec: WriteSpec = {
   ...writeSpec(

@@ -1,9 +1,15 @@
 /**
- * Stores an answer as text with one char per byte, so that it can be repeated in the protocol of a
- * later request. The format is RESP3 with six exceptions: nil arrays, doubles whose digits are not
- * formatted yet, verbatim strings that are not encoded yet, arrays of pairs, maps that are nested
- * arrays in RESP2, and replies that have a form for each protocol. Replies that were already
- * encoded are read in the same way.
+ * Records a command's reply as a latin1 string, so that it can be replayed to a retry in either
+ * RESP2 or RESP3. The format is RESP3, with these additions:
+ *
+ * - `*-1` is a nil array.
+ * - `;` is a double that hasn't been formatted yet.
+ * - `"` is a verbatim string that hasn't been encoded yet.
+ * - `|` is an array of pairs, and `&` starts a pair.
+ * - `{` is a map that becomes nested arrays in RESP2, and `}` starts one of its entries.
+ * - `?` is a reply with a separate form for each protocol: both lengths, and then both forms.
+ *
+ * Replies that a command has already encoded are stored as they are, and parsed in the same way.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { nullSink, type ReplySink, type StreamedReply } from '../../../resp/reply-sink.js';
@@ -13,12 +19,12 @@ const okText = '+OK\r\n';
 /** Stored instead of an answer that is too long. */
 const tooLong = '-DONE the command was carried out; its answer was too long to keep\r\n';
 
-/** Returns true for the replies of commands that have found nothing. */
+/** Returns true for a nil reply, which means that the command found nothing. */
 export function isNil(answer: string): boolean {
   return answer === '_\r\n' || answer === '*-1\r\n';
 }
 
-/** Forwards an answer and records it. */
+/** Passes a reply on to another sink, and records a copy of it. */
 export class AnswerRecorder implements ReplySink {
   private reply!: ReplySink;
   private kept = '';
@@ -37,7 +43,7 @@ export class AnswerRecorder implements ReplySink {
     return this.isWhole ? this.kept : tooLong;
   }
 
-  /** The answer if it is short enough to be stored among the newest ones of its session. */
+  /** The reply, or the `tooLong` error if it exceeds the limit for a session's ordinary replies. */
   get shortAnswer(): string {
     return this.kept.length > agreedLimits.onceAnswerBytesMax ? tooLong : this.answer;
   }
@@ -54,8 +60,9 @@ export class AnswerRecorder implements ReplySink {
   }
 
   /**
-   * Whether a reply is streamed must not change what is recorded, because that must be equal on all
-   * nodes. So this depends on the length first, and only then on the client of this node.
+   * Decides whether to stream a reply. What gets recorded must be the same on all nodes, so a reply
+   * that is short enough to record is never streamed. Only for longer ones does this node's client
+   * get a say.
    */
   defers(bytes: number): boolean {
     return !this.hasRoom(bytes) && this.reply.defers(bytes);
@@ -186,8 +193,8 @@ export class AnswerRecorder implements ReplySink {
 type Say = (reply: ReplySink, line: string) => void;
 
 /**
- * Writes a one-line reply by its first char. Strings, which continue after the line, are handled in
- * replayAnswer().
+ * Replays a single-line reply, selected by its first character. replayAnswer() handles strings,
+ * which continue after their first line.
  */
 const lines: Readonly<Record<string, Say>> = {
   '+': (reply, line) => (line === 'OK' ? reply.ok() : reply.simple(line)),

@@ -1,4 +1,7 @@
-/** TGCACHE SESSION as it is logged. The client's node has generated the secret. */
+/**
+ * The logged form of TGCACHE SESSION, which opens a session. The state machine has no randomness,
+ * so the client's node generates the session's secret and adds it as an argument.
+ */
 
 import { Level } from '../../../levels.js';
 import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';

@@ -1,4 +1,4 @@
-/** The sessions of TGCACHE ONCE as a part of the state. */
+/** Registers the TGCACHE ONCE sessions as a part of the state machine. */
 
 import type { Part } from '../part.js';
 import { openSessionSpec } from './open-session.js';
@@ -9,6 +9,6 @@ export const sessionsPart: Part<Sessions> = {
   commands: [openSessionSpec],
   create: () => new Sessions(),
   stored: storedSessions,
-  // Clients of the old cluster may have answers to writes that are lost.
+  // After a restore, the old cluster's clients may have replies to writes that were lost.
   beginLog: (sessions) => sessions.endAll(),
 };

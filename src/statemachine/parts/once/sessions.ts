@@ -1,15 +1,16 @@
 /**
- * The sessions of TGCACHE ONCE (dissertation 6.3), with the answers to their numbered writes. They
- * are part of the state and equal on every node. A retry gets the first answer from any node, and
+ * The sessions of TGCACHE ONCE (section 6.3 of Ongaro's Raft dissertation), with the replies to
+ * their numbered writes. They are replicated, so a retry gets the original reply from any node, and
  * no write is executed twice.
  *
- * All memory is bounded. A retry of a discarded number gets an error that says so, because a client
- * must never assume that an executed write was not executed. A session keeps the answers to its
- * newest numbers. When all answers take too much memory, those of the least recently used sessions
- * are discarded; these sessions remain and can continue with newer numbers.
+ * Memory use is bounded. Each session keeps the replies to its newest numbers. When all replies
+ * together take too much memory, the least recently used sessions lose theirs, but can continue
+ * with newer numbers. Retrying a discarded number gives an error that says so, because a client
+ * must never conclude that a write wasn't executed when it was.
  *
- * Answers that may contain jobs are also held apart from these, until their client confirms them.
- * If there are too many, new commands are refused, unless some were held for `onceHeldMs`.
+ * Replies that may contain jobs are also *held* separately, until their client confirms them. If
+ * too many are held, new commands are refused, unless some have been held for `onceHeldMs` and can
+ * be released.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -22,18 +23,18 @@ import { isNil } from './answers.js';
 export interface Session {
   /** The number of sessions opened so far, including this one. */
   readonly id: number;
-  /** The part of the session's name after the id. */
+  /** The random part of the session's name, which is `id-secret`. */
   readonly secret: string;
   newest: number;
-  /** The answers to numbers up to this one have been discarded. */
+  /** The replies to numbers up to this one were discarded to free memory. */
   forgotten: number;
   /**
-   * The answers to later numbers. Each is at its number modulo the length, which is a power of two.
+   * A ring buffer of the replies to later numbers, indexed by number. Its length is a power of two.
    */
   answers: (string | undefined)[];
-  /** The answers that the client has not confirmed, by their numbers, in the order of the log. */
+  /** The held replies that the client hasn't confirmed yet, by number, in log order. */
   readonly held: Map<number, string>;
-  /** The log's time at which the last of them was added. */
+  /** The log time at which the latest held reply was added. */
   heldSinceMs: number;
 }
 
@@ -41,12 +42,12 @@ interface Linked extends Session {
   readonly secretBytes: Uint8Array;
   /** Approximate memory of the answers. */
   bytes: number;
-  /** Neighbours in the list of sessions, which is ordered by last use in the log. */
+  /** The neighbors in the LRU list of sessions, which is ordered by last use in the log. */
   older: Linked | null;
   newer: Linked | null;
 }
 
-/** Called before a session changes. */
+/** Is notified before a session changes, so that a snapshot in progress can copy it first. */
 export interface SessionWatcher {
   changing(session: Session): void;
 }
@@ -58,14 +59,11 @@ const forgottenNumber =
   '-FORGOTTEN this number is too far behind the newest one: nothing was done now, but what ' +
   'became of earlier tries is not known any more\r\n';
 
-/**
- * Approximate memory of an answer in addition to its text, of an element of `answers`, and of a
- * session without answers.
- */
+/** Approximate memory overhead of a reply, of an element of `answers`, and of an empty session. */
 const answerBytes = 32;
 const placeBytes = 8;
 const sessionBytes = 300;
-/** When answers are discarded, this share of the limit remains in use. */
+/** When replies have to be discarded, their memory is reduced to this fraction of the limit. */
 const keptShare = 0.75;
 const minus = 45;
 const colon = 58;
@@ -80,7 +78,7 @@ export class Sessions {
   private newest: Linked | null = null;
   private answersBytes = 0;
   private heldBytes = 0;
-  /** The session of the attempt for which find() returned null. */
+  /** The session and number of the attempt for which find() last returned null. */
   private current: Linked | null = null;
   private number = 0;
 
@@ -92,7 +90,10 @@ export class Sessions {
     return this.answersBytes + this.heldBytes + this.count * sessionBytes;
   }
 
-  /** Opens a session and returns its name, or null if no other session can be removed for it. */
+  /**
+   * Opens a session and returns its name. At the limit, it evicts the least recently used session
+   * that doesn't have to hold replies, and returns null if there is none.
+   */
   open(secret: string, nowMs: number): string | null {
     if (this.count >= agreedLimits.onceSessionsMax) {
       let unneeded = this.oldest;
@@ -105,7 +106,7 @@ export class Sessions {
     return `${this.opened}-${secret}`;
   }
 
-  /** Ends all sessions. Their numbers are not used again. */
+  /** Ends all sessions. Their IDs are never reused. */
   endAll(): void {
     while (this.oldest !== null) this.remove(this.oldest);
   }
@@ -129,9 +130,10 @@ export class Sessions {
   }
 
   /**
-   * Returns the stored answer to this attempt, or an error if the answer is no longer known
-   * (answers.ts). Returns null for the first attempt with its number: then execute the command and
-   * call keep(). The attempt confirms the answers below its oldest number.
+   * Returns the stored reply to this attempt, in the format of answers.ts, or an error if it is no
+   * longer known. Returns null if this is the first attempt with its number, in which case the
+   * caller must execute the command and call keep(). An attempt `number:oldest` also confirms the
+   * held replies below `oldest`.
    */
   find(attempt: Args): string | null {
     const session = this.named(attempt);
@@ -166,7 +168,7 @@ export class Sessions {
     if (this.answersBytes > agreedLimits.onceBytesMax) this.makeRoom(session);
   }
 
-  /** Holds the answer to the same attempt until its client confirms it, unless it is nil. */
+  /** Also holds that attempt's reply until its client confirms it, unless the reply is nil. */
   hold(answer: string, nowMs: number): void {
     if (isNil(answer)) return;
     const session = this.current!;
@@ -177,8 +179,8 @@ export class Sessions {
   }
 
   /**
-   * Returns false if no further answer can be held. For space it releases the answers of sessions
-   * whose time is over, as their clients are idle or dead.
+   * Returns true if another reply can be held. To make space, it releases the replies of sessions
+   * that have held them for `onceHeldMs`, since those clients are idle or dead.
    */
   makeRoomToHold(nowMs: number): boolean {
     for (
@@ -192,7 +194,10 @@ export class Sessions {
     return true;
   }
 
-  /** An answer that came out of order is released with the one before it. */
+  /**
+   * Releases the held replies whose numbers are lower than `below`. It stops at the first one that
+   * isn't, so a reply that was logged out of order waits for the one ahead of it.
+   */
   private release(session: Linked, below: number): void {
     for (const [number, answer] of session.held) {
       if (number >= below) return;
@@ -225,7 +230,7 @@ export class Sessions {
     session.newest = number;
     if (number - discardedIn(session) > session.answers.length) this.fit(session, before);
     const { answers } = session;
-    // The elements for the new numbers may still hold the answers to older ones.
+    // The ring positions for the new numbers may still contain replies to older ones.
     for (let at = Math.max(before, number - answers.length) + 1; at <= number; at++) {
       const place = at & (answers.length - 1);
       const old = answers[place];
@@ -312,14 +317,14 @@ function mustHold({ held, heldSinceMs }: Session, nowMs: number): boolean {
   return held.size > 0 && nowMs - heldSinceMs < agreedLimits.onceHeldMs;
 }
 
-/**
- * Returns the highest discarded number: it is far behind the newest one, or its memory was needed.
- */
+/** Returns the highest number whose reply was discarded, either for its age or to free memory. */
 export function discardedIn({ newest, forgotten }: Pick<Session, 'newest' | 'forgotten'>): number {
   return Math.max(forgotten, newest - agreedLimits.onceAnswersMax);
 }
 
-/** Returns the length of `answers` for all numbers that are not discarded. */
+/**
+ * Returns the length that `answers` needs: the count of kept numbers, rounded up to a power of two.
+ */
 function placesFor(session: Session): number {
   const numbers = session.newest - discardedIn(session);
   return numbers === 0 ? 0 : 2 ** (32 - Math.clz32(numbers - 1));

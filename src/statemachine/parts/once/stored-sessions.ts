@@ -1,8 +1,10 @@
 /**
- * Converts sessions to chunks of a snapshot and back. A view contains the sessions as they were
- * when it was opened, because it copies a session before its first change. The text of a chunk has
- * one char per byte and consists of a line for each session, and for each of its answers a line
- * followed by the answer. The lines of held answers end with the time since which they are held.
+ * Stores sessions in snapshots, and restores them. A view is copy-on-write: it copies a session
+ * before its first change, and so shows the sessions as they were when it was opened.
+ *
+ * The chunks contain latin1 text. Each session starts with the line
+ * `session id secret newest forgotten`. Each of its replies is the line `number length`, followed
+ * by the reply itself. For a held reply, that line also ends with the session's `heldSinceMs`.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -23,7 +25,9 @@ export const storedSessions: StoredPart<Sessions> = {
 class SessionsView implements PartView, SessionWatcher {
   /** The number of sessions ever opened, and of those that still exist. */
   readonly summary: string | null;
-  /** The sessions still to be read, with a copy if they have changed, otherwise null. */
+  /**
+   * The sessions that are yet to be written, each with its copy if it has changed, or else null.
+   */
   private readonly kept: Map<Session, Session | null>;
   private readonly parts: Iterator<string, void, void>;
   private chunks = 0;

@@ -1,6 +1,6 @@
 /**
- * Converts the names of keys that clients have waited for to chunks of a snapshot and back: each
- * name after its length, from the oldest on.
+ * Stores the names of the keys that clients have blocked on in snapshots, and restores them. The
+ * names are written oldest first, each after its length and a space, as in `4 jobs6 emails`.
  */
 
 import { latin1Bytes } from '../../bytes/latin1.js';

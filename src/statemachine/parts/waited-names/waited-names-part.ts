@@ -1,6 +1,7 @@
 /**
- * The names of keys that clients have waited for, as a part of the state. The keyspace never evicts
- * these keys. Nodes log KEEP with such names, and HAND-OUT adds the keys of its command.
+ * Registers the names of the keys that clients have blocked on as a part of the state machine. Such
+ * keys are likely to be job queues, so they are never evicted. Nodes add names by logging KEEP, and
+ * HAND-OUT adds its command's keys.
  */
 
 import { Level } from '../../../levels.js';
