@@ -1,8 +1,12 @@
 /**
- * A filter as a sorted tree. Each item begins with a number of four bytes: 0 is the options, the
- * next ones are the layers, and from `firstBlock` on they are blocks with the bits, layer after
- * layer. Blocks of zeros are never stored, so a new layer takes no time. They count towards
- * maxmemory all the same, so a filter has its whole charge from the start, as in Redis.
+ * Stores a Bloom filter in a sorted tree. Each item starts with a four-byte number:
+ *
+ *   0                 the filter's options
+ *   1, 2, ...         one description per layer
+ *   firstBlock, ...   the blocks of bits, layer after layer
+ *
+ * All-zero blocks are never stored, so adding a layer is instant. They still count towards
+ * maxmemory, so a filter is charged in full from the start, as in Redis.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { copyBytes } from '../../bytes/byte-ranges.js';
@@ -20,7 +24,7 @@ export const blockBytes = 248;
 const firstBlock = 2 ** 16;
 const optionsBytes = 12;
 const rangeBytes = 8;
-/** The number of changed ranges that a listener gets as one name. */
+/** The maximum number of changed byte ranges in one report to the listener. */
 const rangesAtOnce = 4096;
 const stepsPerProbe = 4;
 
@@ -35,13 +39,13 @@ export function numberAt(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
 }
 
-/** A byte of a filter, by its layer and its place there. An offset counts through all layers. */
+/** Locates a byte within one layer. An "offset", in contrast, counts across all layers. */
 export interface Position {
   readonly layer: number;
   readonly at: number;
 }
 
-/** Returns the ranges of bytes in a name that a listener has got, as offset and length. */
+/** Decodes a name from reportChanges() into its byte ranges, as [offset, length] pairs. */
 export function* rangesIn(name: Uint8Array): Generator<readonly [number, number]> {
   for (let at = 0; at < name.length; at += rangeBytes) {
     yield [numberAt(name, at), numberAt(name, at + 4)];
@@ -57,7 +61,7 @@ export class BloomFilter extends Collection implements Shape {
   /** For each layer, the number of its first block and the offset of its first byte. */
   private blocks: number[] = [];
   private offsets: number[] = [];
-  /** The ranges of bytes that have changed and are not reported yet: offset, length, and so on. */
+  /** The changed byte ranges that haven't been reported yet, as flat offset and length pairs. */
   private changed: number[] = [];
   private readonly bits = new MemberBits();
   private readonly item = new Uint8Array(numberBytes + blockBytes);
@@ -115,7 +119,7 @@ export class BloomFilter extends Collection implements Shape {
     return tree.holds(item, 0, numberBytes);
   }
 
-  /** Stores `item` with this length after its number, at the position that find() has left. */
+  /** Stores `item`, with `length` bytes after its number, at the position that find() moved to. */
   private store(exists: boolean, length: number): void {
     const { item, tree } = this;
     if (exists) return tree.replace(item, 0, numberBytes + length);
@@ -123,14 +127,14 @@ export class BloomFilter extends Collection implements Shape {
     this.count++;
   }
 
-  /** Does the same for a block, whose charge the filter has already. */
+  /** Like store(), but keeps the charge unchanged, because blocks are charged with their layer. */
   private storeBlock(exists: boolean, length: number): void {
     const { charge } = this.tree;
     this.store(exists, length);
     this.tree.charge = charge;
   }
 
-  /** Gives a new filter its options and layers, or an existing one later counts and more layers. */
+  /** Initializes a new filter from a shape, or updates an existing one's counts and adds layers. */
   takeShape({ options, expansion, layers }: Shape): void {
     this.options = options;
     this.expansion = expansion;
@@ -168,7 +172,7 @@ export class BloomFilter extends Collection implements Shape {
     return false;
   }
 
-  /** Returns true if a command with this many items has looked at so many bits that it must end. */
+  /** Returns true if a command with this many items has exceeded its limit on probed bits. */
   isExhausted(items: number): boolean {
     const allowed = agreedLimits.bloomProbesBase + items * agreedLimits.bloomProbesPerItem;
     return this.probes > Math.min(allowed, agreedLimits.bloomProbesMax);
@@ -217,7 +221,7 @@ export class BloomFilter extends Collection implements Shape {
     this.setMembers(nth, layer.members + 1);
   }
 
-  /** Returns the number of the block with this byte of a layer. */
+  /** Returns the number of the block that contains byte `at` of layer `nth`. */
   blockAt(nth: number, at: number): number {
     return this.blocks[nth]! + Math.floor(at / blockBytes);
   }
@@ -230,7 +234,7 @@ export class BloomFilter extends Collection implements Shape {
     return exists;
   }
 
-  /** Moves to the first stored block from this number on, and returns how many items follow. */
+  /** Seeks to the first stored block at or after `number`. Returns how many items remain. */
   seekBlock(number: number): number {
     this.find(number);
     return this.tree.exists() ? this.count - this.tree.rank() : 0;
@@ -282,8 +286,8 @@ export class BloomFilter extends Collection implements Shape {
   }
 
   /**
-   * Tells the listener which bytes have changed. Many ranges make one name, because a value with
-   * too many changed names is sent as a whole.
+   * Reports the changed byte ranges to the listener, in place of a member's name. Many ranges are
+   * packed into one name, because a value with too many changed names is sent in full.
    */
   reportChanges(): void {
     const { changed, listener } = this;

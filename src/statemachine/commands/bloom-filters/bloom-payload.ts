@@ -1,4 +1,4 @@
-/** Filters in payloads of DUMP and RESTORE, with the fields that RedisBloom saves. */
+/** Converts filters to and from DUMP payloads, with the same fields that RedisBloom saves. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { Crc64 } from '../../bytes/crc64.js';
@@ -13,7 +13,7 @@ import { HeldBits, replyPieces } from './held-bits.js';
 import { isSound, type Layer, type Shape, sumOf } from './layers.js';
 
 export const bloomName = 'MBbloom--';
-/** The versions of the format, by what they added. Version 0 is from before the first release. */
+/** The RedisBloom encoding version that introduced each field. Version 0 was never released. */
 const Version = { sizes: 1, options: 2, expansion: 4 } as const;
 const formerExpansion = 2;
 
@@ -112,7 +112,10 @@ function checksumOf(bytes: Uint8Array): string {
   return Array.from(sum, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
-/** A filter cannot list its members. JSON describes its layers, and moves it as a payload. */
+/**
+ * A filter can't list its members, so its JSON form only describes the layers. Transferring a
+ * filter requires its DUMP payload.
+ */
 export const filterJson: JsonForm = {
   read: () => null,
   members(payload) {

@@ -1,4 +1,4 @@
-/** BF.EXISTS, BF.MEXISTS, BF.CARD, BF.INFO and BF.DEBUG. */
+/** Implements the Bloom filter reads: BF.EXISTS, BF.MEXISTS, BF.CARD, BF.INFO and BF.DEBUG. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
@@ -9,7 +9,7 @@ import { BloomFilter, bloomCode } from './bloom-filter.js';
 import { described, notFound, openFilter, tooManyProbes, wrongCount } from './filter-access.js';
 import { Option, type Shape, sumOf } from './layers.js';
 
-/** As in Redis, a key of another type has no items, and causes no error. */
+/** As in Redis, a key of another type is treated as an empty filter rather than as an error. */
 function exists(context: ReadContext, args: Args, reply: ReplySink, isMultiple: boolean): void {
   const { keyspace } = context;
   const slot = context.find(args, 1);
@@ -39,7 +39,7 @@ const [filterOverheadBytes, layerOverheadBytes] = [32, 64];
 const sizeOf = (shape: Shape) =>
   filterOverheadBytes + layerOverheadBytes * shape.layers.length + sumOf(shape, 'bytes');
 
-/** The fields of BF.INFO: the word that asks for one, its name, and its value. */
+/** The fields of BF.INFO: the option that selects each one, its label, and its value. */
 const facts: readonly (readonly [string, string, (shape: Shape) => number | null])[] = [
   ['CAPACITY', 'Capacity', (shape) => sumOf(shape, 'capacity')],
   ['SIZE', 'Size', sizeOf],

@@ -1,4 +1,4 @@
-/** The type of Bloom filters. */
+/** Defines the Bloom filter value type: its commands, payloads and JSON form. */
 
 import { Level } from '../../../levels.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
@@ -30,7 +30,7 @@ export const bloomType: ValueType = {
   level: Level.bloomFilters,
   commands: [...bloomWrites, ...bloomReads, ...chunkCommands],
   isQueue: false,
-  // Equal filters have equal items, so the digests of links take these as the members.
+  // Equal filters have equal tree items, so links use the items as members in their digests.
   openMembers: (keyspace, slot) => ({
     collection: open(keyspace, slot),
     strings: elements,

@@ -1,4 +1,6 @@
-/** BF.RESERVE, BF.ADD, BF.MADD and BF.INSERT. */
+/**
+ * Implements the commands that create and fill filters: BF.RESERVE, BF.ADD, BF.MADD and BF.INSERT.
+ */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { ApplyContext, KeyspaceSpec } from '../../specs/command-spec.js';
@@ -36,7 +38,7 @@ const defaults: Readonly<Options> = {
 };
 const capacityMax = 2 ** 30;
 const expansionMax = 32_768;
-/** Higher rates are taken as this one. */
+/** Higher error rates are capped at this value. */
 const errorRateMax = 0.25;
 
 const isRate = (rate: number) => rate > 0 && rate < 1;
@@ -115,7 +117,7 @@ function reserve(context: ApplyContext, args: Args, reply: ReplySink): void {
   });
 }
 
-/** Makes sure that the last layer can take a member. Returns the error, or null. */
+/** Adds a layer if the last one is full. Returns an error text, or null on success. */
 function makeSpace(context: ApplyContext, filter: BloomFilter): string | null {
   const { members, capacity } = filter.layers.at(-1)!;
   if (members < capacity) return null;
@@ -127,7 +129,9 @@ function makeSpace(context: ApplyContext, filter: BloomFilter): string | null {
   return refusal;
 }
 
-/** Returns for each item whether it is new. An error ends the results. */
+/**
+ * Adds the items, and returns whether each was new. It stops at an error, which is the last result.
+ */
 function addItems(
   context: ApplyContext,
   filter: BloomFilter,
@@ -172,7 +176,7 @@ function insert(
   });
 }
 
-/** Even with the most hashes, a command with this many arguments ends soon. */
+/** A command with at most this many arguments is fast, even with the maximum number of hashes. */
 const quickArgumentsMax = 100;
 
 const adding = {

@@ -1,9 +1,10 @@
 /**
- * BF.SCANDUMP and BF.LOADCHUNK, which move a filter in chunks. The first chunk is its header, with
- * the iterator 1. The iterator of each other chunk is one more than the offset of its end.
+ * Implements BF.SCANDUMP and BF.LOADCHUNK, which transfer a filter in chunks. The first chunk is
+ * the header, and has iterator 1. Every other chunk's iterator is its end offset plus one.
  *
- * Links send what has changed in a filter as one chunk with the iterator -1, which Redis does not
- * know: the header, and for each range its offset u32, its length u32 and its bytes.
+ * As an extension to Redis, links send a filter's changes as one chunk with iterator -1. It
+ * contains the header, followed by an offset (u32), a length (u32) and the bytes of each changed
+ * range.
  */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
@@ -23,7 +24,7 @@ import { HeldBits, replyPieces } from './held-bits.js';
 import { headerBytes, headerOf, type Shape, shapeIn } from './layers.js';
 
 const Chunk = { changes: -1, start: 0, header: 1 } as const;
-/** The length of the chunks of Redis 8. */
+/** The chunk size that Redis 8 uses. */
 const chunkBytesMax = 16 * 2 ** 20;
 const rangeHeadBytes = 8;
 const badData = 'ERR received bad data';
@@ -51,7 +52,7 @@ function scanDump(context: ReadContext, args: Args, reply: ReplySink): void {
   replyPieces(bits, length, bits.pieces(block, position.at % blockBytes, length), reply);
 }
 
-/** Each of these three returns the error, or null. After an error nothing has changed. */
+/** Like loadBits() and loadChanges(), returns null, or an error text without changing anything. */
 function loadHeader(context: ApplyContext, filter: BloomFilter, chunk: Uint8Array): string | null {
   const shape = shapeIn(chunk);
   if (shape === null || chunk.length !== headerBytes(shape.layers.length)) return badData;
@@ -83,7 +84,7 @@ function loadChanges(context: ApplyContext, filter: BloomFilter, chunk: Uint8Arr
   return null;
 }
 
-/** Returns true if only the numbers of members and further layers distinguish the two. */
+/** Returns true if `later` differs from `earlier` only in its member counts and extra layers. */
 function isLaterState(later: Shape, earlier: Shape): boolean {
   const [one, other] = [later, earlier].map((shape) => {
     const layers = shape.layers.slice(0, earlier.layers.length);
@@ -92,7 +93,7 @@ function isLaterState(later: Shape, earlier: Shape): boolean {
   return one.length === other.length && one.every((byte, at) => byte === other[at]);
 }
 
-/** Returns the offsets and bytes after the header, or null unless each range is in one layer. */
+/** Parses the ranges after the header. Returns null if one is malformed or spans two layers. */
 function rangesOf({ layers }: Shape, chunk: Uint8Array): (readonly [number, Uint8Array])[] | null {
   let sum = 0;
   const ends = layers.map(({ bytes }) => {
@@ -134,7 +135,7 @@ export const changedChunks: MemberCommands = {
   commandsFor(keyspace, slot, names) {
     const filter = keyspace.collection(BloomFilter);
     keyspace.openTree(slot, filter);
-    // The key may hold another filter by now. That one is sent as a whole afterwards.
+    // Skip ranges that don't fit. The key then holds a new filter, which is sent in full later.
     const ranges = names
       .flatMap((name) => [...rangesIn(name)])
       .flatMap(([offset, length]) => {
@@ -180,7 +181,7 @@ export const chunkCommands: readonly KeyspaceSpec[] = [
     4,
     {
       ...describedWrite,
-      // Each range of a few bytes may be the first one of its block.
+      // In the worst case, each tiny range allocates a whole new block.
       unpackedGrowth: () => blockBytes / rangeHeadBytes,
       complexity,
       summary: 'Restores a Bloom filter from a chunk of BF.SCANDUMP.',

@@ -1,4 +1,4 @@
-/** What the commands for filters share: how they are described, and how they change a filter. */
+/** Shared helpers that the Bloom filter commands use to open, change and grow a filter. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -22,7 +22,7 @@ export const described = { group: 'bf', level: Level.bloomFilters, since: '8.0.0
 export const describedWrite = {
   ...described,
   flags: ['denyoom'],
-  // Each bit of a member may be the first one of its block.
+  // In the worst case, each bit that a member sets allocates a whole new block.
   unpackedGrowth: (_context: ReadContext, args: Args) =>
     Math.min(agreedLimits.bloomBytesMax, args.count * agreedLimits.bloomHashesMax * blockBytes) /
       args.byteLength +
@@ -55,7 +55,7 @@ export function changeFilter(
   change: (filter: BloomFilter) => boolean,
 ): void {
   changeTree(context, args, reply, kind, context.keyspace.collection(BloomFilter), (filter) => {
-    // A change without names stands for the whole value.
+    // A change that reports no ranges means that the whole value changed, as for a new filter.
     if (filter.layers.length === 0) filter.listener = null;
     const isChanged = change(filter);
     reply.worked?.(filter.steps);
@@ -65,7 +65,7 @@ export function changeFilter(
   });
 }
 
-/** Returns the error if the filter cannot have these layers in addition, or null. */
+/** Returns an error text if adding these layers would exceed a size or memory limit, or null. */
 export function growthRefusal(
   { keyspace }: ApplyContext,
   filter: BloomFilter,
@@ -77,6 +77,6 @@ export function growthRefusal(
   const more = layers.reduce((sum, layer) => sum + chargeOfLayer(layer), 0);
   if (maxmemory === 0 || more === 0) return null;
   if (filter.tree.charge + more > maxmemory) return keyspace.budget.noteLimit(largerThanMemory);
-  // Evicting all other keys would be in vain.
+  // Refuse if the layers wouldn't fit even after evicting every unprotected key.
   return policy !== 'noeviction' && protectedBytes + more > maxmemory ? fullText(keyspace) : null;
 }

@@ -1,4 +1,4 @@
-/** Replies with the bits of a filter, in pieces, as they were at the time of the command. */
+/** Streams a filter's bits in pieces, as they were when the command ran. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
@@ -11,12 +11,12 @@ const blocksAtOnce = Math.floor(agreedLimits.streamedPieceBytes / blockBytes);
 export class HeldBits {
   readonly held: HeldTree;
 
-  /** Keeps the blocks from this number on readable. Pass the object to replyPieces(). */
+  /** Preserves the blocks from `firstBlock` onward. Pass this object to replyPieces(). */
   constructor(keyspace: StreamedView, filter: BloomFilter, firstBlock: number) {
     this.held = keyspace.holdTree(filter.tree, filter.seekBlock(firstBlock));
   }
 
-  /** Yields `length` bytes of one layer, from place `at` of a block on. Ask for them in order. */
+  /** Yields `length` bytes of one layer, from byte `at` of a block. Calls must move forward. */
   *pieces(firstBlock: number, at: number, length: number): Generator<Uint8Array> {
     const { held } = this;
     const end = at + length;

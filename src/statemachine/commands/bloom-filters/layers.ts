@@ -1,16 +1,16 @@
 /**
- * The description of a filter without its bits: its options and its layers. When a layer is full,
- * a larger one with half its error rate follows. The sizes are those of Redis, and only exact
- * operations compute them, so that they are equal on all nodes.
+ * Describes a scalable Bloom filter apart from its bits: its options and layers. When a layer is
+ * full, another is added with `expansion` times the capacity and half the error rate. The sizes
+ * follow Redis, and are computed with deterministic arithmetic so that all nodes agree.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { log } from '../../lua/elementary.js';
 
 /** The options of a filter, with the numbers that they have in payloads. */
 export const Option = {
-  /** Without it the number of bits is a power of two, as RedisBloom chose it until 2020. */
+  /** If unset, the number of bits is rounded up to a power of two, as in RedisBloom until 2020. */
   exactSize: 1,
-  /** Without it members have hashes of 32 bits, as in the first versions of RedisBloom. */
+  /** If unset, members have 32-bit hashes, as in the first versions of RedisBloom. */
   wideHashes: 4,
   nonScaling: 8,
 } as const;
@@ -41,8 +41,9 @@ export interface Shape {
 const ln2 = 0.693147180559945;
 const ln2Squared = 0.480453013918201;
 /**
- * With the size of Redis, a full layer has slightly more false positives than its rate. A filter
- * that can grow begins at half of its rate; one that cannot gets this many more bits per member.
+ * With Redis's sizing, a full layer slightly exceeds its error rate. A scaling filter has a margin
+ * because it starts at half its rate. A non-scaling one gets this many extra bits per member
+ * instead.
  */
 const spareBits = 0.5;
 const wordBits = 64;
@@ -89,7 +90,7 @@ export function sumOf({ layers }: Shape, field: 'capacity' | 'bytes' | 'members'
   return sum;
 }
 
-/** Returns true if a description from outside can be used. `members` is its own total. */
+/** Validates a shape from a payload or chunk. `members` is the total that the source claims. */
 export function isSound(shape: Shape, members: number): boolean {
   const { options, expansion, layers } = shape;
   const isKnown = options >= 0 && options <= allOptions && (options & ~allOptions) === 0;
@@ -121,7 +122,7 @@ function isSoundLayer(layer: Layer): boolean {
 
 const isWithin = (value: number, least: number, most: number) => value >= least && value <= most;
 
-/** The length of a layer in the first chunk of BF.SCANDUMP, and of what comes before the layers. */
+/** The sizes in BF.SCANDUMP's header: one layer's description, and the fields before the layers. */
 export const layerBytes = 53;
 export const headBytes = 20;
 
@@ -144,7 +145,7 @@ export function writeLayer(view: DataView, at: number, layer: Layer): void {
   view.setUint8(at + 52, layer.power);
 }
 
-/** The layer has no bytes if its numbers of bytes and of bits do not agree. */
+/** Decodes a layer. If its byte and bit counts disagree, `bytes` is 0, so isSound() rejects it. */
 export function layerAt(view: DataView, at: number): Layer {
   const bytes = wideAt(view, at);
   return {

@@ -1,6 +1,6 @@
 /**
- * Finds the bits of a member, as Redis does. A member has two hashes, and its bit number n is the
- * first plus n times the second, in 64 bits, modulo the bits of the layer.
+ * Finds a member's bits by double hashing, exactly as Redis does. Bit n is (hash1 + n * hash2) in
+ * 64-bit arithmetic, modulo the number of bits in the layer.
  */
 import { MurmurHash, murmurHash32 } from '../../bytes/murmur-hash.js';
 
@@ -43,7 +43,7 @@ export class MemberBits {
     const sum = low + words[3]!;
     words[4] = high + words[2]! + (sum >= wordRange ? 1 : 0);
     words[5] = sum;
-    // In steps of 16 bits the numbers stay exact.
+    // Reduce 16 bits at a time, so that the intermediate values stay below 2^53.
     const rest = ((high % bits) * 65_536 + (low >>> 16)) % bits;
     return (rest * 65_536 + (low & 0xffff)) % bits;
   }
