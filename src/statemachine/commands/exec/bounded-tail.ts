@@ -1,6 +1,7 @@
 /**
- * Finds the last commands of a transaction that cannot run away, and so need no limit and no undo.
- * Most transactions have no others. These lists decide results, so they change only with a level.
+ * Finds a transaction's bounded tail: the final run of commands whose cost is bounded, so that they
+ * need neither limits nor an undo log. Most transactions consist only of such commands. The lists
+ * here affect results, so changing them requires a new level.
  */
 
 import type { Args } from '../../../resp/args.js';
@@ -14,8 +15,8 @@ import { nameNeedsSpace } from '../keys.js';
 import { type CommandOf, isLiteral, readQueued } from '../transaction.js';
 
 /**
- * A tail may have this weight. The unit is a value that is returned, of which a reply holds at most
- * 16 KiB, because a larger one is streamed.
+ * The maximum total weight of a tail. One unit is one returned value, which takes at most 16 KiB of
+ * the reply, because larger values are streamed.
  */
 const weightMax = 1024;
 const rangeWeight = 16;
@@ -31,7 +32,7 @@ function hasWord(args: Args, from: number, ...words: readonly string[]): boolean
   return false;
 }
 
-/** No command in these lists may ask the budget for admission. */
+/** The bounded commands and their weights. None of them may call `budget.admits()`. */
 const lists: readonly (readonly [names: string, weigh: Weigh])[] = [
   // Their arguments bound their work and their replies.
   [
@@ -58,7 +59,7 @@ const lists: readonly (readonly [names: string, weigh: Weigh])[] = [
      zrevrangebylex xrange xrevrange`,
     () => rangeWeight,
   ],
-  // Each may visit or copy all data once.
+  // Each of these may make one pass over all the data.
   ['rename renamenx move lrem linsert lmove rpoplpush swapdb flushdb flushall', () => passWeight],
 ];
 
@@ -66,7 +67,7 @@ export const boundedCommands: ReadonlyMap<string, Weigh> = new Map(
   lists.flatMap(([names, weigh]) => names.split(/\s+/).map((name) => [name, weigh] as const)),
 );
 
-/** The same by opcode, which is faster to look up. It is filled on demand. */
+/** A lazily filled copy of `boundedCommands` that is indexed by opcode, for faster lookups. */
 const weighers: (Weigh | undefined)[] = [];
 const weighUnbounded: Weigh = () => unbounded;
 
@@ -75,15 +76,15 @@ function weigherOf(spec: KeyspaceSpec): Weigh {
   return weighers[spec.opcode]!;
 }
 
-/** These bring a value or a member to another key. */
+/** Commands that move a value or a member to another key. */
 const moving: ReadonlySet<string> = new Set(
   'rename renamenx move lmove rpoplpush smove'.split(' '),
 );
 
 export class BoundedTail {
-  /** The argument of EXEC with which the tail begins. */
+  /** The index of the EXEC argument where the tail begins. */
   readonly start: number;
-  /** Number and total length of the arguments of its writes. */
+  /** The number and total length of the arguments of the tail's writes. */
   private count = 0;
   private bytes = 0;
   private adds = false;
@@ -110,7 +111,7 @@ export class BoundedTail {
     this.start = index + 1;
   }
 
-  /** Returns true if the memory admits all writes of the tail now, as if they were one command. */
+  /** Returns true if there is memory for all of the tail's writes, checked as a single command. */
   fits(context: ApplyContext): boolean {
     const { bytes } = this;
     if (!admitsTogether(context, this.count, bytes, this.adds)) return false;
@@ -124,7 +125,7 @@ export class BoundedTail {
     const { args, queued } = this;
     const { keyspace } = context;
     const moved = new Set<number>();
-    // Any key may get all arguments, and all that has been moved so far.
+    // Assume the worst: any key may grow by all the arguments, plus everything moved so far.
     let gained = this.bytes;
     for (let index = this.start; index < args.count; index++) {
       if (isLiteral(args, index)) continue;

@@ -1,4 +1,6 @@
-/** The two forms of EXEC, and what they check before any of their commands runs. */
+/**
+ * Defines the logged and read-only forms of EXEC, and the checks before any queued command runs.
+ */
 
 import { firstLevel } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -71,7 +73,7 @@ export function makeExecReadSpec(
   };
 }
 
-/** A transaction with a write that a part of the state refuses is refused as a whole. */
+/** Returns an error text if a part's WriteGuard refuses any write, which fails the transaction. */
 function refusalOfParts(
   { parts, level }: ApplyContext,
   args: Args,
@@ -86,7 +88,7 @@ function refusalOfParts(
   return refusal;
 }
 
-/** All keys of a transaction must have one slot, which this shard serves. */
+/** Returns an error text unless all keys are in one hash slot, and this shard serves it. */
 function refusalOfShard(
   { keyspace }: ReadContext,
   args: Args,

@@ -1,6 +1,6 @@
 /**
- * Runs the commands of one EXEC, all or none. Up to the last one that a limit may stop, they run on
- * trial: their changes can be undone, and their replies are held back. The rest needs neither.
+ * Runs the commands of one EXEC atomically. Up to the last command that could hit a limit, they run
+ * on trial: their changes can be undone, and their replies are held back. The rest run directly.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -27,7 +27,7 @@ export function discardedText(cause: string): string {
 
 export class TransactionRun {
   private readonly queued = new Args(queuedCount);
-  /** The argument of EXEC with the next command. */
+  /** The index of the EXEC argument that holds the next command. */
   private next = 2;
 
   /** `writes` is the same context, or null if only this node runs the transaction, as a read. */
@@ -46,12 +46,14 @@ export class TransactionRun {
       if (isAtomic) this.runAtomically(reply);
       else this.runOneByOne(reply);
     } finally {
-      // A node survives an exception in a read, and must then count as the others do.
+      // A node survives an exception in a read, and its budget must then still match the others'.
       keyspace.budget.endTransaction();
     }
   }
 
-  /** Below `Level.transactionUndo`, a command at a limit fails alone. */
+  /**
+   * Below `Level.transactionUndo`, a command that hits a limit fails without undoing the others.
+   */
   private runOneByOne(reply: ReplySink): void {
     const { args, context } = this;
     reply.array(args.count - 2);
@@ -81,7 +83,9 @@ export class TransactionRun {
     return this.next === tail.start && (this.writes === null || tail.fits(this.writes));
   }
 
-  /** Runs commands until the rest is certain. Returns the error of a limit after undoing them. */
+  /**
+   * Runs commands until isCertain(). If one hits a limit, undoes them all and returns its error.
+   */
   private runOnTrial(tail: BoundedTail, reply: ReplySink): string | null {
     const { writes } = this;
     const held = new HeldReply({
