@@ -1,4 +1,4 @@
-/** Distances on the surface of the earth, and the areas in which GEOSEARCH searches. */
+/** Computes distances on the earth's surface, and tests whether a position is in a search area. */
 import type { Position } from './geo-hash.js';
 import { asin, cos, sin } from './trigonometry.js';
 
@@ -8,7 +8,7 @@ const perDegree = Math.PI / 180;
 
 export const radians = (degrees: number) => degrees * perDegree;
 export const degrees = (angle: number) => angle / perDegree;
-/** Returns the angle, in degrees, of a distance along a great circle. */
+/** Converts a distance along a great circle to an angle in degrees. */
 export const angleOf = (metres: number) => degrees(metres / earthRadius);
 
 function latitudeDistance(one: number, other: number): number {
@@ -38,11 +38,11 @@ export interface Area {
   readonly halfWidth: number;
   readonly halfHeight: number;
   readonly isCircle: boolean;
-  /** If it is set, this is the area, and the circle only says how large it is. */
+  /** If set, the polygon is the search area, and the circle only gives its approximate size. */
   readonly polygon?: { readonly vertices: readonly Position[]; readonly bounds: Bounds };
 }
 
-/** Returns true if a line from the position to the east crosses an odd number of edges. */
+/** Tests by ray casting: a point is inside if a ray going east crosses an odd number of edges. */
 function isInside(vertices: readonly Position[], { longitude, latitude }: Position): boolean {
   let isOdd = false;
   let before = vertices.at(-1)!;
@@ -63,7 +63,7 @@ export function distanceWithin(area: Area, position: Position): number | null {
   if (polygon !== undefined) {
     return isInside(polygon.vertices, position) ? distanceBetween(center, position) : null;
   }
-  // This needs no trigonometry, and excludes many positions. For a circle it may not be too strict.
+  // This cheap test excludes many positions. For a circle, it leaves a margin for rounding.
   const heightMax = isCircle ? halfHeight * (1 + 1e-12) : halfHeight;
   if (latitudeDistance(position.latitude, center.latitude) > heightMax) return null;
   if (isCircle) {

@@ -1,10 +1,10 @@
-/** Parses positions, distances and units in the commands for positions. */
+/** Parses and formats the coordinates, distances and units of the GEO commands. */
 import type { Args } from '../../../resp/args.js';
 import { fixed } from '../../lua/numbers.js';
 import { notAFloat, parseScore } from '../sorted-sets/scores.js';
 import { latitudeMax, longitudeMax, type Position } from './geo-hash.js';
 
-/** Metres by the name of the unit. */
+/** Each distance unit's name and its length in metres. */
 export const distanceUnits: readonly (readonly [name: string, metres: number])[] = [
   ['M', 1],
   ['KM', 1000],
@@ -39,7 +39,7 @@ function sixDecimals(value: number): string {
 }
 
 export interface Size {
-  /** Half of the width and the height, or twice the radius, in the unit. */
+  /** The full width and height in the given unit. For a circle, both are the diameter. */
   readonly width: number;
   readonly height: number;
   readonly isCircle: boolean;

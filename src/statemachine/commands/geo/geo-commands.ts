@@ -1,4 +1,4 @@
-/** The commands for positions, which are members of sorted sets with special scores. */
+/** Implements the GEO commands, which store positions in a sorted set with geohashes as scores. */
 
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -44,7 +44,7 @@ import {
   storedAt,
 } from './search-options.js';
 
-/** Searches among more members are done in pieces. */
+/** A search with more candidates than this is streamed in steps. */
 const fewMembers = 1000;
 
 /** Parses the options of GEOADD. Three arguments follow for each member. */
@@ -88,7 +88,7 @@ function memberScore(set: SortedSetItems | null, args: Args, index: number): num
   return set?.score(args.bytes, args.start(index), args.end(index)) ?? Number.NaN;
 }
 
-/** GEOPOS and GEOHASH reply with something for each member. */
+/** Creates a read that replies once per requested member, for GEOPOS and GEOHASH. */
 function each(
   present: (score: number, reply: ReplySink) => void,
   absent: (reply: ReplySink) => void,

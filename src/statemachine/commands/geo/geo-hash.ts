@@ -1,12 +1,13 @@
 /**
- * Positions as scores, as in Redis: longitude and latitude are numbers of 26 bits, which take turns
- * in a score of 52 bits. So members that are near each other usually have similar scores.
+ * Converts between positions and geohashes. As in Redis, longitude and latitude each become a
+ * 26-bit number, and their bits are interleaved into a 52-bit score (a Z-order curve). Nearby
+ * positions therefore usually have similar scores.
  */
 
 export const longitudeMax = 180;
 /** The Mercator projection ends here. */
 export const latitudeMax = 85.05112878;
-/** Number of bits for each of the two in a score. */
+/** The number of bits per coordinate in a score. */
 export const scoreBits = 26;
 
 const wordRange = 2 ** 32;
@@ -25,7 +26,7 @@ function spread(value: number): number {
   return (bits | (bits << 1)) & 0x55555555;
 }
 
-/** Returns every second bit of 32, from the lowest one on. */
+/** Reverses spread(): packs bits 0, 2, 4, ... of a 32-bit value into 16 bits. */
 function gather(value: number): number {
   let bits = value & 0x55555555;
   bits = (bits | (bits >>> 1)) & 0x33333333;
@@ -34,7 +35,7 @@ function gather(value: number): number {
   return (bits | (bits >>> 8)) & 0xffff;
 }
 
-/** Combines two numbers, with the bits of `even` in the lower places. */
+/** Interleaves two numbers: `even` supplies bits 0, 2, 4, ... and `odd` supplies 1, 3, 5, ... */
 export function interleave(even: number, odd: number): number {
   const half = (shift: number) => (spread(even >>> shift) | (spread(odd >>> shift) << 1)) >>> 0;
   return half(16) * wordRange + half(0);
@@ -52,7 +53,7 @@ export function scoreOf({ longitude, latitude }: Position): number {
   );
 }
 
-/** Converts a score to 64 bits as C does. Scores that are no positions are possible, too. */
+/** Casts a score to a 64-bit integer as C does. ZADD can store scores that aren't geohashes. */
 function wordsOf(score: number): readonly [high: number, low: number] {
   if (score >= 0 && score < 2 ** 53)
     return [Math.floor(score / wordRange), Math.floor(score) >>> 0];
@@ -62,7 +63,7 @@ function wordsOf(score: number): readonly [high: number, low: number] {
   return [Number(bits >> 32n), Number(bits & 0xffffffffn)];
 }
 
-/** Returns the start or the end of a part of the range from -max to max. */
+/** Returns a cell's lower edge, when the range from -max to max is divided into 2^bits cells. */
 export function edgeOf(cell: number, max: number, bits: number): number {
   return -max + (cell / 2 ** bits) * (2 * max);
 }
@@ -85,8 +86,8 @@ const standardLatitudeMax = 90;
 const textDigits = 10;
 
 /**
- * Returns the position in the format of geohash.org, which has another range of latitudes. As in
- * Redis, the last digit is always 0.
+ * Returns the standard geohash string, whose latitudes span ±90° rather than the Mercator range. As
+ * in Redis, the last digit is always 0.
  */
 export function geohashText({ longitude, latitude }: Position): string {
   const bits = BigInt(

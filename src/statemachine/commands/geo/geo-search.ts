@@ -17,13 +17,13 @@ import type { SearchOptions } from './search-options.js';
 /** Number of members whose distances are computed in one step. */
 const stepMembers = 4096;
 const distanceSteps = 20;
-/** Steps for sorting a member that was found, and for storing it. */
+/** The budget steps charged for sorting and storing one matching member. */
 const foundSteps = 30;
-/** Number of edges of a polygon that take as long as one distance. */
+/** Testing this many polygon edges costs about as much as computing one distance. */
 const verticesPerDistance = 100;
-/** Approximate memory of a waiting reply in addition to the data that it holds. */
+/** The approximate memory of a pending streamed reply, excluding the data that it holds. */
 const overheadBytes = 1000;
-/** Memory of the distance, the score and the place of a member in the order. */
+/** The memory per match for its distance, score and sort index. */
 const foundBytes = 24;
 /** Approximate length of the distance, the score and the position in a reply. */
 const detailBytes = 60;
@@ -33,7 +33,7 @@ export class GeoSearch {
   /** The distance from the centre in metres, and the score, of each member. */
   readonly distances: number[] = [];
   readonly scores: number[] = [];
-  /** The numbers of the members in the order of the reply. */
+  /** The members' indexes, in reply order. */
   order: Uint32Array = new Uint32Array(0);
   /** Number of members that may have to be read. */
   readonly candidates: number;
@@ -66,7 +66,7 @@ export class GeoSearch {
     return held + this.members.byteLength + foundBytes * this.members.count;
   }
 
-  /** Each yield is the end of a step. */
+  /** Runs the search and sorts the matches, yielding after each step. */
   *run(): Generator<void, void> {
     const { count, order } = this.options;
     try {
@@ -180,7 +180,7 @@ export class FoundMembers implements StreamedReply {
   }
 }
 
-/** Scores that are no positions can be larger than exact integers. */
+/** Truncates a score to an integer. A score that isn't a geohash may need a BigInt. */
 function wholeScore(score: number): number | bigint {
   const whole = Math.trunc(score) + 0;
   return Number.isSafeInteger(whole) ? whole : BigInt.asIntN(64, BigInt(whole));

@@ -1,4 +1,6 @@
-/** The area of GEOSEARCH with BYPOLYGON. As in Valkey, its edges are straight lines on a map. */
+/**
+ * Parses the area for GEOSEARCH BYPOLYGON. As in Valkey, edges are straight lines on a flat map.
+ */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import { atan2 } from '../../lua/elementary.js';
@@ -28,7 +30,7 @@ export function verticesAt(args: Args, index: number): readonly Position[] | str
   return vertices;
 }
 
-/** Returns the smallest circle around the centre of the vertices that contains their bounds. */
+/** Returns the polygon as an area, whose circle reaches the farthest corner of its bounding box. */
 export function areaOfPolygon(vertices: readonly Position[]): Area {
   const longitudes = vertices.map(({ longitude }) => longitude);
   const latitudes = vertices.map(({ latitude }) => latitude);
@@ -50,7 +52,7 @@ export function areaOfPolygon(vertices: readonly Position[]): Area {
   return { center, halfWidth: radius, halfHeight: radius, isCircle: true, polygon };
 }
 
-/** Returns the position above the mean of the vertices in space. */
+/** Returns the centroid: the mean of the vertices as 3D vectors, projected onto the surface. */
 function centerOf(vertices: readonly Position[]): Position {
   let [x, y, z] = [0, 0, 0];
   for (const { longitude, latitude } of vertices) {

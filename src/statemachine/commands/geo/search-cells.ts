@@ -1,6 +1,6 @@
 /**
- * Chooses the cells of the grid that contain an area: the one with its centre, and those around it
- * that the area reaches. The members of a cell have consecutive scores.
+ * Chooses the geohash cells that cover a search area: the cell containing its centre, and any of
+ * the eight neighbours that it reaches. Each cell corresponds to one contiguous range of scores.
  */
 import { type Area, angleOf, type Bounds, radians } from './distances.js';
 import { cellOf, edgeOf, interleave, latitudeMax, longitudeMax, scoreBits } from './geo-hash.js';
@@ -28,7 +28,7 @@ const around: readonly (readonly [eastward: number, northward: number])[] = [
   [-1, -1],
 ];
 
-/** Returns the number of bits of a grid in which 3 by 3 cells usually contain the area. */
+/** Returns the precision, in bits per coordinate, at which 3 by 3 cells usually cover the area. */
 function bitsFor(metres: number, latitude: number): number {
   if (metres === 0) return scoreBits;
   let bits = -1;
@@ -71,7 +71,7 @@ class Cell {
     );
   }
 
-  /** Returns a cell next to this one. The grid continues on its other side. */
+  /** Returns a neighbouring cell, wrapping around at the edges of the grid. */
   next(eastward: number, northward: number): Cell {
     const moved = (from: number, by: number) =>
       by === 0 ? from : (from + by + 2 ** this.bits) % 2 ** this.bits;

@@ -1,4 +1,4 @@
-/** The arguments of GEOSEARCH, GEORADIUS and their variants. */
+/** Parses the arguments of GEOSEARCH, GEORADIUS and their variants. */
 
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -10,20 +10,20 @@ import { boxAt, positionAt, radiusAt, type Size } from './geo-arguments.js';
 import { type Position, positionOf } from './geo-hash.js';
 import { areaOfPolygon, verticesAt } from './polygon.js';
 
-/** What the name of a command decides. */
+/** Describes how the syntax of one search command differs from the others. */
 export interface SearchForm {
   /** The name as Redis shows it in errors. */
   readonly name: string;
   /** Position of the argument with the key to search. */
   readonly source: 1 | 2;
-  /** The older commands have the centre and the radius in fixed arguments. */
+  /** How the centre is given. The GEORADIUS commands have it and the radius at fixed positions. */
   readonly center: 'options' | 'position' | 'member';
-  /** True for older commands with the options STORE and STOREDIST. */
+  /** True for the GEORADIUS commands that accept STORE and STOREDIST. */
   readonly mayStore: boolean;
 }
 
 export interface SearchOptions {
-  /** Null if there is no key to search, and then the arguments may not describe an area. */
+  /** The search area. It may be null if the key doesn't exist. */
   area: Area | null;
   /** The unit of distances, in metres. */
   unit: number;
@@ -33,9 +33,9 @@ export interface SearchOptions {
   order: 'none' | 'ascending' | 'descending';
   /** Maximum number of results; 0 means no limit. */
   count: number;
-  /** True if any members are enough, not the nearest ones. */
+  /** True for the ANY option, which stops at the first matches instead of finding the nearest. */
   takesAny: boolean;
-  /** Position of the argument with the key for the result; 0 means that it is returned. */
+  /** The index of the destination key's argument, or 0 if the result goes to the client. */
   storeAt: number;
   storesDistance: boolean;
 }
@@ -87,7 +87,7 @@ class OptionReader {
     return this.conflict();
   }
 
-  /** Reads the centre and the radius of the older commands. */
+  /** Reads the centre and radius of a GEORADIUS command. */
   private fixedArea(): string | null {
     const { args, form, set } = this;
     if (form.center === 'options' || (form.center === 'member' && set === null)) return null;
@@ -110,7 +110,10 @@ class OptionReader {
     return null;
   }
 
-  /** Reads an option that all commands have. Returns null if it is another one. */
+  /**
+   * Reads an option that all variants share. Returns 'found', an error text, or null if the
+   * argument isn't such an option.
+   */
   private commonOption(): string | null {
     const { args, at, options, form } = this;
     const left = args.count - at - 1;
@@ -193,7 +196,7 @@ class OptionReader {
         return `ERR exactly one of BYRADIUS and BYBOX can be specified for ${name}`;
     }
     if (takesAny && count === 0) return 'ERR the ANY argument requires COUNT argument';
-    // The first members in the order of the search would be of no use.
+    // COUNT without ANY means the nearest members, so it implies ascending order.
     if (count > 0 && order === 'none' && !takesAny) options.order = 'ascending';
     if (center !== null && size !== null) options.area = areaOf(center, size);
     if (vertices !== null && this.set !== null) options.area = areaOfPolygon(vertices);

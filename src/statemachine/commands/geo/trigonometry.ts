@@ -1,10 +1,10 @@
 /**
- * Sine, cosine and arcsine from basic operations only, so that all nodes get the same results.
- * Those of Math can differ between versions of Node.js, and those of lua/elementary.ts, which are
- * exact in every digit, take too long for thousands of points.
+ * Computes sine, cosine and arcsine with Taylor series, so that all nodes get identical results.
+ * The functions in Math can differ between Node.js versions, and those in lua/elementary.ts are
+ * correct to the last digit but too slow for thousands of points.
  */
 
-/** Pi as the sum of two numbers, for differences with small errors. */
+/** Pi, split into its nearest double and the remainder, to keep subtractions from it accurate. */
 const [pi, piRest] = [Math.PI, 1.2246467991473532e-16];
 
 /** The coefficients of the Taylor series, highest power first. */
@@ -22,7 +22,7 @@ const series = (first: number): readonly number[] => {
 const sineSeries = series(1);
 const cosineSeries = series(0);
 
-/** The same for the arcsine, with enough terms for numbers up to 0.5. */
+/** The arcsine's Taylor coefficients, with enough terms for inputs up to 0.5. */
 const arcsineSeries: readonly number[] = (() => {
   const found: number[] = [];
   let factor = 1;
@@ -43,7 +43,7 @@ function sum(coefficients: readonly number[], square: number): number {
 const smallSine = (value: number) => value + value * sum(sineSeries, value * value);
 const smallCosine = (value: number) => 1 + sum(cosineSeries, value * value);
 
-/** Brings a number between -pi and pi. */
+/** Reduces an angle to the range from -pi to pi. */
 function reduced(value: number): number {
   const turns = Math.round(value / (2 * pi));
   return turns === 0 ? value : value - turns * 2 * pi - turns * 2 * piRest;
