@@ -1,4 +1,4 @@
-/** The arguments that the commands for the expiry of fields have in common. */
+/** Parses and validates the arguments that the hash field expiry commands have in common. */
 
 import { Level } from '../../../levels.js';
 import { Args } from '../../../resp/args.js';
@@ -39,7 +39,7 @@ export interface OptionForm {
   readonly step: 1 | 2;
 }
 
-/** Returns the positions of FIELDS and of an option after the fields, or null if there is none. */
+/** Finds an option after the field list. Returns its index and that of FIELDS, or null. */
 function lateOptionIn(args: Args, { first, words, step }: OptionForm) {
   let fields = first;
   while (fields < args.count - 1 && !args.is(fields, 'FIELDS')) fields++;
@@ -49,7 +49,7 @@ function lateOptionIn(args: Args, { first, words, step }: OptionForm) {
   return isOption ? { fields, late } : null;
 }
 
-/** Returns the arguments with the options before FIELDS. Redis 8.8 also takes them afterwards. */
+/** Moves any options that follow the fields to before FIELDS. Redis 8.8 accepts either order. */
 export function withOptionsFirst(args: Args, form: OptionForm, level: number): Args {
   const found = level < Level.redis8Options ? null : lateOptionIn(args, form);
   if (found === null) return args;
@@ -69,8 +69,8 @@ export const levelOfOrder = (form: OptionForm) =>
   levelIf((args) => lateOptionIn(args, form) !== null);
 
 /**
- * Does the checks of a command in the order of Redis: first the type of the value, then the
- * arguments. Returns false after an error reply. Such a command has no check() of its own.
+ * Validates a command in Redis's order: the key's type first, and then the arguments. Sends an
+ * error reply and returns false on failure. Commands that use this have no check() of their own.
  */
 export function isValid(
   context: ReadContext,
@@ -85,8 +85,8 @@ export function isValid(
 }
 
 /**
- * Checks the time in an argument. Returns an error text or null. Without a context, relative times
- * that are only a little too long pass.
+ * Validates an expiry time, and returns an error text or null. Without a context, the current time
+ * is unknown, so a relative time that only overflows once it is added passes.
  */
 export function timeError(
   args: Args,
@@ -105,8 +105,8 @@ export function timeError(
 }
 
 /**
- * Returns the length of the longest value among the fields from argument `first` on. A field whose
- * deadline is added or removed moves, with its value, to new memory.
+ * Returns the length of the longest value among the fields from argument `first` onward. Adding or
+ * removing a field's deadline moves its value, so that much new memory may have to be prepared.
  */
 export function longestValue(context: ReadContext, args: Args, first: number): number {
   const { keyspace } = context;

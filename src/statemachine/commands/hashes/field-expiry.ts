@@ -1,4 +1,6 @@
-/** The commands that read and change when the fields of a hash expire: HEXPIRE, HTTL and others. */
+/**
+ * Implements HEXPIRE, HTTL, HPERSIST and their variants, which manage the expiry of hash fields.
+ */
 
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -47,7 +49,7 @@ function conditionOf(args: Args): Condition | null {
   return null;
 }
 
-/** Returns the argument that must be FIELDS. Redis 8.8 accepts a repeated condition. */
+/** Returns the index where FIELDS is expected. Redis 8.8 accepts a repeated condition. */
 function fieldsAt(args: Args, level: number): number {
   const condition = conditionOf(args);
   if (condition === null) return 3;
@@ -157,7 +159,7 @@ function ttlSpec(
 
 const left = ({ clockMs }: ReadContext, dueMs: number) => Math.max(0, dueMs - clockMs);
 const wallOf = ({ keyspace }: ReadContext, dueMs: number) => dueMs + keyspace.wallAheadMs;
-/** Redis rounds up the times of fields, and those of keys to the nearest second. */
+/** Redis rounds a field's TTL up, although it rounds a key's TTL to the nearest second. */
 const seconds = (ms: number) => Math.ceil(ms / 1000);
 
 function hpersist(context: ApplyContext, args: Args, reply: ReplySink): void {

@@ -1,4 +1,4 @@
-/** Hashes as payloads of DUMP and RESTORE, with the deadlines of their fields. */
+/** Converts hashes, including their fields' deadlines, to and from DUMP payloads. */
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { latin1Bytes } from '../../bytes/latin1.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -23,10 +23,12 @@ import type { ItemStrings } from '../../values/item-replies.js';
 import { Encoding, HashStrings, setString } from './hash-values.js';
 
 /**
- * The first byte of a payload: fields and values as strings, or together in one of the forms that
- * Redis has used for small hashes. The last five have a deadline for each field. `timed` and
- * `timedListpack` begin with the first deadline; the two before them come from release candidates
- * of Redis 7.4, the last one from Valkey.
+ * The RDB type bytes for hashes. `strings` lists each field and value separately, and the next
+ * three are Redis's compact encodings for small hashes. The last five store a deadline per field:
+ *
+ * - `timed` and `timedListpack` start with the earliest deadline.
+ * - `oldTimed` and `oldTimedListpack` come from the release candidates of Redis 7.4.
+ * - `ofValkey` is Valkey's format.
  */
 export const Kind = {
   strings: 4,
@@ -71,7 +73,7 @@ export function dumpHash(keyspace: StreamedView, hash: HashItems, reply: ReplySi
   replyPayload(keyspace.holdTree(tree, count), tree.charge, head, strings, reply);
 }
 
-/** The deadline, the field and the value in the items of a hash. */
+/** Extracts the deadline, field and value from each item of a hash. */
 class TimedStrings implements ItemStrings {
   readonly count = 3;
   readonly isPaired = false;
@@ -102,7 +104,7 @@ class TimedStrings implements ItemStrings {
     this.encoded = undefined;
     if (nth > 0) return this.strings.locate(nth - 1, bytes, start, end);
     const timeMs = wallTimeOf(deadlineIn(bytes, start + this.skipped, this.now), this.now);
-    // Redis writes how much later than the first deadline this one is, plus 1; 0 means none.
+    // Redis stores the offset from the earliest deadline plus 1, so that 0 can mean none.
     this.encoded = dumpedLength(timeMs === 0 ? 0 : timeMs - this.firstMs + 1);
   }
 }
@@ -117,7 +119,7 @@ function dumpPacked(keyspace: StreamedView, hash: HashItems, reply: ReplySink): 
   const now = nowOf(keyspace);
   const fields = fieldsOf(hash, now);
   const isTimed = hash.encoding === Encoding.listpackex;
-  // Redis expects the next field to expire first, and those without a deadline last.
+  // Redis expects the fields in order of expiry, followed by those without a deadline.
   const rank = ({ timeMs }: Field) => (timeMs === 0 ? DEADLINE_MAX_MS + 1 : timeMs);
   if (isTimed) fields.sort((one, other) => rank(one) - rank(other));
   const packed = listpackOf(
@@ -174,7 +176,7 @@ export function restoreFields(
   return isWhole;
 }
 
-/** Returns true if each field has a deadline, which may be none. */
+/** Returns true if the payload's format has room for a deadline on each field. */
 export const isTimed = ({ kind }: DumpReader) => kind >= Kind.oldTimed;
 
 /**
@@ -201,7 +203,7 @@ export function readFields(payload: DumpReader, add: AddField): boolean {
   }
 }
 
-/** Returns the hash in a payload as Valkey writes it, if fields expire. */
+/** Re-encodes a payload in Valkey's format for hashes with expiring fields. */
 export function payloadForValkey(payload: DumpReader): Uint8Array {
   const parts: Uint8Array[] = [];
   let count = 0;
@@ -214,7 +216,7 @@ export function payloadForValkey(payload: DumpReader): Uint8Array {
 
 const isTime = (timeMs: number) => timeMs >= 0 && timeMs <= DEADLINE_MAX_MS;
 
-/** `readTime` reads what precedes each field. */
+/** Reads fields that are stored as separate strings. `readTime` reads the deadline before each. */
 function readStrings(payload: DumpReader, add: AddField, readTime: () => number): boolean {
   for (let left = payload.length(); left !== 0; left--) {
     const timeMs = left < 0 ? -1 : readTime();

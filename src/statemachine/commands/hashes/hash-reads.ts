@@ -14,7 +14,7 @@ import { replyScan } from '../../values/tree-scan.js';
 import { Encoding, finds, HashStrings, openHash, replyValue } from './hash-values.js';
 
 const described = { group: 'hash', level: Level.hashes, since: '2.0.0' } as const;
-/** The keys of commands that return no part of the value. */
+/** The key spec for commands that only return facts about a hash, not its contents. */
 const keys = withKeyUses(oneKey, 'RO');
 
 function hget(context: ReadContext, args: Args, reply: ReplySink): void {

@@ -1,4 +1,4 @@
-/** The type of hashes, with its encodings in Redis and its format in DUMP and RESTORE. */
+/** Defines the hash value type: its commands, Redis encodings, payloads and JSON form. */
 
 import { Level } from '../../../levels.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';

@@ -1,4 +1,4 @@
-/** Helpers with which the commands for hashes find, read and change them. */
+/** Shared helpers that the hash commands use to open, read and change a hash. */
 
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
@@ -14,7 +14,7 @@ import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js
 /** The code of the type, as stored in the keyspace. */
 export const hashCode = 8;
 
-/** Collection.encoding of hashes, by the names of Redis. */
+/** The values of Collection.encoding for hashes, named as in OBJECT ENCODING. */
 export const Encoding = { listpack: 0, hashtable: 1, listpackex: 2 } as const;
 /** The defaults of hash-max-listpack-entries and hash-max-listpack-value in Redis. */
 const listpackFieldsMax = 512;
@@ -49,10 +49,10 @@ export function replyValue(
 }
 
 const growing: TreeKind = { code: hashCode, event: 'h', grows: true };
-/** The kind for commands that only remove fields. */
+/** The TreeKind for commands that don't add fields. */
 export const shrinking: TreeKind = { ...growing, grows: false };
 
-/** Collects the positions of the fields that a command changes; null if no listener needs them. */
+/** Collects the argument indexes of the changed fields, or is null if no listener needs them. */
 export type ChangedFields = number[] | null;
 
 /**
@@ -80,8 +80,8 @@ export function changeHash(
 }
 
 /**
- * Sets the field in an argument to the bytes from start to end. `deadline` (deadline.ts) has not
- * passed yet, or is 0 for none. Returns true if the field is new.
+ * Sets the field in argument `field` to the bytes from `start` to `end`. `deadline` (deadline.ts)
+ * must be in the future, or 0 for none. Returns true if the field is new.
  */
 export function setField(
   hash: HashItems,
@@ -103,7 +103,7 @@ export function setField(
   return isNew;
 }
 
-/** Does the same, but keeps the deadline of the field. */
+/** Like setField(), but keeps the field's current deadline. */
 export function updateField(
   hash: HashItems,
   args: Args,
@@ -116,7 +116,7 @@ export function updateField(
   chooseEncoding(hash, args.length(field), end - start);
 }
 
-/** Does the same as setField() for a field that is no argument. */
+/** Like setField(), but takes the field as bytes instead of as an argument index. */
 export function setString(
   hash: HashItems,
   field: Uint8Array,

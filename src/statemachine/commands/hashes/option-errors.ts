@@ -1,6 +1,6 @@
 /**
- * The errors of Redis 8.8 for HEXPIRE, HGETEX and HSETEX, whose options and fields may come in any
- * order. The first wrong argument decides the error.
+ * Reproduces Redis 8.8's argument errors for HEXPIRE, HGETEX and HSETEX, whose options and fields
+ * may come in any order. The first invalid argument determines the error.
  */
 import type { Args } from '../../../resp/args.js';
 import type { ReadContext } from '../../specs/command-spec.js';
@@ -13,10 +13,12 @@ const fieldCountMax = 2 ** 31 - 1;
 
 interface Grammar {
   readonly form: OptionForm;
-  /** Returns the error if only this number of arguments follows FIELDS, or null. */
+  /** Returns an error text if `left`, the number of arguments after FIELDS, is too small. */
   shortError(left: number): string | null;
   readonly countError: string;
-  /** Checks an option. Returns the number of its arguments with the word, or an error text. */
+  /**
+   * Checks an option. Returns how many arguments it spans, including its name, or an error text.
+   */
   option(word: string, at: number): number | string;
 }
 
@@ -64,7 +66,10 @@ export function conditionsError(args: Args, form: OptionForm): string | null {
   return error ?? (conditions.size > 1 ? 'ERR Multiple condition flags specified' : null);
 }
 
-/** Does the same for all arguments of HGETEX and HSETEX. `context` is that of timeError(). */
+/**
+ * Checks HGETEX's or HSETEX's arguments, and returns an error text or null. `context` is passed on
+ * to timeError().
+ */
 export function optionsError(
   args: Args,
   form: OptionForm,

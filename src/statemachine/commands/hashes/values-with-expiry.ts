@@ -1,4 +1,4 @@
-/** The commands that set, read or delete fields of a hash with their TTLs: HSETEX and others. */
+/** Implements HSETEX, HGETEX and HGETDEL, which combine field access with expiry or deletion. */
 
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -60,7 +60,7 @@ interface SetOptions {
   first: number;
 }
 
-/** Returns an error text if the arguments are invalid, as members below level 7 do. */
+/** Parses HSETEX's options, or returns the error text that clusters below level 7 use. */
 function setOptions(args: Args, level: number): SetOptions | string {
   const found: SetOptions = {
     ofKey: null,
@@ -152,11 +152,11 @@ function hsetex(context: ApplyContext, given: Args, reply: ReplySink): void {
     if (unit === null) return 'hset';
     return ['hset', isPast ? 'hdel' : 'hexpire'];
   });
-  // Redis creates the key and deletes it again.
+  // In this case Redis creates the key and deletes it again, so report the same events.
   if (isNewKey && isEmptied) context.notify('g', 'del', args, 1);
 }
 
-/** Returns the argument of HGETEX that must be FIELDS. */
+/** Returns the index where HGETEX's FIELDS argument is expected. */
 function readFieldsAt(args: Args): number {
   if (unitAt(args, 2) !== null) return 4;
   return args.is(2, 'PERSIST') ? 3 : 2;
