@@ -13,12 +13,12 @@ export function cardinalityOf(registers: Uint8Array): number {
   let sum = registerCount * tau((registerCount - counts[registerMax]!) / registerCount);
   for (let value = registerMax - 1; value >= 1; value--) sum = (sum + counts[value]!) * 0.5;
   sum += registerCount * sigma(counts[0]! / registerCount);
-  // All registers have a value that no element can cause.
+  // This only happens in a crafted value, where no register holds a value that PFADD can set.
   if (sum === 0) return 0;
   return Math.round((alpha * registerCount * registerCount) / sum);
 }
 
-/** The share of the registers that are still 0. */
+/** Ertl's sigma function, which corrects for the fraction of registers that are still 0. */
 function sigma(share: number): number {
   if (share === 1) return Number.POSITIVE_INFINITY;
   let [power, weight, sum, before] = [share, 1, share, Number.NaN];
@@ -31,7 +31,7 @@ function sigma(share: number): number {
   return sum;
 }
 
-/** The share of the registers that have the maximum value. */
+/** Ertl's tau function, which corrects for saturated registers. `share` is the unsaturated part. */
 function tau(share: number): number {
   if (share === 0 || share === 1) return 0;
   let [root, weight, sum, before] = [share, 1, 1 - share, Number.NaN];

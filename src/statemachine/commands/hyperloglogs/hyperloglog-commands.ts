@@ -1,4 +1,4 @@
-/** PFADD, PFCOUNT, PFMERGE and PFDEBUG. Their values are strings. */
+/** Implements PFADD, PFCOUNT, PFMERGE and PFDEBUG. As in Redis, a HyperLogLog is a string value. */
 
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -43,8 +43,8 @@ const wrongValue = 'WRONGTYPE Key is not a valid HyperLogLog string value.';
 const damaged = 'INVALIDOBJ Corrupted HLL object detected';
 
 /**
- * Returns a copy of the value in a slot, null without one, or undefined after an error reply if it
- * is something else.
+ * Returns a copy of a record's HyperLogLog, or null for ABSENT. If the value is anything else,
+ * sends an error reply and returns undefined.
  */
 function valueIn(
   context: ReadContext,
@@ -85,8 +85,8 @@ function pfadd(context: ApplyContext, args: Args, reply: ReplySink): void {
 }
 
 /**
- * Merges the values of all keys into `registers`. Returns null after an error reply, otherwise
- * whether one of them is dense.
+ * Merges every key's HyperLogLog into `registers`. Returns whether any of them is dense, or null
+ * after an error reply.
  */
 function mergeAll(
   context: ReadContext,
@@ -117,8 +117,8 @@ function countPresent(context: ReadContext, args: Args): number {
 }
 
 /**
- * Redis stores the result in the value. This command changes nothing, so that any node can answer
- * it, but uses what Redis has stored.
+ * Redis caches the cardinality in the value. We use that cache if it is valid, but never update it,
+ * so that PFCOUNT is a pure read that any node can answer.
  */
 function pfcount(context: ReadContext, args: Args, reply: ReplySink): void {
   if (args.count === 2) {
@@ -155,8 +155,8 @@ type Inspect = (
 ) => void;
 
 /**
- * Returns false after an error reply. Unlike in Redis there is an event, because near caches and
- * other copies contain the bytes that change.
+ * Converts the value to the dense encoding, or returns false after an error reply. Unlike Redis,
+ * this emits a keyspace event, because near caches and other copies hold the bytes that change.
  */
 const storeDense = (...[context, args, slot, value, reply]: Parameters<Inspect>): boolean => {
   const { keyspace } = context;

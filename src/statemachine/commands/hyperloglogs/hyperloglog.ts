@@ -25,7 +25,7 @@ export const registerCount = 2 ** 14;
 export const registerMax = 51;
 const registerBits = 6;
 const denseBytes = headBytes + (registerCount * registerBits) / 8;
-/** No HyperLogLog is longer, also in the sparse encoding. */
+/** An upper bound on a HyperLogLog's length, in either encoding. */
 export const hyperLogLogBytesMax = 2 * denseBytes;
 /** The default of hll-sparse-max-bytes in Redis. */
 const sparseBytesMax = 3000;
@@ -33,7 +33,7 @@ const sparseBytesMax = 3000;
 const shortZerosMax = 64;
 const sparseValueMax = 32;
 const valueRunMax = 4;
-/** Number of runs in which a change looks for equal neighbours to join. */
+/** After a change, at most this many runs are checked for an equal neighbour to merge with. */
 const joinedRunsMax = 5;
 
 const hashSeed = 0xadc83b19;
@@ -87,7 +87,7 @@ export class HyperLogLog {
     return new DataView(buffer, byteOffset, length).getBigUint64(cachedAt, true);
   }
 
-  /** Call after a change, as Redis does. */
+  /** Marks the cached cardinality as outdated. Call this after every change. */
   forgetCached(): void {
     this.bytes[outdatedAt]! |= outdatedFlag;
   }
@@ -96,7 +96,8 @@ export class HyperLogLog {
   add(bytes: Uint8Array, start: number, end: number): boolean | null {
     murmur.hash(bytes, start, end, hashSeed);
     const { high, low } = murmur;
-    // The register gets the position of the lowest bit that is set after the first 14 bits.
+    // The low 14 bits select the register. Its value is the 1-based position of the lowest set bit
+    // in the rest of the hash.
     const rest = (low >>> 14) | (high << 18);
     const position = rest === 0 ? 32 + lowestBit((high >>> 14) | (1 << 18)) : lowestBit(rest);
     return this.raise(low & (registerCount - 1), position + 1);
@@ -194,7 +195,7 @@ export class HyperLogLog {
     return runs.join(' ');
   }
 
-  /** Changes the encoding. Returns false if the value is damaged. */
+  /** Converts to the dense encoding. Returns false if the value is damaged. */
   makeDense(): boolean {
     if (this.isDense) return true;
     const registers = new Uint8Array(registerCount);
@@ -210,7 +211,8 @@ export class HyperLogLog {
   }
 
   /**
-   * Raises `registers`, of one byte each, to those of this value. Returns false if it is damaged.
+   * Sets each byte of `registers` to the maximum of itself and this value's register. Returns false
+   * if the value is damaged.
    */
   mergeInto(registers: Uint8Array): boolean {
     if (this.isDense) {
