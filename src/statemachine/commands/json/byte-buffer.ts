@@ -1,9 +1,9 @@
-/** Bytes that are appended one after the other. */
+/** A growable byte buffer, used to build packed values, pages and JSON text. */
 import { copyBytes } from '../../bytes/byte-ranges.js';
 
-/** Arrays up to this length are on the heap of V8, and are created many times faster. */
+/** V8 allocates typed arrays up to this size on its own heap, which is many times faster. */
 const FIRST_BYTES = 64;
-/** A buffer that is used again keeps at most this much memory. */
+/** A reused buffer retains at most this much memory. */
 const KEPT_BYTES = 64 * 1024;
 
 export class ByteBuffer {
@@ -45,7 +45,7 @@ export class ByteBuffer {
     return this.bytes.subarray(0, this.length);
   }
 
-  /** Returns the bytes for good, and empties the buffer. */
+  /** Returns the bytes, which the caller may keep, and empties the buffer. */
   take(): Uint8Array {
     const isLong = this.bytes.length > KEPT_BYTES;
     const taken = isLong ? this.view() : this.bytes.slice(0, this.length);

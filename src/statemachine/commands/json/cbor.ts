@@ -1,6 +1,6 @@
 /**
- * Reads the CBOR (RFC 8949) in which Redis stores documents from version 8.8 on. It has only the
- * values of JSON, with their lengths in front, and arrays of numbers of one type (RFC 8746).
+ * Parses the CBOR (RFC 8949) in which Redis 8.8 and later store documents. Only a subset is needed:
+ * JSON's values with definite lengths, and typed arrays of numbers (RFC 8746).
  */
 import { addDouble, addInteger, Tag } from './packed.js';
 import { Packer } from './packer.js';
@@ -8,7 +8,7 @@ import { isUtf8 } from './utf8.js';
 import { Refusal } from './work.js';
 
 const Major = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, tag: 6 } as const;
-/** The first bytes of the values that have no length. */
+/** Maps the one-byte CBOR values false, true and null to their packed tags. */
 const simpleTags: Readonly<Record<number, number>> = {
   244: Tag.false,
   245: Tag.true,
@@ -27,7 +27,7 @@ function halfOf(bits: number): number {
 
 const single = new DataView(new ArrayBuffer(4));
 
-/** The 16 bits are the high half of a single. */
+/** Decodes a bfloat16, which is the upper half of a 32-bit float. */
 function brainFloatOf(bits: number): number {
   single.setUint32(0, bits << 16);
   return single.getFloat32(0);
@@ -39,7 +39,7 @@ type NumberType = readonly [
   read: (view: DataView, at: number) => number | bigint,
 ];
 
-/** The types of arrays of numbers, by their tags. The last one is private to Redis. */
+/** The element types of typed arrays, by CBOR tag. The last tag is private to Redis. */
 const numberTypes = new Map<number, NumberType>([
   [64, [1, true, (view, at) => view.getUint8(at)]],
   [69, [2, true, (view, at) => view.getUint16(at, true)]],
@@ -87,7 +87,7 @@ class CborReader {
     return (this.bytes[this.at] ?? 0xff) >>> 5;
   }
 
-  /** Reads the head of a value, and returns its number. */
+  /** Reads a value's head and returns its argument, which is an integer, a length or a tag. */
   private head(): number | bigint {
     const { view } = this;
     const low = this.bytes[this.take(1)]! & 0x1f;

@@ -1,6 +1,7 @@
 /**
- * The change of one document by one command. If the command may still be refused after it has
- * begun, it changes a draft: a copy that shares its nodes with the document, and is dropped then.
+ * Applies one command's edits to one document, all or nothing. If the command could still be
+ * refused after its first edit, it works on a draft: a copy-on-write copy of the document, which is
+ * simply dropped on refusal.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
@@ -26,22 +27,22 @@ export interface ChangeOptions {
   readonly key: number;
   /** The length of the packed values that are added at each place. */
   readonly addedBytes: number;
-  /** True if there is one change, and its work does not depend on the arguments. */
+  /** True if the command makes a single edit of bounded cost, so it may not need a draft. */
   readonly isSimple: boolean;
 }
 
 export class Change {
   readonly editor: Editor;
-  /** True if the key is deleted in the end. */
+  /** Set this to delete the key when the change is stored. */
   removesKey = false;
   private readonly document: Document;
   private readonly paths: ChangedPaths | null;
-  /** The root of the stored tree if this is a draft of it, otherwise null. */
+  /** The original tree's root if this change works on a draft, or null otherwise. */
   private readonly stored: number | null = null;
   private readonly chargeBefore: number;
   private readonly deadline: number = 0;
 
-  /** `opened` is null if there is no such key. The document then begins as `null`. */
+  /** `opened` is null if the key doesn't exist, in which case the document starts as `null`. */
   constructor(
     private readonly call: WriteCall,
     private readonly opened: Opened | null,
@@ -87,8 +88,8 @@ export class Change {
   }
 
   /**
-   * Calls `edit` for each of these places that still exists when its turn comes. It must refuse
-   * before it changes anything.
+   * Calls `edit` for each place that earlier edits haven't removed. If `edit` throws a Refusal, it
+   * must do so before changing anything.
    */
   forEach(places: readonly Place[], edit: (place: Place, nth: number) => void): void {
     if (places.length === 1 && this.stored === null) edit(places[0]!, 0);
@@ -136,7 +137,7 @@ export class Change {
     else if (this.stored !== null) this.dropShared(tree.root, tree.charge - this.chargeBefore);
   }
 
-  /** `ownBytes` is about what the other tree does not share. */
+  /** Drops the draft or the original. `ownBytes` estimates the memory that only that tree uses. */
   private dropShared(root: number, ownBytes: number): void {
     this.call.context.keyspace.dropNodes(root, Math.max(0, ownBytes));
   }

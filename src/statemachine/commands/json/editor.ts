@@ -1,7 +1,7 @@
 /**
- * Changes a document. A change rewrites the page of the value, and those above it whose counts are
- * different afterwards. Each change makes all places invalid. New values are packed, and must not
- * be in the keyspace.
+ * Edits a paged document (see pages.ts). An edit rewrites the page that holds the value, and any
+ * ancestor pages whose counts change. Every edit invalidates all existing Place objects. New values
+ * must be packed, and must not point into keyspace memory.
  */
 import { equalBytes } from '../../bytes/byte-ranges.js';
 import type { DropNodes } from '../../keyspace/trees/item-tree.js';
@@ -27,12 +27,14 @@ import type { Work } from './work.js';
 
 const CHANGE_STEPS = 16;
 
-/** The new bytes of an entry, of the page around it, and of the references to its pages. */
+/** Scratch buffers for the new entries, the page that contains them, and the page references. */
 const entries = new ByteBuffer();
 const content = new ByteBuffer();
 const references = new ByteBuffer();
 
-/** Replaces the bytes from..to of a page, which are entries of `container`, by `entries`. */
+/**
+ * Describes replacing a page's bytes from..to, which are entries of `container`, with `entries`.
+ */
 interface Splice {
   /** Null if the bytes are the root. */
   readonly container: Place | null;
@@ -45,7 +47,7 @@ interface Splice {
 
 /** Receives each change before it is made (json-links.ts). */
 export interface EditListener {
-  /** The change is at the place, or at this step from it. */
+  /** The change affects `place`, or its child at `step`. json-links.ts explains the signs. */
   editing(sign: '=' | '-', place: Place, step?: Step): void;
 }
 
@@ -94,8 +96,8 @@ export class Editor extends Reader {
   }
 
   /**
-   * Removes a member or element, and the elements after it in its page, at most `most` in all.
-   * Returns their number.
+   * Removes a member or element, and the elements that follow it in the same page, up to `most` in
+   * total. Returns how many were removed.
    */
   remove(first: Place, most = 1): number {
     this.listener?.editing('-', first);
@@ -115,13 +117,13 @@ export class Editor extends Reader {
     this.document.tree.removeRange(rank, count, this.drop);
   }
 
-  /** In a packed container values stay packed, until the whole container gets pages. */
+  /** Values in a packed container stay packed, until the whole container is split into pages. */
   private addValues(isPacked: boolean, out: ByteBuffer, values: Uint8Array, rank: number): void {
     if (isPacked) out.add(values);
     else this.writer.addValues(out, values, 0, values.length, rank);
   }
 
-  /** No page has changed yet if `isPacked` is true. */
+  /** Applies a splice and propagates it to the root. If `isPacked`, no page has changed yet. */
   private splice(first: Splice, isPacked: boolean): void {
     let next: Splice | null = isPacked ? this.splicePacked(first) : first;
     while (next?.container) next = this.spliceLeaf(next, next.container);
@@ -130,7 +132,7 @@ export class Editor extends Reader {
     content.clear();
   }
 
-  /** Rewrites all packed containers around the entries, and returns the change of their page. */
+  /** Rewrites the enclosing packed containers. Returns the splice for the page that holds them. */
   private splicePacked({ container, page, from, to, added }: Splice): Splice {
     const { bytes } = page;
     const around: { place: Place; length: number; count: number }[] = [];
@@ -168,8 +170,8 @@ export class Editor extends Reader {
   }
 
   /**
-   * Rewrites a leaf of a container and the pages above it. Returns the change of its stub, which is
-   * then in `entries`, or null if that stays the same.
+   * Rewrites one of a container's leaves and the pages above it. Returns the splice that updates
+   * the container's stub, with the new stub in `entries`, or null if the stub is unchanged.
    */
   private spliceLeaf({ page: leaf, from, to, added }: Splice, container: Place): Splice | null {
     const holder = this.document.page(container.page.rank);
@@ -200,14 +202,14 @@ export class Editor extends Reader {
   }
 
   /**
-   * Sets `content` to the page above, with `references` in place of that to `page`. Returns false
-   * if they are the same.
+   * Sets `content` to the parent page, with its reference to `page` replaced by `references`.
+   * Returns false if that changes nothing.
    */
   private editReference(page: Page, above: Page, isObject: boolean): boolean {
     const { referenceAt } = page;
     const { bytes, start } = this.document.page(above.rank);
     const at = start + referenceAt - above.start;
-    // A page is still the place for the hashes before its present first one.
+    // Keep the old lower bound, because the page still covers hashes below its new first member.
     if (isObject && references.length > 0) setWordAt(references.bytes, 4, wordAt(bytes, at + 4));
     const isOne = references.length === REFERENCE_BYTES;
     const isSame = isOne && equalBytes(bytes, at, references.bytes, 0, REFERENCE_BYTES);

@@ -1,6 +1,7 @@
 /**
- * What all commands for documents share. A command finds its whole answer before it writes any of
- * it, so a Refusal from any depth becomes its only reply.
+ * Shared plumbing for the JSON commands: reading arguments, opening documents and sending answers.
+ * A command computes its whole answer before writing any of it, so a Refusal thrown at any depth
+ * becomes its only reply.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Level } from '../../../levels.js';
@@ -25,7 +26,7 @@ export const noKey = "ERR could not perform this operation on a key that doesn't
 export const noPath = 'ERR Path does not exist';
 export const notOfKind = (kind: string) => `WRONGTYPE wrong type of path value - expected ${kind}`;
 
-/** Commands for many keys may take this many further steps for each argument. */
+/** Each argument raises the step limit by this much, to allow for commands with many keys. */
 const ARGUMENT_STEPS = 256;
 /** Parsing and storing a text leaves about this many times its length as garbage. */
 const PARSED_COPIES = 8;
@@ -62,7 +63,7 @@ export function byProtocol(resp2: Answer, resp3: Answer): Answer {
     reply.byProtocol((sink, protocol) => send(protocol === 2 ? resp2 : resp3, sink));
 }
 
-/** Returns the function of a spec that runs this command. */
+/** Wraps a command as a spec's `read` or `apply`, with a step limit and Refusal handling. */
 export function answering<Context extends ReadContext>(
   limit: 'jsonReadStepsMax' | 'jsonWriteStepsMax',
   command: (call: Call<Context>) => Answer,
@@ -98,7 +99,9 @@ export class Call<Context extends ReadContext = ReadContext> {
     return new Refusal(`ERR wrong number of arguments for '${name}' command`);
   }
 
-  /** Without that argument, the path is the legacy one of the root. */
+  /**
+   * Returns the path in an argument. If it is missing, the default is the legacy root path, `.`.
+   */
   path(index: number): Path {
     const { args } = this;
     if (index >= args.count) return legacyRoot;
@@ -117,7 +120,7 @@ export class Call<Context extends ReadContext = ReadContext> {
     return parseJson(args.bytes, args.start(index), args.end(index));
   }
 
-  /** Returns null if the argument is missing or no integer. Beyond 2^53 it is rounded. */
+  /** Returns null if the argument is missing or isn't an integer. Rounds values beyond 2^53. */
   integerOrNull(index: number): number | null {
     const { args } = this;
     if (index >= args.count) return null;
@@ -131,7 +134,7 @@ export class Call<Context extends ReadContext = ReadContext> {
     return integer;
   }
 
-  /** Opens the document in a slot, or returns null for ABSENT. */
+  /** Opens a record's document, or returns null for ABSENT. */
   open(slot: number, document = this.context.keyspace.collection(Document)): Opened | null {
     const { keyspace } = this.context;
     if (slot === ABSENT) return null;

@@ -30,18 +30,18 @@ import { LimitRefusal, Refusal } from './work.js';
 interface Edit<Result> {
   readonly event: string;
   readonly path: Path;
-  /** Returns whether the command is for this value. */
+  /** Returns whether the command applies to this value, such as an array for JSON.ARRPOP. */
   readonly fits: (place: Place) => boolean;
   /** The length of the packed values that it adds at each place. */
   readonly addedBytes?: number;
-  /** True if it moves elements, so that values inside of them have to be changed first. */
+  /** True if the edit shifts array elements, so nested values must be edited first. */
   readonly moves?: boolean;
-  /** Returns null if it has changed nothing. It must refuse before it changes anything. */
+  /** Returns null if nothing changed. Any Refusal must be thrown before the first change. */
   readonly edit: (editor: Editor, place: Place) => Result | null;
 }
 
 interface Edited<Result> {
-  /** The result for each selected value, or null if it does not fit. */
+  /** The result for each selected value, or null where the command doesn't apply. */
   readonly all: (Result | null)[];
   /** The result of the last change, which is the reply for a legacy path. */
   last: Result | null;
@@ -79,7 +79,7 @@ function editAll<Result>(call: WriteCall, wanted: Edit<Result>): Edited<Result> 
   return edited;
 }
 
-/** `lacking` completes the error for a legacy path that selects no fitting value. */
+/** `lacking` ends the error text for a legacy path that selects no value of the right kind. */
 function answerFor(call: WriteCall, lacking: string, wanted: Edit<Answer>): Answer {
   const { all, last, hasFound } = editAll(call, wanted);
   if (!wanted.path.isLegacy) return all;
@@ -90,7 +90,7 @@ function answerFor(call: WriteCall, lacking: string, wanted: Edit<Answer>): Answ
 interface Operation {
   readonly event: string;
   readonly ofDoubles: (one: number, other: number) => number;
-  /** Returns null if the result is far beyond 64 bits, or no integer. */
+  /** Returns null if the result is far beyond 64 bits, or isn't an integer. */
   readonly ofIntegers: (one: bigint, other: bigint) => bigint | null;
 }
 
@@ -100,7 +100,7 @@ function power(base: bigint, exponent: bigint): bigint | null {
   return base * base > 1n ? null : base ** (2n + (exponent % 2n));
 }
 
-/** A power is computed slowly, so that it has the same digits in all versions of Node.js. */
+/** Powers are expensive, because they use our own routine that agrees on all Node.js versions. */
 const POWER_STEPS = 2000;
 
 export const operations = {
@@ -243,7 +243,7 @@ export function insert(call: WriteCall): Answer {
   return inserting(call, 'json.arrinsert', 4, (length) => (index < 0 ? length + index : index));
 }
 
-/** Returns the nearest position that an array has, or 0 if it is empty. */
+/** Resolves a possibly negative index and clamps it to the array. Returns 0 for an empty array. */
 function within(index: number, length: number): number {
   return Math.max(0, index < 0 ? length + index : Math.min(index, length - 1));
 }

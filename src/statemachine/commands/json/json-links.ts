@@ -1,11 +1,12 @@
 /**
- * Describes the changes of a large document as commands, for links and for servers that replicate.
- * A change is named by a sign and the path of its value:
+ * Turns the changes to a large document into commands, so that links and replicating servers don't
+ * have to receive the whole document. Each change is recorded as a sign followed by a path:
  *
- * - `=`: the value was set;
- * - `-`: the member was removed, or the elements from this one on have changed.
+ * - `=$["a"][2]`: the value was set.
+ * - `-$["a"][2]`: the member was removed or, in an array, this and all later elements changed.
  *
- * The commands set what is there when they are sent. If that is gone, a later change says so.
+ * The commands carry the value at the time they are sent. If it is gone by then, a later change
+ * reports that.
  */
 import { limits } from '../../../limits.js';
 import { latin1Bytes, latin1Text } from '../../bytes/latin1.js';
@@ -22,10 +23,13 @@ import { Work } from './work.js';
 
 /** A longer path is not recorded. */
 const PATH_BYTES_MAX = 4096;
-/** If the values are longer together, the whole document is sent, which happens in pieces. */
+/** If the changed values exceed this many pages, the whole document is streamed instead. */
 const PAGES_MAX = limits.linkBatchBytesMax / PAGE_BYTES;
 
-/** Servers read other names in a path differently, so their whole object is set instead. */
+/**
+ * Returns true if every server parses this name the same way in a path. If not, the enclosing
+ * object is sent instead.
+ */
 function isPlain(step: Step): boolean {
   if (typeof step === 'number') return true;
   return step.length <= PATH_BYTES_MAX && /^(?! )[ !#-&(-[\]-\xff]+$/.test(latin1Text(step));
@@ -36,7 +40,7 @@ function pathOf(steps: readonly Step[]): string {
   return `$${parts.map((part) => `[${part}]`).join('')}`;
 }
 
-/** Collects the names of changes until it is certain that they remain. */
+/** Collects a command's changed paths, and only reports them once the change is stored. */
 export class ChangedPaths implements EditListener {
   /** Null if the whole document has to be sent. */
   private names: string[] | null = [];
@@ -66,7 +70,7 @@ export class ChangedPaths implements EditListener {
   }
 }
 
-/** Returns null if the name is not that of a change, because the key had another type then. */
+/** Parses a recorded change. Returns null if it was recorded while the key had another type. */
 function stepsIn(name: string): Step[] | null {
   if (!/^[=-]\$\[/.test(name)) return null;
   try {
@@ -114,9 +118,9 @@ class ChangeCommands {
     const container = this.reader.find(outer);
     if (container?.kind !== (typeof last === 'number' ? 'array' : 'object')) return;
     if (typeof last === 'number' && last > 0) return this.setFrom(container, outer, last);
-    // A member that is there again has another place in the order.
+    // A re-added member has moved in the order, so send the whole container, as for index 0.
     if (last === 0 || this.reader.child(container, last) !== null) return this.set(outer);
-    // Unlike JSON.DEL, this never deletes the key with its last member.
+    // Unlike JSON.DEL, JSON.MERGE doesn't delete the key when it removes the last member.
     const patch = `{"${latin1Text(last as Uint8Array)}":null}`;
     this.commands.push(['json.merge', latin1Bytes(pathOf(outer)), latin1Bytes(patch)]);
   }

@@ -41,10 +41,10 @@ const LAYOUT_BYTES_MAX = 1024;
 function jsonAnswer(call: Call, { slot, document }: Opened, shown: Shown, layout: Layout): Answer {
   const { keyspace } = call.context;
   return (reply) => {
-    // JSON.MGET has opened other documents since.
+    // Reopen the document, because JSON.MGET may have opened others in the meantime.
     keyspace.openTree(slot, document);
     const length = replyText({ keyspace, document, shown, layout }, reply);
-    // A script must know this before the next document of JSON.MGET is written.
+    // Charge a calling script now, before JSON.MGET writes the next document.
     reply.worked?.(stepsOfText(length));
   };
 }
@@ -121,7 +121,7 @@ function type(call: Call): Answer {
   return byProtocol(answer, [answer]);
 }
 
-/** How a command answers for values of one kind. The errors of Redis differ between commands. */
+/** Configures a read for one kind of value. Redis's errors differ from command to command. */
 interface KindRead {
   readonly kind: Kind;
   readonly answerOf: (place: Place, reader: Reader) => Answer;

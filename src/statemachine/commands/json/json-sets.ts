@@ -25,7 +25,7 @@ export function checkDepth(levels: number): void {
 const deepest = (places: readonly Place[]) =>
   places.reduce((most, { depth }) => Math.max(most, depth), 0);
 
-/** The values to replace, or, with a name, the object to which a member is added. */
+/** The values to replace or, if `name` is set, the object that gets a new member. */
 interface Setting {
   readonly places: readonly Place[];
   readonly name: Uint8Array | null;
@@ -43,7 +43,10 @@ function settingFor(opened: Opened, path: Path, value: Uint8Array, only: string 
   return found;
 }
 
-/** Only a path to one value can add it, and only if it is a member of an existing object. */
+/**
+ * Finds where to add a missing value. The path must identify exactly one value, and that must be a
+ * member of an existing object.
+ */
 function addition(opened: Opened, path: Path): Setting {
   const { segments } = path;
   const isStatic = segments.every((segment) =>
@@ -95,7 +98,7 @@ function conditionIn(call: WriteCall, name: 'json.set' | 'json.merge'): string |
     else if (++at === args.count) throw call.wrongArity(name);
     else if (option === 'FORMAT') {
       if (!/^(JSON|STRING)$/.test(args.text(at, 8))) throw new Refusal('ERR wrong format');
-      // FPHA asks for a type in which to store arrays of numbers. Here they keep their precision.
+      // FPHA selects a float type for storing arrays of numbers. We keep their full precision.
     } else if (!/^(BF16|FP16|FP32|FP64)$/i.test(args.text(at, 8))) {
       throw new Refusal('ERR invalid FPHA type');
     }
@@ -118,7 +121,7 @@ export function set(call: WriteCall): Answer {
   return ok;
 }
 
-/** What JSON.MSET sets. Its paths select from the documents as they were before the command. */
+/** One key, path and value of JSON.MSET. Paths are resolved before any document changes. */
 interface Triple {
   readonly key: number;
   readonly targets: readonly (readonly Step[])[];
@@ -181,7 +184,7 @@ export function multipleSet(call: WriteCall): Answer {
   return ok;
 }
 
-/** Adds a value without the members that are null, also of the objects that are its members. */
+/** Packs a value, recursively dropping the object members that are null. */
 function addWithoutNulls(packer: Packer, bytes: Uint8Array, at: number): void {
   const end = endOf(bytes, at);
   if (bytes[at] !== Tag.object) return packer.out.add(bytes, at, end);
@@ -204,7 +207,7 @@ function withoutNulls({ work }: Editor, { bytes, at, end }: Place): Uint8Array {
   return packer.out.view();
 }
 
-/** Applies a patch of RFC 7396 to the value at the end of these steps. */
+/** Applies a JSON merge patch (RFC 7396) to `target`, which `steps` leads to. */
 function mergeInto(editor: Editor, steps: readonly Step[], target: Place, patch: Place): void {
   if (patch.kind !== 'object' || target.kind !== 'object') {
     return editor.replace(target, withoutNulls(editor, patch));
@@ -244,7 +247,7 @@ export function merge(call: WriteCall): Answer {
   return ok;
 }
 
-/** As in Redis, the key is deleted with the last entry of its root. */
+/** As in Redis, removing the root's last entry deletes the key. */
 export function remove(call: WriteCall): Answer {
   const { context, args } = call;
   const [path, opened] = [call.path(2), openForWrite(call)];

@@ -1,4 +1,4 @@
-/** Writes the values of a document as JSON, with the numbers and escapes that Redis writes. */
+/** Serializes a document's values as JSON, formatting numbers and escapes exactly as Redis does. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { stringBytesMax } from '../../specs/spec-helpers.js';
 import type { ByteBuffer } from './byte-buffer.js';
@@ -16,20 +16,22 @@ export interface Layout {
 
 export const compact: Layout = { indent: '', newline: '', space: '' };
 
-/** What a text consists of: a value, an array of several, or an object with names in UTF-8. */
+/** What to serialize: one value, an array of values, or an object whose names are in UTF-8. */
 export type Shown<Value = Place> =
   | Value
   | readonly Value[]
   | ReadonlyMap<Uint8Array, Value | readonly Value[]>;
 
 const [QUOTE, COMMA, COLON, BACKSLASH, OPEN_ARRAY, OPEN_OBJECT] = [34, 44, 58, 92, 91, 123];
-/** A closing bracket is this much after its opening one. */
+/** In ASCII, `]` and `}` come this far after `[` and `{`. */
 const CLOSING = 2;
 const controls = Array.from({ length: 0x20 }, (_, byte) =>
   JSON.stringify(String.fromCharCode(byte)).slice(1, -1),
 );
 
-/** Returns the shortest text that is read as the same double, and never as an integer. */
+/**
+ * Returns the shortest text that parses back to the same double and doesn't look like an integer.
+ */
 export function textOfDouble(double: number): string {
   if (double === 0) return Object.is(double, -0) ? '-0.0' : '0.0';
   const size = Math.abs(double);
@@ -48,7 +50,7 @@ export class TextWriter {
     private readonly reader: Reader,
     private readonly out: ByteBuffer,
     private readonly layout: Layout,
-    /** If it is given, pieces have this size, and may end within a string or a name. */
+    /** If given, pieces have this size, and may end in the middle of a string or name. */
     private readonly stringPieceBytes = Number.POSITIVE_INFINITY,
   ) {
     this.pieceBytes = Math.min(stringPieceBytes, agreedLimits.streamedPieceBytes);
@@ -56,8 +58,9 @@ export class TextWriter {
   }
 
   /**
-   * Pauses when `out` holds a piece, which the caller must then take, and after other long work.
-   * @throws Refusal if the text is longer than a string can be.
+   * Writes JSON to `out`. It yields after lengthy work, and whenever `out` holds a full piece,
+   * which the caller must then take.
+   * @throws Refusal if the text exceeds the maximum string length.
    */
   *write(shown: Shown): Generator<undefined> {
     if (Array.isArray(shown)) yield* this.entries(OPEN_ARRAY, shown);
@@ -122,7 +125,7 @@ export class TextWriter {
     this.close(opening, count);
   }
 
-  /** Returns the end of the value. */
+  /** Writes a packed value, and returns the position after it. */
   private packed(bytes: Uint8Array, at: number): number {
     const tag = bytes[at]!;
     const kind = kindOf(tag);

@@ -1,6 +1,7 @@
 /**
- * The type of documents, with its format in DUMP and RESTORE. It writes version 3, one string of
- * JSON, which the modules of Redis and Valkey all read. Redis writes version 4 from 8.8 on.
+ * Defines the JSON value type, including its DUMP and RESTORE format. DUMP writes encoding version
+ * 3, a single JSON string, which every Redis and Valkey module can read. RESTORE also accepts
+ * version 4, the CBOR that Redis has written since 8.8.
  */
 
 import { Level } from '../../../levels.js';
@@ -89,13 +90,13 @@ function textIn(payload: DumpReader): Uint8Array {
   return textOf(new Reader({ page: () => root.page }, new Work()), root, compact);
 }
 
-/** JSON.parse() has rounded such a number, so the document would not be that of the file. */
+/** Rejects integers beyond 2^53, which JSON.parse() may have rounded when it read the file. */
 function refuseRounded(_name: string, value: unknown): unknown {
   if (!Number.isInteger(value) || Number.isSafeInteger(value)) return value;
   throw new Error('its document has a very large number: give the document as a text');
 }
 
-/** A document is its text there, because values of JavaScript lose digits, `.0` and the order. */
+/** A document is exported as text, because JavaScript values lose digits, `.0` and member order. */
 const json: JsonForm = {
   isText: true,
   read: (payload, toText) => toText(textIn(payload)),
@@ -127,6 +128,6 @@ export const jsonType: ValueType = {
   dump,
   dumpKinds: [moduleKind],
   restore,
-  // Without its quotes, commas and white space a document may be much shorter than its text.
+  // Estimate low: without quotes, commas and white space, a document can be far smaller.
   restoredBytes: (payload) => Math.max(0, new ModuleReader(payload).skipString()) >>> 3,
 };

@@ -1,4 +1,4 @@
-/** Describes the commands that change documents. */
+/** Defines the specs of the JSON writes, which json-sets.ts and json-edits.ts implement. */
 import type { Args } from '../../../resp/args.js';
 import type { KeyspaceSpec } from '../../specs/command-spec.js';
 import { noCheck, writeSpec } from '../../specs/spec-helpers.js';

@@ -5,7 +5,7 @@
  * with a short array: it finds the run at the start, and adds the rest by binary insertion.
  */
 
-/** From this length, Node.js 20 to 26 make the same comparisons. */
+/** For arrays of at least this length, Node.js 20 to 26 make the same comparisons. */
 const agreedLengthMin = 8;
 
 type Compare<Item> = (one: Item, other: Item) => number;

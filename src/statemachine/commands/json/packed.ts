@@ -1,14 +1,20 @@
 /**
- * How the values of a document are stored. The first byte says what a value is:
+ * Defines the packed encoding of JSON values, which resembles MessagePack. The first byte gives the
+ * kind of value:
  *
- * - below 0x80: that integer; from 0xe0 on: an integer from -32 to -1; 0xd0 to 0xdf: the high bits
- *   of an integer below 4096, whose low byte follows;
- * - 0x80 to 0xbf: a string of at most 63 bytes, which follow in UTF-8 without escapes;
- * - a Tag. A string continues with its length. An array or object continues with the length of its
- *   content, its number of entries, and the entries: values, or names (strings) with their values.
+ *   0x00-0x7f  the integers 0 to 127
+ *   0x80-0xbf  a string of up to 63 bytes, which follow in UTF-8 without escapes
+ *   0xc0-0xcd  a Tag
+ *   0xd0-0xdf  the high 4 bits of an integer below 4096, whose low byte follows
+ *   0xe0-0xff  the integers -32 to -1
  *
- * A value is packed if all of it is in these bytes. A stub stands for a longer one, which is in
- * pages (pages.ts): count u32, number of pages u32, height u8, number for the next member u48.
+ * A string's Tag is followed by its length. An array's or object's Tag is followed by the length of
+ * its content, the number of entries, and the entries: values, or names (strings) with values.
+ *
+ * A value is "packed" if all of it is stored inline. A larger value is stored in its own pages
+ * (pages.ts), and is represented by a stub:
+ *
+ *   Tag | count u32 | number of pages u32 | height u8 | next member's sequence number u48
  */
 import type { Int64 } from '../../bytes/numbers.js';
 import { lengthBytes, readLength, writeLength } from '../../keyspace/trees/lengths.js';
@@ -23,7 +29,7 @@ export const Tag = {
   int16: 0xc4,
   int32: 0xc5,
   int64: 0xc6,
-  /** Only integers from 2^63 on. */
+  /** Only used for integers of 2^63 and above. */
   uint64: 0xc7,
   string: 0xc8,
   array: 0xc9,
@@ -40,7 +46,7 @@ const NEGATIVE = 0xe0;
 export const STUB_BYTES = 16;
 /** The length of the longest head of an array or object. */
 export const HEAD_BYTES_MAX = 11;
-/** Containers with at least this much content have the longest head, so that it never moves. */
+/** Containers with at least this much content use the longest head, so the content never moves. */
 const LONG_CONTENT_BYTES = 0x4000;
 const WORD_RANGE = 2 ** 32;
 
@@ -100,7 +106,7 @@ export function countOf(bytes: Uint8Array, at: number): number {
   return readLength(bytes, tag === Tag.string ? at + 1 : at + 1 + lengthBytes(bytes[at + 1]!));
 }
 
-/** Returns the number of pages of a value, with those of the values in it. */
+/** Returns a value's weight: the number of pages that it and its nested values occupy. */
 export function weightOf(bytes: Uint8Array, at: number): number {
   return isStub(bytes[at]!) ? wordAt(bytes, at + 5) : 0;
 }
@@ -111,7 +117,7 @@ export interface Stub {
   readonly weight: number;
   /** Number of levels of pages above the leaves. */
   readonly height: number;
-  /** The number of the next new member of an object. These numbers are the order of members. */
+  /** The sequence number for an object's next member. These numbers record insertion order. */
   readonly next: number;
 }
 
@@ -200,7 +206,7 @@ export function addDouble(out: ByteBuffer, double: number): void {
   addWide(out, Tag.double);
 }
 
-/** Adds what comes before the bytes of a string. */
+/** Adds a string's tag and length. */
 export function addStringHead(out: ByteBuffer, length: number): void {
   if (length <= SHORT_STRING_BYTES_MAX) return out.addByte(SHORT_STRING + length);
   out.addByte(Tag.string);
@@ -223,13 +229,13 @@ export function writeHead(
   bytes[at] = tag;
   const countAt = writeLength(bytes, at + 1, length);
   if (length < LONG_CONTENT_BYTES) return writeLength(bytes, countAt, count);
-  // This is the longest form of a length, also for a small count.
+  // Use the 5-byte length encoding, even for a small count.
   bytes[countAt] = 0xc0;
   for (let each = 0; each < 4; each++) bytes[countAt + 1 + each] = count >>> (24 - 8 * each);
   return countAt + 5;
 }
 
-/** Returns how many arrays and objects are inside of each other in a packed value. */
+/** Returns the maximum nesting depth of arrays and objects in a packed value. */
 export function depthOf(bytes: Uint8Array, at: number): number {
   if (bytes[at] !== Tag.array && bytes[at] !== Tag.object) return 0;
   let deepest = 0;

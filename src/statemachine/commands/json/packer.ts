@@ -1,4 +1,4 @@
-/** Builds a packed value (packed.ts) from its parts, in the order in which they are in JSON. */
+/** Builds a packed value (packed.ts) incrementally, as the JSON or CBOR parser reads its parts. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { copyBytes } from '../../bytes/byte-ranges.js';
 import { textOfBytes } from '../../bytes/latin1.js';
@@ -19,7 +19,7 @@ const [levels, megabytes] = [agreedLimits.jsonDepthMax, agreedLimits.jsonBytesMa
 export const tooDeep = `ERR recursion limit exceeded: a document has at most ${levels} levels`;
 export const tooLarge = `ERR a document takes at most ${megabytes} MB: split it into several keys`;
 
-/** The names of objects with at most this number of members are compared in pairs. */
+/** Objects with at most this many members are checked for duplicate names pair by pair. */
 const FEW_MEMBERS = 32;
 const hashes = new Int32Array(FEW_MEMBERS);
 
@@ -28,8 +28,8 @@ export class Packer {
   private depth = 0;
 
   /**
-   * Most values are about as long as their source. A buffer that grew step by step would leave
-   * several times that length as garbage.
+   * Starts a new value, and reserves about the source's length, which most values need. Growing the
+   * buffer step by step would leave several times that much garbage.
    */
   begin(sourceBytes: number): this {
     this.out
@@ -90,7 +90,7 @@ export class Packer {
     return false;
   }
 
-  /** Some of very many names have the same hash by chance, so those are compared. */
+  /** In a large object some hashes collide by chance, so this compares the names behind them. */
   private repeatsAmong(content: number, all: Int32Array): boolean {
     const { bytes } = this.out;
     const sorted = all.slice().sort();
@@ -108,8 +108,8 @@ export class Packer {
   }
 
   /**
-   * The last member with a name takes the place of the first one. Returns the number of members
-   * that remain.
+   * Removes duplicate names, keeping the last value at the first one's position. Returns the number
+   * of remaining members.
    */
   private removeRepeated(content: number, count: number): number {
     const { out } = this;

@@ -1,4 +1,4 @@
-/** Turns packed values and the content of long pages into pages of a document (pages.ts). */
+/** Splits large packed values and overfull pages into a document's pages (pages.ts). */
 import type { ItemTree } from '../../keyspace/trees/item-tree.js';
 import { setWordAt, wordAt } from '../../keyspace/trees/nodes.js';
 import { ByteBuffer } from './byte-buffer.js';
@@ -17,10 +17,10 @@ import {
 import { HASH_SHIFT, hashOfName, PAGE_BYTES, REFERENCE_BYTES } from './pages.js';
 import type { Work } from './work.js';
 
-/** An object has fewer members than this. */
+/** An exclusive upper bound on the number of members in an object. */
 const MEMBER_RANGE = 2 ** (21 + HASH_SHIFT);
 const PAGE_STEPS = 8;
-/** Maximum length of the integer that gives the place of a member in the order. */
+/** The maximum length of a member's packed sequence number. */
 const ORDER_BYTES_MAX = 5;
 /** The functions that add to a buffer may reserve this much more than they write. */
 const SPARE_BYTES = 32;
@@ -33,10 +33,10 @@ function lengthInPage(bytes: Uint8Array, at: number): number {
   return length <= PAGE_BYTES ? length : STUB_BYTES;
 }
 
-/** The entries of one level of an array or object, whose own pages follow `rank` already. */
+/** Describes one level of a container's B+ tree. Its entries' pages already start at `rank`. */
 export interface Level {
   readonly isObject: boolean;
-  /** 0 for elements or members, otherwise the entries are references. */
+  /** 0 for the leaves, which hold elements or members. Higher levels hold references. */
   readonly height: number;
   readonly rank: number;
 }
@@ -47,7 +47,7 @@ export class PageWriter {
     private readonly work: Work,
   ) {}
 
-  /** Stores a page at this rank, before the one that has it, or in its place. */
+  /** Inserts a page at this rank, or overwrites the page there if `replaces` is true. */
   put(rank: number, replaces: boolean, bytes: Uint8Array, start: number, end: number): void {
     const { tree, work } = this;
     work.add(PAGE_STEPS);
@@ -84,7 +84,7 @@ export class PageWriter {
     return weight;
   }
 
-  /** Does the same for all values from start to end. */
+  /** Calls addValue() for each value from `start` to `end`. */
   addValues(out: ByteBuffer, bytes: Uint8Array, start: number, end: number, first: number): void {
     for (let at = start, rank = first; at < end; at = endOf(bytes, at)) {
       rank += this.addValue(out, bytes, at, rank);
@@ -128,8 +128,8 @@ export class PageWriter {
   }
 
   /**
-   * Stores entries as pages of similar length, and adds the references to them to `out`. If
-   * `replaces` is true, the first one takes the place of the page at the rank of the level.
+   * Stores entries as pages of similar size, and appends their references to `out`. If `replaces`
+   * is true, the first page overwrites the existing page at `level.rank`.
    */
   split(out: ByteBuffer, entries: Entries, level: Level, replaces: boolean): void {
     const { bytes, length } = entries;
@@ -161,7 +161,7 @@ export class PageWriter {
     }
   }
 
-  /** Adds levels above the pages of a level, to which these references lead, until one remains. */
+  /** Builds parent levels over the referenced pages, until a single root page remains. */
   addTop(references: ByteBuffer, level: Level): Pick<Stub, 'weight' | 'height'> {
     let { height } = level;
     let top = references;

@@ -1,15 +1,17 @@
 /**
- * A document is a sequence of pages, which are the items of one tree. Page 0 holds the root. A
- * value of at most a page is packed (packed.ts), and a longer one is a stub with pages of its own:
+ * Stores a document as a sequence of pages, which are the items of one tree. A page's position in
+ * that sequence is its "rank". Page 0 holds the root value. A value that fits in a page is packed
+ * inline (packed.ts). A larger one is replaced by a stub, and gets its own pages:
  *
- * - A string has one page, which holds it packed.
- * - An array has a B+ tree of pages. Leaves hold its elements. The others hold a reference for each
- *   child: its number of pages u32, and of elements u32.
- * - An object has one too. Leaves hold its members, sorted by the hashes of their names, each after
- *   an integer that gives its place in the order. References have the least hash of their child.
+ * - A string has one page, which holds the packed string.
+ * - An array has a B+ tree of pages. The leaves hold its elements. An inner page holds one
+ *   reference per child: the child's number of pages (u32) and number of elements (u32).
+ * - An object also has a B+ tree. The leaves hold its members, sorted by name hash, and each is
+ *   preceded by a sequence number that records insertion order. A reference holds the child's
+ *   lowest hash instead of an element count.
  *
- * Each page is followed by those below it, in the order of its entries. So numbers of pages take
- * the place of addresses, and the pages of any value are one range of the tree.
+ * Pages are in depth-first order, so each is followed by its descendants. Page counts can therefore
+ * replace pointers, and any value's pages form one contiguous range.
  */
 import { hashBytes } from '../../keyspace/records/key-hash.js';
 import { Collection } from '../../keyspace/trees/collection.js';
@@ -19,7 +21,7 @@ import { contentOf, countOf, endOf, type Kind, kindOf, Tag, weightOf } from './p
 /** A page is only longer if it has a single entry, or names with the same hash. */
 export const PAGE_BYTES = 1024;
 export const REFERENCE_BYTES = 8;
-/** The bits of a hash leave room in a double for the number of a member, to sort both together. */
+/** Hashes are shortened by this many bits, so one double can hold a hash and a member's index. */
 export const HASH_SHIFT = 4;
 
 /** Returns the hash of the name at this position. */
@@ -29,7 +31,7 @@ export function hashOfName(bytes: Uint8Array, at: number): number {
 
 /** A page as it was read. Its bytes are valid until the keyspace changes. */
 export class Page {
-  /** The page with the reference to this one, or null if this is the first page of its value. */
+  /** The parent page in the B+ tree, or null if this is its value's first page. */
   above: Page | null = null;
   referenceAt = 0;
 
@@ -45,14 +47,14 @@ export interface Pages {
   page(rank: number): Page;
 }
 
-/** A value in a document, and the way to it. */
+/** The location of a value in a document, with links to its enclosing containers. */
 export class Place {
   constructor(
     readonly page: Page,
     /** Where its entry begins, with the name if it is a member. */
     readonly entryAt: number,
     readonly at: number,
-    /** The rank of its first page, or that which it would have. */
+    /** The rank of the value's first page, or the rank that page would have if it existed. */
     readonly rank: number,
     readonly parent: Place | null,
     /** Its position in an array; -1 for a member and for the root. */
@@ -88,7 +90,7 @@ export class Place {
     return this.parent!.tag === Tag.object ? this.entryAt : endOf(this.page.bytes, this.entryAt);
   }
 
-  /** Number of the arrays and objects around it. */
+  /** The number of arrays and objects that enclose the value. */
   get depth(): number {
     let depth = 0;
     for (let above = this.parent; above !== null; above = above.parent) depth++;
@@ -96,7 +98,7 @@ export class Place {
   }
 }
 
-/** Returns the place of a value that is in no document. `rank` is that of its pages, if any. */
+/** Returns a Place for a standalone packed value. `rank` locates its pages, if it has any. */
 export function placeOf(bytes: Uint8Array, at = 0, rank = 0): Place {
   return new Place(new Page(-1, bytes, at, endOf(bytes, at)), at, at, rank, null, -1);
 }

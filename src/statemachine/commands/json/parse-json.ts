@@ -1,6 +1,7 @@
 /**
- * Turns JSON into a packed value (packed.ts). JSON.parse() would round long integers, confuse 1.0
- * with 1, and move members whose names are numbers. The errors have the words of Redis.
+ * Parses JSON into a packed value (packed.ts). We can't use JSON.parse(), because it rounds large
+ * integers, confuses 1.0 with 1, and reorders members with numeric names. The error texts match
+ * Redis's.
  */
 import { textOfBytes } from '../../bytes/latin1.js';
 import { ByteBuffer } from './byte-buffer.js';
@@ -71,7 +72,7 @@ class JsonParser {
     return new Refusal(`ERR ${what} at line ${line} column ${after - lineStart}`);
   }
 
-  /** Returns the error for an unexpected byte, or for an end inside of `within`. */
+  /** Returns the error for an unexpected byte, or for input that ends inside `within`. */
   private unexpected(what: string, within = 'a value'): Refusal {
     return this.wrong(this.at < this.end ? what : `EOF while parsing ${within}`);
   }
@@ -80,7 +81,7 @@ class JsonParser {
     return this.at < this.end ? this.bytes[this.at]! : END;
   }
 
-  /** Moves to the next byte that is no white space, and returns it. */
+  /** Skips white space, and returns the next byte without consuming it. */
   private skipSpace(): number {
     for (; ; this.at++) {
       const byte = this.peek();
@@ -237,7 +238,7 @@ class JsonParser {
       this.digits();
     } else if (whole + fraction <= EXACT_DIGITS) {
       const value = (sign * this.mantissa) / powersOfTen[fraction]!;
-      // There is no integer -0.
+      // -0 can only be stored as a double.
       return fraction > 0 || Object.is(value, -0) ? addDouble(out, value) : addInteger(out, value);
     }
     const text = textOfBytes(bytes, from, this.at);

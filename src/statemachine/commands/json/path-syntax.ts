@@ -1,6 +1,6 @@
 /**
- * Parses the JSONPath of Redis, which is older than RFC 9535 and differs from it. A path that does
- * not begin with `$` is a legacy path: its commands reply with one value instead of all.
+ * Parses Redis's dialect of JSONPath, which predates RFC 9535 and differs from it. A path that
+ * doesn't start with `$` is a legacy path, for which commands reply with one match instead of all.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { latin1Bytes } from '../../bytes/latin1.js';
@@ -29,7 +29,7 @@ export type Filter =
   | { readonly is: 'exists'; readonly term: Term }
   | { readonly is: Operator; readonly left: Term; readonly right: Term };
 
-/** Some commands answer a path with wrong syntax as one that selects nothing. */
+/** A syntax error in a path. Some commands treat it as a path that matches nothing. */
 export class WrongPath extends Refusal {}
 
 export class Path {

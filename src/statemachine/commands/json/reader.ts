@@ -14,21 +14,21 @@ import {
 } from './pages.js';
 import type { Work } from './work.js';
 
-/** The way from a container to a value in it: a position in an array, or a name in UTF-8. */
+/** One step from a container to a child: an array index, or a member name in UTF-8. */
 export type Step = number | Uint8Array;
 
 const PAGE_STEPS = 4;
 const COPY_STEPS = 4;
-/** Steps for finding the place of one member of a large object in the order. */
+/** The work charged per member for restoring a large object's insertion order. */
 const ORDER_STEPS = 8;
-/** Number of members whose order is found without a pause. */
+/** inOrder() yields after processing this many members. */
 const MEMBERS_AT_ONCE = 8192;
 const endsStep = (nth: number) => (nth + 1) % MEMBERS_AT_ONCE === 0;
 
 export class Reader {
   /** Number of elements before the leaf that leafFor() found. */
   private passed = 0;
-  /** The names that stepsTo() has copied last, by their distance from the value. */
+  /** The names that stepsTo() copied most recently, indexed by their distance from the value. */
   private readonly copiedNames: Uint8Array[] = [];
 
   constructor(
@@ -66,7 +66,7 @@ export class Reader {
     return steps.reverse().slice();
   }
 
-  /** The many values of one selection share their names, as each copy takes about 200 bytes. */
+  /** Reuses the previous copy of a name if it is equal, because each copy takes about 200 bytes. */
   private copyOfName(member: Place, distance: number): Uint8Array {
     const [name, last] = [this.name(member), this.copiedNames[distance]];
     if (last?.length === name.length && equalBytes(name, 0, last, 0, name.length)) return last;
@@ -98,7 +98,7 @@ export class Reader {
     return bytes.subarray(contentOf(bytes, at), end);
   }
 
-  /** `key` is a position in an array, or the hash of a name. */
+  /** Descends to the leaf that holds `key`, which is an array index or the hash of a name. */
   private leafFor(stub: Place, key: number): Page {
     const isArray = stub.tag === Tag.arrayStub;
     let page = this.page(stub.rank);
@@ -121,7 +121,7 @@ export class Reader {
     return page;
   }
 
-  /** Returns an element of an array. For its length, returns where a new last one belongs. */
+  /** Returns an array element. An index equal to the length gives the position for appending. */
   element(array: Place, index: number): Place {
     const isPacked = array.tag === Tag.array;
     const page = isPacked ? array.page : this.leafFor(array, index);
@@ -209,8 +209,8 @@ export class Reader {
   }
 
   /**
-   * Returns the members of an object that has pages, in their order. Before the first one, null
-   * stands for each pause in finding that order.
+   * Yields a paged object's members in insertion order. While it is still sorting them, it yields
+   * null at intervals, so that the caller can pause.
    */
   *inOrder(object: Place): Generator<Place | null> {
     const { count } = object;
@@ -255,7 +255,7 @@ export class Reader {
   }
 }
 
-/** Returns the positions of these integers, from that of the least on. It is a radix sort. */
+/** Returns the indexes of these integers in ascending order of value, using an LSD radix sort. */
 function* orderOf(numbers: Float64Array): Generator<null, Int32Array> {
   const { length } = numbers;
   let [order, next] = [new Int32Array(length), new Int32Array(length)];

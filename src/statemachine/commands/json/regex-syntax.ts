@@ -1,6 +1,6 @@
 /**
- * Parses the regular expressions of filters, whose syntax is that of Rust. Classes and cases are
- * fixed here, because the tables of Unicode differ between the versions of Node.js.
+ * Parses the regular expressions in path filters, which use Rust's syntax. Character classes and
+ * case rules are hard-coded, because Unicode tables differ between Node.js versions.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { pointAt, pointBytes } from './utf8.js';
@@ -32,7 +32,7 @@ export type Pattern =
 const POINT_MAX = 0x10ffff;
 const rangesOf = (pairs: string): Ranges => [...pairs].map((each) => each.codePointAt(0)!);
 
-/** Beyond ASCII these are the blocks of alphabets, syllables and ideographs. */
+/** The word characters. Beyond ASCII, these are the blocks of letters, syllables and ideographs. */
 export const wordRanges = rangesOf(
   '09AZ__az\xaa\xaa\xb5\xb5\xba\xba\xc0\xd6\xd8\xf6\xf8\u1fff\u3040\ud7a3',
 );

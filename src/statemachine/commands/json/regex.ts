@@ -1,6 +1,7 @@
 /**
- * Searches a string for a regular expression. All ways through the expression are followed side by
- * side (Thompson's construction), so each character takes at most one step for each instruction.
+ * Matches regular expressions by simulating a Thompson NFA. All paths through the expression
+ * advance together, so there is no backtracking, and each character visits each instruction at most
+ * once.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import {
@@ -14,7 +15,9 @@ import {
 import { pointAt, pointBytes } from './utf8.js';
 import { LimitRefusal, type Refusal, type Work } from './work.js';
 
-/** Continues at `next` after a character or boundary; without one, also at `other`. */
+/**
+ * An NFA state. It continues at `next` if `test` passes. With no test, it also forks to `other`.
+ */
 interface Instruction {
   readonly test: CharacterClass | Boundary | null;
   next: number;
@@ -26,7 +29,9 @@ const MATCH = 0;
 /** Stands for the character before the first one, and for that after the last one. */
 const NONE = -1;
 const NEW_LINE = 10;
-/** Cases are known below this code point: for Latin, Greek and Cyrillic. Unicode keeps them. */
+/**
+ * Case folding covers code points below this: Latin, Greek and Cyrillic, whose cases are stable.
+ */
 const CASES_END = 0x530;
 const CHECKS_PER_STEP = 3;
 

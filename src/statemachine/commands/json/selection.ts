@@ -1,4 +1,4 @@
-/** Finds the values that a path selects in a document, in the order of Redis. */
+/** Evaluates a path against a document, and returns the matches in the same order as Redis. */
 
 import { textOfBytes } from '../../bytes/latin1.js';
 import { compare } from '../../keyspace/trees/nodes.js';
@@ -8,22 +8,22 @@ import type { Filter, Operator, Segment, Term } from './path-syntax.js';
 import type { Reader } from './reader.js';
 import { Regex } from './regex.js';
 
-/** Steps for each value that is kept, which limits the memory of a selection too. */
+/** The steps charged per selected value, which also bounds a selection's memory. */
 const KEPT_STEPS = 4;
-/** Memory of a selected value, with what a command makes of it. */
+/** The estimated memory per selected value, including what the command derives from it. */
 const KEPT_BYTES = 400;
 
 export const isNumber = ({ kind }: Place) => kind === 'integer' || kind === 'number';
 export const isContainer = ({ kind }: Place) => kind === 'array' || kind === 'object';
 
-/** Redis takes a position before the start of an array for its first one. */
+/** Resolves a negative index. Like Redis, this clamps an index before the start to 0. */
 function absolute(index: number, length: number): number {
   return index < 0 ? Math.max(0, length + index) : Math.min(index, length);
 }
 
 export class Selection {
   private regexes: Map<string, Regex | null> | null = null;
-  /** What the paths in filters select that begin at the root. */
+  /** Caches the results of filter terms that start with `$`, which are the same for every entry. */
   private fromRoot: Map<Term, readonly Place[]> | null = null;
 
   constructor(
@@ -71,7 +71,9 @@ export class Selection {
     }
   }
 
-  /** Other values are left out, because the segment after `..` finds nothing in them. */
+  /**
+   * Implements `..`. Scalars are skipped, because the next segment can't match anything in them.
+   */
   private keepContainers(place: Place, keep: (place: Place) => void): void {
     if (!isContainer(place)) return;
     keep(place);
@@ -98,7 +100,7 @@ export class Selection {
     if (term.is === 'literal') return [term.value];
     if (term.is === '@') {
       const values = this.select(term.segments, current);
-      // They are garbage after one comparison.
+      // These values are dropped after one comparison, so release their memory charge.
       if (term.segments.length > 0) this.reader.work.keep(-KEPT_BYTES * values.length);
       return values;
     }

@@ -1,4 +1,4 @@
-/** Values of documents as nested replies: for JSON.RESP, and for the option FORMAT in RESP3. */
+/** Converts document values to nested replies, for JSON.RESP and for the FORMAT option in RESP3. */
 import type { Answer } from './json-call.js';
 import { send } from './json-call.js';
 import type { Layout } from './json-text.js';
@@ -9,7 +9,7 @@ import { textOf } from './text-reply.js';
 import { Refusal } from './work.js';
 
 const VALUE_STEPS = 8;
-/** Memory of an entry of an answer, and of a copied string beside its bytes. */
+/** The estimated memory per answer entry, and the overhead per copied string. */
 const ENTRY_BYTES = 100;
 const COPY_BYTES = 200;
 const formats = ['STRING', 'STRINGS', 'EXPAND1', 'EXPAND'] as const;
@@ -30,7 +30,7 @@ const simple =
 const [arrayMark, objectMark] = [simple('['), simple('{')];
 const [trueWord, falseWord] = [simple('true'), simple('false')];
 
-/** Integers from 2^63 on are doubles in replies. */
+/** Integers of 2^63 and above are sent as doubles. */
 export function numberAnswer({ bytes, at, tag }: Place): Answer {
   const number = numberAt(bytes, at);
   if (tag !== Tag.double && tag !== Tag.uint64) return number;
@@ -49,7 +49,9 @@ export function nameAnswer(reader: Reader, member: Place): Answer {
   return copied(reader, reader.name(member));
 }
 
-/** Returns the entries of an array or object, members as their names and values. */
+/**
+ * Returns a container's entries as a flat list, in which an object's names and values alternate.
+ */
 function entriesOf(reader: Reader, container: Place, answerOf: (place: Place) => Answer): Answer[] {
   const answers: Answer[] = [];
   reader.forEach(container, (entry) => {
@@ -75,7 +77,7 @@ export function respAnswer(reader: Reader, place: Place): Answer {
   return entries;
 }
 
-/** With EXPAND1, strings, arrays and objects stay JSON. */
+/** Converts a value for FORMAT. With EXPAND1, strings, arrays and objects remain JSON text. */
 export function expanded(reader: Reader, place: Place, format: Format, layout: Layout): Answer {
   const { kind, tag } = place;
   reader.work.add(VALUE_STEPS);

@@ -1,4 +1,4 @@
-/** Orders the selected values, so that no change moves one that is still to come. */
+/** Orders a path's matches so that editing one never shifts another that is still to be edited. */
 import { Level } from '../../../levels.js';
 import { compare } from '../../keyspace/trees/nodes.js';
 import { sortAsNode24 } from './legacy-sort.js';
@@ -17,7 +17,7 @@ function compareSteps(one: Step, other: Step): number {
   return compare(one, 0, one.length, other as Uint8Array, 0, (other as Uint8Array).length);
 }
 
-/** Returns 0 if one of the values is the other one, or inside of it. */
+/** Compares the steps that both paths have. Returns 0 if one path is a prefix of the other. */
 function compareCommon(one: Target, other: Target): number {
   const length = Math.min(one.steps.length, other.steps.length);
   for (let at = 0; at < length; at++) {

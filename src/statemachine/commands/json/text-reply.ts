@@ -1,6 +1,6 @@
 /**
- * Replies with values of a document as JSON. A long text is made in pieces, from a copy of their
- * pages as they were at the time of the command.
+ * Sends document values as JSON text. A large reply is streamed in pieces, from a copy of the pages
+ * as they were when the command ran.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
@@ -15,7 +15,7 @@ import { type Document, PAGE_BYTES, Page, type Place, placeOf } from './pages.js
 import { Reader } from './reader.js';
 import { Refusal, Work } from './work.js';
 
-/** Puts the parts of a text into something else, such as a payload of DUMP. */
+/** Wraps a text of the given length in an envelope, such as a DUMP payload. */
 export type Frame = (length: number) => {
   readonly length: number;
   readonly head: Uint8Array;
@@ -40,7 +40,7 @@ const plain: Frame = (length) => ({
 });
 const text = new ByteBuffer();
 
-/** Returns the length of what was written at once. */
+/** Sends the text, and returns the number of bytes processed now rather than streamed later. */
 export function replyText(wanted: Text, reply: ReplySink): number {
   const { document, shown, layout, frame } = wanted;
   const { budget } = wanted.keyspace;

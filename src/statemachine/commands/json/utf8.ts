@@ -1,4 +1,4 @@
-/** Checks, reads and writes the characters of UTF-8, in which documents have their strings. */
+/** Validates, decodes and encodes UTF-8, the encoding of the strings in documents. */
 import type { ByteBuffer } from './byte-buffer.js';
 
 /** Returns the length of the character at this position, or 0 if the bytes are not UTF-8. */

@@ -1,4 +1,4 @@
-/** Counts the work of one command on documents, equally on every node, and ends it at its limit. */
+/** Counts a JSON command's work identically on every node, and aborts the command at its limit. */
 import type { Budget } from '../../bytes/budget.js';
 
 /** Ends a command. The message is its error reply. */
@@ -45,7 +45,7 @@ export class Work {
     this.add(1 + Math.floor(length / BYTES_PER_STEP));
   }
 
-  /** Counts a text that is parsed. It has another limit, so only scripts notice this. */
+  /** Charges for parsing a text. Its size is limited elsewhere, so this only counts for scripts. */
   countBytes(length: number): void {
     const steps = stepsOfText(length);
     this.steps += steps;
