@@ -32,7 +32,7 @@ function pop(atStart: boolean): WriteSpec['apply'] {
   };
 }
 
-/** Returns the arguments of LMPOP in those of BLMPOP, which begins with the time-out. */
+/** Drops BLMPOP's leading timeout, so that the remaining arguments match LMPOP's. */
 const withoutTimeout = (args: Args) => args.from(1);
 
 export const blockingListPops: readonly WriteSpec[] = [

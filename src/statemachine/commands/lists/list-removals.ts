@@ -130,8 +130,8 @@ function lrem(context: ApplyContext, args: Args, reply: ReplySink): void {
 const removalSteps = 10;
 
 /**
- * Removes the first `wanted` equal elements, the last ones if it is negative, or all if it is 0.
- * Equal elements that follow each other are removed together. Returns their number.
+ * Removes the first `wanted` matches, or the last ones if it is negative, or all if it is 0.
+ * Adjacent matches are removed as one range. Returns the number removed.
  */
 function removeEqual(
   context: ApplyContext,
@@ -152,7 +152,7 @@ function removeEqual(
     tree.read();
     if (isElement(element, nodes.bytes, nodes.start, nodes.end)) equal++;
     else if (equal > 0) {
-      // The elements before the current one, in this direction, are the equal ones.
+      // A run of matches has just ended, so remove it.
       if (step > 0) index -= equal;
       removeRange(context, list, step > 0 ? index : index + 1, equal);
       removed += equal;
@@ -177,8 +177,8 @@ export const checkMove = (args: Args) =>
   [3, 4].every((at) => args.is(at, 'LEFT') || args.is(at, 'RIGHT')) ? null : syntaxError;
 
 /**
- * Moves an element from an end of the list in argument 1 to an end of that in argument 2. As in
- * Redis, the events of the second list come first.
+ * Moves an element from the list in argument 1 to the list in argument 2. As in Redis, the
+ * destination's events are emitted first.
  */
 export function move(
   context: ApplyContext,
@@ -214,7 +214,7 @@ export function move(
   };
   changeList(context, args, reply, put, shrinking, 2);
   if (source === target) context.notify('l', fromStart ? 'lpop' : 'rpop', args, 1);
-  // The new element may have needed the memory of the first list, which was then evicted.
+  // Growing the destination may have evicted the source list.
   else if (context.peek(args, 1) !== ABSENT) changeList(context, args, reply, take, shrinking);
 }
 

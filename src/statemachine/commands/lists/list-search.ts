@@ -1,6 +1,6 @@
 /**
- * LPOS, which searches an element in a list from one of its ends. A long search is done in pieces,
- * while others are served.
+ * Implements LPOS, which searches a list from either end. A long search runs in pieces, so that
+ * other clients are served in between.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
@@ -23,7 +23,7 @@ const noRank =
 interface Wanted {
   /** 1 for the first match. A negative number counts from the end of the list. */
   rank: number;
-  /** Maximum number of matches, where 0 means all. Null for a single one that is no array. */
+  /** The maximum number of matches, or 0 for all. If null, the reply is one index, not an array. */
   count: number | null;
   /** Maximum number of elements to compare, where 0 means all. */
   maxLength: number;
@@ -81,7 +81,7 @@ export function lpos(context: ReadContext, args: Args, reply: ReplySink): void {
   budget.visitedForReply(stepsOfSearch(budget, list, element, search.compared));
 }
 
-/** Approximate memory of a waiting reply in addition to the data that it holds. */
+/** The approximate memory of a pending streamed reply, excluding the data that it holds. */
 const overheadBytes = 500;
 /** Bytes that take as long to read as finding the next element does. */
 const stepBytes = 16;
@@ -144,7 +144,7 @@ class ElementSearch implements StreamedReply {
         left -= this.element.length;
         if (this.skipped > 0) this.skipped--;
         else {
-          // The array leaves copies behind as it grows.
+          // Charge extra for the old copies that the array leaves behind as it grows.
           this.allowance.take(4 * indexBytes);
           found.push(this.index);
         }

@@ -1,4 +1,4 @@
-/** The type of lists, with its encodings in Redis and its format in DUMP and RESTORE. */
+/** Defines the list value type: its commands, Redis encodings, payloads and JSON form. */
 
 import { Level } from '../../../levels.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
@@ -18,8 +18,8 @@ import { chooseEncoding, Encoding, elements, listCode } from './list-values.js';
 import { listWrites } from './list-writes.js';
 
 /**
- * The first byte of a DUMP payload: strings, one ziplist, several ziplists, or several nodes, each
- * of which is a listpack or a single element.
+ * The RDB type bytes for lists: plain strings, one ziplist, a quicklist of ziplists, or a quicklist
+ * whose nodes are each a listpack or a single element.
  */
 const Kind = { strings: 1, ziplist: 10, ziplists: 14, nodes: 18 } as const;
 /** The kinds of nodes. */

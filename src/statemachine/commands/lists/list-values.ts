@@ -1,4 +1,4 @@
-/** Helpers with which the commands for lists find, read and change them. */
+/** Shared helpers that the list commands use to open, read and change a list. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { type Budget, comparedBytesPerStep, copiedBytesPerStep } from '../../bytes/budget.js';
@@ -11,13 +11,13 @@ import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js
 /** The code of the type, as stored in the keyspace. */
 export const listCode = 11;
 
-/** Collection.encoding of lists, by the names of Redis. */
+/** The values of Collection.encoding for lists, named as in OBJECT ENCODING. */
 export const Encoding = { listpack: 0, quicklist: 1 } as const;
 /** The default of list-max-listpack-size in Redis, in bytes. */
 const listpackBytesMax = 8 * 1024;
-/** Length of the start and the end of a listpack. */
+/** The size of a listpack's header plus its terminator. */
 const listpackFrameBytes = 7;
-/** Length of what a listpack adds to a short element, and what the tree charges for it. */
+/** The overhead per short element in a listpack, and in our tree's charge. */
 const [packedElementBytes, chargedElementBytes] = [2, 4];
 
 /** Opens the list in argument 1 for a read, as openTree() does. */
@@ -29,9 +29,9 @@ export function openList(
   return openTree(context, args, reply, listCode, context.keyspace.collection(ListItems));
 }
 
-/** Lists in commands that may need more memory. */
+/** The TreeKind for commands that may need more memory. */
 export const growing: TreeKind = { code: listCode, event: 'l', grows: true };
-/** The kind for commands that need no more memory. */
+/** The TreeKind for commands that don't need more memory. */
 export const shrinking: TreeKind = { ...growing, grows: false };
 
 /**
@@ -56,8 +56,9 @@ export function changeList(
 }
 
 /**
- * Chooses the encoding of Redis 7.2, which returns to a listpack when half of the limit is left.
- * The length of a listpack is estimated: integers are shorter there.
+ * Chooses the encoding that Redis 7.2 would report. A quicklist only turns back into a listpack
+ * when it shrinks to half the limit. The listpack size is an estimate, because Redis stores
+ * integers more compactly.
  */
 export function chooseEncoding(list: ListItems): void {
   const shorter = (chargedElementBytes - packedElementBytes) * list.count;
@@ -66,7 +67,7 @@ export function chooseEncoding(list: ListItems): void {
   else if (packedBytes <= listpackBytesMax / 2) list.encoding = Encoding.listpack;
 }
 
-/** Each item of a list is a string. */
+/** Presents each list item as a single string, which is the element. */
 export class ListStrings implements ItemStrings {
   readonly count = 1;
   readonly isPaired = false;
@@ -79,7 +80,7 @@ export class ListStrings implements ItemStrings {
   }
 }
 
-/** The same object serves all replies, because each of them uses the result of locate() at once. */
+/** All replies can share this object, because each uses the result of locate() immediately. */
 export const elements = new ListStrings();
 
 /** Returns true if the bytes from start to end are the element. */
@@ -93,22 +94,20 @@ export function isElement(
   return end - start === length && equalBytes(bytes, start, element, 0, length);
 }
 
-/** Some consecutive elements: the number of the first one, and how many there are. */
+/** A range of consecutive elements: the index of the first, and their number. */
 export interface ElementRange {
   readonly from: number;
   readonly count: number;
 }
 
-/**
- * Finds the elements from `first` to `last` of a list, where negative numbers count from its end.
- */
+/** Resolves an inclusive index range as LRANGE does, where negative indexes count from the end. */
 export function rangeOf(first: number, last: number, length: number): ElementRange {
   const from = Math.max(0, first < 0 ? length + first : first);
   const end = Math.min(length, (last < 0 ? length + last : last) + 1);
   return from < end ? { from, count: end - from } : { from: 0, count: 0 };
 }
 
-/** Returns the most work of comparing an element with `count` of those in a list. */
+/** Returns an upper bound on the steps for comparing `element` with `count` list elements. */
 export function stepsOfSearch(
   budget: Budget,
   list: ListItems,

@@ -20,7 +20,7 @@ import { changeList, isElement, stepsOfSearch } from './list-values.js';
 
 const described = { group: 'list', level: Level.lists } as const;
 
-/** LPUSH and RPUSH, or with `onlyIfHeld` LPUSHX and RPUSHX. */
+/** Creates LPUSH or RPUSH, or LPUSHX or RPUSHX if `onlyIfHeld` requires the list to exist. */
 function push(atStart: boolean, onlyIfHeld: boolean): WriteSpec['apply'] {
   return (context, args, reply) => {
     if (onlyIfHeld && context.peek(args, 1) === ABSENT) return reply.integer(0);
