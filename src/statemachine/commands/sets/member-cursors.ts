@@ -1,4 +1,7 @@
-/** Reads the members of sets in the order of their hashes, which all large sets share. */
+/**
+ * Cursors for merging sets. Every large set stores its members in hash order, so several sets can
+ * be read side by side, as in a merge join.
+ */
 import { copyBytes } from '../../bytes/byte-ranges.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
@@ -10,7 +13,7 @@ import { readHash } from '../../keyspace/trees/small-scan.js';
 import { readScore, SCORE_BYTES } from '../../keyspace/trees/sorted-set-items.js';
 import { type Operand, openOperand } from './operands.js';
 
-/** A cursor has this hash after its last member. No member has a negative one. */
+/** The hash of an exhausted cursor. Real hashes are never negative. */
 export const END = -1;
 
 export class Member {
@@ -29,7 +32,10 @@ export function compareMembers(one: Member, other: Member): number {
   );
 }
 
-/** A copy of a member. Its bytes begin the item of a sorted set, and from 1 on that of a set. */
+/**
+ * A copy of a member, encoded as a search key: a zero byte, the hash, the length and the member.
+ * That is how a sorted set's item starts. A set's item starts the same way, without the zero byte.
+ */
 export class MemberKey extends Member {
   copy({ hash, bytes, start, end }: Member): void {
     const needed = 1 + HASH_BYTES + 5 + end - start;
@@ -47,18 +53,18 @@ export class MemberKey extends Member {
 export abstract class Cursor extends Member {
   /** The weighted score of the current member. */
   score = 0;
-  /** The position among the cursors of a merge, in which their scores are combined. */
+  /** This cursor's position in the merge, which fixes the order in which scores are combined. */
   rank = 0;
   abstract readonly heldBytes: number;
   /** Finds the current member. Call it first, and whenever the keyspace may have changed. */
   abstract read(): void;
   abstract next(): void;
-  /** Continues with the first member that is not before the key, as the current one is. */
+  /** Advances to the first member at or after `key`. The current member must be before it. */
   abstract skipTo(key: MemberKey): void;
   close(): void {}
 }
 
-/** Returns the score in a result. It is never -0, which sorted sets do not distinguish from 0. */
+/** Applies a weight to a score. Never returns -0, which sorted sets treat as 0. */
 export function weighted(score: number, weight: number, isCounted: boolean): number {
   return (isCounted ? 1 : score) * weight + 0;
 }
@@ -71,7 +77,7 @@ type SortedItems = Pick<
 export class TreeCursor extends Cursor {
   private readonly items: SortedItems;
 
-  /** With `isHeld`, the set may change while it is read. */
+  /** If `isHeld`, the cursor reads a frozen view, so the set may change in the meantime. */
   constructor(
     keyspace: StreamedView,
     private readonly operand: Operand,
@@ -97,7 +103,7 @@ export class TreeCursor extends Cursor {
     if (!items.exists()) return;
     items.read();
     const { bytes, start, end } = items;
-    // After the items for finding members, a sorted set has those in the order of their scores.
+    // A sorted set's hash-ordered items start with 0. Its score-ordered items follow them.
     if (hasScores && bytes[start] !== 0) return;
     const at = hasScores ? start + 1 : start;
     this.hash = readHash(bytes, at);
@@ -123,10 +129,10 @@ export class TreeCursor extends Cursor {
   }
 }
 
-/** Number of members that are compared before a search. */
+/** skipTo() scans this many members linearly before it searches the tree. */
 const nearMembers = 8;
 
-/** Reads a tree that does not change meanwhile. */
+/** Reads a live tree directly, so the tree must not change in the meantime. */
 class PresentItems implements SortedItems {
   bytes: Uint8Array = new Uint8Array(0);
   start = 0;
@@ -172,7 +178,7 @@ class PresentItems implements SortedItems {
   close(): void {}
 }
 
-/** A binary heap of cursors by their members, and by their ranks if these are equal. */
+/** A binary min-heap of cursors, ordered by current member and then by rank. */
 export class CursorHeap {
   private readonly cursors: Cursor[];
 
@@ -185,7 +191,7 @@ export class CursorHeap {
     return this.cursors[0];
   }
 
-  /** Call after the first cursor has moved. Returns the number of levels that it took. */
+  /** Restores the heap after the first cursor has moved. Returns how many levels it sifted down. */
   update(): number {
     const { cursors } = this;
     const moved = cursors[0]!.hash === END ? cursors.pop()! : cursors[0]!;

@@ -1,6 +1,6 @@
 /**
- * A hash table in which a merge combines all of its small sets, whose trees are not sorted. It is
- * then sorted once, and read like one large set.
+ * An open-addressing hash table in which a merge combines all its small sets, whose trees aren't in
+ * hash order. The table is then sorted once, and read like one more large set.
  */
 import { equalBytes } from '../../bytes/byte-ranges.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
@@ -14,13 +14,13 @@ export class MemberTable extends Cursor {
   /** For each member its score so far, and the number of later sets in which it was found. */
   readonly scores: number[] = [];
   readonly hits: number[] = [];
-  /** The work of all searches so far. Members that were chosen for equal hashes make it large. */
+  /** Counts the probes, so that members crafted to collide are charged for the work they cause. */
   probes = 0;
   private readonly members = new PackedStrings();
   private readonly hashes: number[] = [];
-  /** Each has the number of a member plus 1, or 0. At most half are used. */
+  /** Each bucket holds a member's index plus 1, or 0 if it is empty. At most half are used. */
   private buckets = new Int32Array(16);
-  /** The bucket at which find() has ended. */
+  /** The empty bucket where the last unsuccessful find() stopped. */
   private bucket = 0;
   private readonly order: number[] = [];
   private place = 0;
@@ -29,7 +29,7 @@ export class MemberTable extends Cursor {
     return this.members.byteLength + this.members.count * tableMemberBytes;
   }
 
-  /** Returns the number of the member, or -1. */
+  /** Returns the member's index, or -1. */
   find(bytes: Uint8Array, start: number, end: number): number {
     const { buckets, members, hashes } = this;
     const mask = buckets.length - 1;
@@ -71,7 +71,9 @@ export class MemberTable extends Cursor {
     this.buckets = buckets;
   }
 
-  /** Sorts the members with this number of hits for reading. Nothing can be found afterwards. */
+  /**
+   * Sorts the members that have exactly this many hits, for reading. find() no longer works after.
+   */
   sort(hits: number): void {
     const { hashes, members, buckets: pairs } = this;
     let count = 0;
@@ -80,7 +82,7 @@ export class MemberTable extends Cursor {
       pairs[2 * count] = index;
       pairs[2 * count++ + 1] = hashes[index]!;
     }
-    // The native sort leaves only members with equal hashes in the wrong order.
+    // Sort the (hash, index) pairs natively, which only leaves hash collisions to reorder.
     new BigUint64Array(pairs.buffer, 0, count).sort();
     for (let nth = 0; nth < count; nth++) this.order.push(pairs[2 * nth]!);
     const lengthOf = (index: number) => members.end(index) - members.start(index);

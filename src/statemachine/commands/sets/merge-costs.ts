@@ -1,6 +1,6 @@
 /**
- * What a union, an intersection or a difference asks of the budget before it begins. From
- * `Level.realCosts` on that is little, as the merge counts what it does.
+ * Checks a union, intersection or difference against the budget before it starts. Since
+ * `Level.realCosts`, little is charged up front, because the merge counts its work as it goes.
  */
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { type Budget, comparedBytesPerStep } from '../../bytes/budget.js';
@@ -25,7 +25,7 @@ export function admitsKeys(budget: Budget, count: number, reply: ReplySink): boo
   return budget.admits(0, count * openSetBytes, reply);
 }
 
-/** `isCopied` is true if the result begins as a copy of the main part, if there is one. */
+/** `isCopied` is true if the result starts as a copy of the set that mainPart() picks, if any. */
 export function admitsOperands(
   budget: Budget,
   operation: Operation,
@@ -50,7 +50,7 @@ export function stepsPerResult(budget: Budget, operation: Operation, sets: Opera
   return resultSteps + sets.filter((set) => set !== null).length / 2;
 }
 
-/** Returns the worst case of the algorithms of level 9, apart from the result. */
+/** Estimates the worst-case cost as level 9 does, excluding the cost of the result. */
 function estimate(
   operation: Operation,
   sets: Operands,
@@ -67,7 +67,7 @@ function estimate(
     read = sets.reduce((least, set) => Math.min(least, stepsOf(set)), read);
   else if (operation === 'diff' && main === null) read = stepsOf(sets[0]!);
   const sorted = sum((set) => (set.isSorted ? 0 : set.count));
-  // A union reads each member once. Otherwise it is searched in every set.
+  // A union reads each member once. Other operations look it up in every set.
   const perMember = operation === 'union' && main === null ? 2 : 2 * held.length;
   return [
     held.length * openSteps + sorted * resultSteps + read * perMember,

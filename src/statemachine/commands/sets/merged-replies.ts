@@ -1,11 +1,11 @@
-/** Replies of SINTER, SUNION, SDIFF, SINTERCARD and ZINTERCARD that are created in steps. */
+/** Streamed replies that compute SINTER, SUNION, SDIFF, SINTERCARD and ZINTERCARD in steps. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { collectStep } from '../../bytes/capacity-error.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
 import type { SetMerge } from './set-merge.js';
 
-/** Approximate memory of a waiting reply in addition to the data that it holds. */
+/** The approximate memory of a pending streamed reply, excluding the data that it holds. */
 const overheadBytes = 1000;
 
 /** Collects all members before it replies, because the reply begins with their number. */
@@ -47,7 +47,7 @@ export class MergedMembers implements StreamedReply {
   }
 }
 
-/** Counts members up to a limit; 0 means none. */
+/** Counts the result's members, stopping at `limit` unless that is 0. */
 export class MergedCount implements StreamedReply {
   readonly length = 0;
   readonly mayFail = true;

@@ -1,4 +1,7 @@
-/** The sets of a union, an intersection or a difference, which may be very many. */
+/**
+ * Describes the input sets of a union, intersection or difference. There may be very many, so each
+ * is only opened while it is being read.
+ */
 import { ABSENT, type StreamedView } from '../../keyspace/keyspace-view.js';
 import { SetItems } from '../../keyspace/trees/set-items.js';
 import {
@@ -9,7 +12,7 @@ import {
 
 export type Operation = 'inter' | 'union' | 'diff';
 
-/** A set or sorted set that is not open. It is valid until the keyspace changes. */
+/** A reference to an unopened set or sorted set. It is valid until the keyspace changes. */
 export interface Operand {
   readonly slot: number;
   readonly hasScores: boolean;
@@ -24,12 +27,15 @@ export interface Operand {
 /** Null stands for a key that does not exist. */
 export type Operands = readonly (Operand | null)[];
 
-/** The keyspace has one object of each class. These are others than the one that has the result. */
+/**
+ * The keyspace caches one object per class. These subclasses keep an operand from sharing its
+ * object with the result, or with another operand.
+ */
 class ReadSet extends SetItems {}
 class ReadSortedSet extends SortedSetItems {}
 class SearchedSet extends SetItems {}
 
-/** Opens an operand until the next one is opened. */
+/** Opens an operand. The returned object is only valid until the next one is opened. */
 export function openOperand(
   keyspace: StreamedView,
   { slot, hasScores }: Pick<Operand, 'slot' | 'hasScores'>,
@@ -74,7 +80,7 @@ export function forEachMember(
   }
 }
 
-/** Searches a set without scores. It may be called during forEachMember(). */
+/** Tests membership in a plain set. It is safe to call this during forEachMember(). */
 export function hasMember(
   keyspace: StreamedView,
   { slot }: Operand,

@@ -1,6 +1,6 @@
 /**
- * Intersections, unions and differences of small sets. Each member of the result is found by a
- * search in the other sets, so no table of the result is needed. For large sets see set-merge.ts.
+ * Computes intersections, unions and differences of small sets, by looking up each candidate member
+ * in the other sets. That needs no temporary table. set-merge.ts handles large sets.
  */
 
 import { comparedBytesPerStep } from '../../bytes/budget.js';
@@ -13,7 +13,7 @@ import {
   type Operation,
 } from './operands.js';
 
-/** What the operations return, in words. */
+/** The name of each operation's result, for command summaries. */
 export const resultOf = {
   inter: 'the intersection',
   union: 'the union',
@@ -23,10 +23,10 @@ export const resultOf = {
 /** Returns false if no further members are needed. */
 export type VisitMember = (bytes: Uint8Array, start: number, end: number) => boolean;
 
-/** Maximum number of members that are visited and searched for at once, which takes some ms. */
+/** The maximum number of lookups to do without a pause. This many take a few milliseconds. */
 const searchesMax = 10_000;
 
-/** Returns true if the sets are so large that they should be merged. */
+/** Returns true if lookups would take too long, so that SetMerge should be used instead. */
 export function areLarge(operation: Operation, sets: Operands): boolean {
   const counts = sets.map((set) => set?.count ?? 0);
   const searches =
@@ -37,15 +37,14 @@ export function areLarge(operation: Operation, sets: Operands): boolean {
   return searches > searchesMax;
 }
 
-/** Smaller results are not worth a copy. */
+/** Copying isn't worthwhile for a set with fewer members than this. */
 const copiedMembersMin = 1000;
-/** A copy takes less time if it is this many times as large as all others together. */
+/** Copying is faster if the set is at least this many times as large as all others combined. */
 const copiedShare = 10;
 
 /**
- * Returns the set to which the others only add a little, or from which they remove a little. The
- * result is then a copy of it, which shares its tree, with few changes. Returns null if there is
- * none.
+ * Returns the dominant set of a union or difference, or null if there is none. The other sets
+ * change it only slightly, so the result can be built by editing a copy-on-write copy of it.
  */
 export function mainPart(operation: Operation, parts: Operands): Operand | null {
   const held = parts.filter((part) => part !== null);
@@ -78,7 +77,7 @@ export function visitResult(
 
 const searchSteps = 6;
 
-/** Visits the members that are in all other sets, or in none of them. */
+/** Visits the members of `set` that are in all the `others` (if `inOthers`) or in none of them. */
 function visitMembers(
   keyspace: StreamedView,
   set: Operand,
@@ -93,7 +92,7 @@ function visitMembers(
   });
 }
 
-/** Returns the work of visitResult() at most, which is little unless members are large. */
+/** Returns an upper bound on visitResult()'s steps, which is small unless members are large. */
 export function stepsOfSearches(operation: Operation, sets: Operands): number {
   const held = sets.filter((set) => set !== null);
   const once = ({ count, charge }: Operand) => count * searchSteps + charge / comparedBytesPerStep;

@@ -1,8 +1,8 @@
 /**
- * Unions, intersections and differences of sets and sorted sets. The small ones are combined in a
- * table at once. That and the large ones are then read side by side, in the order of the hashes of
- * their members. So the work grows with the input times the logarithm of the number of large sets.
- * It can be done in steps: each yield is a point at which others can be served.
+ * Computes unions, intersections and differences of sets and sorted sets with a k-way merge. The
+ * small sets are first combined in one hash table. That table and the large sets are then read side
+ * by side in hash order, so the work is O(N log K) for N members and K large sets. The merge yields
+ * regularly, so that other clients can be served.
  */
 import { Allowance, AllowanceError, comparedBytesPerStep } from '../../bytes/budget.js';
 import { CapacityError } from '../../bytes/capacity-error.js';
@@ -27,12 +27,12 @@ export type Aggregate = (one: number, other: number) => number;
 export type VisitMerged = (member: MemberKey, score: number) => boolean;
 
 export interface SetMergeOptions {
-  /** True if others may write between the steps. */
+  /** True if other commands may write between steps, so the sets must be read from frozen views. */
   readonly isHeld: boolean;
   readonly aggregate?: Aggregate;
   /** True if each member counts as if it had the score 1. */
   readonly isCounted?: boolean;
-  /** What sorting adds to the cost of a member of the result. */
+  /** The extra cost per result member, if the caller sorts the result. */
   readonly sorting?: { readonly steps: number; readonly bytes: number };
 }
 
@@ -43,7 +43,7 @@ const readSteps = 2;
 const tableSteps = 6;
 const cursorSteps = 40;
 const cursorBytes = 1200;
-/** A sorted tree up to this charge goes into the table too, as a cursor would take more memory. */
+/** Even a sorted tree goes into the table up to this charge, because a cursor would be larger. */
 const tableChargeMax = 1024;
 
 const isSmall = ({ isSorted, charge }: Operand) => !isSorted || charge <= tableChargeMax;
@@ -51,14 +51,14 @@ const isSmall = ({ isSorted, charge }: Operand) => !isSorted || charge <= tableC
 export class SetMerge {
   /** The budget of the merge together with its result. */
   readonly allowance: Allowance;
-  /** The same, but null at the levels that estimate the merge beforehand. */
+  /** The same allowance, or null at levels that estimate the merge's cost up front. */
   private readonly own: Allowance | null;
   private readonly aggregate: Aggregate;
   private readonly cursors: Cursor[] = [];
   private readonly key = new MemberKey();
-  /** The work that the allowance has not got yet. */
+  /** Steps that haven't been charged to the allowance yet. */
   private steps = 0;
-  /** The limit that the small sets have reached already, or null. */
+  /** A limit error from opening the sets, which visit() rethrows, or null. */
   private failure: CapacityError | null = null;
 
   constructor(
@@ -90,7 +90,7 @@ export class SetMerge {
     if (operation === 'diff') {
       if (operands[0]) this.openDifference(sets[0]!, sets.slice(1));
     } else if (operation === 'union' || sets.length === operands.length) {
-      // Redis adds the scores in this order, too, which can change the last digit.
+      // Like Redis, add the scores from the smallest set up, because the order affects rounding.
       sets.sort((one, other) => one.count - other.count);
       let smallCount = sets.length;
       while (smallCount > 0 && !isSmall(sets[smallCount - 1]!)) smallCount--;
@@ -123,7 +123,7 @@ export class SetMerge {
     if (sets.length === 0) return;
     const { aggregate, own } = this;
     const { isCounted = false } = this.options;
-    // This is done at once, so too much of it is refused before it begins.
+    // Filling the table can't pause, so charge for it first and refuse if it is too much.
     own?.work(
       sets.reduce(
         (sum, { count, charge }) => sum + count * readSteps + charge / comparedBytesPerStep,
@@ -166,7 +166,7 @@ export class SetMerge {
     return this.cursors.reduce((sum, cursor) => sum + cursor.heldBytes, 0);
   }
 
-  /** Visits the members of the result in the order of a large set. @throws CapacityError */
+  /** Visits the result's members in hash order. @throws CapacityError */
   *visit(visit: VisitMerged): Generator<void, void> {
     if (this.failure !== null) throw this.failure;
     const { cursors, operation } = this;
@@ -183,7 +183,7 @@ export class SetMerge {
     }
   }
 
-  /** Does all steps at once. Returns the error of the budget, or null. */
+  /** Runs the whole merge without pausing. Returns the budget's error text, or null. */
   visitAll(visit: VisitMerged): string | null {
     try {
       for (const steps = this.visit(visit); !steps.next().done; );
@@ -195,7 +195,7 @@ export class SetMerge {
     }
   }
 
-  /** Returns true at the end. */
+  /** Merges until it is time to yield. Returns true if the merge is finished. */
   private visitSome(heap: CursorHeap, visit: VisitMerged): boolean {
     const { cursors, operation, key } = this;
     while (this.steps < yieldSteps + cursors.length * readSteps) {
@@ -217,7 +217,7 @@ export class SetMerge {
     this.steps += readSteps + (this.key.end >>> 5);
   }
 
-  /** Adds the scores of the key in the further sets that have it, and moves past it. */
+  /** Aggregates the current member's scores from every other set that has it, and moves past it. */
   private scoreInAny(heap: CursorHeap, firstScore: number): number {
     for (let score = firstScore; ; ) {
       this.steps += heap.update();
@@ -229,7 +229,7 @@ export class SetMerge {
     }
   }
 
-  /** Returns NaN if one of the further sets does not have the key. */
+  /** Aggregates the current member's scores, or returns NaN if any set lacks the member. */
   private scoreInAll(firstScore: number): number {
     const { cursors, key } = this;
     let score = firstScore;

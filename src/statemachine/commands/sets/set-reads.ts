@@ -21,7 +21,7 @@ import { findSets, openSet } from './set-values.js';
 
 const described = { group: 'set', level: Level.sets } as const;
 const slow = { ...described, flags: [], complexity: 'O(N)' } as const;
-/** The keys of commands that return no member. */
+/** The key spec for commands that don't return any members. */
 const keys = withKeyUses(oneKey, 'RO');
 
 const members = (set: SetItems) => new HashStrings(set, 'fields');
@@ -79,8 +79,8 @@ function sscan(context: ReadContext, args: Args, reply: ReplySink): void {
 }
 
 /**
- * SINTER, SUNION and SDIFF. The first pass of small sets counts the members, as the reply begins
- * with that.
+ * Creates SINTER, SUNION or SDIFF. Small sets are combined twice: once to count the members for the
+ * reply's header, and once to send them.
  */
 function combine(operation: Operation): ReadSpec['read'] {
   return (context, args, reply) => {

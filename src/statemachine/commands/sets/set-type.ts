@@ -1,4 +1,4 @@
-/** The type of sets, with its encodings in Redis and its format in DUMP and RESTORE. */
+/** Defines the set value type: its commands, Redis encodings, payloads and JSON form. */
 
 import { Level } from '../../../levels.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
@@ -19,9 +19,9 @@ import { setReads } from './set-reads.js';
 import { addMember, setCode } from './set-values.js';
 import { setWrites } from './set-writes.js';
 
-/** The first byte of a DUMP payload: members as strings, as sorted integers, or in a listpack. */
+/** The RDB type bytes for sets: plain strings, an intset, or a listpack. */
 const Kind = { strings: 2, ints: 11, listpack: 20 } as const;
-/** The integers follow their width u32 and their number u32. */
+/** An intset starts with the width (u32) and count (u32) of its integers. */
 const intsAt = 8;
 
 function open(keyspace: StreamedView, slot: number): SetItems {
@@ -53,7 +53,7 @@ function packInts(set: SetItems): Uint8Array {
     set.readField();
     integers.push(BigInt(parseInt64(nodes.bytes, nodes.start, nodes.end)!));
   }
-  // Many long integers do not fit in one leaf, where they are sorted.
+  // The tree only keeps integers in numeric order while they fit in one leaf.
   integers.sort((one, other) => (one < other ? -1 : 1));
   const width = 2 ** (encoding + 1);
   const bytes = new Uint8Array(intsAt + width * count);
@@ -89,8 +89,8 @@ function readShort(view: DataView, at: number, width: number): number {
 
 /**
  * Passes each member of a payload to `add`. Returns false if the payload is damaged or `add`
- * returned false. `set` receives the width of integers, as Redis keeps the one that a removed
- * integer needed.
+ * returns false. If given, `set` inherits the intset's width, because Redis doesn't narrow an
+ * intset after its widest integer is removed.
  */
 function readMembers(
   payload: DumpReader,

@@ -1,4 +1,4 @@
-/** Helpers with which the commands for sets find, read and change them. */
+/** Shared helpers that the set commands use to open, read and change a set. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { type Int64, parseInt64 } from '../../bytes/numbers.js';
@@ -14,7 +14,7 @@ import { areLarge, stepsOfSearches } from './set-algebra.js';
 export const setCode = 9;
 
 export const growing: TreeKind = { code: setCode, event: 's', grows: true };
-/** The kind for commands that need no more memory. */
+/** The TreeKind for commands that don't need more memory. */
 export const shrinking: TreeKind = { ...growing, grows: false };
 
 /** The defaults of Redis for set-max-intset-entries, set-max-listpack-entries and -value. */
@@ -34,8 +34,8 @@ export function openSet(
 }
 
 /**
- * Finds the sets of several arguments, with null for missing keys. Returns null if
- * one of them holds another type, after an error reply.
+ * Returns the sets in arguments `first` to `end`, with null for missing keys. If a key has another
+ * type or the budget refuses the operation, sends an error reply and returns null.
  */
 export function findSets(
   context: ReadContext,

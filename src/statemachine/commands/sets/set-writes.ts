@@ -96,7 +96,7 @@ function spop(context: ApplyContext, args: Args, reply: ReplySink): void {
   const count = popped(args)!;
   if (slot === ABSENT || count === 0) return isOne ? reply.nil() : reply.set(0);
   keyspace.openTree(slot, sets);
-  // The whole set is sent in pieces, but a part of it at once.
+  // Popping the whole set is streamed, but a partial pop is sent at once, so it must fit.
   if (!isOne && count < sets.count && !admitsPicks(keyspace, sets, count, reply)) return;
   if (!isOne) reply.set(Math.min(count, sets.count));
   if (count >= sets.count) {
@@ -142,7 +142,7 @@ function store(operation: Operation): WriteSpec['apply'] {
   };
 }
 
-/** Creates the result as a copy of one set, to which the others are added or removed. */
+/** Builds the result by copying `main`, and then adding or removing the other sets' members. */
 function changeCopy(
   keyspace: StreamedView,
   operation: Operation,
@@ -160,7 +160,7 @@ function changeCopy(
   }
 }
 
-/** Creates the result of large sets, in their order. Returns the error of the budget, or null. */
+/** Builds the result by merging large sets. Returns the budget's error text, or null. */
 function createMerged(
   keyspace: StreamedView,
   operation: Operation,
