@@ -35,7 +35,7 @@ function pop(isMax: boolean): WriteSpec['apply'] {
   };
 }
 
-/** Returns the arguments of ZMPOP in those of BZMPOP, which begins with the time-out. */
+/** Drops BZMPOP's leading timeout, so that the remaining arguments match ZMPOP's. */
 const withoutTimeout = (args: Args) => args.from(1);
 
 export const blockingSortedSetPops: readonly WriteSpec[] = [

@@ -1,6 +1,6 @@
 /**
- * Ranges of members by rank, score or name. ZRANGE has options for all of them, and older commands
- * such as ZREVRANGEBYSCORE have fixed ones.
+ * Parses sorted set ranges by rank, score or lexicographic order. ZRANGE selects the kind with
+ * options, whereas older commands such as ZREVRANGEBYSCORE imply it in their names.
  */
 import type { Args } from '../../../resp/args.js';
 import type { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
@@ -11,7 +11,7 @@ import { parseScoreLimit } from './scores.js';
 
 export type RangeKind = 'rank' | 'score' | 'lex';
 
-/** Finds the members of a range, counted from the lowest one. */
+/** Resolves a parsed range to ranks, counted from the lowest member. */
 export type FindRange = (set: SortedSetItems) => ElementRange;
 
 const between = (from: number, end: number): ElementRange => ({
@@ -61,7 +61,7 @@ function nameLimits(args: Args, min: number, max: number): FindRange | string {
   return (set) => between(countBefore(set, args, min, false), countBefore(set, args, max, true));
 }
 
-/** Returns the number of members before a limit. `isMax` means that `[name` includes the name. */
+/** Returns the rank where a lexicographic bound falls. `isMax` is true for the upper bound. */
 function countBefore(set: SortedSetItems, args: Args, at: number, isMax: boolean): number {
   if (args.is(at, '-')) return 0;
   if (args.is(at, '+')) return set.count;
@@ -70,7 +70,7 @@ function countBefore(set: SortedSetItems, args: Args, at: number, isMax: boolean
   return set.countBefore(args.bytes, start + 1, args.end(at), isMax !== isOpen);
 }
 
-/** What the name of a command decides. */
+/** The options that a command's name implies. */
 export interface FixedRange {
   readonly kind?: RangeKind;
   readonly isReversed?: boolean;
@@ -110,7 +110,7 @@ export function wantedRange(
   if (hasScores && kind === 'lex') {
     return `${syntaxError}, WITHSCORES not supported in combination with BYLEX`;
   }
-  // The limits of reversed ranges are in the order of the reply, except for ranks.
+  // A reversed range gives its maximum first, unless it is by rank.
   const isSwapped = isReversed && kind !== 'rank';
   const limits = parseLimits(args, kind, key + (isSwapped ? 2 : 1), key + (isSwapped ? 1 : 2));
   if (typeof limits === 'string') return limits;

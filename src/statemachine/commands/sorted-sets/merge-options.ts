@@ -1,4 +1,4 @@
-/** The arguments of ZUNION, ZINTER, ZDIFF, ZINTERCARD and the commands that store their results. */
+/** Parses the options of ZUNION, ZINTER, ZDIFF, ZINTERCARD and their STORE variants. */
 
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -7,7 +7,7 @@ import type { Operation } from '../sets/operands.js';
 import type { Aggregate } from '../sets/set-merge.js';
 import { parseScore } from './scores.js';
 
-/** Infinity times 0 is not a number, and then changes neither the minimum nor the maximum. */
+/** A weighted score is NaN for infinity times 0. MIN and MAX ignore such a score. */
 const numberOr = (value: number, otherwise: number) => (Number.isNaN(value) ? otherwise : value);
 
 const aggregates: Readonly<Record<string, Aggregate>> = {
@@ -30,10 +30,7 @@ export interface MergeOptions {
   readonly limit: number;
 }
 
-/**
- * Returns how many keys follow the argument `countAt`, or an error text. `name` is that of the
- * command.
- */
+/** Parses the `numkeys` argument at `countAt`, or returns an error text for the command `name`. */
 export function keysWanted(args: Args, countAt: number, name: string): number | string {
   const count = integerAt(args, countAt);
   if (count === null) return notAnInteger;

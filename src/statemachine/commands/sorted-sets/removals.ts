@@ -88,7 +88,7 @@ function pop(isMax: boolean): WriteSpec['apply'] {
     const isOne = args.count === 2;
     changeSortedSet(context, args, reply, shrinking, (set) => {
       const count = isOne ? 1 : Math.min(integerAt(args, 2)!, set.count);
-      // Without a count, RESP3 also has one array for the member and its score.
+      // Without a count, the reply is a flat [member, score] even in RESP3.
       if (isOne) reply.array(2);
       else reply.pairs(count);
       if (count === 0) return null;
@@ -114,7 +114,7 @@ export function zmpop(context: ApplyContext, args: Args, reply: ReplySink): void
   changeSortedSet(context, args, reply, shrinking, take, key);
 }
 
-/** The opcode, the name, since when Redis has it, and what is removed. */
+/** Each command's opcode, name, range kind, first Redis version and argument syntax. */
 const rangeRemovals: readonly (readonly [number, string, RangeKind, string, string])[] = [
   [258, 'zremrangebyrank', 'rank', '2.0.0', 'start stop'],
   [259, 'zremrangebyscore', 'score', '1.2.0', 'min max'],

@@ -1,11 +1,10 @@
 /**
- * Sorts members by their scores, in steps. The bits of the scores are sorted 16 at a time, which
- * takes a fraction of the time of comparisons where there are many members. Only members with equal
- * scores are compared.
+ * Sorts members by score, in steps. Large inputs use an LSD radix sort with 16-bit digits, which is
+ * several times faster than a comparison sort. Only members with equal scores are compared.
  */
 import { type Compare, insertionSort, sortInSteps } from '../../values/stepwise-sort.js';
 
-/** With fewer members, comparisons take less time. */
+/** Below this many members, a comparison sort is faster. */
 const manyMembers = 10_000;
 /** Number of members that are moved in one step. */
 const stepMembers = 16_384;
@@ -14,8 +13,8 @@ const digits = 2 ** 16;
 const fewEqual = 8;
 
 /**
- * Returns the numbers below `count` in the order of their scores. There must be no -0. `compare`
- * orders those with equal scores and never returns 0.
+ * Returns the indexes 0 to count - 1 in score order. No score may be -0. `compare` breaks ties, and
+ * must never return 0.
  */
 export function* sortByScore(
   scores: Float64Array,
@@ -54,7 +53,7 @@ function* sortMany(order: Uint32Array, compare: Compare): Generator<void, void> 
   for (let at = 0; at < sorted.length; at++) order[at] = numbers[sorted[at]!]!;
 }
 
-/** Sorts by the bits of the scores, from the lowest ones to the highest. */
+/** Radix-sorts the indexes by their scores' bits, starting with the least significant digit. */
 function* sortBits(scores: Float64Array, count: number): Generator<void, Uint32Array> {
   const words = sortableWords(scores, count);
   let order = Uint32Array.from({ length: count }, (_, index) => index);
@@ -63,7 +62,7 @@ function* sortBits(scores: Float64Array, count: number): Generator<void, Uint32A
     for (const shift of [0, 16]) {
       const places = firstPlaces(words, count, word, shift);
       yield;
-      // Many scores are small integers, whose lowest bits are all equal.
+      // Skip a digit that all scores share, which is common when they are small integers.
       if (places === null) continue;
       for (let from = 0; from < count; from += stepMembers) {
         const end = Math.min(count, from + stepMembers);
@@ -79,7 +78,7 @@ function* sortBits(scores: Float64Array, count: number): Generator<void, Uint32A
   return order;
 }
 
-/** Returns two words for each score, the lower one first. Together they sort like the scores. */
+/** Maps each score to two words, low word first, whose unsigned order matches the scores' order. */
 function sortableWords(scores: Float64Array, count: number): Uint32Array {
   const words = new Uint32Array(scores.slice(0, count).buffer);
   for (let low = 0; low < words.length; low += 2) {
@@ -90,7 +89,7 @@ function sortableWords(scores: Float64Array, count: number): Uint32Array {
   return words;
 }
 
-/** Returns the place of the first member with each digit, or null if all have the same one. */
+/** Returns each digit's first output position, or null if all members have the same digit. */
 function firstPlaces(
   words: Uint32Array,
   count: number,

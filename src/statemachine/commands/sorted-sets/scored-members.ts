@@ -1,6 +1,6 @@
 /**
- * The members of a result with their scores. They arrive in the order of their hashes, are sorted,
- * and then returned or stored.
+ * Collects the result of a sorted set merge. Members arrive in hash order, are sorted by score, and
+ * are then sent or stored.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
@@ -12,11 +12,11 @@ import { sortByScore } from './score-order.js';
 import { addMember, Encoding } from './sorted-set-values.js';
 
 const firstCount = 64;
-/** Sets with more members are created at once. */
+/** Results with more members than this are bulk-loaded, instead of inserted one by one. */
 const manyMembers = 1000;
 /** Approximate length of an encoded member in addition to its bytes. */
 const memberBytes = 16;
-/** Memory of the score of a member and of its place, while the members are sorted. */
+/** The memory per member for its score and index during the sort. */
 const sortingBytes = 40;
 const sortingSteps = 20;
 export const sorting = { steps: sortingSteps, bytes: sortingBytes } as const;
@@ -24,7 +24,7 @@ export const sorting = { steps: sortingSteps, bytes: sortingBytes } as const;
 export class ScoredMembers {
   readonly members: PackedStrings;
   private scores = new Float64Array(firstCount);
-  /** The numbers of the members in their order, after sort(). */
+  /** The members' indexes in sorted order, once sort() has finished. */
   private order: Uint32Array = new Uint32Array(0);
 
   constructor({ allowance }: SetMerge) {
@@ -96,7 +96,7 @@ export function* mergeAndSort(merge: SetMerge, result: ScoredMembers): Generator
   yield* result.sort();
 }
 
-/** Approximate memory of a waiting reply in addition to the data that it holds. */
+/** The approximate memory of a pending streamed reply, excluding the data that it holds. */
 const overheadBytes = 1000;
 
 /** The reply of ZUNION, ZINTER and ZDIFF. */

@@ -1,4 +1,4 @@
-/** Parses scores as C does (strtod), equally on every machine. */
+/** Parses scores like C's strtod(), with the same result on every machine. */
 import { latin1Text } from '../../bytes/latin1.js';
 import { numeralBytesMax } from '../../bytes/long-double.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -7,13 +7,14 @@ import { numeralAt } from '../../lua/numbers.js';
 export const notAFloat = 'ERR value is not a valid float';
 
 const blanks = /^[ \t\n\v\f\r]*/;
-/** Matches numbers that are not 0, however small. */
+/** Matches a numeral that isn't zero, however small it is. */
 const notZero = /^[+-]?(?:0x[0.]*[1-9a-f]|[0.]*[1-9])/i;
 const infinite = /inf/i;
 
 /**
- * Returns NaN unless the bytes are exactly one number. As in Redis, a number that a double cannot
- * hold is none. -0 becomes 0, as sorted sets do not distinguish them.
+ * Parses a score, or returns NaN unless the bytes are exactly one number. As in Redis, a number
+ * that overflows or underflows a double is invalid. -0 becomes 0, because sorted sets treat them as
+ * equal.
  */
 export function parseScore(bytes: Uint8Array, start: number, end: number): number {
   const integer = parseInt64(bytes, start, end);
@@ -30,8 +31,8 @@ export function parseScore(bytes: Uint8Array, start: number, end: number): numbe
 }
 
 /**
- * Returns a limit of ZRANGEBYSCORE, or NaN. Redis accepts more here than as a score: spaces before
- * the number, any size, nothing at all for 0, and anything after a zero byte.
+ * Parses a ZRANGEBYSCORE bound, or returns NaN. Redis is more lenient here than for scores: it
+ * accepts leading spaces, any magnitude, an empty string as 0, and anything after a zero byte.
  */
 export function parseScoreLimit(bytes: Uint8Array, start: number, end: number): number {
   const integer = parseInt64(bytes, start, end);

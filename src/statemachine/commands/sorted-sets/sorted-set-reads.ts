@@ -114,7 +114,7 @@ function zrandmember(context: ReadContext, args: Args, reply: ReplySink): void {
   replyMembers(context, set, { from, count: 1 }, new MemberStrings('member'), reply);
 }
 
-/** As in Redis, the scores of large sets have 17 digits here. */
+/** As in Redis, ZSCAN prints a large set's scores with 17 significant digits. */
 const longText = (score: number) => textOfNumber(score, 17);
 
 const scanned = (level: number) => (level < Level.redis8Options ? 'members' : 'scores');
@@ -135,7 +135,7 @@ const withScores = '[WITHSCORES]';
 const limit = '[LIMIT offset count]';
 const rangeComplexity = 'O(log(N)+M)';
 
-/** ZRANGE and its older forms: opcode, name, what it returns, since, syntax after the key. */
+/** ZRANGE and its older forms: opcode, name, implied options, summary, Redis version, syntax. */
 const ranges: readonly (readonly [number, string, FixedRange, string, string, string])[] = [
   [
     247,

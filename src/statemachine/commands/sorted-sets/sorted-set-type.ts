@@ -1,4 +1,4 @@
-/** The type of sorted sets, with its encodings in Redis and its format in DUMP and RESTORE. */
+/** Defines the sorted set value type: its commands, Redis encodings, payloads and JSON form. */
 
 import { Level } from '../../../levels.js';
 import { textOfDouble } from '../../../resp/double-text.js';
@@ -24,8 +24,8 @@ import { sortedSetResults } from './stored-results.js';
 import { zaddCommands } from './zadd.js';
 
 /**
- * The first byte of a DUMP payload: members with their scores as text or as doubles, or all of them
- * in a ziplist or listpack.
+ * The RDB type bytes for sorted sets: members with scores as text or as doubles, or everything in
+ * one ziplist or listpack.
  */
 const Kind = { texts: 3, doubles: 5, ziplist: 12, listpack: 17 } as const;
 
@@ -89,7 +89,7 @@ function readPacked(payload: DumpReader, add: AddMember): boolean {
   return true;
 }
 
-/** JSON has no infinite numbers. `inf` is what ZADD takes. */
+/** JSON can't represent infinity, so use the strings `inf` and `-inf`, which ZADD accepts. */
 const scoreJson = (score: number) => (Number.isFinite(score) ? score : textOfDouble(score));
 
 const json: JsonForm = {

@@ -1,4 +1,4 @@
-/** Helpers with which the commands for sorted sets find, read and change them. */
+/** Shared helpers that the sorted set commands use to open, read and change a sorted set. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { MemberItem, SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
@@ -9,15 +9,15 @@ import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js
 /** The code of the type, as stored in the keyspace. */
 export const sortedSetCode = 10;
 
-/** Collection.encoding of sorted sets, by the names of Redis. */
+/** The values of Collection.encoding for sorted sets, named as in OBJECT ENCODING. */
 export const Encoding = { listpack: 0, skiplist: 1 } as const;
 /** The defaults of zset-max-listpack-entries and zset-max-listpack-value in Redis. */
 const listpackMembersMax = 128;
 const listpackStringMax = 64;
 
-/** Sorted sets in commands that may need more memory. */
+/** The TreeKind for commands that may need more memory. */
 export const growing: TreeKind = { code: sortedSetCode, event: 'z', grows: true };
-/** The kind for commands that need no more memory. */
+/** The TreeKind for commands that don't need more memory. */
 export const shrinking: TreeKind = { ...growing, grows: false };
 
 /** Opens the sorted set in argument 1 for a read, as openTree() does. */
@@ -60,7 +60,7 @@ export function chooseEncoding(set: SortedSetItems, length: number): void {
   if (isLarge) set.encoding = Encoding.skiplist;
 }
 
-/** Removes some members. What they used is freed later if it is much. */
+/** Removes `count` members, starting at rank `from`. A large range is freed lazily. */
 export function removeRange(
   { keyspace }: ApplyContext,
   set: SortedSetItems,
@@ -71,8 +71,12 @@ export function removeRange(
 }
 
 /**
- * What a reply contains for each member: only the member, or also the score, as two elements of one
- * array for all members ("flat"), or as an array for each member in RESP3 ("pairs") or always.
+ * How members appear in a reply:
+ *
+ *   member  [a, b]
+ *   flat    [a, 1, b, 2]
+ *   arrays  [[a, 1], [b, 2]]
+ *   pairs   like arrays in RESP3, and like flat in RESP2
  */
 export type MemberForm = 'member' | 'flat' | 'pairs' | 'arrays';
 

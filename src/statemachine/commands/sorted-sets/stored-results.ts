@@ -1,4 +1,4 @@
-/** ZRANGESTORE, and ZUNION, ZINTER and ZDIFF with the commands that store their results. */
+/** Implements ZUNION, ZINTER and ZDIFF with their STORE and CARD variants, and ZRANGESTORE. */
 
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -37,20 +37,20 @@ import { keysWanted, type MergeOptions, type MergeUse, mergeOptions } from './me
 import { MergedScores, mergeAndSort, ScoredMembers, sorting } from './scored-members.js';
 import { addMember, Encoding, growing, sortedSetCode } from './sorted-set-values.js';
 
-/** Results of fewer members are created at once. */
+/** Up to this many members, replies aren't streamed and copied ranges aren't bulk-loaded. */
 const fewMembers = 1000;
 const copiedMemberSteps = 12;
 
 interface OpenedSources {
   readonly sources: Operands;
-  /** The set of which a stored result is a changed copy, or null. */
+  /** The set to copy as the starting point of a stored result, or null to build it from scratch. */
   readonly copied: Operand | null;
   readonly options: MergeOptions;
 }
 
 /**
- * Opens the sets whose number is in argument `countAt`. Errors are reported in the order of Redis:
- * the number, the types of the values, the options. Returns null after an error reply.
+ * Finds the source sets, whose number is in argument `countAt`. Checks for errors in Redis's order:
+ * that number, the keys' types, then the options. Returns null after an error reply.
  */
 function openSources(
   context: ReadContext,
@@ -81,7 +81,7 @@ function openSources(
     return operandAt(keyspace, slot, hasScores, options.weights[nth]!);
   });
   const main = use === 'store' ? mainPart(operation, sources) : null;
-  // The members of a copy keep their scores.
+  // A copy keeps its scores, so it can only be used if they don't need adjusting.
   const copied = main?.hasScores && main.weight === 1 && !options.isCounted ? main : null;
   if (!admitsOperands(keyspace.budget, operation, sources, copied !== null, reply)) return null;
   return { sources, copied, options };
@@ -180,14 +180,14 @@ function changeCopy(
       return true;
     }
     const before = result.score(bytes, start, end);
-    // Redis adds the score of the largest set last, too, which can change the last digit.
+    // Like Redis, add the largest set's score last, because the order affects rounding.
     const after = Number.isNaN(before) ? score : aggregate(score, before);
     result.put(before, after, bytes, start, end);
     return true;
   });
 }
 
-/** The options are checked after the keys, as in Redis, which apply() does. */
+/** Only checks `numkeys`. Redis checks the options after the keys' types, so apply() does that. */
 function checkKeys(name: string): WriteSpec['check'] {
   return (args) => {
     const wanted = keysWanted(args, 2, name);

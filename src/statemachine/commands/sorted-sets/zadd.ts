@@ -1,4 +1,4 @@
-/** ZADD and ZINCRBY. */
+/** Implements ZADD and ZINCRBY, which add members to a sorted set or change their scores. */
 
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -44,7 +44,8 @@ function addOptions(args: Args): AddOptions {
   };
   for (; options.first < args.count; options.first++) {
     const { first } = options;
-    // Most commands have no option, and a score usually begins with a digit.
+    // Stop early at a score, which usually starts with a digit, since most commands have no
+    // options.
     if (args.length(first) > optionLengthMax || args.bytes[args.start(first)]! < 0x41) break;
     const name = optionNames.get(args.text(first).toUpperCase());
     if (name === undefined) break;
@@ -88,8 +89,8 @@ function zadd(context: ApplyContext, args: Args, reply: ReplySink): void {
 }
 
 /**
- * Adds members, each of which is the last of `step` arguments. `score` returns the score for the
- * first of these.
+ * Adds members from groups of `step` arguments, where the member is last in its group. `score`
+ * receives the index of a group's first argument.
  */
 export function addMembers(
   context: ApplyContext,
@@ -115,7 +116,7 @@ export function addMembers(
   });
 }
 
-/** `before` is NaN for a new member. */
+/** Applies NX, XX, GT and LT. `before` is NaN for a new member. */
 function isWanted(options: AddOptions, before: number, score: number): boolean {
   if (Number.isNaN(before)) return !options.onlyExisting;
   if (options.onlyNew) return false;
