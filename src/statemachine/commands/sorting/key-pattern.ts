@@ -1,6 +1,7 @@
 /**
- * The patterns of SORT ... BY and GET: `weight_*` names a key, `object_*->name` a field of a hash,
- * and `#` the element itself. The element replaces the first `*`.
+ * Resolves the patterns of SORT's BY and GET options. The element replaces the first `*`, so for
+ * the element 7, `weight_*` reads the key `weight_7`, and `object_*->name` reads the field `name`
+ * of the hash `object_7`. `#` is the element itself.
  */
 import { Args } from '../../../resp/args.js';
 import { ByteRange, copyBytes } from '../../bytes/byte-ranges.js';
@@ -25,7 +26,7 @@ function wildcardIn(pattern: Uint8Array): number {
   return zero >= 0 && zero < at ? -1 : at;
 }
 
-/** Returns true if the pattern names keys. */
+/** Returns true if the pattern has a `*`, and so refers to other keys. */
 export function hasWildcard(pattern: Uint8Array): boolean {
   return wildcardIn(pattern) >= 0;
 }
@@ -42,7 +43,7 @@ export class KeyPattern {
   private readonly wildcard: number;
   private readonly keyEnd: number;
   private readonly isElement: boolean;
-  /** The key that is looked up, as the argument of a command. */
+  /** Holds the key to look up, because context.find() takes its key as an argument. */
   private readonly key = new Args(1);
   private readonly found = new ByteRange();
 
@@ -53,8 +54,8 @@ export class KeyPattern {
   }
 
   /**
-   * Returns what the pattern names for an element, or null if there is no such value. The result is
-   * valid until the next call.
+   * Returns the value that the pattern refers to for an element, or null if there is none. The
+   * result is valid until the next call.
    */
   lookUp(context: ReadContext, element: Readonly<ByteRange>): Readonly<ByteRange> | null {
     if (this.isElement) return element;

@@ -1,4 +1,4 @@
-/** The options of SORT and SORT_RO. */
+/** Parses the options of SORT and SORT_RO. */
 import type { Args } from '../../../resp/args.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
@@ -7,7 +7,7 @@ import { hasWildcard } from './key-pattern.js';
 export interface SortOptions {
   /** Position of the pattern of BY; 0 if the elements themselves are compared. */
   by: number;
-  /** False if the pattern of BY names no keys, so that the elements keep their order. */
+  /** False if the BY pattern has no `*`, which tells SORT not to sort. */
   isSorted: boolean;
   /** Positions of the patterns of GET. */
   readonly gets: number[];
@@ -17,9 +17,9 @@ export interface SortOptions {
   start: number;
   /** Negative for all elements. */
   count: number;
-  /** Position of the key for the result; 0 if it is the reply. */
+  /** The index of the STORE destination's argument, or 0 if the result goes to the client. */
   storeAt: number;
-  /** Position of the first pattern for keys to read; 0 if there is none. */
+  /** The index of the first BY or GET pattern that may read other keys, or 0 if there is none. */
   patternAt: number;
 }
 
@@ -59,7 +59,7 @@ export function sortOptions(args: Args, canStore: boolean): SortOptions | string
 
 function useBy(found: SortOptions, args: Args, at: number): void {
   found.by = at;
-  // As in Redis, a later pattern that names keys does not bring the order back.
+  // As in Redis, a later BY pattern with a `*` doesn't turn sorting back on.
   if (hasWildcard(args.view(at))) found.patternAt ||= at;
   else found.isSorted = false;
 }

@@ -1,4 +1,4 @@
-/** The result of SORT, which is created in steps and sent in pieces. */
+/** Builds SORT's result in steps, applies LIMIT and GET to it, and streams the reply. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
@@ -27,7 +27,7 @@ const foundBytes = 64;
 /** The result of a SORT, which is created step by step. */
 export class Sorting {
   readonly sorted: SortedElements;
-  /** True if the rest must not wait, because it reads keys that could change. */
+  /** True if patterns read other keys. Those could change, so the sort must not be paused. */
   readonly readsKeys: boolean;
   private readonly held: HeldTree;
   private readonly gets: readonly KeyPattern[];
@@ -45,7 +45,7 @@ export class Sorting {
   ) {
     const { tree, count, membersFrom } = collection;
     const { from, count: chosen } = limited(options, count);
-    // Without an order to create, only the chosen elements are read.
+    // If no sorting is needed, read only the elements that LIMIT selects.
     const read = options.isSorted ? { from: 0, count } : { from, count: chosen };
     const isReversed = !options.isSorted && isOrdered && options.isDescending;
     if (read.count > 0) {
@@ -69,9 +69,7 @@ export class Sorting {
     return this.held.heldBytes + this.sorted.byteLength;
   }
 
-  /**
-   * Sorts everything at once, and reads nothing more. Returns an error text if it is impossible.
-   */
+  /** Sorts without pausing, and releases the source value. Returns an error text or null. */
   finish(): string | null {
     const steps = this.sorted.sort();
     let step = steps.next();
@@ -119,7 +117,7 @@ export class Sorting {
   }
 }
 
-/** Approximate memory of a waiting reply in addition to the data that it holds. */
+/** The approximate memory of a pending streamed reply, excluding the data that it holds. */
 const overheadBytes = 1000;
 
 export class SortReply implements StreamedReply {

@@ -1,4 +1,4 @@
-/** What SORT compares: the elements themselves, or the values that the pattern of BY names. */
+/** Stores and compares SORT's weights: the elements themselves, or the values that BY looks up. */
 
 import type { Allowance } from '../../bytes/budget.js';
 import { latin1Text } from '../../bytes/latin1.js';
@@ -7,7 +7,7 @@ import { parseInt64 } from '../../bytes/numbers.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
 import { numeralAt } from '../../lua/numbers.js';
 
-/** Smallest number that a double stores with full precision. C reports smaller ones as errors. */
+/** The smallest normal double. C's strtod() reports smaller numbers as range errors. */
 const normalMin = 2 ** -1022;
 
 /** Parses a number as strtod() does. Returns null if there is more text, or it is out of range. */
@@ -64,7 +64,7 @@ export class NumberWeights implements Weights {
   }
 }
 
-/** Texts of other keys. Elements without one come first. */
+/** The strings that BY looks up for an ALPHA sort. Elements without one come first. */
 export class TextWeights implements Weights {
   private readonly texts: PackedStrings;
   private readonly isMissing: Uint8Array;

@@ -1,6 +1,6 @@
 /**
- * Reads the members of a value and sorts them for SORT, in steps: each yield is a point at which
- * others can be served.
+ * Reads a collection's members and sorts them for SORT. The work yields regularly, so that other
+ * clients can be served.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
@@ -21,9 +21,9 @@ export const tooLarge =
   `ERR the elements to sort, or the values that GET names, take more than ` +
   `${agreedLimits.sortedBytesMax / 2 ** 20} MB: use LIMIT, with BY and a pattern without * ` +
   'for the elements as they are';
-/** Memory for the order of an element, while two runs are merged. */
+/** The memory per element for the merge sort's two index arrays. */
 const orderBytes = 8;
-/** The same with its weight. */
+/** The memory per element, including its weight. */
 export const sortingBytes = orderBytes + 8;
 /** Bytes that take as long to read as finding the next element does. */
 const stepBytes = 16;
@@ -31,7 +31,7 @@ const stepBytes = 16;
 export class SortedElements {
   readonly allowance: Allowance;
   readonly elements: PackedStrings;
-  /** The numbers of the elements in their order. */
+  /** The elements' indexes in sorted order. */
   order: Uint32Array = new Uint32Array(0);
   private readonly weights: Weights | null;
   private readonly by: KeyPattern | null;
@@ -71,7 +71,7 @@ export class SortedElements {
     return null;
   }
 
-  /** Returns an error text if an element cannot be weighed, or if the weights take too much. */
+  /** Returns an error text if a weight is invalid, or if the data takes too much memory. */
   private *read(): Generator<void, string | null> {
     for (;;) {
       const error = this.readPiece();
@@ -106,7 +106,7 @@ export class SortedElements {
     return weights.add(by === null ? element : by.lookUp(this.context, element));
   }
 
-  /** Elements with equal numbers are compared as strings; otherwise equal ones keep their order. */
+  /** Ties between numeric weights are broken by comparing the elements. Other ties are stable. */
   private compare(): Compare {
     const { elements, weights, options } = this;
     const comparesElements = weights === null || weights instanceof NumberWeights;
