@@ -1,4 +1,4 @@
-/** XCLAIM and XAUTOCLAIM, with which a consumer takes over pending entries of others. */
+/** Implements XCLAIM and XAUTOCLAIM, which transfer pending entries to another consumer. */
 
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -78,7 +78,7 @@ function claimOptionsIn(args: Args): ClaimOptions | string {
       const value = parseInt64(args.bytes, args.start(++at), args.end(at));
       if (value === null) return `ERR Invalid ${word} option argument for XCLAIM`;
       if (word === 'RETRYCOUNT') found.deliveries = value < 0 ? null : BigInt(value);
-      // The last of both options counts.
+      // IDLE and TIME override each other, so the last one wins.
       else {
         found.idleMs = word === 'IDLE' ? Number(value) : null;
         found.timeMs = word === 'TIME' ? Number(value) : null;
@@ -93,7 +93,7 @@ function checkClaim(args: Args): string | null {
   return typeof options === 'string' ? options : null;
 }
 
-/** Returns the time of the delivery that the options give, by the clock of the log. */
+/** Returns the delivery time that IDLE or TIME specifies, converted to the log's clock. */
 function deliveredMsOf(context: ApplyContext, { idleMs, timeMs }: ClaimOptions): number {
   const nowMs = storedMs(context);
   const given = timeMs === null ? nowMs - (idleMs ?? 0) : timeMs - (wallMs(context) - nowMs);
@@ -196,10 +196,10 @@ function xautoclaim(context: ApplyContext, args: Args, reply: ReplySink): void {
 }
 
 interface TakenOver {
-  /** The ID from which to continue, or 0. */
+  /** The cursor for the next call, or 0 at the end. */
   readonly next: StreamId;
   readonly claimed: readonly PickedEntry[];
-  /** The pending entries that no longer exist, which are forgotten. */
+  /** Pending IDs whose entries were deleted. They are removed from the pending list. */
   readonly deleted: readonly StreamId[];
 }
 

@@ -40,7 +40,7 @@ const meaningless = (id: string) =>
 
 interface Wanted {
   readonly key: number;
-  /** The consumer gets its own pending entries after this ID again. Null for new entries. */
+  /** Redeliver the consumer's own pending entries after this ID, or new entries if it is null. */
   readonly after: StreamId | null;
 }
 
@@ -52,7 +52,7 @@ function checkRead(args: Args, level: number): string | null {
   return typeof options === 'string' ? options : null;
 }
 
-/** Replies at once, also with BLOCK: only the server can wait, outside of transactions. */
+/** Never blocks, even with BLOCK. Waiting is done by the server, and only outside transactions. */
 function xreadgroup(context: ApplyContext, args: Args, reply: ReplySink): void {
   const options = readOptionsIn(args, true) as ReadOptions;
   const { keysAt, streams, groupAt } = options;
@@ -111,7 +111,7 @@ function wantedOf(
   return null;
 }
 
-/** Returns the first of these entries, which have at most `bytesMax` together, but at least one. */
+/** Returns the longest prefix of `ids` whose entries fit in `bytesMax`, but at least one entry. */
 function within(bytesMax: number, stream: StreamItems, ids: readonly StreamId[]) {
   if (stream.tree.charge <= bytesMax) return ids;
   let bytes = 0;
@@ -158,7 +158,7 @@ function claimAndDeliver(
     const deliveries = onceMore(context, held.deliveries);
     groups.assign(group, { id: entry.id, deliveredMs: nowMs, deliveries }, held, consumer);
     consumer.activeMs = nowMs;
-    // In Redis a released entry counts as delivered in 1970.
+    // Redis treats an entry released by XNACK as delivered at Unix time 0.
     const idleMs = held.consumer === noConsumer ? wallMs(context) : nowMs - held.deliveredMs;
     return { ...entry, numbers: [idleMs, held.deliveries] };
   });
@@ -170,7 +170,7 @@ function claimAndDeliver(
   };
 }
 
-/** Returns at most `most` entries to claim. Deleted ones stay pending, but are not found again. */
+/** Returns up to `most` idle entries. Deleted ones stay pending, but leave the time index. */
 function idleEntries(stream: StreamItems, group: Group, untilMs: number, most: number): StreamId[] {
   const { groups } = stream;
   groups.sortByTime(group);
@@ -193,7 +193,7 @@ function assignNew(
   noAck: boolean,
 ): void {
   const { groups, firstId } = stream;
-  // After XGROUP SETID, entries may be delivered again that are still pending.
+  // After XGROUP SETID, a "new" entry may still be pending from an earlier delivery.
   const mayBePending = groups.pendingFrom(group, ids[0]!, 1).length > 0;
   const deliveredMs = storedMs(context);
   for (const id of ids) {
@@ -230,7 +230,10 @@ function repeat(
   };
 }
 
-/** Clients wait for new or idle entries of the group. A new consumer is created at once. */
+/**
+ * Tells the server when a blocked XREADGROUP should run: when the group has new or idle entries, or
+ * immediately if the consumer has to be created.
+ */
 const reads: WaitingRead = {
   timeoutMs(args) {
     const options = readOptionsIn(args, true);
@@ -247,7 +250,7 @@ const reads: WaitingRead = {
     if (group === null) return null;
     const fresh = stream.lastId > group.lastId ? stream.ids(group.lastId + 1n, most).length : 0;
     if (idleSinceMs === null || group.pending === 0) return fresh;
-    // The first command sorts the pending entries by their times.
+    // If the group has no time index yet, report one entry so that the command runs and builds it.
     const idle = group.isTimed ? stream.groups.idleIds(group, idleSinceMs, most).length : 1;
     return Math.min(most, fresh + idle);
   },
@@ -259,7 +262,7 @@ const reads: WaitingRead = {
       if (slot === ABSENT || keyspace.typeOf(slot) !== streamCode) return true;
       keyspace.openTree(slot, stream);
       const group = stream.groups.find(args.view(groupAt));
-      // Entries that are pending, or an error, are the reply to any other ID.
+      // An ID other than `>` returns pending entries, and a missing group returns an error.
       if (!args.is(key + streams, '>') || group === null) return true;
       const consumer = stream.groups.findConsumer(group, args.view(groupAt + 1));
       if (consumer === null || consumer.seenMs < seenMs) return true;

@@ -48,8 +48,8 @@ export interface RepliedEntry extends PickedEntry {
 }
 
 /**
- * Replies with single entries, for which the caller writes the header of their array. Deleted ones
- * have nil in place of their fields.
+ * Replies with individually chosen entries. The caller writes the array's header. A deleted entry
+ * has nil instead of its fields.
  */
 export function replyPicked(
   keyspace: StreamedView,
@@ -60,7 +60,7 @@ export function replyPicked(
   const { tree } = stream;
   const from = stream.membersFrom;
   const bytes = picked.reduce((sum, entry) => sum + entryOverheadBytes + entry.bytes, 0);
-  // A tree is read in one direction.
+  // A held tree can only be read in one direction.
   for (const entries of ascending(picked)) {
     const blocks = entries.flatMap(({ block }) => (block < 0 ? [] : [block]));
     const first = blocks[0] ?? 0;
@@ -74,7 +74,7 @@ export function replyPicked(
   }
 }
 
-/** Splits the entries so that the blocks of each part are in their order. */
+/** Splits the entries into runs whose blocks are in ascending order. */
 function ascending(picked: readonly RepliedEntry[]): (readonly RepliedEntry[])[] {
   const parts: (readonly RepliedEntry[])[] = [];
   let [from, last] = [0, 0];
@@ -125,7 +125,7 @@ abstract class EntriesReply extends SteppedReply {
         if (left > 0) continue;
         left = agreedLimits.streamedPieceBytes;
         yield;
-        // The keyspace may have changed since, and the block is then in another place.
+        // Read the block again, because it may have moved while the reply was paused.
         held.read();
       }
       this.reply!.raw(lineEnd);
@@ -136,10 +136,10 @@ abstract class EntriesReply extends SteppedReply {
 class RangeReply extends EntriesReply {
   constructor(
     held: HeldTree,
-    /** The same blocks, to count the entries of the range. Null if the range has all entries. */
+    /** A second view of the blocks, for counting the range. Null if it covers the whole stream. */
     counted: HeldTree | null,
     private readonly range: EntryRange,
-    /** Number of all entries. */
+    /** The number of entries in the whole stream. */
     private readonly count: number,
   ) {
     super(held, counted);
@@ -191,7 +191,7 @@ class PickedReply extends EntriesReply {
   constructor(
     held: HeldTree,
     private readonly picked: readonly RepliedEntry[],
-    /** The block with which the tree begins. */
+    /** The index of the block where `held` is positioned. */
     private at: number,
   ) {
     super(held);

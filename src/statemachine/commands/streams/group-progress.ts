@@ -1,4 +1,4 @@
-/** How far the consumer groups of a stream are, for nodes that watch their queues. */
+/** Reports the progress of a stream's consumer groups, for queue monitoring. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { limits } from '../../../limits.js';
 import { latin1Bytes, latin1Text } from '../../bytes/latin1.js';
@@ -8,7 +8,7 @@ import type { StreamItems } from '../../keyspace/trees/stream-items.js';
 import type { GroupProgress, StreamProgress } from '../../values/value-type.js';
 import { lagOf } from './group-values.js';
 
-/** IDs below this time, which is in 2001, were not made from a clock. */
+/** An ID with a time below this, which is in 2001, is assumed not to be a timestamp. */
 const clockMsMin = 1e12;
 
 export function progressOf(keyspace: StreamedView, stream: StreamItems): StreamProgress {
@@ -26,7 +26,7 @@ export function progressOf(keyspace: StreamedView, stream: StreamItems): StreamP
           return {
             name: latin1Text(group.name),
             lastId: group.lastId,
-            // A client may have set a wrong number of read entries.
+            // Clamp the lag, because a client may have set a wrong `entries-read`.
             lag: lag === null || lag < 0n ? null : Math.min(Number(lag), stream.count),
             hasUndelivered: newestId > group.lastId,
             pending: group.pending,

@@ -36,7 +36,7 @@ const described = { group: 'stream', level: Level.streams, since: '5.0.0', flags
 
 const replyName = (reply: ReplySink, name: Uint8Array) => reply.bulk(name, 0, name.length);
 
-/** Returns the time since a stored time of the log, in ms. */
+/** Returns the milliseconds since a timestamp that was stored on the log's clock. */
 const idleMs = ({ clockMs }: ReadContext, storedMs: number) =>
   Math.max(0, Math.floor(clockMs) - storedMs);
 
@@ -148,8 +148,8 @@ function replyPending(
 }
 
 /**
- * Returns the number of entries after which the reply is streamed. It must be the same in all
- * releases, because sessions store no streamed replies.
+ * XPENDING streams its reply if it has to check more entries than this. The number must be the same
+ * in all releases, because sessions don't store streamed replies.
  */
 const checkedAtOnce = () => Math.ceil(agreedLimits.streamedPieceKeys / pieceEntries) * pieceEntries;
 
@@ -261,11 +261,11 @@ function infoStream(context: ReadContext, args: Args, reply: ReplySink): void {
   }
 }
 
-/** Some clients refuse fields that they do not know, so only streams with producers have these. */
+/** Returns the IDMP fields. Some clients reject unknown fields, so other streams omit them. */
 function producerFacts(context: ReadContext, { producers }: StreamItems) {
   const { settings } = producers;
   if (settings === null) return [];
-  // The time of the log stands still while no client writes.
+  // Use `clockMs`, because the log's time stands still while nobody writes.
   const unixMs = Math.floor(context.clockMs + context.keyspace.wallAheadMs);
   const counts = producers.countsFrom(oldestKept(settings, unixMs));
   return Object.entries({
@@ -278,7 +278,7 @@ function producerFacts(context: ReadContext, { producers }: StreamItems) {
   });
 }
 
-/** Returns null without FULL, or an error text. */
+/** Returns FULL's entry limit, null if FULL wasn't given, or an error text. */
 function fullCountIn(args: Args): number | string | null {
   if (args.count === 3) return null;
   const isFull =
@@ -366,7 +366,7 @@ function replyFull(
   }
 }
 
-/** Writes how far a group is, which XINFO GROUPS and XINFO STREAM FULL have in common. */
+/** Writes a group's position and lag, for XINFO GROUPS and XINFO STREAM FULL. */
 function replyProgress(
   stream: StreamItems,
   firstId: StreamId,

@@ -1,4 +1,4 @@
-/** Helpers with which the commands for consumer groups find and change them. */
+/** Shared helpers that the consumer group commands use to open and change a group. */
 
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -17,28 +17,28 @@ import { lookUp, ofType } from '../../specs/key-access.js';
 import { changeStream, shrinking, streamCode } from './stream-values.js';
 
 /**
- * Maximum number of pending entries that one command adds or changes in a group, unless it names
- * them, so that no other client waits for long. Clients repeat such commands anyway, until they get
- * nothing.
+ * The maximum number of pending entries that one command adds or changes in a group, unless it
+ * lists their IDs. This keeps other clients from waiting long, and is harmless because clients
+ * repeat such commands until they get nothing.
  */
 export const entriesMax = 10_000;
 
-/** Number of pending entries that are read together, as few of them may be wanted. */
+/** Pending entries are read in batches of this size, because only a few may be needed. */
 export const pieceEntries = 100;
 
-/** The time that is stored for consumers and pending entries. */
+/** Returns the timestamp to store for consumers and pending entries, on the log's clock. */
 export const storedMs = ({ nowMs }: ReadContext) => Math.floor(nowMs);
 
-/** The number of deliveries of an entry that XNACK has marked as fatal. */
+/** The delivery count that XNACK FATAL assigns. */
 export const deliveriesMax = 2n ** 63n - 1n;
 
-/** Returns the number of deliveries after one more. */
+/** Increments a delivery count, but leaves the XNACK FATAL marker unchanged. */
 export const onceMore = ({ level }: ReadContext, deliveries: bigint) =>
   deliveries === deliveriesMax && level >= Level.releasedStreamEntries
     ? deliveries
     : deliveries + 1n;
 
-/** Returns true if an entry is released, or was not delivered during this time. */
+/** Returns true if XNACK released the entry, or its last delivery was at least `minIdleMs` ago. */
 export const isIdle = ({ consumer, deliveredMs }: Pending, nowMs: number, minIdleMs: number) =>
   consumer === noConsumer || nowMs - deliveredMs >= minIdleMs;
 
@@ -97,10 +97,7 @@ export function changeGroup(
   listener?.regrouped?.(args.bytes, args.start(key), args.end(key), context.database);
 }
 
-/**
- * Returns the consumer that sends a command, which is created if necessary. `events` gets the event
- * of that.
- */
+/** Finds or creates the named consumer, and marks it as seen. Creating it adds to `events`. */
 export function consumerFor(
   context: ReadContext,
   { groups }: StreamItems,
@@ -119,8 +116,8 @@ export function consumerFor(
 }
 
 /**
- * Returns how many entries were ever added up to this one, or null if that is unknown because
- * entries between were deleted (Redis: entries-read and lag).
+ * Returns how many entries were ever added up to and including `id`, or null if deletions make that
+ * unknowable. Redis derives `entries-read` and `lag` from this.
  */
 export function addedUpTo(stream: StreamItems, firstId: StreamId, id: StreamId): bigint | null {
   const { added, count, lastId, deletedId } = stream;
@@ -133,12 +130,14 @@ export function addedUpTo(stream: StreamItems, firstId: StreamId, id: StreamId):
   return id === firstId ? added - BigInt(count) + 1n : null;
 }
 
-/** Returns true if an entry after this ID was deleted. */
+/** Returns true if an entry at or after this ID was deleted. */
 function hasGaps({ count, deletedId }: StreamItems, id: StreamId): boolean {
   return count > 0 && deletedId !== 0n && id <= deletedId;
 }
 
-/** Returns `entries-read` of a group that gets its next entry, `id`, or null if it is unknown. */
+/**
+ * Returns a group's `entries-read` after it receives the entry `id`, or null if that is unknown.
+ */
 export function readWith(
   { level }: ReadContext,
   stream: StreamItems,
@@ -146,14 +145,15 @@ export function readWith(
   { read, lastId }: Group,
   id: StreamId,
 ): bigint | null {
-  // Before the first entry, others may have been trimmed. At the last one the number is certain,
-  // which also corrects groups that were miscounted at an earlier level.
+  // Recount if the group is behind the first entry, because unread entries may have been trimmed.
+  // Also recount at the last entry, where the count is certain. That corrects groups that were
+  // miscounted at an earlier level.
   const countsAgain = level >= Level.exactEntriesRead && (lastId < firstId || id === stream.lastId);
   const isNext = read !== null && !countsAgain && !hasGaps(stream, lastId);
   return isNext ? read + 1n : addedUpTo(stream, firstId, id);
 }
 
-/** Returns `entries-read` within the number of entries that the stream has had. */
+/** Caps `entries-read` at the number of entries that were ever added to the stream. */
 export function boundedRead(
   { level }: ReadContext,
   { added }: StreamItems,

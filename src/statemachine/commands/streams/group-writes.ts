@@ -1,4 +1,4 @@
-/** XGROUP, XACK and XACKDEL. */
+/** Implements XGROUP, which manages consumer groups, and the acknowledgements XACK and XACKDEL. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -51,7 +51,7 @@ function groupOptionsIn(args: Args, isCreate: boolean): GroupOptions | string {
     }
   }
   if (args.is(4, '$')) return { id: null, makesStream, read };
-  // Redis takes the lowest and the highest ID as - and + only here.
+  // Redis accepts `-` and `+` as the lowest and highest IDs in SETID, but not in CREATE.
   const id =
     !isCreate && args.is(4, '-') ? 0n : !isCreate && args.is(4, '+') ? ID_MAX : idAt(args, 4);
   return id === null ? invalidId : { id, makesStream, read };

@@ -1,6 +1,7 @@
 /**
- * Converts the payload of a stream with producers or released entries for servers that know
- * neither. The producers are left out, and the released entries get a consumer.
+ * Downgrades a stream payload for servers that don't support idempotent producers (IDMP) or entries
+ * released by XNACK. The producers are dropped, and the released entries are assigned to a
+ * placeholder consumer.
  */
 
 import { latin1Text } from '../../bytes/latin1.js';
@@ -15,7 +16,7 @@ const timeBytes = 8;
 /** `payload` must come from dumpStream(). */
 export function olderDump(payload: DumpReader, onLost: (part: string) => void): Uint8Array {
   const parts: Uint8Array[] = [];
-  /** Passes on the bytes that `read` moves past. */
+  /** Runs `read`, and copies the bytes that it consumes to the output. */
   function copy<Result>(read: () => Result): Result {
     const from = payload.at;
     const result = read();

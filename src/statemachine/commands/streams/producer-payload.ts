@@ -1,4 +1,6 @@
-/** What a stream remembers of its producers, at the end of a payload of Redis 8.6 and later. */
+/**
+ * Encodes and decodes a stream's idempotent producers (IDMP), which end a payload since Redis 8.6.
+ */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { latin1Text } from '../../bytes/latin1.js';
 import { HALF_BITS, HALF_MAX } from '../../keyspace/trees/stream-ids.js';
@@ -36,7 +38,7 @@ export function readProducers(payload: DumpReader, producers: StreamProducers): 
   if (seconds < 1 || seconds > settingsMax.seconds) return false;
   if (messagesMax < 1 || messagesMax > settingsMax.messagesMax) return false;
   const count = payload.length();
-  /** Each message stores the name of its producer again. */
+  /** Tracks expansion, because we store the producer's name again with every message. */
   let repeatedBytes = 0;
   for (let left = count; left !== 0; left--) {
     const producer = left < 0 ? null : payload.string();

@@ -1,4 +1,7 @@
-/** Producers whose messages are added once: IDMP of XADD, XIDMPRECORD and XCFGSET. */
+/**
+ * Implements idempotent producers, for XADD's IDMP options, XIDMPRECORD and XCFGSET. A stream
+ * remembers each producer's recent messages, so that a retried XADD doesn't add a duplicate.
+ */
 
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -32,7 +35,7 @@ function knownId(context: ApplyContext, { producers }: StreamItems, named: Named
   return id !== null && id >= oldestKept(producers.settings!, wallMs(context)) ? id : null;
 }
 
-/** Does the same, and counts the message as a duplicate. */
+/** Like knownId(), but also counts a known message as a duplicate. */
 export function duplicateOf(
   context: ApplyContext,
   stream: StreamItems,
@@ -102,7 +105,7 @@ function changesIn(args: Args): Changes | string {
   return changes;
 }
 
-/** As in Redis, another value forgets all messages. */
+/** As in Redis, changing either setting forgets all remembered messages. */
 function xcfgset(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (context.peek(args, 1) === ABSENT) return reply.error(noKey);
   changeStream(context, args, reply, shrinking, ({ producers }) => {

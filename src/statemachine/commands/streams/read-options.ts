@@ -1,11 +1,11 @@
-/** The arguments of XREAD and XREADGROUP. */
+/** Parses the arguments of XREAD and XREADGROUP. */
 import { Level, newestLevel } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
 
 /**
- * The beginnings of names that stand for the changes to keys, with and without values. The server
- * makes these streams (features/changes/).
+ * The name prefixes of the change feeds, and whether each includes values. These aren't real keys:
+ * the server presents them as streams (see features/changes/).
  */
 const feeds = { 'tgcache:changes:': true, 'tgcache:changed-keys:': false } as const;
 
@@ -23,14 +23,14 @@ export function isFeed(args: Args, index: number): boolean {
 export interface ReadOptions {
   /** Maximum number of entries of each stream. */
   readonly most: number;
-  /** Maximum time to wait for entries, 0 without a limit; null to reply at once. */
+  /** How long to wait for entries: 0 means forever, and null means don't block. */
   readonly blockMs: number | null;
-  /** Position of the name of the group, which that of the consumer follows; 0 for XREAD. */
+  /** The index of the group's name, which the consumer's name follows, or 0 for XREAD. */
   readonly groupAt: number;
   readonly noAck: boolean;
-  /** Pending entries that are idle for this time are delivered first (CLAIM). Null if none are. */
+  /** CLAIM's minimum idle time, or null. Pending entries this idle are delivered first. */
   readonly claimMs: number | null;
-  /** Position of the first key, and number of keys. As many IDs follow. */
+  /** The index of the first key, and the number of keys. One ID per key follows them. */
   readonly keysAt: number;
   readonly streams: number;
 }

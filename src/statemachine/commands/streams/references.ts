@@ -1,6 +1,6 @@
 /**
- * What becomes of references when entries are deleted. Consumer groups refer to an entry until each
- * of them has delivered it and got an acknowledgement.
+ * Implements the KEEPREF, DELREF and ACKED options for deleting stream entries. A consumer group
+ * "references" an entry until it has delivered the entry and received an acknowledgement.
  */
 import type { Args } from '../../../resp/args.js';
 import type { Budget } from '../../bytes/budget.js';
@@ -11,8 +11,8 @@ import type { StreamItems, Trim } from '../../keyspace/trees/stream-items.js';
 import { entriesMax } from './group-values.js';
 
 /**
- * Keeps references to deleted entries, deletes them, too, or only deletes entries without
- * references.
+ * Deleting an entry either keeps its references (KEEPREF), removes them too (DELREF), or is skipped
+ * while any exist (ACKED).
  */
 export type References = 'keep' | 'delete' | 'acked';
 
@@ -73,8 +73,8 @@ export function forgetBetween(
 }
 
 /**
- * Does the same as StreamItems.trim(), but leaves out entries that are still referenced. After the
- * first one of these, it removes a limited number at once.
+ * Like StreamItems.trim(), but skips entries that are still referenced. Beyond the first such entry
+ * it has to delete one by one, so it removes at most `entriesMax` more.
  */
 export function trimAcknowledged(
   stream: StreamItems,
@@ -86,7 +86,7 @@ export function trimAcknowledged(
   const { groups } = stream;
   const all = groups.all();
   let end = minId ?? stream.lastId + 1n;
-  // Later entries were not delivered to all groups.
+  // Stop at the slowest group, because later entries haven't been delivered to every group.
   for (const { lastId } of all) if (lastId < end) end = lastId + 1n;
   const wanted = Math.min(most, minId === undefined ? stream.count - maxLength : stream.count);
   let removed = 0;

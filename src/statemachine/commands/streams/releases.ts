@@ -1,4 +1,4 @@
-/** XNACK, with which a consumer gives pending entries back, so that others claim them at once. */
+/** Implements XNACK, which releases pending entries so that any consumer can claim them at once. */
 
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
@@ -16,7 +16,7 @@ import {
 import { changeGroup, deliveriesMax } from './group-values.js';
 import { idsFrom, invalidId } from './stream-id-arguments.js';
 
-/** What each mode makes of the number of deliveries. */
+/** How each mode changes an entry's delivery count. */
 const modes: Readonly<Record<string, (deliveries: bigint) => bigint>> = {
   SILENT: (deliveries) => (deliveries > 0n ? deliveries - 1n : 0n),
   FAIL: (deliveries) => deliveries,
@@ -26,7 +26,7 @@ const modes: Readonly<Record<string, (deliveries: bigint) => bigint>> = {
 interface ReleaseOptions {
   readonly ids: readonly StreamId[];
   readonly count: (deliveries: bigint) => bigint;
-  /** True if entries that are not pending become so. */
+  /** True to also release entries that aren't pending, which adds them to the pending list. */
   readonly isForced: boolean;
 }
 
@@ -83,7 +83,7 @@ export const releases: readonly WriteSpec[] = [
       complexity: 'O(N) with N IDs.',
       summary: 'Releases pending entries of a group, so that any consumer can claim them at once.',
       syntax: 'key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE]',
-      // The first one in a group sorts all its pending entries by their times.
+      // A group's first XNACK indexes all its pending entries by delivery time.
       isQuick: () => false,
     },
     (args) => {

@@ -1,8 +1,8 @@
-/** A reply that is written in steps, from items that are counted first if necessary. */
+/** The base class for streamed replies that a generator writes piece by piece from a held tree. */
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 
-/** Memory of a waiting reply in addition to the data that it holds. */
+/** The approximate memory of a pending streamed reply, excluding the data that it holds. */
 const overheadBytes = 1000;
 
 export abstract class SteppedReply implements StreamedReply {
@@ -12,7 +12,9 @@ export abstract class SteppedReply implements StreamedReply {
 
   constructor(
     protected readonly held: HeldTree,
-    /** The same items, to count them, because an array begins with its length. */
+    /**
+     * A second view of the items, for counting them first, because an array starts with its length.
+     */
     protected readonly counted: HeldTree | null = null,
   ) {}
 

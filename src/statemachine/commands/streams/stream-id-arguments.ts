@@ -1,4 +1,4 @@
-/** IDs of stream entries in arguments: `time-sequence`, such as 1700000000000-0. */
+/** Parses stream IDs in arguments. An ID is `time-sequence`, such as 1700000000000-0. */
 import type { Args } from '../../../resp/args.js';
 import { HALF_BITS, HALF_MAX, ID_MAX, type StreamId } from '../../keyspace/trees/stream-ids.js';
 
@@ -6,7 +6,7 @@ export const invalidId = 'ERR Invalid stream ID specified as stream command argu
 const invalidStart = 'ERR invalid start ID for the interval';
 const invalidEnd = 'ERR invalid end ID for the interval';
 
-/** Longer arguments are no IDs, as in Redis. */
+/** As in Redis, a longer argument is never a valid ID. */
 const idCharsMax = 127;
 const idForm = /^(\d+)(?:-(\d+))?$/;
 
@@ -24,15 +24,15 @@ export function idAt(args: Args, index: number, missing = 0n): StreamId | null {
 }
 
 /**
- * The ID of a new entry: whole, or only its time, for which the next sequence number is taken
- * (`5-*`), or neither (`*`).
+ * The ID argument of XADD: explicit (`5-1`), partial with an automatic sequence number (`5-*`), or
+ * fully automatic (`*`), in which case `id` is null.
  */
 export interface NewId {
   readonly id: StreamId | null;
   readonly isPartial: boolean;
 }
 
-/** Returns null if the argument is no ID for XADD. */
+/** Returns null if the argument isn't a valid ID for XADD. */
 export function newIdAt(args: Args, index: number): NewId | null {
   if (args.is(index, '*')) return { id: null, isPartial: false };
   const text = args.text(index, idCharsMax + 1);
@@ -55,8 +55,8 @@ export function idsFrom(args: Args, from: number, end = args.count): StreamId[] 
 }
 
 /**
- * Returns the first ID of an interval: `-` is the lowest and `+` the highest ID, and after `(` the
- * interval begins with the next one. Returns an error text if there is none.
+ * Returns an interval's first ID, or an error text. `-` and `+` are the lowest and highest IDs, and
+ * a leading `(` makes the bound exclusive.
  */
 export function intervalStart(args: Args, index: number): StreamId | string {
   const limit = limitOf(args.text(index, idCharsMax + 2), 0n);

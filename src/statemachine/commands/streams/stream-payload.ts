@@ -1,7 +1,7 @@
 /**
- * Streams in the format of DUMP and RESTORE (rdb.c and t_stream.c of Redis). The entries are in
- * nodes: the first ID with 16 bytes, and a listpack with the names of its fields and the entries.
- * The facts about the stream follow, and then the consumer groups.
+ * Converts streams to and from DUMP payloads (see Redis's rdb.c and t_stream.c). A payload starts
+ * with the nodes, each of which is a 16-byte master ID and a listpack of field names and entries.
+ * The stream's metadata follows, and then its consumer groups.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -30,9 +30,13 @@ import type { ItemStrings } from '../../values/item-replies.js';
 import { dumpedProducers, readProducers } from './producer-payload.js';
 
 /**
- * The first byte of a payload: streams of Redis 5, of Redis 7.0 with counters for the lag of
- * groups, of Redis 7.2 with the time at which a consumer last got an entry, of Redis 8.6 with IDs
- * of producers at the end, and of Redis 8.8 with entries that XNACK has released.
+ * The RDB type bytes for streams, with what each version added:
+ *
+ *   first     Redis 5
+ *   counted   Redis 7.0: the counters for group lag
+ *   active    Redis 7.2: when each consumer last received an entry
+ *   produced  Redis 8.6: idempotent producers, at the end
+ *   released  Redis 8.8: entries released by XNACK
  */
 export const Kind = { first: 15, counted: 19, active: 21, produced: 26, released: 27 } as const;
 
@@ -42,7 +46,7 @@ const entryHeadCount = 3;
 /** Minimum length of an entry in a listpack. */
 const entryBytesMin = 8;
 export const idBytes = 16;
-/** ID, time and number of deliveries. */
+/** The maximum size of a pending entry: its ID, delivery time and delivery count. */
 const pendingBytesMax = idBytes + 8 + 9;
 
 // DUMP
@@ -75,7 +79,7 @@ export class BlockNodes implements ItemStrings {
 
 interface NodeEntry {
   readonly id: StreamId;
-  /** True if the entry has the fields of the node. Then it has only values. */
+  /** True if the entry has the node's field names, in which case `strings` holds only values. */
   readonly isSame: boolean;
   readonly strings: readonly Uint8Array[];
 }
@@ -125,8 +129,8 @@ export function joined(parts: readonly Uint8Array[]): Uint8Array {
 export const dumpedId = (id: StreamId) => [dumpedWide(id >> HALF_BITS), dumpedWide(id & HALF_MAX)];
 
 /**
- * Writes the kind of Redis 7.0, which that and all later versions can read, unless the stream has
- * producers or released entries.
+ * Replies with a stream's payload. For compatibility it uses the Redis 7.0 format, unless the
+ * stream has producers or released entries.
  */
 export function dumpStream(keyspace: StreamedView, stream: StreamItems, reply: ReplySink): void {
   const { tree, groups, count, lastId, firstId, deletedId, added } = stream;
@@ -216,9 +220,9 @@ export function readEntries(payload: DumpReader, add: AddEntry): boolean {
 }
 
 /**
- * Returns at most how many bytes of names are stored again in pages, without unpacking anything.
- * Each short entry of a node may get a block with the names of the first one. That takes most if
- * the names are half of the node.
+ * Returns an upper bound on the bytes that RESTORE spends repeating field names, without
+ * decompressing anything. A node stores its names once, but each of its short entries may end up in
+ * its own block with a copy of them. The worst case is when the names make up half the node.
  */
 export function repeatedNameBytes(payload: DumpReader): number {
   let bytes = 0;
@@ -281,7 +285,7 @@ interface Facts {
   readonly groups: number;
 }
 
-/** Reads the facts that follow the entries, or returns null if the payload is damaged. */
+/** Reads the metadata that follows the entries, or returns null if the payload is damaged. */
 export function readHead(payload: DumpReader): Facts | null {
   const count = payload.length();
   const lastId = idOf(payload);
@@ -320,8 +324,8 @@ export function readFacts(
 }
 
 /**
- * Pending entries by the bytes of their IDs. As a key of a map, a BigInt has the hash of its lowest
- * 64 bits, which are 0 in most IDs.
+ * Pending entries, keyed by the bytes of their IDs. BigInt keys would be slow, because a Map hashes
+ * only their low 64 bits, which are 0 in most IDs.
  */
 type PendingByName = Map<string, Delivery>;
 
@@ -368,7 +372,10 @@ function readGroup(
   return pending.size === 0;
 }
 
-/** Reads which entries are pending for a consumer or for none, and removes these from `pending`. */
+/**
+ * Reads the pending IDs of a consumer, or the released IDs if it is null. Moves them from `pending`
+ * into the group.
+ */
 function readPending(
   payload: DumpReader,
   group: Group,

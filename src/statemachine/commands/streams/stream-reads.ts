@@ -64,7 +64,7 @@ function rangeIn(args: Args, isReversed: boolean): EntryRange | string {
 
 const keysOfRead: KeySpec = { first: 1, last: -1, step: 1, behind: 'STREAMS' };
 
-/** Replies at once, also with BLOCK: only the server can wait, outside of transactions. */
+/** Never blocks, even with BLOCK. Waiting is done by the server, and only outside transactions. */
 function xread(context: ReadContext, args: Args, reply: ReplySink): void {
   const options = readOptionsIn(args, false, levelOfRead(context));
   if (typeof options === 'string') return reply.error(options);
@@ -83,7 +83,7 @@ const noFeeds =
   'ERR scripts cannot read changes to keys: tgcache:changes: and tgcache:changed-keys: are no ' +
   'streams of entries';
 
-/** Returns the slot of the key in this argument, or ABSENT. */
+/** Returns the record of the key in this argument, or ABSENT. */
 export type SlotOf = (key: number) => number;
 
 /**

@@ -1,4 +1,4 @@
-/** The type of streams, with its form in DUMP, RESTORE and JSON, and what links send of it. */
+/** Defines the stream value type: its commands, payloads and JSON form, and what links send. */
 
 import { Level } from '../../../levels.js';
 import { ByteRange } from '../../bytes/byte-ranges.js';
@@ -51,8 +51,8 @@ const json: JsonForm = {
       newestId = id;
       entries.push([textOfId(id), ...fields.map(textOf)]);
     });
-    // Only DUMP has streams without entries, groups, producers, and the IDs of deleted entries,
-    // which must not be used again.
+    // This form can't express empty streams, groups, producers, or a deleted last ID that must not
+    // be reused. Those streams need a DUMP payload.
     const facts = readHead(payload);
     const isPlain = payload.kind === Kind.counted && facts?.groups === 0;
     const isWhole = isPlain && entries.length > 0 && facts.lastId === newestId;
@@ -118,7 +118,7 @@ function entriesIn(value: unknown): readonly JsonEntry[] {
   });
 }
 
-/** New groups are sent with the whole stream. */
+/** Turns a stream's changes into commands for links. A new group is sent with the whole stream. */
 const memberCommands: MemberCommands = {
   names: [
     'xadd',
@@ -156,7 +156,7 @@ const memberCommands: MemberCommands = {
   },
 };
 
-/** Returns the command for what was reported of a group; none for other members. */
+/** Returns the command that replicates a change to a group, or nothing for any other change. */
 function groupCommand(keyspace: StreamedView, { groups }: StreamItems, member: string): Words[] {
   const isPending = member.startsWith(Reported.pending);
   if (!isPending && !member.startsWith(Reported.group)) return [];
@@ -181,8 +181,8 @@ function groupCommand(keyspace: StreamedView, { groups }: StreamItems, member: s
 }
 
 /**
- * Returns commands that add all entries from this ID on. Without those that are reported later, the
- * last ID could not be set.
+ * Returns commands that add every entry from `first` onward. That includes entries that are only
+ * reported later, because the closing XSETID sets the stream's current last ID.
  */
 function tailFrom(stream: StreamItems, first: StreamId, sent: Set<string>): Words[] {
   const { lastId, added, deletedId } = stream;

@@ -1,4 +1,4 @@
-/** Helpers with which the commands for streams find, read and change them. */
+/** Shared helpers that the stream commands use to open, read and change a stream. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ByteRange } from '../../bytes/byte-ranges.js';
@@ -9,12 +9,12 @@ import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js
 /** The code of the type, as stored in the keyspace. */
 export const streamCode = 12;
 
-/** Streams in commands that may need more memory. */
+/** The TreeKind for commands that may need more memory. */
 export const growing: TreeKind = { code: streamCode, event: 't', grows: true };
-/** The kind for commands that need no more memory. */
+/** The TreeKind for commands that don't need more memory. */
 export const shrinking: TreeKind = { ...growing, grows: false };
 
-/** Opens the stream in argument 1 for a read, as openTree() does. */
+/** Opens the stream in argument `key` for a read, as openTree() does. */
 export function openStream(
   context: ReadContext,
   args: Args,
@@ -38,8 +38,8 @@ export function changeStream(
 }
 
 /**
- * Returns the time by the wall clock in unix ms, from which new IDs are made. Within a transaction
- * or script it stands still.
+ * Returns the wall clock time in Unix milliseconds, which new IDs are based on. It doesn't advance
+ * within a transaction or script.
  */
 export function wallMs({ nowMs, keyspace }: ReadContext): number {
   return Math.floor(nowMs + keyspace.wallAheadMs);

@@ -38,12 +38,12 @@ const exhausted = 'ERR The stream has exhausted the last possible ID, unable to 
 const notNewer = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
 
 function hasProducer(args: Args): boolean {
-  // Most commands have no options, and need not be parsed once more.
+  // Most calls have no options, so skip parsing them again.
   const options = args.is(2, '*') ? '' : trimOptionsIn(args, true);
   return typeof options !== 'string' && options.producerAt > 0;
 }
 
-/** Returns the producer of the entry and its name for it, or null if there is none. */
+/** Returns the producer and its idempotent ID for the entry, or null without IDMP or IDMPAUTO. */
 function messageIn(args: Args, { producerAt, end }: TrimOptions) {
   if (producerAt === 0) return null;
   const isNamed = args.is(producerAt, 'IDMP');
@@ -85,13 +85,13 @@ function xadd(context: ApplyContext, args: Args, reply: ReplySink): void {
   });
 }
 
-/** Returns null if there is no such ID left. */
+/** Chooses the new entry's ID. Returns null if the possible IDs are exhausted. */
 function newIdFor(lastId: StreamId, { id, isPartial }: NewId, nowMs: bigint): StreamId | null {
   if (id !== null && !isPartial) return id;
   const time = id === null ? nowMs : id >> HALF_BITS;
   const lastTime = lastId >> HALF_BITS;
   if (time > lastTime || (id !== null && time < lastTime)) return time << HALF_BITS;
-  // An ID with a given time must keep it.
+  // An automatic ID may overflow into the next millisecond, but an explicit time can't change.
   if (lastId === ID_MAX || (id !== null && (lastId & HALF_MAX) === HALF_MAX)) return null;
   return lastId + 1n;
 }
@@ -266,7 +266,7 @@ export const streamWrites: readonly WriteSpec[] = [
       since: '5.0.0',
       complexity: 'O(N) with N removed entries.',
       summary: 'Removes the oldest entries of a stream.',
-      // Whole blocks take little time.
+      // Trimming with `~` removes a limited number of entries in whole blocks, which is fast.
       isQuick: (args) => {
         const options = trimOptionsIn(args, false);
         return typeof options === 'string' || options.most < Number.POSITIVE_INFINITY;

@@ -1,4 +1,4 @@
-/** The options of XADD and XTRIM, most of which remove the oldest entries. */
+/** Parses the options of XADD and XTRIM, and trims a stream's oldest entries accordingly. */
 import { Level, newestLevel } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { DropNodes } from '../../keyspace/trees/item-tree.js';
@@ -15,11 +15,11 @@ import {
 } from './references.js';
 import { idAt, invalidId, newIdAt } from './stream-id-arguments.js';
 
-/** With `~` and without LIMIT, no more entries are removed at once, as in Redis. */
+/** The default LIMIT for approximate trimming with `~`, as in Redis. */
 const coarseEntriesMax = 10_000;
 
 export interface TrimOptions {
-  /** Position of the first argument that is no option. For XADD this is the ID. */
+  /** The index of the first argument after the options. For XADD, that is the ID. */
   readonly end: number;
   readonly noMakeStream: boolean;
   /** Position of IDMP or IDMPAUTO, or 0. */
@@ -27,7 +27,7 @@ export interface TrimOptions {
   readonly references: References;
   /** Entries before this ID are removed. */
   readonly minId: StreamId | undefined;
-  /** The oldest entries above this number are removed. */
+  /** The oldest entries are removed until at most this many remain. */
   readonly maxLength: number | undefined;
   /** True with `~`: only whole blocks are removed. */
   readonly isCoarse: boolean;
@@ -97,7 +97,7 @@ function producerFault(args: Args, at: number, { producerAt }: Found): string | 
   return lacksName ? 'IDMP requires a non-empty idempotent ID' : null;
 }
 
-/** Parses the strategy at this position. Returns the position of its last argument. */
+/** Parses MAXLEN or MINID at `at`. Returns the index of its last argument, or an error text. */
 function thresholdIn(args: Args, at: number, found: Found): number | string {
   if (found.minId !== undefined || found.maxLength !== undefined) {
     return 'ERR syntax error, MAXLEN and MINID options at the same time are not compatible';
@@ -142,7 +142,7 @@ export function trim(context: ApplyContext, stream: StreamItems, options: TrimOp
   if (references !== 'keep') budget.visited(groupSteps * stream.groups.count);
   if (references === 'acked') return trimAcknowledged(stream, options, drop, budget);
   const first = references === 'delete' ? stream.firstId : 0n;
-  // As in Redis, only entries whose references are kept are removed in whole blocks.
+  // As in Redis, `~` only trims by whole blocks under KEEPREF.
   const isCoarse = options.isCoarse && references === 'keep';
   const removed = stream.trim({ minId, maxLength, isCoarse, most }, drop);
   if (references === 'delete' && removed > 0) {
