@@ -1,4 +1,4 @@
-/** Bits of a value, counted from the highest bit of its first byte, and ranges of them. */
+/** Parses, counts and searches bit ranges in a string. Bit 0 is the first byte's highest bit. */
 import type { Args } from '../../../resp/args.js';
 import { type Int64, parseInt64 } from '../../bytes/numbers.js';
 import { countOnes, onesIn, skipBytes } from '../../bytes/word-scans.js';

@@ -35,10 +35,10 @@ interface FieldOperation extends Field {
   readonly overflow: Overflow;
 }
 
-/** What the operations of one command have in common. Objects for all may not fit the heap. */
+/** A summary of a command's operations. Keeping an object for each could exhaust the heap. */
 interface Operations {
   count: number;
-  /** The writes change bytes from `first` on, and need a value of `bytes` bytes; 0 without any. */
+  /** The first byte that is written, and the value length that the writes need (0 if none). */
   first: number;
   bytes: number;
 }
@@ -74,7 +74,7 @@ function visitOperations(args: Args, visit: (operation: FieldOperation) => void)
     const reads = name === 'GET';
     const operand = reads ? 0 : parseInt64(args.bytes, args.start(at + 3), args.end(at + 3));
     if (operand === null) return notAnInteger;
-    // With spread syntax, each object would take several times the time and the memory.
+    // List the fields explicitly, because spread syntax takes several times the time and memory.
     const { offset, bits, signed } = field;
     visit({ offset, bits, signed, name, operand: BigInt(operand), overflow });
     at += reads ? 3 : 4;
@@ -100,9 +100,7 @@ function fieldAt(args: Args, index: number): Field | string {
   return offset < 0 ? badBitOffset : { offset, bits: Number(bits), signed };
 }
 
-/**
- * Returns the bits as an unsigned number for any type. Bits after the end of the value are zero.
- */
+/** Reads a field as unsigned, whatever its type. Bits past the end of the value read as zero. */
 function readBits(keyspace: KeyspaceView, slot: number, { offset, bits }: Field): bigint {
   if (slot === ABSENT) return 0n;
   const bytes = keyspace.valueBuffer(slot);
@@ -148,7 +146,7 @@ function bounded(operation: FieldOperation, value: bigint, increment: bigint): b
   return typed(operation, BigInt.asUintN(bits, value + increment));
 }
 
-/** Does the same as bitfieldGetKeys of Redis. */
+/** Returns how the call uses its key, like Redis's bitfieldGetKeys. */
 function useOf(args: Args): KeyUse {
   const operations = fieldOperations(args);
   const reads = typeof operations !== 'string' && operations.bytes === 0;
@@ -171,10 +169,10 @@ function bitField(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (fields.changed) context.notify('$', 'setbit', args, 1);
 }
 
-/** The value of one BITFIELD. It only becomes writable when something changes. */
+/** Runs one BITFIELD's operations. The value is only made writable once something changes. */
 class Fields {
   changed = false;
-  /** The writes change bytes from `first` on, and need a value of `bytes` bytes. */
+  /** The first byte that is written, and the value length that the writes need. */
   private readonly first: number;
   private readonly bytes: number;
   private readonly grows: boolean;

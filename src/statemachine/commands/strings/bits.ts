@@ -1,4 +1,4 @@
-/** The commands SETBIT, GETBIT, BITCOUNT, BITPOS and BITOP. */
+/** Implements the bitmap commands on strings: SETBIT, GETBIT, BITCOUNT, BITPOS and BITOP. */
 
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Level } from '../../../levels.js';
@@ -32,7 +32,7 @@ import {
 import { extended, findString, peekString, stringBytes } from './string-values.js';
 
 const group = 'bitmap' as const;
-/** From this length on, reading whole words saves more time than creating views for it takes. */
+/** At this length or more, reading whole words saves more time than creating the views costs. */
 const viewedBytes = 256;
 
 function integerAt(args: Args, index: number) {
@@ -53,7 +53,7 @@ function checkSetBit(args: Args): string | null {
   return bit === 0 || bit === 1 ? null : 'ERR bit is not an integer or out of range';
 }
 
-/** Setting a bit to the value that it has is no modification, unless the value grows. */
+/** Setting a bit to its current value doesn't count as a change, unless the value grows. */
 function setBit(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { keyspace } = context;
   const offset = bitOffset(args, 2, 0);
@@ -83,9 +83,7 @@ function getBit(context: ReadContext, args: Args, reply: ReplySink): void {
 
 const wholeValue: BitRange = { from: 0, to: -1, inBits: false };
 
-/**
- * Parses start, end and unit from argument 2 on. Returns null if the range is empty in any unit.
- */
+/** Parses BITCOUNT's start, end and unit. Returns null if the range is empty in either unit. */
 function countRange(args: Args, level: number): BitRange | null | string {
   if (args.count === 2) return wholeValue;
   if ((args.count === 3 && level < Level.redis8Options) || args.count > 5) return syntaxError;
@@ -98,7 +96,7 @@ function countRange(args: Args, level: number): BitRange | null | string {
   return inBits === null ? syntaxError : { from, to, inBits };
 }
 
-/** Returns true for the error of a range, unless that is only reported if the key is a string. */
+/** Returns true if the range's error is sent before the key lookup. Older levels send it after. */
 function failsAtOnce(context: ReadContext, range: BitRange | string | null): boolean {
   return typeof range === 'string' && levelOfRead(context) >= Level.redis8Replies;
 }
@@ -152,7 +150,7 @@ function replyLookedUp(
   context.keyspace.budget.visitedForReply(readBytes / comparedBytesPerStep);
 }
 
-/** Parses start, end and unit from argument 3 on, each of which may be missing. */
+/** Parses BITPOS's optional start, end and unit. */
 function searchRange(args: Args): BitRange | string {
   if (args.count === 3) return wholeValue;
   if (args.count > 6) return syntaxError;
@@ -187,7 +185,7 @@ function bitPos(context: ReadContext, args: Args, reply: ReplySink): void {
   replyLookedUp(context, slot, bits, look, () => behind, reply);
 }
 
-/** These combine the first source with the union of all others. */
+/** These operations combine the first source with the OR of all the others. */
 const ofFirst = ['DIFF', 'DIFF1', 'ANDOR'] as const;
 const newerOperations = [...ofFirst, 'ONE'] as const;
 const bitOperations = ['AND', 'OR', 'XOR', 'NOT', ...newerOperations] as const;
@@ -288,7 +286,7 @@ function combined(
   return operation === 'AND' ? result.fill(0, shortest) : result;
 }
 
-/** Applies AND, OR or XOR to the first `length` bytes of the result and those from `start` on. */
+/** Combines the first `length` bytes of `result` with `bytes` at `start`, by AND, OR or XOR. */
 function combine(
   operation: BitOperation,
   result: Uint8Array,
@@ -296,7 +294,7 @@ function combine(
   start: number,
   length: number,
 ): void {
-  // OR keeps both the bits that AND keeps and those that XOR keeps.
+  // Two masks select the operation without branching, since OR is (a AND b) | (a XOR b).
   const common = operation === 'XOR' ? 0 : -1;
   const differing = operation === 'AND' ? 0 : -1;
   const wordsEnd = length < viewedBytes ? 0 : length - (length % 4);
@@ -319,7 +317,7 @@ function merged(one: number, other: number, common: number, differing: number): 
   return (one & other & common) | ((one ^ other) & differing);
 }
 
-/** Changes `first` to the bits that are set in only one of it and the other values. */
+/** Implements BITOP ONE: leaves in `first` the bits that are set in exactly one of the values. */
 function inExactlyOne(context: ApplyContext, first: Uint8Array, slots: readonly number[]) {
   const seen = first.slice();
   for (const slot of slots) {

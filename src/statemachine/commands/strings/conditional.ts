@@ -88,7 +88,7 @@ function msetEx(context: ApplyContext, args: Args, reply: ReplySink): void {
     const exists = context.peek(args, at) !== ABSENT;
     if (options.nx && exists) return reply.integer(0);
     if (options.xx && !exists) {
-      // As with SET, the writer has newer values than running loads.
+      // As with SET XX, the writer has newer data than any load in progress, so refuse those fills.
       for (let key = 2; key < end; key += 2) invalidateAbsent(context, args, key);
       return reply.integer(0);
     }

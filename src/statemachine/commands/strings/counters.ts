@@ -1,4 +1,4 @@
-/** The commands INCR, DECR, INCRBY, DECRBY and INCRBYFLOAT. */
+/** Implements the counters, which store numbers as strings: INCR, DECR and their variants. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { latin1Bytes } from '../../bytes/latin1.js';
@@ -20,7 +20,7 @@ const notAFloat = 'ERR value is not a valid float';
 const notFinite = 'ERR increment would produce NaN or Infinity';
 const zero: LongDouble = { mantissa: 0n, exponent: 0 };
 
-/** Stores a number. An existing key keeps its TTL. Returns the slot. */
+/** Stores a number, and returns the key's record. An existing key keeps its TTL. */
 export function storeNumber(context: ApplyContext, args: Args, slot: number, text: string): number {
   const bytes = latin1Bytes(text);
   if (slot === ABSENT) return context.put(args, 1, bytes, 0);
@@ -28,10 +28,7 @@ export function storeNumber(context: ApplyContext, args: Args, slot: number, tex
   return slot;
 }
 
-/**
- * Returns the integer in the value of a slot, 0 if the key does not exist, or null if the value is
- * not an integer.
- */
+/** Returns a record's value as an integer, 0 for ABSENT, or null if it isn't an integer. */
 export function storedInteger({ keyspace }: ApplyContext, slot: number): Int64 | null {
   if (slot === ABSENT) return 0;
   const start = keyspace.valueStart(slot);

@@ -1,6 +1,7 @@
 /**
- * The condition IFUNCHANGED of SET and DELEX. It takes a position of TGCACHE GET: `INDEX`, or
- * `INDEX@SHARD@EPOCH` among several shards.
+ * Implements IFUNCHANGED for SET and DELEX, which stops a slow cache fill from overwriting newer
+ * data. The write only succeeds if the key hasn't changed since a log position that TGCACHE GET
+ * returned: `INDEX`, or `INDEX@SHARD@EPOCH` in a sharded cluster.
  */
 import type { Args } from '../../../resp/args.js';
 import { ByteRange } from '../../bytes/byte-ranges.js';
@@ -10,7 +11,7 @@ import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
 import { isString } from './string-values.js';
 import { valueIs } from './value-condition.js';
 
-/** A cluster without other shards adds `@@EPOCH` for locks, which means nothing here. */
+/** An unsharded cluster appends `@@EPOCH` for locks. That suffix is accepted and ignored here. */
 const positionFormat = /^(\d{1,15})(?:(@[0-9a-f]{40}@\d{1,15})|@@\d{1,15})?$/;
 /** No position is this long, so the rest of an argument need not be read. */
 const readChars = 80;
@@ -47,8 +48,8 @@ export function guardsHold(context: ApplyContext, args: Args, keys: readonly num
 }
 
 /**
- * Returns true if this shard serves the key in argument `at`, in any slot, and it has the value in
- * the next argument. That counts as a use of the key.
+ * Checks one GUARD: this shard must serve the key in argument `at`, which may be in any hash slot,
+ * and its value must equal the next argument. The check counts as a use of the key.
  */
 function guardHolds(context: ApplyContext, args: Args, at: number): boolean {
   const { keyspace, database } = context;
@@ -61,8 +62,9 @@ function guardHolds(context: ApplyContext, args: Args, at: number): boolean {
 }
 
 /**
- * Returns the position before the current entry, in which a fill is the first change of its key.
- * Other changes may follow in the same entry, so IFUNCHANGED does not accept this form.
+ * Returns the position for WITHPOSITION, which is just before the current entry, since a fill is
+ * its key's first change in that entry. Other changes may follow in the same entry, so IFUNCHANGED
+ * doesn't accept this `INDEX-0` form.
  */
 export function positionOfFill(context: ApplyContext, args: Args): string {
   return `${context.entryIndex}-0${suffixOf(context, args, 1)}`;

@@ -43,9 +43,9 @@ function lcsOptions(args: Args): LcsOptions | string {
 }
 
 /**
- * Computes the lengths of the longest common subsequences of all pairs of prefixes. Only the last
- * rows are kept, together with one bit per pair. It tells whether the subsequence is that of the
- * pair with the shorter prefix of `a`.
+ * The standard dynamic programming table of LCS lengths for all pairs of prefixes. To save memory,
+ * it keeps only the last two rows, plus one bit per cell for the traceback. That bit is set if the
+ * cell's length came from the shorter prefix of `a`.
  */
 class LcsTable {
   readonly heldBytes: number;
@@ -104,8 +104,8 @@ class LcsTable {
   }
 
   /**
-   * Returns the matching ranges from the end to the start: where they end in `a` and `b`, and their
-   * length.
+   * Traces back through the table, and yields the matching ranges from last to first. Each has its
+   * end offsets in `a` and `b`, and its length.
    */
   *matches(): Generator<{ readonly endA: number; readonly endB: number; readonly size: number }> {
     const { a, b } = this;
@@ -165,7 +165,7 @@ function lcs(context: ReadContext, args: Args, reply: ReplySink): void {
   const options = lcsOptions(args);
   if (typeof options === 'string') return reply.error(options);
   const lengths = slots.map((slot) => (slot === ABSENT ? 0 : keyspace.valueLength(slot)));
-  // Redis needs four bytes for each pair, so it refuses longer strings.
+  // Match Redis's size limit, which comes from its table using four bytes per cell.
   if ((lengths[0]! + 1) * (lengths[1]! + 1) * 4 > stringBytesMax) return reply.error(tooMuchMemory);
   const [height, width] = [lengths[0]! + 1, lengths[1]! + 1];
   const bytes = Math.ceil((height * width) / 8) + height + columnBytes * width;
@@ -179,7 +179,7 @@ function lcs(context: ReadContext, args: Args, reply: ReplySink): void {
 }
 
 const cellsPerStep = 8;
-/** A byte of the second string, and its cells in two rows. */
+/** The memory per column: one byte of the second string, and a cell in each of two rows. */
 const columnBytes = 9;
 /** About one ms of work. */
 const cellsAtOnce = 256 * 1024;

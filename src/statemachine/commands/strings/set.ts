@@ -58,8 +58,8 @@ function setPair(
 }
 
 /**
- * Sets a key with a deadline. If that has passed, the key is not kept. Redis keeps it until the
- * next access, so the same notifications are sent as in Redis.
+ * Sets a key with a deadline. If the deadline has already passed, the key isn't stored. Redis would
+ * store it and expire it on the next access, so we send those same notifications.
  */
 export function setExpiring(
   context: ApplyContext,
@@ -124,7 +124,7 @@ function applySet(context: ApplyContext, args: Args, reply: ReplySink): void {
     if (slot === ABSENT) context.missed(args, 1);
   }
   if (allowed) storeSet(context, args, options, slot);
-  // A writer that only updates what is cached has a newer value than a running load.
+  // A failed SET XX still has newer data than any load in progress, so refuse those fills.
   else if (options.xx) invalidateAbsent(context, args, 1);
   else if (options.positionAt !== 0 && slot === ABSENT) {
     const { keyspace, database } = context;

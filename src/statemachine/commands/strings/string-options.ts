@@ -11,9 +11,9 @@ export interface StringOptions {
   persist: boolean;
   noEvict: boolean;
   withPosition: boolean;
-  /** The argument with the position of IFUNCHANGED, or 0 without it. */
+  /** The index of IFUNCHANGED's position argument, or 0 without that option. */
   positionAt: number;
-  /** The arguments with the keys of GUARD, or null without any. */
+  /** The indexes of the GUARD keys, or null if there are none. */
   guardsAt: number[] | null;
   /** Null if no condition was given. It cannot be combined with NX or XX. */
   condition: ValueCondition | null;
@@ -83,7 +83,7 @@ function takeFlag(args: Args, at: number, command: Command, found: StringOptions
   return true;
 }
 
-/** Takes an option of SET that Redis lacks. Returns the number of its words, or 0 if it is none. */
+/** Parses one of our own SET options. Returns how many arguments it spans, or 0 if it isn't one. */
 function takeOwnOption(args: Args, at: number, found: StringOptions): number {
   if (args.is(at, 'IFUNCHANGED') && found.positionAt === 0) {
     found.positionAt = at + 1;

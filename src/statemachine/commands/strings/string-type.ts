@@ -1,4 +1,4 @@
-/** The type of strings, with its encodings in Redis and its format in DUMP and RESTORE. */
+/** Defines the string value type: its commands, Redis encodings and payloads. */
 
 import { agreedLimits } from '../../../agreed-limits.js';
 import { firstLevel } from '../../../levels.js';
@@ -20,7 +20,7 @@ import { setCommands } from './set.js';
 import { stringCode } from './string-values.js';
 import { stringCommands } from './strings.js';
 
-/** Longest value that Redis stores together with its object. */
+/** The longest value for which Redis uses the `embstr` encoding. */
 const embeddedBytesMax = 44;
 /** Maximum length of a 64-bit integer with its sign. */
 const integerBytesMax = 20;

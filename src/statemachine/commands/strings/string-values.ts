@@ -1,4 +1,4 @@
-/** Helpers with which the commands for strings find, read and change them. */
+/** Shared helpers that the string commands use to find, read and change a string. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT, type StreamedView } from '../../keyspace/keyspace-view.js';
@@ -41,7 +41,7 @@ export function isString({ keyspace }: ReadContext, slot: number): boolean {
   return slot !== ABSENT && keyspace.typeOf(slot) === stringCode;
 }
 
-/** Replies with the string of a slot, or nil for ABSENT. */
+/** Replies with a record's string, or nil for ABSENT. */
 export function replyString(keyspace: StreamedView, slot: number, reply: ReplySink): void {
   if (slot === ABSENT) reply.nil();
   else replyRange(keyspace, slot, 0, keyspace.valueLength(slot), reply);
@@ -54,8 +54,8 @@ export function stringBytes(context: ReadContext, args: Args, index: number): nu
 }
 
 /**
- * Returns a slot for the key in argument `key` whose value is writable from byte `from` to `to`,
- * and at least `to` bytes long. New bytes are zero. `slot` is the result of the lookup.
+ * Makes bytes `from` to `to` of a string writable, creating or zero-padding it as needed, and
+ * returns its record. `slot` is the result of looking up the key in argument `key`.
  */
 export function extended(
   context: ApplyContext,

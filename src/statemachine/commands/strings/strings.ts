@@ -54,14 +54,14 @@ export function replyStrings(
 ): void {
   const { keyspace } = context;
   if (!keyspace.budget.isCommandAlone) {
-    // A limit may end a script at any value, and the later keys must then not count as used.
+    // Reply key by key: a limit may stop a script at any value, and later keys then aren't "used".
     begin(reply);
     for (let at = first; at < args.count; at++) {
       replyString(keyspace, stringSlot(context, args, at), reply);
     }
     return;
   }
-  // The lengths of the values show that most replies fit, and so need not be held back.
+  // Add up the values' lengths first, which shows that most replies fit and needn't be held back.
   const slots = new Array<number>(args.count - first);
   let bytes = first * agreedLimits.streamedValueBytesMin;
   for (let at = 0; at < slots.length; at++) {
@@ -70,7 +70,8 @@ export function replyStrings(
     const length = slot === ABSENT ? 0 : keyspace.valueLength(slot);
     bytes += Math.min(elementBytes + length, agreedLimits.streamedValueBytesMin);
   }
-  // The sink would copy further values even for a client that does not read, so they are held.
+  // The sink only streams so many values, and would copy the rest even for a client that isn't
+  // reading. In that case, assume the worst size, so that a large reply is held instead.
   if (slots.length > (reply.streamableCount ?? 0))
     bytes = args.count * agreedLimits.streamedValueBytesMin;
   replyLimited(keyspace, bytes, reply, (sink) => {
@@ -131,7 +132,7 @@ function checkSetRange(args: Args): string | null {
   return offset < 0 ? 'ERR offset is out of range' : null;
 }
 
-/** Returns the length that the value has at least after SETRANGE. */
+/** Returns the value's minimum length after SETRANGE. */
 function rangeEnd(args: Args): number {
   return Number(parseInt64(args.bytes, args.start(2), args.end(2))) + args.length(3);
 }

@@ -37,7 +37,7 @@ export function valueConditionHolds(
   return (digestOfValue(context, slot) === digest) === wantsEqual;
 }
 
-/** Returns true if the value of the slot equals argument `index`. */
+/** Returns true if the record's value equals argument `index`. */
 export function valueIs(
   { keyspace }: ReadContext,
   slot: number,
