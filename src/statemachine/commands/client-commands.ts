@@ -1,4 +1,4 @@
-/** Lists the commands on keys that clients and scripts can send, and finds them by name. */
+/** Lists the keyspace commands that clients and scripts can send, and looks them up by name. */
 
 import { assert } from '../../errors.js';
 import { firstLevel } from '../../levels.js';
@@ -16,13 +16,16 @@ import { scriptCommands, scriptSubcommands, scriptsAsUser } from './scripting.js
 import { sortCommands } from './sort.js';
 import { valueTypes } from './value-types.js';
 
-/** The commands that give another meaning to the values of a type, by the name of the type. */
+/** Command families that are built on another type, such as GEO on sorted sets, by type name. */
 const builtOn: Readonly<Record<string, readonly KeyspaceSpec[]>> = {
   string: hyperLogLogCommands,
   zset: geoCommands,
 };
 
-/** Members that do not know a type would stop at its commands, so these need its level. */
+/**
+ * Returns a type's commands. Each must require at least the type's level, because a node that
+ * doesn't know the type would exit when it reached the command in the log.
+ */
 function commandsOf({ name, level, commands: own }: ValueType): readonly KeyspaceSpec[] {
   const commands = [...own, ...(builtOn[name] ?? [])];
   const known = commands.every((spec) => (spec.level ?? firstLevel) >= level);
@@ -44,14 +47,14 @@ export const keyspaceSpecs: readonly KeyspaceSpec[] = [
   ...scriptCommands,
 ];
 
-/** Subcommands. The server knows the commands to which they belong. */
+/** Subcommands such as OBJECT ENCODING. Their container commands are defined in the server. */
 export const keyspaceSubcommands: readonly KeyspaceSpec[] = [
   ...objectCommands,
   ...scriptSubcommands,
   ...typeCommands.filter(({ container }) => container !== undefined),
 ];
 
-/** Returns null if the command runs no script. */
+/** Returns a script command's variant for restricted users, or null for any other command. */
 export function scriptAsUser({ container, name }: SpecBase): KeyspaceSpec | null {
   return container === undefined ? (scriptsAsUser.get(name) ?? null) : null;
 }

@@ -1,4 +1,4 @@
-/** Parses the number of a database among the arguments of a command. */
+/** Parses and validates database numbers in command arguments. */
 import type { Args } from '../../resp/args.js';
 import { parseInt64 } from '../bytes/numbers.js';
 import { DATABASES_MAX } from '../keyspace/records/databases.js';

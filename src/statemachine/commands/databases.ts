@@ -1,4 +1,4 @@
-/** The commands MOVE and SWAPDB. */
+/** Implements MOVE and SWAPDB, which transfer keys between databases. */
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';

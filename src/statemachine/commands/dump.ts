@@ -1,4 +1,4 @@
-/** DUMP and RESTORE, which exchange the value of a key as an RDB payload of Redis. */
+/** Implements DUMP and RESTORE, which transfer a key's value as a payload in Redis's RDB format. */
 
 import { agreedLimits, FAR_DUE_MAX_MS } from '../../agreed-limits.js';
 import { firstLevel, Level, newestLevel } from '../../levels.js';
@@ -39,7 +39,7 @@ interface RestoreOptions {
   absolute: boolean;
 }
 
-/** IDLETIME and FREQ are parsed but not used, as they rank keys differently from TLRU. */
+/** IDLETIME and FREQ are validated but ignored, because TLRU ranks keys differently from Redis. */
 function restoreOptions(args: Args): RestoreOptions | string {
   const found = { replace: false, absolute: false };
   let ranked = '';
@@ -80,7 +80,7 @@ const unsupported =
   'ERR Bad data format: values of this type are not supported, such as modules and sets ' +
   'whose members expire';
 
-/** Reports errors in the order of Redis: the key, the time, the payload. */
+/** Checks for errors in the same order as Redis: first the key, then the TTL, then the payload. */
 function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { replace, absolute } = restoreOptions(args) as RestoreOptions;
   const { nowMs } = context;
@@ -125,9 +125,7 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   reply.ok();
 }
 
-/**
- * Returns the type of the value in a payload, or null if a member of the cluster may not know it.
- */
+/** Returns the payload's value type, or null if it is unknown at the cluster's current level. */
 function knownType({ level }: ReadContext, payload: Uint8Array): ValueType | null {
   const type = typeOfDump(payload, level);
   return type !== null && type.level <= level ? type : null;
@@ -161,8 +159,8 @@ function unpackedGrowth(context: ReadContext, args: Args): number {
 }
 
 /**
- * Returns the due time in unix ms, or 0 for none. Redis adds in 64 bits, where the sum may wrap
- * around.
+ * Returns the expiry time in Unix milliseconds, or 0 for no expiry. Like Redis, this uses 64-bit
+ * addition, so the sum may wrap around.
  */
 function dueOf(ttl: bigint, fromMs: number): number {
   if (ttl === 0n) return 0;

@@ -56,7 +56,9 @@ function countFound(find: (context: ReadContext, args: Args, index: number) => n
   };
 }
 
-/** As in Redis, a key can be renamed at `maxmemory`, unless its name grows by more than this. */
+/**
+ * As in Redis, a key can be renamed at `maxmemory`, unless its name grows by more bytes than this.
+ */
 const freeNameGrowthMax = 1024;
 
 /** Returns true if this RENAME or RENAMENX can be refused in a full cache. */
@@ -70,7 +72,7 @@ function hasSpaceForName(context: ApplyContext, args: Args, slot: number): boole
   if (isAdmitted || !nameNeedsSpace(level, args)) return true;
   const { maxmemory, usedBytes, protectedBytes } = keyspace;
   if (maxmemory === 0 || usedBytes + growth <= maxmemory) return true;
-  // The key that is replaced frees more than its name.
+  // Replacing an existing key frees more memory than the longer name needs.
   if (context.peek(args, 2) !== ABSENT) return true;
   const staying =
     protectedBytes + (keyspace.protection(slot) === Protection.none ? keyspace.charge(slot) : 0);
@@ -89,7 +91,8 @@ function rename(onlyIfAbsent: boolean): WriteSpec['apply'] {
     }
     if (!same) {
       const entry = entryOf(keyspace, slot);
-      // Its elements are still jobs, also while a worker has them under another name.
+      // A queue stays protected from eviction, because its elements are still jobs even when a
+      // worker has renamed it.
       const staysProtected = keyspace.protection(slot) === Protection.waitedFor;
       const uses = keyspace.usesToCarry(slot);
       keyspace.remove(slot);
@@ -139,13 +142,13 @@ function copy(context: ApplyContext, args: Args, reply: ReplySink): void {
   reply.integer(1);
 }
 
-/** What RENAME, MOVE and COPY transfer to the new key. */
+/** The parts of a key that RENAME and COPY transfer to the new key. */
 interface Entry {
   readonly type: number;
   readonly value: Uint8Array;
   readonly due: number;
   readonly edited: boolean;
-  /** True if `default-ttl` and `max-ttl` did not apply to the key. */
+  /** True if the key was exempt from `default-ttl` and `max-ttl`. */
   readonly wasExempt: boolean;
 }
 
@@ -164,8 +167,9 @@ function entryOf(keyspace: ApplyContext['keyspace'], slot: number): Entry {
 }
 
 /**
- * Returns a value that will be removed or left unchanged as a whole. The buffer of a very long
- * value is never reused for another one (keyspace/memory/long-memory.ts), so it need not be copied.
+ * Returns the value's bytes in a form that stays valid after the key is removed. A very large value
+ * isn't copied, because its buffer is never reused for another value (see
+ * keyspace/memory/long-memory.ts).
  */
 function steadyValue(keyspace: KeyspaceView, slot: number): Uint8Array {
   const buffer = keyspace.valueBuffer(slot);
@@ -175,8 +179,8 @@ function steadyValue(keyspace: KeyspaceView, slot: number): Uint8Array {
 }
 
 /**
- * Stores the entry under the name in argument 2, with exactly its TTL. default-ttl and max-ttl
- * apply only if it was kept and no longer is. Returns its slot.
+ * Stores the entry under the name in argument 2, and returns the new record. The TTL is preserved.
+ * `default-ttl` and `max-ttl` are only applied if the old key was exempt and the new one isn't.
  */
 function putAs(
   context: ApplyContext,
@@ -200,7 +204,7 @@ function putAs(
   return slot;
 }
 
-/** Returns the first live key from a random slot on. The work is bounded by the number of slots. */
+/** Replies with the first live key at or after a random record. Visits each record at most once. */
 function randomKey(context: ReadContext, _args: Args, reply: ReplySink): void {
   const { keyspace } = context;
   const { slotLimit } = keyspace;

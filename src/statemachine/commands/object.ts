@@ -1,7 +1,7 @@
 /**
- * Subcommands that inspect a key without using it: OBJECT, MEMORY USAGE, DEBUG OBJECT. They are
- * reads like GET, so they see the earlier writes of the connection, also within MULTI and through a
- * leader.
+ * Implements OBJECT, MEMORY USAGE and DEBUG OBJECT, which inspect a key without counting as a use
+ * of it. They run as ordinary reads, like GET, so they see the connection's earlier writes even
+ * inside MULTI or when forwarded to the leader.
  */
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -24,11 +24,11 @@ export function encodingOf(keyspace: StreamedView, slot: number): string {
   return typeOfValue(keyspace, slot).encodingOf(keyspace, slot);
 }
 
-/** OBJ_SHARED_REFCOUNT of Redis, which it reports for numbers below OBJ_SHARED_INTEGERS. */
+/** The refcount that Redis reports for its shared integers, 0 to 9999 (OBJ_SHARED_REFCOUNT). */
 const sharedCount = 2 ** 31 - 1;
 const sharedDigitsMax = 4;
 
-/** Call only for a value that is a number. */
+/** Returns true if Redis would share this value. The value must be an integer. */
 function isSmallNumber(keyspace: KeyspaceView, slot: number): boolean {
   const isNegative = keyspace.valueBuffer(slot)[keyspace.valueStart(slot)] === 45;
   return keyspace.valueLength(slot) <= sharedDigitsMax && !isNegative;
@@ -36,7 +36,7 @@ function isSmallNumber(keyspace: KeyspaceView, slot: number): boolean {
 
 type DescribeKey = (context: ReadContext, slot: number, reply: ReplySink, args: Args) => void;
 
-/** Creates a read that calls `describe` for the key in argument 2, or `absent` without one. */
+/** Creates a read that calls `describe` for the key in argument 2, or `absent` if it is missing. */
 function ofKey(absent: (reply: ReplySink) => void, describe: DescribeKey): ReadSpec['read'] {
   return (context, args, reply) => {
     const slot = context.peek(args, 2);

@@ -1,7 +1,10 @@
 /**
- * TGCACHE RAISE-LEVEL. It does nothing itself: like any command of a new level, it
- * is refused while a member is older, and otherwise the leader logs the level before it.
- * A node that needs a level for a feature logs it with that number in the place of its name.
+ * Implements TGCACHE RAISE-LEVEL, which finishes an upgrade by raising the cluster's level. The
+ * command itself does nothing. Like any command that needs a new level, it is refused while a
+ * member runs an older release, and otherwise the leader logs the level just before it.
+ *
+ * A node that needs a specific level for a feature logs this command with that number in place of
+ * the word RAISE-LEVEL.
  */
 
 import { Level, newestLevel } from '../../levels.js';
@@ -31,7 +34,7 @@ export const raiseLevelSpec: WriteSpec = {
   acl: ['admin', 'slow', 'dangerous'],
 };
 
-/** Returns whether a client has sent TGCACHE RAISE-LEVEL. */
+/** Returns true if a client sent the command, rather than a node asking for a specific level. */
 export function isOrderToRaise(spec: SpecBase, args: Args): boolean {
   return spec === raiseLevelSpec && args.is(1, 'RAISE-LEVEL');
 }

@@ -1,7 +1,7 @@
 /**
- * KEYS and SCAN. A key keeps its slot as long as it exists, so SCAN iterates over slots. Its cursor
- * is a slot, which is valid on every replica, and returns each key that exists throughout exactly
- * once.
+ * Implements KEYS and SCAN. A key stays in the same record for as long as it exists, so SCAN
+ * iterates over records and uses a record number as its cursor. The cursor is valid on every
+ * replica, and a key that exists throughout the scan is returned exactly once.
  */
 import { agreedLimits } from '../../agreed-limits.js';
 import { Level } from '../../levels.js';
@@ -55,7 +55,7 @@ function scan(context: ReadContext, args: Args, reply: ReplySink): void {
   const skipsMax = canSkip ? agreedLimits.scanSkippedRecords : 0;
   let skipped = 0;
   let slot = canSkip && keyspace.sizeOf(database) === 0 ? keyspace.slotLimit : cursor;
-  // Ten empty slots cost as much as one key, so that scanning a sparse keyspace takes fewer calls.
+  // A call visits up to ten records per requested key, so a sparse keyspace takes fewer calls.
   let budget = options.count * 10;
   const bytesMax = scanBytesMax(context.level);
   let [seen, seenBytes] = [0, 0];

@@ -1,6 +1,6 @@
 /**
- * EVAL and its variants, FCALL, and the subcommands of SCRIPT and FUNCTION that change or read the
- * state that all nodes share.
+ * Implements EVAL, FCALL and their variants, and the SCRIPT and FUNCTION subcommands that read or
+ * change replicated state.
  */
 
 import { Level } from '../../levels.js';
@@ -34,7 +34,7 @@ import type {
 } from '../specs/command-spec.js';
 import { noCheck, noKeys, notAnInteger, withFullShape } from '../specs/spec-helpers.js';
 
-/** Position of the argument with the number of keys. */
+/** The index of the `numkeys` argument. */
 const countAt = 2;
 
 const scriptKeys: KeySpec = { first: 3, last: -1, step: 1, countAt, allOrNone: true };
@@ -68,7 +68,10 @@ function keysError(args: Args, isFunction: boolean): string | null {
   return count < 0 ? "ERR Number of keys can't be negative" : null;
 }
 
-/** Arguments that do not fit are not converted, because the script ends before its first step. */
+/**
+ * Collects the script's KEYS and ARGV. If they exceed the memory budget, only their size is
+ * returned, because the script will fail before its first step.
+ */
 function givenIn({ keyspace }: ReadContext, args: Args): Given {
   let bytes = 0;
   for (let at = countAt + 1; at < args.count; at++) bytes += sizes.field + args.length(at);
@@ -93,8 +96,9 @@ type Run = (
 ) => void;
 
 /**
- * Returns true if all nodes must find the same scripts. Even one that only reads takes random
- * numbers and memory from the writes after it.
+ * Returns true if the script lookup must give the same result on every node. That includes a
+ * read-only script in the log, because it uses up random numbers and memory, which affects later
+ * writes.
  */
 function isShared({ isApplied, level }: ReadContext, writes: ApplyContext | null): boolean {
   return writes !== null || (isApplied && level >= Level.storedScriptsInLoggedReads);
@@ -225,8 +229,8 @@ function withoutLast(args: Args): Args {
 }
 
 /**
- * Creates the variant of a command for users with restricted permissions. It has the rules of the
- * user as an additional last argument.
+ * Creates the variant of a command for users with restricted permissions. It takes the user's ACL
+ * rules as an extra final argument.
  */
 function asUser(spec: KeyspaceSpec): KeyspaceSpec {
   const opcode = spec.opcode + asUserOpcodes;
@@ -256,9 +260,7 @@ function asUser(spec: KeyspaceSpec): KeyspaceSpec {
 
 const asUserOpcodes = 20;
 
-/**
- * The variants for users with restricted permissions, by the name of the command that they sent.
- */
+/** The variants for users with restricted permissions, keyed by the original command's name. */
 export const scriptsAsUser: ReadonlyMap<string, KeyspaceSpec> = new Map(
   scriptCommands.map((spec) => [spec.name, asUser(spec)]),
 );
@@ -345,7 +347,7 @@ function sourcesIn(payload: Uint8Array): readonly string[] | string {
   if (!isDump(payload)) return damaged;
   const sources: string[] = [];
   const reader = openDump(payload);
-  // A dump without libraries has only the bytes at the end.
+  // A dump without libraries is just the 10-byte trailer: the RDB version and the checksum.
   if (payload.length === 10) return sources;
   for (let kind: number | null = reader.kind; kind !== null; kind = reader.nextByte()) {
     if (kind !== libraryKind) return 'ERR given type is not a function';

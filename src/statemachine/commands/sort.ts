@@ -31,8 +31,8 @@ function membersAt(keyspace: StreamedView, slot: number): Members | undefined {
 }
 
 /**
- * Opens the value in argument 1. Returns null if there is no such key, or undefined if it cannot be
- * sorted, after an error reply.
+ * Opens the value in argument 1. Returns null if the key doesn't exist. If the value can't be
+ * sorted, sends an error reply and returns undefined.
  */
 function openMembers(
   context: ReadContext,
@@ -54,7 +54,7 @@ function openMembers(
     reply.error(context.keyspace.budget.noteLimit(tooLarge));
     return undefined;
   }
-  // The bits of the count are its logarithm, which is the same in every version of V8.
+  // The bit length approximates log2, and unlike Math.log2 it is the same in every V8 version.
   const comparisons = options.isSorted || !members.isOrdered ? 32 - Math.clz32(copied) : 0;
   const steps =
     copied * (2 + comparisons) +
@@ -67,18 +67,19 @@ const lookUpSteps = 10;
 const noBytes = new Uint8Array(0);
 
 /**
- * Maximum number of keys that patterns may name in a read. They must be read at once, so more of
- * them could cost a leader its place. In the log, the other nodes know why it is silent.
+ * The maximum number of keys that BY and GET patterns may look up in a read. The lookups happen in
+ * one go, so more of them could block a leader long enough to cause an election. A logged SORT is
+ * exempt, because the other nodes then know why the leader is silent.
  */
 const lookUpsMax = 20_000;
 
-/** Returns the number of keys that the patterns name for a value with this number of members. */
+/** Returns the number of key lookups that BY and GET need for a value with `count` members. */
 function lookUps(options: SortOptions, count: number): number {
   const weighed = options.isSorted && options.by > 0 ? count : 0;
   return weighed + options.gets.length * limited(options, count).count;
 }
 
-/** As in Redis, scripts and STORE get the members of a set in an order without chance. */
+/** As in Redis, scripts and STORE get an unsorted set in lexicographic order, for determinism. */
 function withFixedOrder(options: SortOptions, members: Members): SortOptions {
   const isArbitrary = !options.isSorted && !members.isOrdered;
   return isArbitrary ? { ...options, by: 0, isSorted: true, isAlpha: true } : options;
@@ -115,11 +116,11 @@ function sortAndStore(context: ApplyContext, args: Args, reply: ReplySink): void
     const sorting = new Sorting(context, args, withFixedOrder(options, members), members);
     const error = sorting.finish();
     if (error !== null) return reply.error(error);
-    // The members have been read, so their object can be used for the result.
+    // All members have been read by now, so the shared collection object can hold the result.
     result.create();
     for (let nth = 0; nth < sorting.length; nth++) {
       const found = sorting.stringAt(nth);
-      // The bytes may belong to the memory to which the list is written.
+      // Copy the bytes, because they may be in memory that the insertion changes.
       const bytes = found?.bytes.slice(found.start, found.end) ?? noBytes;
       result.insert(nth, bytes, 0, bytes.length);
       if (result.tree.charge <= agreedLimits.sortedBytesMax) continue;
@@ -134,7 +135,7 @@ function sortAndStore(context: ApplyContext, args: Args, reply: ReplySink): void
 
 const syntax =
   'key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]';
-/** In Redis, both commands are in the group of commands for keys of any type. */
+/** Redis lists both commands in its generic group. */
 const group = 'generic' as const;
 const shared = {
   group: 'list',
@@ -187,7 +188,10 @@ const sortWrite: WriteSpec = {
 };
 
 const { check: _check, apply: _apply, ...sortBase } = sortWrite;
-/** SORT without STORE. It has the rules of SORT, and other nodes execute it as SORT_RO. */
+/**
+ * SORT without STORE, run as a read. It keeps SORT's description and permissions, but has SORT_RO's
+ * opcode, so other nodes execute it as SORT_RO.
+ */
 const sortWithoutStore: ReadSpec = {
   ...sortBase,
   kind: 'read',

@@ -1,9 +1,13 @@
 /**
- * EXEC as one command: the watched keys with their versions, then the queued commands. Versions are
- * compared when EXEC is applied, so a change of leader in between does no harm. A transaction with
- * a write goes through the log. One with reads only is a single read at any node. Arguments:
- * [empty, watches, command, command ...]. A command is a kind byte, then either code u16 (see
- * commandCode), count u32 and length-prefixed arguments, or a finished reply.
+ * Encodes a transaction as a single EXEC command, which holds the watched keys with their versions
+ * and the queued commands. The versions are compared when EXEC is applied, so WATCH survives a
+ * leader change. A transaction that writes goes through the log, while a read-only one runs as a
+ * single read on any node.
+ *
+ * EXEC's arguments are [empty, watches, part, part, ...]. Each part starts with a kind byte:
+ *
+ *   command:  1 | code u16 (see commandCode) | argument count u32 | (length u32, bytes) ...
+ *   reply:    2 | the encoded reply of a command that doesn't go through the log
  */
 
 import { Level } from '../../levels.js';
@@ -23,7 +27,10 @@ const kindReply = 2;
 const commandHeaderBytes = 7;
 
 export const execOpcode = 70;
-/** V8 keeps the positions of this many arguments on its heap, where they are cheap to allocate. */
+/**
+ * The initial capacity for a queued command's arguments. Up to this size, V8 keeps the array of
+ * offsets on its own heap, where allocation is cheap.
+ */
 export const queuedCount = 8;
 
 interface Watch {
@@ -38,13 +45,14 @@ export function watchVersion(context: ReadContext, args: Args, index: number): n
 }
 
 /**
- * As in Redis, an expired key does not exist, even if the log's time has not reached its due time.
+ * Returns a record's version. As in Redis, an expired key counts as missing, even if the log's time
+ * hasn't reached its expiry time yet.
  */
 function versionAt({ keyspace, clockMs, level }: ReadContext, slot: number): number {
   if (slot === ABSENT) return 0;
   const dueMs = keyspace.dueMs(slot);
   if (dueMs !== 0 && dueMs <= clockMs) return 0;
-  // A key from a lower level may still have the version 0.
+  // A key that was written at an earlier level may have version 0, which would look missing.
   return keyspace.version(slot) || (level < Level.nonZeroVersions ? 0 : 2 ** 31);
 }
 
@@ -53,7 +61,7 @@ type Part =
   | { readonly length: number; readonly code: number; readonly args: Args }
   | { readonly length: number; readonly code: null; readonly reply: Uint8Array };
 
-/** The bytes of a new copy have no other user, so there is nothing to release. */
+/** Nothing else uses a newly copied buffer, so its owner has nothing to release. */
 const ownerOfCopy = { letGo: () => {} };
 
 function writePart(bytes: Uint8Array, view: DataView, at: number, part: Part): void {
@@ -80,7 +88,10 @@ function writeCommand(
   }
 }
 
-/** Adds each part as an argument, from `start` on and with a gap after it. Returns the end. */
+/**
+ * Writes each part as an argument, starting at `start` and leaving `gap` bytes after each. Returns
+ * the end offset.
+ */
 function writeParts(parts: readonly Part[], into: Args, start: number, gap: number): number {
   const view = new DataView(into.bytes.buffer);
   let at = start;
@@ -102,12 +113,12 @@ const lengthOf = (parts: readonly Part[]) => parts.reduce((sum, { length }) => s
 const nameLength = (part: Part) => (part.code === null ? 0 : part.args.length(0));
 
 const encodedTogether = 1024;
-/** Larger blocks are not encoded early, because a copy would cost more than their objects. */
+/** Blocks above this size aren't encoded early, because the copy would cost more than it saves. */
 export const encodedBlockBytesMax = 1024 * 1024;
 
 /**
- * Consecutive parts of a long transaction, encoded as in EXEC, which only has to copy them. Each
- * command follows its name, so that it can also be read as it was sent.
+ * A run of parts from a long transaction, already encoded so that building EXEC only has to copy
+ * them. Each command is preceded by its name, so it can also be read back as the client sent it.
  */
 export class EncodedBlock {
   /** The total length of the parts, without the names. */
@@ -115,7 +126,7 @@ export class EncodedBlock {
   private readonly parts: Args;
   private readonly nameLengths: readonly number[];
 
-  /** Encodes commands for database 0. Those without an opcode can only be read again. */
+  /** Encodes commands for database 0. A command without an opcode can be read back, but not run. */
   static of(commands: readonly { spec: object | KeyspaceSpec; args: Args }[]): EncodedBlock {
     return new EncodedBlock(
       commands.map(({ spec, args }) => commandPart('opcode' in spec ? spec.opcode : 0, args)),
@@ -169,7 +180,7 @@ export class EncodedBlock {
     }
   }
 
-  /** Does the same as writeParts(). */
+  /** Appends the parts to `into`, like writeParts(). */
   writeTo(into: Args, start: number, gap: number): number {
     const { parts } = this;
     let at = start;
@@ -197,14 +208,14 @@ export class TransactionBuilder {
   /** The number and the total length of all parts. */
   private count = 0;
   private partsBytes = 0;
-  /** True if a watched key is known to have changed, whatever its version is by now. */
+  /** True if a watched key is known to have changed, regardless of its current version. */
   hasChangedKey = false;
 
   get watchCount(): number {
     return this.watches.size;
   }
 
-  /** The watched keys, each with its database. */
+  /** The watched keys, in the format of watchName(). */
   get watchedNames(): Iterable<string> {
     return this.watches.keys();
   }
@@ -241,7 +252,8 @@ export class TransactionBuilder {
   }
 
   /**
-   * Builds the arguments of EXEC. A long one can become a log entry without a copy (BatchWriter).
+   * Builds EXEC's arguments. A large transaction is laid out with gaps for the length prefixes, so
+   * that BatchWriter can turn it into a log entry without copying it.
    */
   build(): Args {
     const watches = this.watchBytes();
@@ -288,7 +300,7 @@ export class TransactionBuilder {
 
   private watchBytes(): Uint8Array {
     const watches = [...this.watches.values()];
-    // No key has two versions, so such a transaction fails at the nodes of every release.
+    // Force an abort by watching one key at two versions. This works on nodes of every release.
     if (this.hasChangedKey) watches.push({ ...watches[0]!, version: watches[0]!.version + 1 });
     let total = 0;
     for (const { key } of watches) total += 8 + key.length;
@@ -345,7 +357,7 @@ function pushArguments(bytes: Uint8Array, start: number, into: Args): void {
   }
 }
 
-/** Adds the first argument of the part at this place in `into.bytes`, if it has one. */
+/** Adds the first argument, if there is one, of the part at `start`..`end` in `into.bytes`. */
 export function pushFirstArgument(start: number, end: number, into: Args): void {
   const { bytes } = into;
   const at = start + commandHeaderBytes + 4;
@@ -365,7 +377,7 @@ export function readQueued(args: Args, index: number, queued: Args): number {
   return codeAt(bytes, start);
 }
 
-/** Returns true if `test` does so for the opcode of a queued command. No arguments are decoded. */
+/** Returns true if any queued command's opcode passes `test`. Doesn't decode the arguments. */
 export function hasQueued(args: Args, test: (opcode: number) => boolean): boolean {
   const { bytes } = args;
   for (let index = 2; index < args.count; index++) {

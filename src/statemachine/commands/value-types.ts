@@ -1,6 +1,5 @@
 /**
- * The list of all types of values. To add one, write a file like sets/set-type.ts and add a
- * line here.
+ * The registry of value types. To add a type, write a file like sets/set-type.ts and list it here.
  */
 
 import { assert } from '../../errors.js';
@@ -29,12 +28,12 @@ export const valueTypes: readonly ValueType[] = [
   bloomType,
 ];
 
-/** Returns the type of the value in a slot. */
+/** Returns the type of a record's value. */
 export function typeOfValue(keyspace: KeyspaceView, slot: number): ValueType {
   return typeOfCode(keyspace.typeOf(slot));
 }
 
-/** Finds a type by its name, whatever the case of its letters. */
+/** Finds a type by name, ignoring case. */
 export function typeNamed(name: string): ValueType | null {
   const wanted = name.toLowerCase();
   return valueTypes.find((each) => each.name.toLowerCase() === wanted) ?? null;
@@ -57,8 +56,8 @@ export function typeOfDump(payload: Uint8Array, level = newestLevel()): ValueTyp
 }
 
 /**
- * Returns the type whose payloads have this kind (ValueType.dumpKinds), or null if none has. For
- * values of modules, `moduleType` is the name of their type.
+ * Returns the type for an RDB type byte (ValueType.dumpKinds), or null if it is unknown. All module
+ * values share one byte, so `moduleType` gives the name that distinguishes them.
  */
 export function typeOfKind(kind: number, moduleType: string | null): ValueType | null {
   const isIt = ({ dumpKinds, name }: ValueType) =>
