@@ -1,6 +1,6 @@
 /**
- * Applies one write from the log. The same checks hold for a write alone and for one in a
- * transaction.
+ * Applies one write from the log, after checking its arguments, hash slot and memory. The same
+ * checks apply whether the write stands alone or is part of a transaction.
  */
 
 import { Level } from '../../levels.js';
@@ -18,7 +18,7 @@ import { beginUses, endUses } from './key-uses.js';
 import { slotRefusal } from './slot-guard.js';
 import { applyWithinCapacity } from './within-capacity.js';
 
-/** The text of Redis; clients match it. */
+/** Redis's exact wording, which clients match on. */
 const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'";
 export const largerThanMemory = `${outOfMemory}: it is larger by itself.`;
 /** Returns the error for a write that needs memory when no key may be evicted. */
@@ -33,9 +33,7 @@ export function fullText(keyspace: StreamedView): string {
   );
 }
 
-/**
- * Returns false if the value that the command produces could not be stored even without other keys.
- */
+/** Returns false if the command's result wouldn't fit in `maxmemory` even in an empty cache. */
 export function resultFits(context: ReadContext, spec: SpecBase, args: Args): boolean {
   if (!mayExceedArguments(spec)) return true;
   return spec.check(args, context.level) !== null || hasRoom(context, spec, args);
@@ -47,7 +45,7 @@ export function mayExceedArguments(spec: SpecBase): spec is WriteSpec {
   return resultBytes !== undefined || movesValue !== undefined;
 }
 
-/** Does the same as resultFits() for arguments that have already passed check(). */
+/** Like resultFits(), for arguments that have already passed check(). */
 function hasRoom(context: ReadContext, spec: WriteSpec, args: Args): boolean {
   const { maxmemory } = context.keyspace;
   if (maxmemory === 0 || (resultCharge(context, spec, args) ?? 0) <= maxmemory) return true;
@@ -72,7 +70,7 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   return isTree(keyspace.typeOf(slot)) && keyspace.charge(slot) > maxmemory;
 }
 
-/** Returns the charge of the value that the command produces; null if its arguments show it. */
+/** Returns the charge of the command's result, or null if its arguments already show the size. */
 function resultCharge(context: ReadContext, spec: WriteSpec, args: Args): number | null {
   const { resultBytes, treeBytes, movesValue, keys } = spec;
   if (resultBytes === undefined && movesValue === undefined) return null;
@@ -82,7 +80,7 @@ function resultCharge(context: ReadContext, spec: WriteSpec, args: Args): number
   return chargeFor(args.length(key), bytes + inTree);
 }
 
-/** Returns what the members of the first key count, if the second one has a longer name. */
+/** Returns the charge of the source key's members if the new name is longer, and otherwise 0. */
 function movedTreeBytes(context: ReadContext, args: Args): number {
   if (context.level < Level.chargedRenames || args.length(2) <= args.length(1)) return 0;
   const slot = context.peek(args, 1);
@@ -92,8 +90,8 @@ function movedTreeBytes(context: ReadContext, args: Args): number {
 }
 
 /**
- * Returns false if the value would not fit even if everything was evicted that may be. Such a write
- * would empty the cache in vain.
+ * Returns false if the value wouldn't fit even after evicting every unprotected key. Such a write
+ * would empty the cache for nothing.
  */
 export function fitsBesideProtected(context: ApplyContext, spec: WriteSpec, args: Args): boolean {
   const { keyspace, database } = context;
@@ -115,8 +113,9 @@ export function fitsBesideProtected(context: ApplyContext, spec: WriteSpec, args
 }
 
 /**
- * Checks and applies one write. The leader refuses a command that does not fit before it logs it,
- * but several commands in a row may only exceed the memory together, which is detected here.
+ * Checks and applies one write. The leader refuses a command that doesn't fit before logging it.
+ * But several commands in flight may each fit and still exceed the memory together, so we check
+ * again here.
  */
 export function applyWrite(
   context: ApplyContext,
@@ -125,7 +124,7 @@ export function applyWrite(
   reply: ReplySink,
 ): void {
   let error = spec.check(args, context.level);
-  // Elements that return were written here already.
+  // Skip these checks when popped elements are put back, because they were accepted here before.
   if (!context.returnsElements) {
     error ??= slotRefusal(context.keyspace, spec, args);
     error ??= context.parts.refusal(spec, args, context.level);

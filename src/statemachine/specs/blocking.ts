@@ -1,6 +1,6 @@
 /**
- * Helpers for commands that wait until a value has elements (features/waiting/). In transactions
- * and scripts they reply at once.
+ * Helpers for blocking commands, such as BLPOP. The waiting itself is in features/waiting/. In
+ * transactions and scripts, these commands reply immediately.
  */
 import type { Args } from '../../resp/args.js';
 import { numeralAt } from '../lua/numbers.js';
@@ -14,11 +14,11 @@ export function waitedPositions(spec: WriteSpec, args: Args): number[] {
   return targetAt === undefined ? positions : positions.filter((at) => at !== targetAt);
 }
 
-/** Maximum length of a time-out that is read. */
+/** The maximum length of a timeout argument. */
 const numeralMax = 100;
 const int64Max = 2 ** 63;
 
-/** Returns the time-out in argument `at` in ms, where 0 means none, or an error text. */
+/** Parses a timeout in seconds. Returns milliseconds, where 0 means forever, or an error text. */
 export function timeoutIn(args: Args, at: number): number | string {
   const text = args.text(at, numeralMax + 1);
   const found = text.length > numeralMax ? null : numeralAt(text, 0);

@@ -1,7 +1,7 @@
 /**
- * Describes a command of the keyspace. This is the only source for arity, flags, keys, ACL
- * categories, documentation and routing. Commands that never reach the log are described in
- * src/server with the same base type.
+ * Defines command specs, and the contexts in which commands run. A spec is the single source of a
+ * command's arity, flags, keys, ACL categories, documentation and routing. Commands that never
+ * reach the log are described in src/server with the same base type.
  */
 
 import { firstLevel, Level } from '../../levels.js';
@@ -66,7 +66,7 @@ export type AclCategory =
   | 'json'
   | 'bloom'
   | 'search'
-  // Rules may name these, although no command has them (specs/lacking-types.ts).
+  // ACL rules may mention these, although no command has them (specs/lacking-types.ts).
   | ('array' | 'timeseries' | 'cuckoo' | 'cms' | 'topk' | 'tdigest');
 
 /**
@@ -99,44 +99,41 @@ export interface KeySpec {
   /** Position of the argument with the number of keys, which begin at `first` (Redis: keynum). */
   readonly countAt?: number;
   /**
-   * If fewer arguments follow than the count says, there are no keys; the command reports the
-   * error.
+   * If fewer arguments follow than the count says, treat the command as having no keys. It reports
+   * the error itself.
    */
   readonly allOrNone?: true;
   /**
-   * The keys follow this word, at any position from `first` on, and are followed by the same number
-   * of other arguments (Redis: keyword).
+   * A keyword that precedes the keys, such as STREAMS in XREAD. It may be anywhere from `first`
+   * onward, and the first half of the arguments after it are keys (Redis: keyword).
    */
   readonly behind?: string;
   /**
-   * An option before that word, and the number of names that follow it. A name may be any text, so
-   * the search for the word skips them.
+   * An option that may precede that keyword, and how many names it takes, such as GROUP in
+   * XREADGROUP. The search skips those names, because one of them could equal the keyword.
    */
   readonly skipped?: { readonly option: string; readonly names: number };
-  /** True if argument 1 is one more key, to which the command writes its result (ZUNIONSTORE). */
+  /** True if argument 1 is an additional destination key, as in ZUNIONSTORE. */
   readonly storesFirst?: true;
-  /**
-   * Returns the position of one more key, which an option names and to which the command writes its
-   * result, or 0 if there is none (SORT ... STORE).
-   */
+  /** Returns the position of a destination key that an option gives, as in SORT ... STORE, or 0. */
   readonly storedAt?: (args: Args) => number;
   /**
-   * The words of these options (Redis: keyword). Without them, COMMAND calls the position unknown.
+   * The names of those options (Redis: keyword). If absent, COMMAND reports an unknown position.
    */
   readonly storedAfter?: readonly string[];
   /**
-   * Returns the position of the first pattern for keys to read, or 0 if there is none (SORT ...
-   * BY). It needs the permission to read all keys.
+   * Returns the position of the first pattern that reads other keys, as in SORT ... BY, or 0. Using
+   * a pattern requires permission to read all keys.
    */
   readonly patternAt?: (args: Args) => number;
   /**
-   * Returns the positions of keys that the command only compares, or null without any (SET ...
-   * GUARD). They need the permission to read, and may be in other slots.
+   * Returns the positions of keys that are only compared, as in SET ... GUARD, or null. They
+   * require read permission, and may be in other hash slots.
    */
   readonly guardsAt?: (args: Args) => readonly number[] | null;
   /** Position of a prefix. It needs the permission to write all keys that begin with it. */
   readonly prefixAt?: number;
-  /** Returns true if the argument is at the position of a key but needs no permission. */
+  /** Returns true if an argument in a key's position needs no permission. */
   readonly isFree?: (args: Args, index: number) => boolean;
   /**
    * The use of each key in order; the last one also applies to all further keys. The default is 'RO
@@ -149,8 +146,9 @@ export interface KeySpec {
    */
   readonly useOf?: (args: Args) => KeyUse;
   /**
-   * Returns the use for COMMAND GETKEYSANDFLAGS, if Redis asks for fewer permissions than `useOf`.
-   * It lets users compare a value that they may not read, which reveals the value.
+   * Returns the use that COMMAND GETKEYSANDFLAGS shows, where Redis requires fewer permissions than
+   * `useOf`. We are stricter because Redis lets users compare a value that they can't read, which
+   * reveals it.
    */
   readonly shownUseOf?: (args: Args) => KeyUse;
 }
@@ -193,7 +191,7 @@ export interface SpecBase {
   readonly group: CommandGroup;
   /** The version of Redis that introduced the command. */
   readonly since: string;
-  /** Members below this level (levels.ts) do not know the command. By default all members do. */
+  /** The level (levels.ts) that introduced the command. By default, every member knows it. */
   readonly level?: number;
   /** Returns the level that these arguments need, if only some arguments need a higher one. */
   readonly levelOf?: (args: Args) => number;
@@ -223,7 +221,7 @@ const alsoFast = new Set(
 /** With up to this number of arguments, or members to remove, a command is quick. */
 export const fewArguments = 1000;
 
-/** Returns true if the work does not grow with the data that the command finds. */
+/** Returns true if the command's work doesn't grow with the size of the stored data. */
 export function isQuickCommand({ flags, name }: SpecBase): boolean {
   return flags.includes('fast') || alsoFast.has(name);
 }
@@ -234,10 +232,7 @@ export function isAlwaysQuick(spec: KeyspaceSpec, count: number): boolean {
   return count <= fewArguments && !depends && isQuickCommand(spec);
 }
 
-/**
- * Returns true for a write whose work may grow with the data that it finds, or that has many
- * arguments.
- */
+/** Returns true if the command's work may grow with the stored data, or it has many arguments. */
 export function mayTakeLong(spec: KeyspaceSpec, args: Args, scripts: KnownScripts): boolean {
   if (args.count > fewArguments) return true;
   const isQuick = spec.kind === 'write' ? spec.isQuick?.(args, scripts) : undefined;
@@ -254,36 +249,36 @@ export function fullName({
   return unnamed === true ? container : `${container}|${name}`;
 }
 
-/** What all commands can know about scripts. */
+/** The part of the script engine that every command may see. */
 export interface KnownScripts {
   /** True while a script or function runs. */
   readonly isRunning: boolean;
   /** Returns true if the script in argument `at` cannot take long. */
   isQuick(args: Args, at: number): boolean;
-  /** Does the same for a script that is named by its SHA-1. */
+  /** Like isQuick(), for a script that is given by its SHA-1. */
   isQuickSha(args: Args, at: number): boolean;
 }
 
-/** Refuses writes because of state beside the keys, before they change anything. */
+/** Lets state other than keys refuse a write before it changes anything. */
 export interface WriteGuard {
-  /** False if refusal() is null for all commands now. */
+  /** False if refusal() currently returns null for every command, so callers can skip it. */
   readonly mayRefuse: boolean;
   /** Returns an error text, or null if the write may run. */
   refusal(spec: WriteSpec, args: Args, level: number): string | null;
 }
 
-/** State beside the keys that refers to databases, and so changes with them. */
+/** State other than keys that refers to databases, and must follow their flushes and swaps. */
 export interface DatabaseWatcher {
   /** All keys of a database were deleted; null stands for all databases. */
   flushed(database: number | null): void;
   swapped(one: number, other: number): void;
-  /** Sets a savepoint, which ends with one of the next two calls. Savepoints nest. */
+  /** Sets a savepoint, which keepChanges() or undoChanges() ends. Savepoints nest. */
   beginUndoable(): void;
   keepChanges(): void;
   undoChanges(): void;
 }
 
-/** What commands know about the parts of the state beside the keys (parts/part.ts). */
+/** The commands' view of the parts, which hold the state other than keys (parts/part.ts). */
 export interface KnownParts extends WriteGuard, DatabaseWatcher {
   /** Returns the state of a part by its class, for the commands of that part. */
   get<State>(type: new (...args: never[]) => State): State;
@@ -304,13 +299,15 @@ export interface ReadContext {
    * Best estimate of the current time in unix ms, at or after nowMs. Only for replies such as TTL.
    */
   readonly clockMs: number;
-  /** Looks up a key argument and records the use (TLRU recency). Returns its slot or ABSENT. */
+  /**
+   * Looks up a key argument, and counts that as a use for eviction. Returns its record or ABSENT.
+   */
   find(args: Args, index: number, wantsValue?: boolean): number;
   /** Looks up a key argument without recording a use (TYPE, TTL, EXISTS ...). */
   peek(args: Args, index: number): number;
   /**
-   * Tells subscribers (keymiss) that a read found no key. Eviction counts it as a lost read, unless
-   * `wantsValue` is false. find() calls it.
+   * Reports that a read found no key, which sends a `keymiss` notification. Eviction counts it as a
+   * miss, unless `wantsValue` is false. find() calls this itself.
    */
   missed(args: Args, index: number, wantsValue?: boolean): void;
   /** Returns an unsigned 32-bit number. In apply it is derived from the entry's seed. */
@@ -337,13 +334,13 @@ export interface ApplyContext extends ReadContext {
   /** The log index of the entry that is being applied. */
   readonly entryIndex: number;
   readonly parts: KnownParts;
-  /** True while removed elements return to their key, also if it needs all of the memory. */
+  /** True while popped elements are being put back, which is allowed even when memory is full. */
   returnsElements: boolean;
-  /** True while the writes of a transaction run whose memory was checked for all together. */
+  /** True while a transaction runs writes whose memory has already been checked together. */
   isAdmitted: boolean;
   /**
-   * Commands that may wait take no more elements than have this size together, but at least one of
-   * each key. It is a limit only for clients that have waited.
+   * The maximum total size of the elements that a blocking command takes, although it always takes
+   * at least one per key. It is only finite for clients that had to wait.
    */
   answerBytes: number;
   /**
@@ -352,12 +349,12 @@ export interface ApplyContext extends ReadContext {
    */
   hasRoomFor(bytes: number): boolean;
   /**
-   * Sets the key in argument `key`; `dueMs` 0 means no TTL. Applies default-ttl to a key without a
-   * TTL and max-ttl to every key, unless it is kept. Without `type` (ValueType.code) the value is a
-   * string. Returns the slot.
+   * Sets the key in argument `key`, and returns its record. A `dueMs` of 0 means no TTL. Unless the
+   * key is exempt, `default-ttl` fills in a missing TTL and `max-ttl` caps it. `type` is a
+   * ValueType.code, and defaults to string.
    */
   put(args: Args, key: number, value: Uint8Array, dueMs: number, type?: number): number;
-  /** Does the same as put() with the string in argument `value`. */
+  /** Like put(), with the string in argument `value`. */
   putArgument(args: Args, key: number, value: number, dueMs: number): number;
   /**
    * Sends a keyspace notification about the key in argument `index`, with the event name of Redis.
@@ -365,7 +362,7 @@ export interface ApplyContext extends ReadContext {
   notify(kind: EventClass, event: string, args: Args, index: number, database?: number): void;
   /** Sets the due time as keyspace.setDue does, limited by max-ttl unless the key is protected. */
   setDue(slot: number, dueMs: number): void;
-  /** Returns the deadline after default-ttl and max-ttl, as for a key that is not kept. */
+  /** Returns the deadline after applying `default-ttl` and `max-ttl`, as for a non-exempt key. */
   limited(dueMs: number): number;
 }
 
@@ -379,19 +376,19 @@ export interface ReadSpec extends SpecBase {
 /** Returns the length for arguments that have passed check(), or 0 if nothing will be written. */
 export type ResultBytes = (context: ReadContext, args: Args) => number;
 
-/** The commands that add removed elements again. */
+/** The commands that put popped elements back. */
 export type Undo = 'lpush' | 'rpush' | 'zadd';
 
 /**
- * How a client waits if a command finds nothing (features/waiting/). In transactions and scripts
- * the command replies at once.
+ * Describes how a client blocks when the command finds nothing (features/waiting/). In transactions
+ * and scripts, the command replies immediately.
  */
 export interface Waiting {
-  /** The code of the type of values whose elements end the wait (values/value-type.ts). */
+  /** The code of the value type whose elements unblock the client (values/value-type.ts). */
   readonly type: number;
-  /** Position of the time-out in seconds; -1 is the last argument. */
+  /** The position of the timeout in seconds, where -1 means the last argument. */
   readonly timeoutAt: 1 | -1;
-  /** Returns the command that undoes this one. Null if the elements are in another key. */
+  /** Returns the command that puts the elements back, or null if they remain in some key. */
   readonly undoneBy: (args: Args) => Undo | null;
   /** Returns the maximum number of elements that the command removes. Absent if that is one. */
   readonly countIn?: (args: Args) => number;
@@ -409,11 +406,11 @@ export interface WaitingRead {
   timeoutMs(args: Args): number | null;
   /** Returns the consumer group. Its consumers wait for the same entries. */
   groupIn(args: Args): string;
-  /** Returns after how many ms the command also takes pending entries, or null if it never does. */
+  /** Returns the idle time in ms after which the command claims pending entries, or null. */
   claimMsIn(args: Args): number | null;
   /**
-   * Returns the number of entries that the group has not read, or that are idle since this time of
-   * the log, but at most `most`. Returns null if the stream has no such group.
+   * Counts, up to `most`, the entries that the group hasn't read or that have been idle since
+   * `idleSinceMs` on the log's clock. Returns null if the stream has no such group.
    */
   unread(
     keyspace: StreamedView,
@@ -423,8 +420,8 @@ export interface WaitingRead {
     idleSinceMs: number | null,
   ): number | null;
   /**
-   * Returns true if the command has an effect even without new entries: it replies at once, or its
-   * consumer is new, or was last seen before `seenMs` by the time of the log.
+   * Returns true if the command should run even without new entries: it would reply immediately, or
+   * its consumer is new or was last seen before `seenMs` on the log's clock.
    */
   actsAtOnce(keyspace: StreamedView, args: Args, database: number, seenMs: number): boolean;
 }
@@ -440,16 +437,16 @@ export interface WriteSpec extends SpecBase {
    */
   readonly treeBytes?: ResultBytes;
   /**
-   * Returns how many times as long as the arguments the stored members can be, if the command
-   * unpacks them. It must hold for damaged arguments too.
+   * For a command that unpacks its arguments, such as RESTORE, returns the maximum ratio of the
+   * stored size to the arguments' size. The bound must hold for damaged arguments too.
    */
   readonly unpackedGrowth?: ResultBytes;
   /** Set if the second key gets the value of the first. */
   readonly movesValue?: true;
   /**
-   * Returns the read that gives the same reply, if the command changes nothing with these arguments
-   * (SORT without STORE). It then needs no entry in the log. Returns null if that could take so
-   * long that the other nodes must know about it.
+   * Returns an equivalent read if these arguments change nothing, as in SORT without STORE, so that
+   * the command needs no log entry. Returns null if it could take so long that the other nodes must
+   * know why the leader is busy.
    */
   readonly readFor?: (args: Args, keyspace: StreamedView, database: number) => ReadSpec | null;
   /** Position of another command among the arguments, which this one runs. */
@@ -459,10 +456,10 @@ export interface WriteSpec extends SpecBase {
   /** Returns true if the command cannot take long, where this depends on its arguments. */
   readonly isQuick?: (args: Args, scripts: KnownScripts) => boolean;
   /**
-   * Makes the checks that need no keyspace (syntax, numbers) and returns an error text or null. It
-   * runs before the command is proposed, so that bad requests never reach the log, and again in
-   * apply. A check that becomes stricter therefore does so from a new `level` on. For arguments
-   * that become valid, use `levelOf`.
+   * Validates whatever doesn't depend on the keyspace, such as syntax and numbers, and returns an
+   * error text or null. It runs before the command is proposed, so that bad requests never reach
+   * the log, and again when it is applied. Making a check stricter therefore requires a new
+   * `level`. To accept new arguments, use `levelOf`.
    */
   check(args: Args, level: number): string | null;
   apply(context: ApplyContext, args: Args, reply: ReplySink): void;

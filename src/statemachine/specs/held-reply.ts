@@ -1,6 +1,7 @@
 /**
- * Keeps a reply until it is certain that it will be sent, and measures it. The size is the same at
- * all nodes, whichever client gets the reply, so a limit on it can decide about a write.
+ * Buffers and measures a reply until it is certain to be sent, because its command may still be
+ * undone. Every node measures the same size, whether or not it has the client, so a size limit can
+ * safely decide whether a write succeeds.
  */
 import { agreedLimits } from '../../agreed-limits.js';
 import {
@@ -12,7 +13,7 @@ import {
 import { copyBytes } from '../bytes/byte-ranges.js';
 import { textOfBytes } from '../bytes/latin1.js';
 
-/** What an element counts in addition to its bytes, and a part with objects of its own. */
+/** The overhead charged per reply element, and per element that needs its own object. */
 export const elementBytes = 16;
 const objectBytes = 200;
 const firstSegmentBytes = 64;
@@ -21,13 +22,13 @@ const segmentElements = 4096;
 /** A larger reply is sent in pieces, so that it is never in memory twice. */
 const copiedBytesMax = 1024 * 1024;
 
-/** The methods of a sink that get one number or nothing, and those that get bytes. */
+/** ReplySink's methods, grouped by whether they take a number, nothing or bytes. */
 type Counted = 'integer' | 'double' | 'array' | 'map' | 'set' | 'pairs' | 'nestedMap';
 type Bare = 'ok' | 'nil' | 'nilArray' | 'pair' | 'nested';
 type WithBytes = 'bulk' | 'raw' | 'simple' | 'error' | 'bigNumber' | 'verbatim';
 type Call = Counted | Bare | WithBytes | 'boolean' | StreamedReply | ((reply: ReplySink) => void);
 
-/** Consecutive calls, each with its number or the length of its bytes. */
+/** A run of recorded sink calls, each with its numeric argument or the length of its bytes. */
 class Segment {
   readonly calls: Call[] = [];
   readonly numbers: number[] = [];
@@ -45,22 +46,25 @@ class Segment {
 export interface HeldReplyOptions {
   /** Minimum length of a part that is streamed. */
   readonly streamedBytesMin?: number;
-  /** True if no client of this node gets the reply, which is then only measured. */
+  /** True if the client isn't on this node, so the reply is only measured and not stored. */
   readonly isUnread?: boolean;
   /**
-   * The reply of a write collects at once those results that a limit may refuse. That of a read
-   * refers to shorter values too once it is large, as they need no copy until they change.
+   * What the reply belongs to. For a write, streamed parts that could still hit a limit are
+   * collected immediately. For a read, once the reply is large, even short values are held by
+   * reference, because they only need copying if they change.
    */
   readonly of?: 'read' | 'write';
 }
 
 export class HeldReply implements ReplySink, StreamedReply {
   readonly length = 0;
-  /** The memory that the reply counts. Above `bytesMax` it is incomplete, and must be closed. */
+  /** The memory charged so far. Above `bytesMax`, the reply is incomplete and must be closed. */
   bytes = 0;
   bytesMax = Number.POSITIVE_INFINITY;
   lastError: string | null = null;
-  /** The length of all strings, which the reply has at least in every protocol. */
+  /**
+   * The total length of all strings, which is a lower bound on the reply's size in any protocol.
+   */
   private stringBytes = 0;
   private readonly segments: Segment[] = [];
   private readonly streamed = new Set<StreamedReply>();
@@ -76,7 +80,7 @@ export class HeldReply implements ReplySink, StreamedReply {
 
   // Sending
 
-  /** Call either this or close(), and that before any change is undone. */
+  /** Sends the reply. Call either this or close(), and do so before undoing any change. */
   sendTo(reply: ReplySink): void {
     if (this.options.isUnread) return this.close();
     this.endWatches();
@@ -132,7 +136,9 @@ export class HeldReply implements ReplySink, StreamedReply {
     this.segments.length = 0;
   }
 
-  /** A later transaction may watch the same values, so this happens only once. */
+  /**
+   * Stops watching for copies. Runs only once, as a later transaction may watch the same values.
+   */
   private endWatches(): void {
     if (this.isWatching) for (const late of this.streamed) late.watchCopy?.(null);
     this.isWatching = false;
@@ -163,7 +169,7 @@ export class HeldReply implements ReplySink, StreamedReply {
     if (segment !== null) copyBytes(segment.bytes, segment.used - length, bytes, start, end);
   }
 
-  /** A text is copied too, because it may be a slice that keeps a far longer one in memory. */
+  /** Copies the text, because it may be a slice that would keep a much longer string alive. */
   private addText(call: WithBytes, text: string): void {
     const { length } = text;
     const segment = this.add(call, length, length);

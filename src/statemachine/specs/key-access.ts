@@ -1,4 +1,4 @@
-/** Helpers with which commands of all types access keys and their values. */
+/** Helpers for looking up, removing and copying keys, shared by the commands of all types. */
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { ABSENT, type KeyspaceView } from '../keyspace/keyspace-view.js';
@@ -7,8 +7,8 @@ import type { ApplyContext, ReadContext } from './command-spec.js';
 export const wrongType = 'WRONGTYPE Operation against a key holding the wrong kind of value';
 
 /**
- * Returns the slot (or ABSENT) unless the key holds a value of another type. Then it replies with
- * an error and returns null.
+ * Returns the record (or ABSENT) if it can be used as this type. Otherwise, replies with WRONGTYPE
+ * and returns null.
  */
 export function ofType(
   type: number,
@@ -41,14 +41,17 @@ export function removeKey(context: ApplyContext, args: Args, index: number, slot
   context.notify('g', 'del', args, index);
 }
 
-/** Call when a command would have removed the key, had it existed. Older fills are refused then. */
+/**
+ * Call this when a command would have removed a key that is missing. It makes older guarded fills
+ * of that key fail.
+ */
 export function invalidateAbsent(context: ApplyContext, args: Args, index: number): void {
   const { keyspace, database } = context;
   keyspace.invalidate(args.bytes, args.start(index), args.end(index), database);
   keyspace.listener?.invalidated?.(args.bytes, args.start(index), args.end(index), database);
 }
 
-/** Removes a key, which may be absent. */
+/** Removes a key if it exists, and otherwise calls invalidateAbsent(). */
 export function removeOrInvalidate(
   context: ApplyContext,
   args: Args,

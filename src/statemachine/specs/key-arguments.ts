@@ -1,6 +1,4 @@
-/**
- * Finds the keys among the arguments of a command, and how it uses them, by its key specification.
- */
+/** Uses a command's KeySpec to find the keys among its arguments, and how each is used. */
 
 import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
@@ -29,7 +27,7 @@ export function keyPositions({ keys }: Pick<SpecBase, 'keys'>, args: Args): numb
   return positions;
 }
 
-/** `count` is the number of all arguments. Half of those after the word are keys. */
+/** Finds the keys after the `behind` keyword: half of the remaining arguments, out of `count`. */
 function keysAfterWord({ behind, skipped }: KeySpec, args: Args, count: number) {
   for (let index = 1; index < args.count; index++) {
     if (args.is(index, behind!)) {
@@ -41,8 +39,9 @@ function keysAfterWord({ behind, skipped }: KeySpec, args: Args, count: number) 
 }
 
 /**
- * Returns the command with the search for keys that all members use at this level. Use it where the
- * keys decide the state or the reply of a logged command. All other code needs the real keys.
+ * Returns a spec that finds keys the way every member does at this level, which may miss or
+ * misplace some. Use it only where the keys affect a logged command's state or reply. All other
+ * code needs the real keys.
  */
 export function withKeysOfLevel<Spec extends Pick<SpecBase, 'keys'>>(
   spec: Spec,
@@ -57,10 +56,7 @@ export function withKeysOfLevel<Spec extends Pick<SpecBase, 'keys'>>(
   return { ...spec, keys };
 }
 
-/**
- * Returns the number of keys. `count` is the number of all arguments; `args` may lack the last
- * ones.
- */
+/** Returns the number of keys in a command of `count` arguments. `args` may be just its start. */
 export function keyCount({ keys }: Pick<SpecBase, 'keys'>, args: Args, count: number): number {
   if (keys.behind !== undefined) return keysAfterWord(keys, args, count).length;
   const { first, last, step, countAt, storesFirst = false } = keys;
@@ -78,7 +74,7 @@ function countedKeys(countAt: number | undefined, args: Args): number {
   return Number(parseInt64(args.bytes, args.start(countAt), args.end(countAt)) ?? 0);
 }
 
-/** Returns true if the command gives a number of keys that is not positive, or that it lacks. */
+/** Returns true if `numkeys` isn't positive, or exceeds the number of keys that follow. */
 export function hasWrongKeyCount({ keys }: Pick<SpecBase, 'keys'>, args: Args): boolean {
   if (keys.countAt === undefined) return false;
   const count = countedKeys(keys.countAt, args);
@@ -90,7 +86,7 @@ export function keyTexts(spec: Pick<SpecBase, 'keys'>, args: Args): string[] {
   return keyPositions(spec, args).map((index) => args.text(index));
 }
 
-/** Returns how a command uses its keys, unless the call itself decides that (command-spec.ts). */
+/** Returns how a command uses its keys by default. KeySpec.useOf may override that per call. */
 export function usesOf(spec: SpecBase): readonly KeyUse[] {
   const byFlags: KeyUse = spec.flags.includes('readonly') ? 'RO access' : 'RW access update';
   return spec.keys.uses ?? [byFlags];
@@ -103,7 +99,7 @@ export const storedUse: KeyUse = 'OW update';
 export function useOfKey(spec: SpecBase, args: Args, nth: number): KeyUse {
   const uses = usesOf(spec);
   if (spec.keys.storesFirst) return nth === 0 ? storedUse : uses[0]!;
-  // The commands with such an option have one other key.
+  // Commands with a STORE option have only one other key, which comes first.
   if (spec.keys.storedAt !== undefined && nth > 0) return storedUse;
   return spec.keys.useOf?.(args) ?? uses[Math.min(nth, uses.length - 1)]!;
 }

@@ -1,7 +1,7 @@
 /**
- * Rule 2 of ../keyspace/eviction/README.md for writes: as in Redis, a write is a use of each of
- * its keys, also if it changes nothing. The keyspace counts the keys that change, and this file
- * the others, so no command has to.
+ * Implements rule 2 of ../keyspace/eviction/README.md for writes: as in Redis, a write counts as a
+ * use of each of its keys, even if it changes nothing. The keyspace counts the keys that change,
+ * and this file counts the rest, so individual commands don't have to.
  */
 import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
@@ -16,7 +16,7 @@ export function beginUses(context: ApplyContext, spec: WriteSpec, args: Args): n
   return context.keyspace.beginCommand();
 }
 
-/** The commands within such a write count their own keys. */
+/** Returns true if the write has no keys, or runs other commands that count their own keys. */
 function runsOtherCommands({ group, commandAt, keys }: WriteSpec): boolean {
   return keys.first === 0 || commandAt !== undefined || group === 'scripting';
 }

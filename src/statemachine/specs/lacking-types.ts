@@ -1,6 +1,6 @@
 /**
- * The types of Redis 8 that tgcache does not have, with their commands. These get an error that
- * says so, and rules of users may name them.
+ * Lists the Redis 8 data types that tgcache doesn't support, with their commands. Those commands
+ * get an explanatory error, and ACL rules may still mention them.
  */
 
 import { Level } from '../../levels.js';
@@ -9,14 +9,16 @@ import type { AclCategory } from './command-spec.js';
 export interface LackingType {
   /** What the type is called in errors. */
   readonly name: string;
-  /** Its category in the rules of users, if it has one. */
+  /** Its ACL category, if it has one. */
   readonly category?: AclCategory;
-  /** What all its commands begin with. Names that end with a dot are its alone. */
+  /**
+   * The prefix of its commands. If that ends in a dot, every name with the prefix belongs to it.
+   */
   readonly prefix: string;
-  /** The rest of the names of its commands, separated by spaces. */
+  /** Its commands' names without the prefix, separated by spaces. */
   readonly reads: string;
   readonly writes: string;
-  /** The level from which nodes have some of its commands, although scripts have none. */
+  /** The level at which some of its commands became available to clients, though not to scripts. */
   readonly partlyFrom?: number;
 }
 
@@ -84,8 +86,8 @@ export const lackingTypes: readonly LackingType[] = [
 ];
 
 /**
- * Returns why there is no command with this name, or null if it is not one of these types. Only a
- * script passes its level.
+ * Explains why a command is unsupported, or returns null if it isn't from one of these types.
+ * `scriptLevel` is only passed for a call from a script.
  */
 export function whyLacking(command: string, scriptLevel?: number): string | null {
   const name = command.toLowerCase();

@@ -1,20 +1,23 @@
 /**
- * The options that Redis 8.8 and Valkey 9.1 have added to older commands. In a logged command they
- * cause the error of the last release until all members know them.
+ * Gates the options that Redis 8.8 and Valkey 9.1 added to existing commands. Until every member
+ * supports them, a logged command must reject them with the same error as the previous release.
  */
 import { firstLevel, Level, newestLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReadContext } from './command-spec.js';
 
-/** Returns the level whose options a read accepts. Only a logged one must be equal on all nodes. */
+/** Returns the level whose options a read accepts. Only logged reads must agree across nodes. */
 export const levelOfRead = ({ isApplied, level }: Pick<ReadContext, 'isApplied' | 'level'>) =>
   isApplied ? level : newestLevel();
 
-/** Returns SpecBase.levelOf for a command that has such an option if `isNewer` returns true. */
+/** Creates a SpecBase.levelOf that requires the newer level whenever `isNewer` returns true. */
 export const levelIf = (isNewer: (args: Args) => boolean) => (args: Args) =>
   isNewer(args) ? Level.redis8Options : firstLevel;
 
-/** Does the same for a parser, which returns an error text if it refuses the arguments. */
+/**
+ * Like levelIf(), for arguments that `parse` only accepts at the newer level. A string result from
+ * `parse` is an error.
+ */
 export const levelOfParser = (parse: (args: Args, level: number) => unknown) =>
   levelIf(
     (args) =>

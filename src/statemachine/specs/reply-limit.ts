@@ -11,10 +11,10 @@ import type { ApplyContext, ReadSpec, WriteSpec } from './command-spec.js';
 import { HeldReply } from './held-reply.js';
 import { cancelUses } from './key-uses.js';
 
-/** The limit above which what a command returns for one argument is streamed. */
+/** The name of the limit above which the result for one argument is streamed. */
 type PerArgument = 'streamedValueBytesMin' | 'streamedPieceBytes';
 
-/** Returns what a reply may take of the unused memory for data, beyond the limit of a command. */
+/** Returns how much unused data memory a reply may borrow, on top of the per-command limit. */
 export function borrowedBytes({ budget, savepoints }: StreamedView): number {
   return Math.max(
     0,
@@ -40,7 +40,7 @@ function holdReply(
   return held;
 }
 
-/** Sends the reply of a read, of about `bytesMax` at most, or an error if it is too large. */
+/** Sends a read's reply, or an error if it is too large. `bytesMax` is a rough upper bound. */
 export function replyLimited(
   keyspace: StreamedView,
   bytesMax: number,
@@ -63,10 +63,10 @@ export function limitedRead(each: PerArgument, read: ReadSpec['read']): ReadSpec
     );
 }
 
-/** Does the same for a write, which is then undone. */
+/** Like limitedRead(), for a write. If the reply is too large, the write is undone. */
 export function limitedWrite(each: PerArgument, apply: WriteSpec['apply']): WriteSpec['apply'] {
   return (context, args, reply) => {
-    // Clients that have waited get no more than `answerBytes`.
+    // Replies to clients that had to wait are already limited by `answerBytes`.
     const isLimited =
       context.level >= Level.writeReplyLimit && !Number.isFinite(context.answerBytes);
     const bytesMax = isLimited ? args.count * agreedLimits[each] : 0;

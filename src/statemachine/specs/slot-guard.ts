@@ -1,6 +1,6 @@
 /**
- * Refuses commands on keys that a shard does not serve. It is asked at the moment at which a
- * command is applied or read, so no order of messages can let two shards serve a key.
+ * Refuses commands on keys that this shard doesn't serve. The check runs at the moment a command is
+ * applied or read, so no ordering of messages can let two shards serve the same key.
  */
 
 import type { Args } from '../../resp/args.js';
@@ -11,11 +11,11 @@ import { SlotUse, type SlotUses } from '../keyspace/state/served-slots.js';
 import type { ReadContext, ReadSpec, SpecBase } from './command-spec.js';
 import { keyPositions } from './key-arguments.js';
 
-/** The slot of a command without keys, and of one with keys in several slots. */
+/** Stand-ins for the hash slot of a command with no keys, or with keys in several slots. */
 export const NO_SLOT = -1;
 export const MANY_SLOTS = -2;
 
-/** The texts of Redis. */
+/** Redis's exact error texts. */
 const crossSlot = "CROSSSLOT Keys in request don't hash to the same slot";
 const foreignInScript = 'ERR Script attempted to access a non local key in a cluster node';
 
@@ -68,7 +68,10 @@ export function readServed(
   else reply.error(refusal);
 }
 
-/** A client would follow MOVED, and so repeat what the script has written before. */
+/**
+ * Like slotRefusal(), but never redirects. A client would follow MOVED and run the script again,
+ * repeating its earlier writes.
+ */
 export function slotRefusalInScript(
   keyspace: StreamedView,
   spec: SpecBase,
@@ -84,7 +87,7 @@ function databasesRefusal({ isMoving }: SlotUses, { name }: SpecBase): string | 
   return 'ERR keys cannot be flushed while slots are being moved: wait for that, or cancel it';
 }
 
-/** The patterns of SORT need the hash tag of its key, before their star. */
+/** SORT's patterns must stay in its key's hash slot, by having a hash tag before the `*`. */
 function patternRefusal({ keys }: SpecBase, args: Args, slot: number): string | null {
   if (keys.patternAt === undefined) return null;
   for (let at = 3; at < args.count; at++) {

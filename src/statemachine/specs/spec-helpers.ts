@@ -1,4 +1,4 @@
-/** Helpers to describe commands. */
+/** Builders for command specs that fill in the defaults, and common argument helpers. */
 import { firstLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import { parseInt64 } from '../bytes/numbers.js';

@@ -1,8 +1,8 @@
 /**
- * Applies a write so that it never uses up a fixed width of the state. What a write allocates is
- * only known afterwards: a short one may merge large sets, or copy nodes that COPY has shared. So a
- * write for which the free pages are not certainly enough runs on trial. If it needs a page too
- * many, it is undone like a script at its limits, and refused, equally on every node.
+ * Applies a write so that it can't exhaust a fixed capacity, such as the addressable pages. What a
+ * write allocates is only known afterwards, because a short command may merge large sets or copy
+ * nodes that COPY shared. So unless the free pages are certainly enough, the write runs on trial.
+ * If it needs one page too many, it is undone and refused, identically on every node.
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
@@ -27,13 +27,13 @@ import { applyOnTrial } from './reply-limit.js';
 import { stringBytesMax } from './spec-helpers.js';
 
 /**
- * Maximum size of the pages that a write needs for each byte of its arguments and of the values
- * that it reads. The worst case is a sorted set that is made of a set of short numbers.
+ * The maximum page bytes that a write allocates per byte of its arguments and of the values that it
+ * reads. The worst case is building a sorted set from a set of short numbers.
  */
 const growthMax = 32;
-/** The same for a batch of a link, in which some bytes may change a member of a shared tree. */
+/** The same ratio for a link's batch, where a few bytes may change a member of a shared tree. */
 const batchGrowthMax = MEMBER_CHANGE_BYTES / 8;
-/** Number of pages for the last block of each size class, and for a string that grows. */
+/** Spare pages for rounding: one per size class, and one for a string that grows. */
 const roundingPages = SIZE_CLASSES + 1;
 
 function hasTrees({ group }: WriteSpec): boolean {
@@ -88,8 +88,8 @@ export function applyWithinCapacity(
 }
 
 /**
- * The leader refuses writes when the memory is full. But it cannot see what those in flight will
- * allocate, which may be far more than their arguments.
+ * The leader refuses writes when memory is full. But it can't see what the writes in flight will
+ * allocate, which may be far more than their arguments, so this checks again.
  */
 function memoryRefusal(context: ApplyContext, spec: WriteSpec, args: Args): string | null {
   const { keyspace } = context;
@@ -102,14 +102,15 @@ function memoryRefusal(context: ApplyContext, spec: WriteSpec, args: Args): stri
   const bytes = spec.resultBytes(context, args);
   if (!capacity.isTooLarge(bytes) || bytes <= heldBytes(context, args, spec.keys.first))
     return null;
-  // No memory would help beyond the maximum of a string, for which the command has its own error.
+  // A string above the maximum length can never fit, so let the command report its own error.
   if (spec.group === 'string' && bytes > stringBytesMax) return null;
   return valueTooLargeText(capacity.valueBytesMax);
 }
 
 /**
- * Returns true if no capacity refuses writes with this many arguments and bytes together, which
- * store nothing but these. As for one command, only the state before them decides.
+ * Returns true if several writes, with `count` arguments and `bytes` bytes in total, fit within
+ * every capacity. They must store nothing but their arguments. As for a single command, only the
+ * state before them matters.
  */
 export function admitsTogether(
   { keyspace }: ApplyContext,
@@ -127,7 +128,7 @@ export function admitsTogether(
   return capacity.hasRoomForBlocks(0) && usedBytes < capacity.limits.fullTreeBytesMin;
 }
 
-/** Returns the pages for a write that may build a larger value than the memory holds, or null. */
+/** Returns the page limit for a write that could build a value larger than free memory, or null. */
 function pagesInMemory(context: ApplyContext, spec: WriteSpec, args: Args): number | null {
   const { keyspace } = context;
   const { capacity } = keyspace;
@@ -193,7 +194,7 @@ function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free:
   const ofArguments = args.byteLength + args.count * chargeOf(0);
   const left = free - growthMax * ofArguments * (spec.unpackedGrowth?.(context, args) ?? 1);
   if (group === 'string') return left >= 0 || !needsMemory(spec, args);
-  // A short path may set many values of a document, as far as the limit of its work allows.
+  // A short path can match many values, so a JSON write is only bounded by its work limit.
   if (group === 'json') return agreedLimits.jsonWriteBytesMax <= left;
   if (hasTrees(spec)) {
     if (growthMax * keyspace.usedBytes <= left) return true;
@@ -206,7 +207,7 @@ function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free:
   else if (group === 'cluster') return batchGrowthMax * ofArguments <= free;
   else if (spec.unpackedGrowth !== undefined) return left >= 0;
   const ofPatterns = spec.keys.patternAt === undefined ? 0 : 4 * agreedLimits.sortedBytesMax;
-  // No key counts more than all keys together, so there may be no need to look them up.
+  // No key is larger than the whole keyspace, so this bound may save looking up the keys.
   if (growthMax * args.count * keyspace.usedBytes + ofPatterns <= left) return true;
   const ofKeys = slotsOf(context, spec, args).reduce((sum, slot) => sum + keyspace.charge(slot), 0);
   return growthMax * ofKeys + ofPatterns <= left;
@@ -215,12 +216,12 @@ function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free:
 function changesFewMembers({ scripts }: ApplyContext, spec: WriteSpec, args: Args): boolean {
   if (mayTakeLong(spec, args, scripts)) return false;
   if (spec.group !== 'stream') return true;
-  // This option changes all groups of a stream.
+  // DELREF changes every consumer group of the stream.
   for (let at = 2; at < args.count; at++) if (args.is(at, 'DELREF')) return false;
   return true;
 }
 
-/** @throws CapacityError if the write needs more than this number of further pages. */
+/** Applies a write. @throws CapacityError if it needs more than `pages` new pages. */
 function applyWithPages(
   pages: number,
   context: ApplyContext,
@@ -231,7 +232,7 @@ function applyWithPages(
   const { blocks } = context.keyspace.nodes;
   blocks.pagesAllowed = blocks.openPages + Math.max(0, pages);
   const isForMemory = pages < context.keyspace.capacity.pagesToGrow;
-  // A string has been checked by its length, but large members take no pages either.
+  // Large members are stored outside the pages, so limit them too. Strings were already checked.
   if (isForMemory && context.keyspace.budget.bytesMax < Number.POSITIVE_INFINITY) {
     blocks.longBytesAllowed = pages * SLAB_PAGE_BYTES;
   }
