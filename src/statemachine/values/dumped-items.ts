@@ -1,6 +1,6 @@
 /**
- * The payload of DUMP for a value with many members, written as strings. Its length has to be known
- * first, so all of it is encoded, in pieces, before the reply begins.
+ * Streams the DUMP payload of a collection. A bulk string starts with its length, so the whole
+ * payload is encoded, piece by piece, before the reply begins.
  */
 import { agreedLimits } from '../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../resp/reply-sink.js';
@@ -46,7 +46,7 @@ export function replyPayload(
 
 class DumpedItems implements StreamedReply {
   readonly length = 0;
-  /** The encoded strings, in parts of about the size of a piece. The last one is not full yet. */
+  /** The encoded strings, in parts of about one piece each. `part` is the one being filled. */
   private readonly parts: Uint8Array[] = [];
   private part = new Uint8Array(1024);
   private used = 0;

@@ -21,7 +21,8 @@ export function inSeconds(unit: ExpireUnit): boolean {
 }
 
 /**
- * Returns an error text or null. `least` is 1 if a past time makes no sense (SET, SETEX, GETEX).
+ * Validates an expiry time, and returns an error text or null. `positive` rejects zero and negative
+ * times, as SET, SETEX and GETEX do.
  */
 export function checkExpire(
   args: Args,
@@ -40,8 +41,7 @@ export function checkExpire(
 /** Only a BigInt needs this check, because a safe integer is in range even in seconds. */
 function fitsInt64(value: bigint, unit: ExpireUnit): boolean {
   const ms = value * (inSeconds(unit) ? 1000n : 1n);
-  // The current time will be added to a relative time, so this keeps a margin, whose exact size
-  // does not matter.
+  // Leave a margin for adding the current time to a relative one. Its exact size doesn't matter.
   const margin = isAbsolute(unit) ? 0n : 2n ** 42n;
   return ms <= int64Max - margin && ms >= int64Min;
 }

@@ -14,12 +14,12 @@ import { bulkHeader, lineEnd } from './streamed-replies.js';
 export interface ItemStrings {
   /** Number of strings in each item. */
   readonly count: number;
-  /** True if RESP3 has an array for the strings of each item (ReplySink.pairs). */
+  /** True if RESP3 wraps each item's strings in their own array (ReplySink.pairs). */
   readonly isPaired: boolean;
   /** Position of the string that locate() found. */
   readonly start: number;
   readonly end: number;
-  /** True if the strings of each item are an array of their own in RESP2, too. */
+  /** True if each item's strings are wrapped in their own array even in RESP2. */
   readonly isNested?: boolean;
   /** The number that locate() found in place of a string, such as the score of a member. */
   readonly number?: number | undefined;
@@ -31,29 +31,29 @@ export interface ItemStrings {
   locate(nth: number, bytes: Uint8Array, start: number, end: number): void;
 }
 
-/** Some of the items of a tree, one after the other. */
+/** A range of consecutive items in a tree. */
 export interface ItemRange {
-  /** Number of the first item to send, counted from 0. */
+  /** The index of the first item to send. */
   readonly from: number;
   /** Number of items to send. That many must exist. */
   readonly count: number;
-  /** True if the items before the first one follow it, instead of those after it. */
+  /** True to go backwards from the first item. */
   readonly isReversed?: boolean;
 }
 
 /**
- * Chooses some of the items that a reply visits. Returns how many of the next `most` items come
- * before the next chosen one, or `most` if none of them is chosen.
+ * Selects which of the visited items are sent. Returns how many of the next `most` items to skip
+ * before the next selected one, or `most` if none of them is selected.
  */
 export type Choice = (most: number) => number;
 
 const all: Choice = () => 0;
 
-/** Memory of a waiting reply in addition to the data that it holds. */
+/** The approximate memory of a pending streamed reply, excluding the data that it holds. */
 const overheadBytes = 500;
 /** Approximate length of an encoded number. */
 const numberBytes = 16;
-/** To check whether an item has expired takes as long as to send this much. */
+/** Checking whether an item has expired takes about as long as sending this many bytes. */
 const checkedItemBytes = 32;
 
 /**
@@ -96,7 +96,7 @@ function isLive(tree: ItemTree, { isExpired }: ItemStrings): boolean {
   return !isExpired(tree.nodes.bytes, tree.nodes.start);
 }
 
-/** Returns how many items of the range have at most `bytesMax` together, but at least one. */
+/** Returns how many of the range's first items fit in `bytesMax`, but at least one. */
 export function countWithin(
   tree: ItemTree,
   { from, count, isReversed = false }: ItemRange,
@@ -135,7 +135,7 @@ export function replyItem(
   }
 }
 
-/** Begins the strings of an item. */
+/** Writes the array header for one item's strings, if they need one. */
 function begin({ isPaired, isNested = false, count }: ItemStrings, reply: ReplySink): void {
   if (isPaired) reply.pair();
   else if (isNested) reply.array(count);
@@ -187,7 +187,7 @@ class ItemsReply implements StreamedReply {
     return false;
   }
 
-  /** Leaves out at most `most` items up to the next one for the reply. Returns their number. */
+  /** Skips up to `most` items to reach the next one to send. Returns how many it passed. */
   private seekWanted(most: number): number {
     const { held, strings, choose } = this;
     if (strings.isExpired) {

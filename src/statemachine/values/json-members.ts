@@ -1,12 +1,12 @@
-/** Helpers with which types convert their values from and to JSON (ValueType.json). */
+/** Helpers for converting values to and from their JSON form (ValueType.json). */
 import { dumpedLength, dumpedString, dumpOf } from '../payloads/dump-format.js';
 import type { DumpReader } from '../payloads/dump-reader.js';
 import type { JsonForm } from './value-type.js';
 
 /**
- * Returns the JSON form of a type whose members are only strings: `["a", "b"]`. `readStrings`
- * passes those of a payload to `add`. `kind` is that of a payload in which they follow their
- * number.
+ * Creates the JSON form for a type whose members are plain strings: `["a", "b"]`. `readStrings`
+ * passes each of a payload's members to `add`. `kind` is the RDB type byte of the format that has a
+ * count followed by the strings.
  */
 export function arrayJson(
   type: string,
@@ -42,7 +42,7 @@ export function entriesIn(value: unknown): readonly (readonly [string, unknown])
   return Object.entries(value);
 }
 
-/** Returns the payload for RESTORE. Each member consists of several parts. */
+/** Builds a RESTORE payload from members, each of which is given as its encoded parts. */
 export function dumpOfMembers(
   type: string,
   kind: number,

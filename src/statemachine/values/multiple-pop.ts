@@ -1,10 +1,10 @@
-/** The arguments of LMPOP and ZMPOP: `numkeys key [key ...] <one end | other> [COUNT count]`. */
+/** Parses the arguments of LMPOP and ZMPOP: `numkeys key [key ...] <end> [COUNT count]`. */
 import type { Args } from '../../resp/args.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
 import type { ApplyContext, WriteSpec } from '../specs/command-spec.js';
 import { integerAt, syntaxError } from '../specs/spec-helpers.js';
 
-/** The words for the two ends. */
+/** The keywords for a collection's two ends, such as LEFT and RIGHT. */
 export type Ends = readonly [first: string, second: string];
 
 interface MultiplePop {

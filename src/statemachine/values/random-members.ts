@@ -18,12 +18,12 @@ const longMax = 2n ** 63n - 1n;
 const outOfLong = `ERR value is out of range, value must between ${-longMax} and ${longMax}`;
 const { randomRepeatsMax } = agreedLimits;
 const tooManyRepeats = `ERR value is out of range, must be at least -${randomRepeatsMax}`;
-/** Up to this number, members are found by their index. More are visited in their order. */
+/** Up to this many picks are looked up by index. For more, one pass visits all members in order. */
 const picksMax = 1000;
-/** Up to this number, and this share of all, their places are chosen before the visit. */
+/** Within this count and share of all members, that pass uses a list of indexes chosen up front. */
 const listedMax = 20_000;
 const listedShare = 1 / 16;
-/** Maximum number of expired members found in a row before all live ones are listed. */
+/** After this many random tries in a row hit expired members, all live members are listed. */
 const triesMax = 2000;
 
 export interface RandomWanted {
@@ -91,7 +91,7 @@ const pickBytes = 16;
 /** The buffer of a reply grows by copying. */
 const replyCopies = 2;
 
-/** Returns false after an error if a reply with this many average members does not fit at once. */
+/** Checks that `picks` average members fit in an unstreamed reply. If not, sends an error. */
 export function admitsPicks(
   { budget }: ReadContext['keyspace'],
   { tree }: Collection,
@@ -108,10 +108,10 @@ function choosesByVisit({ isApplied, level }: ReadContext): boolean {
   return isApplied && level < Level.directRandomMembers;
 }
 
-/** The places of the members of an open collection that have not expired. */
+/** Picks random positions among the members of an open collection that haven't expired. */
 export class LivePlaces {
   readonly count: number;
-  /** All of them, or null if that is not needed. */
+  /** Every live position, or null if listing them hasn't been necessary. */
   private all: readonly number[] | null = null;
 
   constructor(
@@ -123,12 +123,12 @@ export class LivePlaces {
     this.count = collection.liveCount;
   }
 
-  /** True if so many random tries would find the same ones again and again. */
+  /** Returns true if live members are so few that random tries would keep hitting the same ones. */
   areFew(wanted: number): boolean {
     return this.isExpired !== null && this.all === null && 2 * wanted > this.count;
   }
 
-  /** Returns a random place. There must be one. */
+  /** Returns the position of a random live member. There must be at least one. */
   random(): number {
     const { context, collection, isExpired } = this;
     const { tree, membersFrom, count } = collection;
@@ -161,7 +161,7 @@ export class LivePlaces {
   }
 }
 
-/** Algorithm of Floyd: each set of `wanted` numbers below `count` is equally likely. */
+/** Picks `wanted` distinct numbers below `count` uniformly, with Floyd's sampling algorithm. */
 function distinct(context: ReadContext, wanted: number, count: number): ReadonlySet<number> {
   const found = new Set<number>();
   for (let last = count - wanted; last < count; last++) {
@@ -171,7 +171,7 @@ function distinct(context: ReadContext, wanted: number, count: number): Readonly
   return found;
 }
 
-/** Chooses the members with these numbers. */
+/** Selects the members at these indexes. */
 function listed(numbers: Iterable<number>): Choice {
   const sorted = Float64Array.from(numbers).sort();
   let [at, visited] = [0, 0];
@@ -185,7 +185,7 @@ function listed(numbers: Iterable<number>): Choice {
   };
 }
 
-/** Chooses `wanted` of `count` members while they are visited in order. */
+/** Selects `wanted` of `count` members in one pass (selection sampling, Knuth's Algorithm S). */
 function sample(seed: number, wanted: number, count: number): Choice {
   const prng = new Prng();
   prng.seed(seed);

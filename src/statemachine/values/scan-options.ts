@@ -1,4 +1,4 @@
-/** The cursor and the options of SCAN, HSCAN and similar commands. */
+/** Parses the cursor and options of SCAN, HSCAN, SSCAN and ZSCAN. */
 import { agreedLimits } from '../../agreed-limits.js';
 import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
@@ -13,11 +13,11 @@ export function parseCursor(text: string): number | null {
   if (parts === null || /^[+-](\0|$)/.test(text)) return null;
   const [, sign, digits = ''] = parts;
   if (digits.length > 20 || BigInt(digits) >= 2n ** 64n) return null;
-  // In Redis a negative number wraps around, which gives a position after all slots.
+  // In Redis a negative cursor wraps around to a huge one, which lies past the end.
   return sign === '-' && digits !== '' ? Number.MAX_SAFE_INTEGER : Number(digits);
 }
 
-/** Returns the total length of the visited names and values after which a scan ends. */
+/** Returns how many bytes of names and values one call may visit before it stops. */
 export function scanBytesMax(level: number): number {
   return level < Level.scanByteLimit ? Number.POSITIVE_INFINITY : agreedLimits.scanBytesMax;
 }
@@ -30,8 +30,8 @@ export interface ScanOptions {
 }
 
 /**
- * Parses the options from argument `first` on. Only a scan of keys can have a type, and only those
- * of fields and scores can leave out the second string.
+ * Parses the options from argument `first` onward, or returns an error text. TYPE is only valid for
+ * keys, NOVALUES for fields, and NOSCORES for scores.
  */
 export function scanOptions(
   args: Args,

@@ -1,4 +1,4 @@
-/** Sorts many numbers in steps of some ms, so that others can be served in between. */
+/** A merge sort that yields every few milliseconds, so that other clients can be served. */
 
 /** Number of elements that are sorted, or merged, in one step. */
 const stepElements = 8192;
@@ -8,7 +8,7 @@ const insertedElements = 6;
 /** Returns a negative number if the first one comes first. It must never return 0. */
 export type Compare = (one: number, other: number) => number;
 
-/** Sorts the numbers below `count` and returns them. Each yield is the end of a step. */
+/** Returns the indexes 0 to count - 1, sorted by `compare`. It yields after each step. */
 export function* sortInSteps(count: number, compare: Compare): Generator<void, Uint32Array> {
   let sorted = new Uint32Array(count);
   let merged = new Uint32Array(count);
@@ -27,8 +27,8 @@ export function* sortInSteps(count: number, compare: Compare): Generator<void, U
 }
 
 /**
- * Sorts a range into `target`. Both arrays must have the same elements there. This is a merge sort,
- * like the one of typed arrays, but V8 can inline the comparison.
+ * Merge-sorts a range into `target`. Both arrays must start with the same elements in that range.
+ * Unlike with the built-in sort of typed arrays, V8 can inline the comparison here.
  */
 function sortRun(
   spare: Uint32Array,

@@ -1,6 +1,6 @@
 /**
- * Replies that are long or take long to create. Commands send them in pieces if the sink supports
- * it, and otherwise at once.
+ * Streams replies that are large or slow to create, so that they don't block other clients. If the
+ * sink doesn't support streaming, they are sent in one go.
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
@@ -53,7 +53,7 @@ export function replyRange(
   reply.bulk(keyspace.valueBuffer(slot), start + from, start + to);
 }
 
-/** Approximate memory of a waiting reply in addition to the data that it holds. */
+/** The approximate memory of a pending streamed reply, excluding the data that it holds. */
 const overheadBytes = 300;
 
 export abstract class ReplyOfValue implements StreamedReply {
@@ -204,7 +204,7 @@ class KeyCount extends OfKeys {
 class KeysReply extends OfKeys {
   readonly mayFail = true;
   private allFound = false;
-  /** The keys found so far as bulk strings. The last part, which is not full yet, is in `part`. */
+  /** The keys found so far, encoded as bulk strings. `part` is the buffer being filled. */
   private readonly parts: Uint8Array[] = [];
   private part = new Uint8Array(1024);
   private used = 0;

@@ -1,4 +1,4 @@
-/** Opens and changes values that are trees: one way for the commands of all such types. */
+/** The common way for commands to open, change and store values that are trees. */
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { ABSENT, type MutableTrees } from '../keyspace/keyspace-view.js';
@@ -8,7 +8,7 @@ import { largerThanMemory } from '../specs/apply-write.js';
 import type { ApplyContext, ReadContext } from '../specs/command-spec.js';
 import { ofType, removeKey, removeOrInvalidate } from '../specs/key-access.js';
 
-/** The handle of a new tree, until the keyspace has copied it. */
+/** Holds a new tree's handle until the keyspace has copied it. */
 const handle = new Uint8Array(HANDLE_BYTES);
 
 /** Returns the handle of an open tree, valid until the next call. */
@@ -18,8 +18,8 @@ export function handleOf(collection: Collection): Uint8Array {
 }
 
 /**
- * Creates a tree and returns its handle. Returns null if `fill` returns false, or if the tree stays
- * empty and its type has no empty values.
+ * Creates a tree and returns its handle. Returns null if `fill` returns false, or if the tree is
+ * empty and its type doesn't allow empty values.
  */
 export function newTree<Opened extends Collection>(
   keyspace: MutableTrees,
@@ -35,8 +35,9 @@ export function newTree<Opened extends Collection>(
 }
 
 /**
- * Opens the tree in argument `key` with `collection` for a read, and records the use. Returns null
- * if there is no such key, or undefined if it holds another type, after an error reply.
+ * Opens the tree in argument `key` for reading through `collection`, and counts a use of the key.
+ * Returns null if the key doesn't exist. If it has another type, sends an error reply and returns
+ * undefined.
  */
 export function openTree<Opened extends Collection>(
   context: ReadContext,
@@ -90,7 +91,7 @@ export function changeTree<Opened extends Collection>(
   try {
     names = change(collection);
   } finally {
-    // A write may be interrupted at a capacity, and the object serves the next one too.
+    // Reset this even if a capacity error interrupts the write, because the object is reused.
     collection.listener = null;
   }
   if (slot !== ABSENT) {
@@ -133,7 +134,7 @@ export function storeTree(
   removeOrInvalidate(context, args, key, context.peek(args, key));
 }
 
-/** Returns false if the value would be larger than maxmemory by itself with `more` bytes. */
+/** Returns false if growing by `more` bytes would make this value alone exceed `maxmemory`. */
 export function fitsMemory(context: ApplyContext, slot: number, more: number): boolean {
   const { keyspace, returnsElements, isAdmitted } = context;
   const { maxmemory } = keyspace;

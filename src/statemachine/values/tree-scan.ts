@@ -1,6 +1,6 @@
 /**
- * HSCAN and similar commands. The cursor is the hash of a member, which is valid on every replica.
- * A member that exists throughout is returned exactly once.
+ * Implements HSCAN, SSCAN and ZSCAN. The cursor is a member's hash, so it is valid on every
+ * replica. A member that exists throughout the scan is returned exactly once.
  */
 
 import { Level } from '../../levels.js';
@@ -29,16 +29,15 @@ export interface ScannedTree {
   /** True if Redis returns all members at once, whatever COUNT is. */
   readonly isCompact: boolean;
   readonly tree: ItemTree;
-  /** The strings to return of each member. MATCH applies to the first one. */
+  /** The strings to return for each member. MATCH applies to the first one. */
   readonly strings: ItemStrings;
   /** Formats the numbers in the reply. */
   readonly numberText?: (value: number) => string;
 }
 
 /**
- * Replies to a command with the arguments `key cursor [MATCH pattern] [COUNT count]`, and for
- * fields [NOVALUES] and scores [NOSCORES]. `open` returns null if there is no such key, or
- * undefined after an error reply.
+ * Replies to `key cursor [MATCH pattern] [COUNT count]`, with NOVALUES for fields or NOSCORES for
+ * scores. `open` returns null if the key doesn't exist, or undefined after an error reply.
  */
 export function replyScan(
   { level, keyspace }: Pick<ReadContext, 'level' | 'keyspace'>,

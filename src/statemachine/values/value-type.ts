@@ -1,10 +1,10 @@
 /**
- * What a type of values provides for the commands that work on keys of any type.
+ * Defines what each value type must provide, so that generic commands work on keys of any type.
  *
- * The keyspace holds a value as one range of bytes with the code of its type. From code 8 on, these
- * are the handle of a tree with the members (keyspace/trees/). Moving, copying, counting and
- * removing values needs no further knowledge of the type. This applies to RENAME, COPY, MOVE,
- * MEMORY USAGE, expiry, eviction and snapshots. The rest is defined here.
+ * The keyspace stores a value as a range of bytes and a type code. For codes of 8 and above, those
+ * bytes are the handle of a tree that holds the members (keyspace/trees/). That is enough for
+ * RENAME, COPY, MOVE, MEMORY USAGE, expiry, eviction and snapshots. Everything else is defined
+ * here.
  */
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { MutableTrees, StreamedView } from '../keyspace/keyspace-view.js';
@@ -18,22 +18,27 @@ export interface Members {
   readonly collection: Collection;
   /** Finds the name of a member in an item, and then its value or score, if it has one. */
   readonly strings: ItemStrings;
-  /** False if the members have no order that clients know. */
+  /** False if the members have no order that is visible to clients. */
   readonly isOrdered: boolean;
   /**
-   * Set if an item has several members. Returns them, in bytes that do not depend on the item. All
-   * items from `collection.membersFrom` on are then such items, and `strings` is not used.
+   * Set if one item holds several members, as a stream's block does. Returns them in an encoding
+   * that doesn't depend on how they are grouped. It then applies to every item from
+   * `collection.membersFrom` onward, and `strings` isn't used.
    */
   readonly membersIn?: (bytes: Uint8Array, start: number) => Iterable<Uint8Array>;
 }
 
-/** Values as JSON, in exports and imports. The caller converts between texts and bytes. */
+/**
+ * Converts values to and from JSON for exports and imports. The caller supplies the text encoding.
+ */
 export interface JsonForm {
   /** True if the value is one text, which write() gets as it is, even if it contains JSON. */
   readonly isText?: true;
-  /** Returns the value in a payload of dump(), or null if it has more than texts and scores. */
+  /**
+   * Returns the value in a dump() payload, or null if plain strings and scores can't express it.
+   */
   read(payload: DumpReader, textOf: (bytes: Uint8Array) => string): unknown;
-  /** Returns all members in such a payload. `unixMs` is the time by the clock of its deadlines. */
+  /** Lists the members in a dump() payload. `unixMs` is the current time, for computing TTLs. */
   members(
     payload: DumpReader,
     jsonOf: (bytes: Uint8Array) => unknown,
@@ -50,12 +55,11 @@ export type Words = readonly (string | Uint8Array)[];
 
 /** The commands that links send for changed members, instead of a large value. */
 export interface MemberCommands {
-  /** Their names. No others are accepted from other clusters. */
+  /** The commands' names. No other commands are accepted from another cluster. */
   readonly names: readonly string[];
   /**
-   * Returns commands that bring these members into their present state. `sent` receives the names
-   * of others, in latin1, for which the commands do the same. Returns null if the whole value is
-   * to be sent instead.
+   * Returns commands that bring these members up to date, or null to send the whole value instead.
+   * If the commands cover other members too, their names are added to `sent`, in latin1.
    */
   commandsFor(
     keyspace: StreamedView,
@@ -65,7 +69,7 @@ export interface MemberCommands {
   ): readonly Words[] | null;
 }
 
-/** How far a consumer group is. */
+/** A consumer group's progress through its stream. */
 export interface GroupProgress {
   /** As latin1. */
   readonly name: string;
@@ -85,40 +89,40 @@ export interface GroupProgress {
 
 /** Facts about a stream, valid until the next change or until another stream is opened. */
 export interface StreamProgress {
-  /** Unix time in ms in the ID of the oldest entry. Null if there is none, or if it is no time. */
+  /**
+   * The Unix time in ms in the oldest entry's ID. Null if there is none, or it isn't a timestamp.
+   */
   readonly oldestMs: number | null;
   readonly groupCount: number;
-  /** Returns at most `most` groups after this name, or from the first on, with short names. */
+  /**
+   * Returns up to `most` groups after `name`, or from the start if it is null. Skips long names.
+   */
   groupsAfter(name: string | null, most: number): readonly GroupProgress[];
 }
 
 /** What every type has. */
 interface AnyType {
-  /** The name in the reply of TYPE. It may have capitals, and is found without regard to them. */
+  /** The name that TYPE returns. It may contain capitals, but lookups ignore case. */
   readonly name: string;
-  /**
-   * Members below this level do not know the type (levels.ts). Its commands need at least this
-   * level.
-   */
+  /** The level (levels.ts) that introduced the type. Its commands must require at least this. */
   readonly level: number;
   readonly commands: readonly KeyspaceSpec[];
   /** Returns the encoding that Redis would use for the value (OBJECT ENCODING). */
   encodingOf(keyspace: StreamedView, slot: number): string;
   dump(keyspace: StreamedView, slot: number, reply: ReplySink): void;
   /**
-   * Returns the value in a payload of dump() as a payload for Valkey, or null if that reads it as
-   * it is. Missing if this is always so.
+   * Converts a dump() payload for Valkey, or returns null if Valkey can read it unchanged. Omit
+   * this if that is always the case.
    */
   dumpForValkey?(payload: DumpReader): Uint8Array | null;
   /**
-   * Returns the value in a payload of dump() for a server that does not read its kind, without what
-   * that one does not know. `onLost` gets a name for each such part. Missing if the value would
-   * then be wrong.
+   * Converts a dump() payload for an older server, dropping the features that it doesn't support.
+   * `onLost` receives the name of each. Omit this if dropping them would make the value wrong.
    */
   olderDump?(payload: DumpReader, onLost: (part: string) => void): Uint8Array;
   /**
-   * Set if Redis has the type in a module: its name in MODULE LIST. The payloads then have the
-   * kind `moduleKind`, and are known by the name of the type (module-values.ts).
+   * The module's name in MODULE LIST, if Redis implements this type in a module. Its payloads then
+   * have the kind `moduleKind`, and are identified by the type's name (payloads/module-values.ts).
    */
   readonly module?: 'ReJSON' | 'bf';
   /** The first bytes of DUMP payloads that contain a value of this type. */
@@ -128,35 +132,32 @@ interface AnyType {
    * may follow it. If the result is the handle of a tree, the tree must be stored or dropped.
    */
   restore(payload: DumpReader, keyspace: MutableTrees & StreamedView): Uint8Array | null;
-  /**
-   * Returns the length of the restored value without unpacking it. For a tree it is that of its
-   * members.
-   */
+  /** Returns the restored value's length, or a tree's total member length, without unpacking it. */
   restoredBytes(payload: DumpReader): number;
-  /** Returns at most how many bytes are stored again, if some of a payload may be stored often. */
+  /** Returns an upper bound on the extra bytes, if RESTORE stores parts of a payload repeatedly. */
   repeatedBytes?(payload: DumpReader): number;
 }
 
-/** A type whose values have members. Only what is optional here may be left out. */
+/** A type whose values are trees of members. */
 export interface TreeType extends AnyType {
-  /** Stored with each value of the state. It is never changed and never reused. */
+  /** The type code that is stored with each value. It must never change or be reused. */
   readonly code: 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15;
   /**
-   * Opens a value for a read of its members. Null if its items depend on how it was changed.
-   * Links then compare what dump() returns.
+   * Opens a value for reading its members. Null if equal values can have different items, depending
+   * on their history. Links then compare the output of dump() instead.
    */
   readonly openMembers: ((keyspace: StreamedView, slot: number) => Members) | null;
-  /** The value in exports, imports, answers of HTTP and the console. */
+  /** The value's form in exports, imports, HTTP responses and the console. */
   readonly json: JsonForm;
   /** Whether clients wait for its members, so that it is watched as a queue. */
   readonly isQueue: boolean;
   /** Missing unless the type has consumer groups. */
   progress?(keyspace: StreamedView, slot: number): StreamProgress;
-  /** True if the order of the items in its trees is not that of their bytes. */
+  /** True if its trees' items aren't sorted by their bytes. */
   readonly hasOwnOrder?: true;
   /**
-   * Adds `ms` to the times of the log in an item, for a shard whose log has another time. `form` is
-   * that of the root. Missing if items contain no such times.
+   * Adds `ms` to the log timestamps in an item, when it moves to a shard whose log has a different
+   * time. `form` is the form of the tree's root. Omit this if items contain no such timestamps.
    */
   shiftTimes?(item: Uint8Array, ms: number, form: number): void;
   /** True if SORT refuses the type, although it has members. */
@@ -166,8 +167,8 @@ export interface TreeType extends AnyType {
 }
 
 /**
- * Strings, the only values that are one range of bytes. Exports, links and the stream of changes
- * pass them on as they are, so no other type can do without the parts of a TreeType.
+ * The string type, whose values are the only ones stored as a plain range of bytes. Exports, links
+ * and change streams pass those bytes on directly. Every other type must be a TreeType.
  */
 export type StringType = AnyType & { readonly code: 0 } & {
   readonly [Part in Exclude<keyof TreeType, keyof AnyType | 'code'>]?: never;
