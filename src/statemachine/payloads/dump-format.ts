@@ -1,21 +1,24 @@
 /**
- * The payload of DUMP and RESTORE, in the format of rdb.c of Redis: a byte for the kind of the
- * value, the value (dump-reader.ts), RDB version u16, and CRC-64 of everything before it.
+ * Writes and validates the payloads of DUMP and RESTORE, in the format of Redis's rdb.c:
+ *
+ *   kind u8 | value (see dump-reader.ts) | RDB version u16 | CRC-64 of all preceding bytes
+ *
+ * The "kind" is what Redis calls the RDB type.
  */
 import { Level, newestLevel } from '../../levels.js';
 import { Crc64 } from '../bytes/crc64.js';
 import { parseInt64 } from '../bytes/numbers.js';
 import { DumpReader, Encoding } from './dump-reader.js';
 
-/** The RDB version of Redis 7.0, which that and all later versions can read. */
+/** Redis 7.0's RDB version, which all later versions can also read. */
 const rdbVersion = 10;
 /** The length of what follows the value in a payload. */
 export const footerBytes = 10;
 /** Shorter payloads contain no value. */
 export const dumpBytesMin = footerBytes + 1;
 /**
- * Valkey writes this version and later ones, and uses the kinds from 22 on for values of its own.
- * `valkeyKinds` is added to these, so that each kind of value has one number here.
+ * Valkey writes RDB versions of 80 and above, and gives kinds from 22 upward its own meanings. We
+ * add `valkeyKinds` to those, so that every kind has a unique number here.
  */
 const valkeyVersion = 80;
 const valkeyKindMin = 22;
@@ -108,7 +111,7 @@ export function dumpedLength(length: number): Uint8Array {
   return bytes;
 }
 
-/** Does the same for numbers with up to 64 bits. */
+/** Like dumpedLength(), for the full 64-bit range. */
 export function dumpedWide(value: bigint): Uint8Array {
   if (value < 2n ** 32n) return dumpedLength(Number(value));
   const bytes = new Uint8Array(9);
@@ -138,7 +141,7 @@ export function kindOfDump(payload: Uint8Array, level: number): number {
   return kindOf(kind, version >= valkeyVersion && level >= Level.valkeyPayloads);
 }
 
-/** Returns the number that a kind of value has here, given the one in a payload or file. */
+/** Converts the kind byte in a payload or RDB file to our unique number for it. */
 export function kindOf(kind: number, isOfValkey: boolean): number {
   return isOfValkey && kind >= valkeyKindMin ? kind + valkeyKinds : kind;
 }

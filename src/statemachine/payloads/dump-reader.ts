@@ -1,7 +1,7 @@
 /**
- * Reads values in the format of rdb.c of Redis, as they are in payloads of DUMP (dump-format.ts).
- * They consist of strings. Each is a length with its bytes, a small integer, or compressed with
- * LZF. A value says itself where it ends.
+ * Reads the primitives of Redis's RDB format (rdb.c), which DUMP payloads consist of (see
+ * dump-format.ts). A string is stored as a length and its bytes, as a small integer, or compressed
+ * with LZF. Values are self-delimiting.
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
@@ -12,8 +12,8 @@ import { growthMax, unpackLzf } from '../bytes/lzf.js';
 
 export const Encoding = { int8: 0, int16: 1, int32: 2, lzf: 3 } as const;
 /**
- * Maximum length of a string that contains several members. Redis packs small values only, and each
- * member takes many times its packed length in memory while it is read.
+ * The maximum size of a packed container, such as a listpack. Redis only packs small values, and
+ * each member takes many times its packed size in memory while it is being read.
  */
 export const packedBytesMax = 2 ** 20;
 
@@ -22,13 +22,13 @@ export class DumpReader {
   at = 0;
   /** The length of the string that openString() found. */
   openedLength = 0;
-  /** The error if the value is refused for another reason than damage, otherwise null. */
+  /** The error text if the value was refused for a reason other than damage, or null. */
   refusal: string | null = null;
   /** Null until it is needed, because most values are read without it. */
   private openedView: DataView | null = null;
   /** How many bytes may still be unpacked. */
   private unpackedLeft: number = agreedLimits.unpackedBytesMax;
-  /** Refuses a string that is too long to be unpacked, if the payload is that of a command. */
+  /** If the payload is a command's argument, its budget, which limits decompression. */
   budget: Budget | null = null;
 
   constructor(
@@ -52,7 +52,7 @@ export class DumpReader {
     return this.bytes.length;
   }
 
-  /** True if a string could not be read because all of them together are too long. */
+  /** True if a read failed because the payload's strings decompress to too many bytes in total. */
   get isTooLong(): boolean {
     return this.unpackedLeft < 0;
   }
@@ -67,8 +67,8 @@ export class DumpReader {
   }
 
   /**
-   * Returns the length of the next string without unpacking it, or 0 if the payload is damaged.
-   * For an integer this is its length in the payload, which is about as short.
+   * Returns the next string's length without decompressing it, or 0 if the payload is damaged. For
+   * an integer, it returns the length of the whole input as an estimate.
    */
   stringBytes(): number {
     const first = this.bytes[this.at];
@@ -82,8 +82,8 @@ export class DumpReader {
   }
 
   /**
-   * Moves to the bytes of the next string and returns their number, or -1 if the payload is
-   * damaged. If they are compressed, `openedLength` is larger.
+   * Moves to the start of the next string's stored bytes and returns their number, or -1 if the
+   * payload is damaged. Sets `openedLength` to the uncompressed length.
    */
   openString(): number {
     const first = this.bytes[this.at] ?? 0xff;
@@ -114,7 +114,7 @@ export class DumpReader {
     return wide ? Number(this.view.getBigUint64(from)) : this.view.getUint32(from);
   }
 
-  /** Does the same for numbers with up to 64 bits. Returns null if the payload is damaged. */
+  /** Like number(), but exact for all 64 bits. Returns null if the payload is damaged. */
   wide(): bigint | null {
     const { at } = this;
     const number = this.number();
@@ -143,7 +143,7 @@ export class DumpReader {
     return text === null || length === 0 ? Number.NaN : Number(latin1Text(text));
   }
 
-  /** Returns the kind of the next value, if the payload has several, or null after the last one. */
+  /** Returns the next byte, such as the kind of a following value, or null at the end. */
   nextByte(): number | null {
     return this.bytes[this.at++] ?? null;
   }

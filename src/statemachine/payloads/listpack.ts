@@ -1,7 +1,10 @@
 /**
- * The listpack of Redis (listpack.c), in which DUMP contains small hashes, sets, sorted sets and
- * lists: total length u32, number of entries u16, entries, 0xff. An entry is an integer or a
- * string, followed by its length in a form that is read backwards.
+ * Reads and writes Redis's listpack format (listpack.c), which DUMP uses for small hashes, sets,
+ * sorted sets and lists:
+ *
+ *   total length u32 | number of entries u16 | entries | 0xff
+ *
+ * Each entry is an integer or a string, followed by its own length, encoded to be read backwards.
  */
 import { Level, newestLevel } from '../../levels.js';
 import { latin1Bytes } from '../bytes/latin1.js';
@@ -67,9 +70,9 @@ function integerEntry(value: bigint): readonly number[] {
 }
 
 /**
- * The first lengths for which Redis uses one more group of 7 bits. Since May 2026 it uses the
- * additional group only where it is needed. Both forms are read, and the earlier one is written,
- * because older versions of Redis refuse the other one.
+ * The entry lengths at which Redis adds another 7-bit group to the trailing length. Older versions
+ * add most groups at a length that is one too small, which Redis fixed in May 2026. We read both
+ * forms, but write the earlier one, because older versions reject the later one.
  */
 const groupsFrom = [128, 2 ** 14 - 1, 2 ** 21 - 1, 2 ** 28 - 1];
 const laterGroupsFrom = [128, 2 ** 14, 2 ** 21, 2 ** 28];
@@ -84,8 +87,8 @@ function backLength(length: number, from = groupsFrom): readonly number[] {
 }
 
 /**
- * Returns the strings of a listpack, or null if it is damaged or not known at this level. A longer
- * one is only accepted if its strings are long, as those of a stream may be.
+ * Returns a listpack's strings, or null if it is damaged or uses a form that this level doesn't
+ * accept. Streams pass a larger `bytesMax`, but the number of strings is still limited.
  */
 export function readListpack(
   bytes: Uint8Array,

@@ -1,7 +1,7 @@
 /**
- * The values of modules in payloads of DUMP and in RDB files. After the kind comes the ID of the
- * type, with its name of nine characters and the version of its format. Then each field follows a
- * code that says what it is, and a zero ends the value.
+ * Reads and writes the values of Redis modules in DUMP payloads and RDB files. The kind byte is
+ * followed by a 64-bit type ID, which holds a nine-character name and an encoding version. Each
+ * field is then preceded by an opcode that gives its type, and a zero opcode ends the value.
  */
 import { assert } from '../../errors.js';
 import { dumpedDouble, dumpedLength, dumpedWide, dumpOf } from './dump-format.js';
@@ -55,7 +55,7 @@ export function moduleDump(
   return dumpOf(moduleKind, [moduleHead(name, version).subarray(1), ...parts, moduleField.end()]);
 }
 
-/** Reads the fields of a value in their order. Each method says so if the next one is another. */
+/** Reads a module value's fields in order. A field of the wrong type counts as damage. */
 export class ModuleReader {
   /** The version of the format, or -1 if the payload is damaged. */
   readonly version: number;

@@ -1,8 +1,10 @@
 /**
- * The ziplist (ziplist.c), in which payloads of Redis before 7.0 contain small hashes, sorted sets
- * and lists: total length u32, position of the last entry u32, number of entries u16, entries,
- * 0xff. An entry is the length of the one before it, then an integer or a string. Ziplists are only
- * read here.
+ * Reads the ziplist format (ziplist.c), which Redis before 7.0 used for small hashes, sorted sets
+ * and lists. We never write it.
+ *
+ *   total length u32 | offset of the last entry u32 | number of entries u16 | entries | 0xff
+ *
+ * Each entry is the previous entry's length, followed by an integer or a string.
  */
 import { latin1Bytes } from '../bytes/latin1.js';
 import { packedBytesMax } from './dump-reader.js';
@@ -51,7 +53,7 @@ export function readZiplist(bytes: Uint8Array): Uint8Array[] | null {
   return isWhole && (count === countMax || count === strings.length) ? strings : null;
 }
 
-/** Returns the entry at this position, after the length of the one before it. */
+/** Reads the integer or string at `at`, which is just past the previous entry's length. */
 function readEntry(bytes: Uint8Array, view: DataView, at: number): Entry | null {
   const first = bytes[at]!;
   if (first < 0x40) return stringAt(bytes, at + 1, first);

@@ -1,7 +1,8 @@
 /**
- * The zipmap (zipmap.c), in which payloads of Redis before 2.6 contain small hashes: number of
- * fields u8, then for each of them length, field, length, number of unused bytes u8, value, unused
- * bytes; 0xff at the end. Zipmaps are only read here.
+ * Reads the zipmap format (zipmap.c), which Redis before 2.6 used for small hashes. We never write
+ * it. It has the number of fields (u8), the entries, and a final 0xff. Each entry is:
+ *
+ *   field length | field | value length | padding length u8 | value | padding
  */
 import { packedBytesMax } from './dump-reader.js';
 
