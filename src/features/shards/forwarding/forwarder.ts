@@ -186,10 +186,10 @@ export class Forwarder implements OtherShards {
     }
   }
 
-  /** Throws if it is too late to pass a popped element to the client. */
+  /** Throws if a popped element can't be delivered, because its client is gone or it's too late. */
   private checkDelivery({ name }: Shard, request: ForwardedRequest, askedMs: number): void {
-    // Skip this check while the node is stopping. It then closes clients that are still waiting,
-    // and a job that BLMOVE has moved wouldn't be put back if we dropped the response.
+    // A stopping node marks its clients as closed even though they are still waiting, so deliver
+    // anyway. If we dropped the response, a job that BLMOVE has moved wouldn't be put back.
     if (this.stoppedAtMs === null && !request.isWanted()) {
       throw new NoAnswer('the node has closed the client', true);
     }
