@@ -66,7 +66,7 @@ export function unchangedCommand(parts: PositionParts): SessionReadSpec {
     keys: { first: 2, last: 2, step: 1 },
     since: '7.2.4',
     summary:
-      'Returns the present log position if the key is unchanged since the given one, or nil.',
+      'Returns the current log position if a key is unchanged since a given position, or nil.',
     complexity: 'O(N) with N keys removed since the position.',
     syntax: 'key position',
     run(_origin, context, args, reply) {

@@ -42,7 +42,8 @@ export function editsCommand(parts: EditsParts): LocalSpec {
       flags: ['readonly', 'noscript', 'no_multi', 'skip_slowlog'],
       ruledAs: 'dump',
       since: '7.2.4',
-      summary: 'Returns the changes of all keys after a position, for a server that replicates.',
+      summary:
+        'Returns the changes to all keys after a log position, for replication to another server.',
       syntax: '<$ | position> [database key ...]',
     },
     (client, args, reply) => {

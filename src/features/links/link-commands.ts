@@ -59,7 +59,7 @@ export function linkCommands(parts: LinkCommandParts): LocalSpec[] {
         ...shared,
         acl: ['slow', 'connection', 'blocking'],
         flags: ['noscript', 'blocking', 'no_multi'],
-        summary: 'Waits until another cluster has copied everything that was written so far.',
+        summary: 'Waits for a linked cluster to copy all earlier writes (timeout in milliseconds).',
         syntax: 'name milliseconds',
       },
       (client, args) => waitForLink(parts, client, args.text(2), args.text(3)),

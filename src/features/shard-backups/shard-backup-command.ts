@@ -41,7 +41,7 @@ export function shardBackupCommand(parts: CommandParts): LocalSpec {
       acl: ['admin', 'slow', 'dangerous'],
       flags: ['admin', 'noscript', 'no_multi', 'skip_slowlog'],
       since: '7.2.4',
-      summary: 'Begins backups of all shards that show one moment.',
+      summary: 'Coordinates a backup of all shards at a single point in time.',
       syntax: '<SHARDS | PREPARE | PAUSE | HOLD | FIX | RELEASE | KEEP>',
     },
     (client, args, reply) => {

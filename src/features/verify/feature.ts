@@ -37,7 +37,7 @@ const described = {
   flags: ['admin', 'noscript', 'no_multi'],
   outlastsWrongData: true,
   syntax: '[CLEAR]',
-  summary: 'Compares the data of all nodes, and returns the id, result and detail of each.',
+  summary: "Compares all nodes' data, and returns each node's ID, result and details.",
 } as const;
 
 export const verify: HttpFeature<Extension> = {

@@ -72,7 +72,11 @@ function readingCommands(parts: AclCommandParts): LocalSpec[] {
     local(
       'cat',
       -2,
-      { ...shared, summary: 'Lists categories, or the commands of one.', syntax: '[category]' },
+      {
+        ...shared,
+        summary: 'Lists the ACL categories, or the commands in one category.',
+        syntax: '[category]',
+      },
       (_client, args, reply) => cat(parts, args, reply),
     ),
     local(
@@ -157,7 +161,10 @@ function changingCommands(parts: AclCommandParts): LocalSpec[] {
       local(
         name,
         2,
-        { ...admin, summary: 'Not supported: users are stored in the log.' },
+        {
+          ...admin,
+          summary: `Always fails: users are stored in the log, so there is no ACL file to ${name}.`,
+        },
         (_client, _args, reply) => reply.error(noAclFile),
       ),
     ),

@@ -31,7 +31,7 @@ export function clientControlCommands(parts: ClientControlParts): LocalSpec[] {
         ...admin,
         since: '2.4.0',
         complexity: 'O(N) with N client connections',
-        summary: 'Closes connections.',
+        summary: 'Closes the connections to this node that match an address or filters.',
         syntax: `<ip:port | ${filterSyntax}>`,
       },
       (client, args, reply) => kill(parts, client, args, reply),
@@ -42,7 +42,8 @@ export function clientControlCommands(parts: ClientControlParts): LocalSpec[] {
       {
         ...admin,
         since: '3.0.0',
-        summary: 'Suspends the commands of all clients of this node.',
+        summary:
+          'Holds back all commands, or only writes, on this node for a number of milliseconds.',
         syntax: 'timeout [WRITE | ALL]',
       },
       (_client, args, reply) => pause(parts, args, reply),
@@ -75,7 +76,7 @@ export function clientControlCommands(parts: ClientControlParts): LocalSpec[] {
       {
         ...admin,
         since: '5.0.0',
-        summary: 'Unblocks a client that is blocked by a blocking command.',
+        summary: "Ends another client's blocking command, as a timeout or with an error.",
         syntax: 'client-id [TIMEOUT | ERROR]',
       },
       (client, args, reply) => unblock(parts, client, args, reply),

@@ -31,18 +31,31 @@ export function clientCommands(parts: ClientCommandParts): LocalSpec[] {
   } as const;
   return [
     container('client', described, [
-      local('id', 2, { summary: 'Returns the id of the connection.' }, (client, _args, reply) =>
+      local('id', 2, { summary: "Returns this connection's ID." }, (client, _args, reply) =>
         reply.integer(client.id),
       ),
-      local('getname', 2, { summary: 'Returns the name.' }, (client, _args, reply) => {
-        if (client.session.name === '') reply.nil();
-        else reply.text(client.session.name);
-      }),
-      local('setname', 3, { summary: 'Sets the name.', syntax: 'connection-name' }, setName),
+      local(
+        'getname',
+        2,
+        { summary: "Returns this connection's name." },
+        (client, _args, reply) => {
+          if (client.session.name === '') reply.nil();
+          else reply.text(client.session.name);
+        },
+      ),
+      local(
+        'setname',
+        3,
+        { summary: 'Names this connection.', syntax: 'connection-name' },
+        setName,
+      ),
       local(
         'setinfo',
         4,
-        { summary: 'Sets library name or version.', syntax: '<LIB-NAME libname | LIB-VER libver>' },
+        {
+          summary: "Records the name or version of this connection's client library.",
+          syntax: '<LIB-NAME libname | LIB-VER libver>',
+        },
         setInfo,
       ),
       local('info', 2, { summary: 'Describes this connection.' }, (client, _args, reply) =>
@@ -62,14 +75,22 @@ export function clientCommands(parts: ClientCommandParts): LocalSpec[] {
       ...maintenanceCommands(parts),
       ...clientControlCommands(parts),
       {
-        ...onOff('no-evict', (client, on) => {
-          client.session.noEvict = on;
-        }),
+        ...onOff(
+          'no-evict',
+          'Sets whether this connection is exempt from client eviction.',
+          (client, on) => {
+            client.session.noEvict = on;
+          },
+        ),
         ...admin,
       },
-      onOff('no-touch', (client, on) => {
-        client.session.noTouch = on;
-      }),
+      onOff(
+        'no-touch',
+        "Sets whether this connection's reads avoid marking keys as used.",
+        (client, on) => {
+          client.session.noTouch = on;
+        },
+      ),
     ]),
   ];
 }
@@ -95,8 +116,11 @@ function setInfo(client: Client, args: Args, reply: ReplySink): void {
   reply.ok();
 }
 
-function onOff(name: string, set: (client: Client, on: boolean) => void): LocalSpec {
-  const summary = `Sets ${name} mode for the connection.`;
+function onOff(
+  name: string,
+  summary: string,
+  set: (client: Client, on: boolean) => void,
+): LocalSpec {
   return local(name, 3, { summary, syntax: '<ON | OFF>' }, (client, args, reply) => {
     if (!args.is(2, 'ON') && !args.is(2, 'OFF')) return reply.error('ERR syntax error');
     set(client, args.is(2, 'ON'));

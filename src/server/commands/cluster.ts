@@ -62,7 +62,7 @@ function unlessStandalone({ live }: ClusterCommandParts, spec: LocalSpec): Local
 
 /** TGCACHE SLOTS, which lets the client library find the nodes over an application's connection. */
 export function slotsForTools(parts: MapParts): LocalSpec {
-  const summary = 'Returns the same as CLUSTER SLOTS, whatever cluster-enabled says.';
+  const summary = 'Like CLUSTER SLOTS, but works regardless of cluster-enabled.';
   const described = { ...shared, group: 'server', since: '7.2.4', summary } as const;
   return local('slots', 2, { ...described, ruledAs: 'cluster|slots' }, (client, _args, reply) =>
     slotMap(parts, seenBy(client, parts.group), reply),
@@ -88,29 +88,29 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
     local(
       name,
       3,
-      { ...forAdmins, summary: 'Lists the replicas of a master.', syntax: 'node-id' },
+      { ...forAdmins, summary: "Lists a master's replicas, given its node ID.", syntax: 'node-id' },
       (client, args, reply) => listReplicas(parts, seenBy(client, parts.group), args, reply),
     );
   return [
     plain('info', 'Returns the state of the cluster.', (reply) => info(parts, reply)),
-    plain('myid', 'Returns the id of this node.', (reply) =>
+    plain('myid', "Returns this node's ID.", (reply) =>
       reply.text(redisNodeId(parts.clusterMap.idOf(parts.nodeId))),
     ),
-    plain('myshardid', 'Returns the id of this shard.', (reply) =>
+    plain('myshardid', "Returns this shard's ID.", (reply) =>
       reply.text(redisShardId(parts.group.state.shards.state?.id ?? '0')),
     ),
     local(
       'nodes',
       2,
-      { ...shared, summary: 'Returns the nodes as text.' },
+      { ...shared, summary: "Describes each node's address, role and slots, one line per node." },
       (client, _args, reply) => {
         parts.clusterMap.readers.addUnlessTool(client);
         nodes(parts, seenBy(client, parts.group), reply);
       },
     ),
-    map('shards', 'Returns the shards and their nodes.', shards),
-    map('slots', 'Returns which nodes hold which slots.', slotMap),
-    plain('links', 'Returns links of a cluster bus, of which there is none.', (reply) =>
+    map('shards', 'Lists each shard with its slots and nodes.', shards),
+    map('slots', 'Lists each range of slots with the nodes that serve it.', slotMap),
+    plain('links', "Returns an empty list, because tgcache doesn't have a cluster bus.", (reply) =>
       reply.array(0),
     ),
     local(
@@ -119,7 +119,7 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
       {
         ...forAdmins,
         flags: [...forAdmins.flags, 'no_async_loading'],
-        summary: 'Does nothing, because the members are always on the disk.',
+        summary: 'Does nothing, because the membership is always saved on disk.',
       },
       (_client, _args, reply) => reply.ok(),
     ),
@@ -128,7 +128,7 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
     local(
       'keyslot',
       3,
-      { ...shared, summary: 'Returns the slot of a key.', syntax: 'key' },
+      { ...shared, summary: "Computes a key's hash slot.", syntax: 'key' },
       (_client, args, reply) => reply.integer(slotOf(args.bytes, args.start(2), args.end(2))),
     ),
     countKeysInSlot(parts),

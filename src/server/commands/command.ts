@@ -50,17 +50,25 @@ export function commandCommands(parts: CommandCommandParts): LocalSpec[] {
     local('count', 2, { ...shared, summary: 'Returns the number of commands.' }, (_c, _a, reply) =>
       reply.integer(parts.table.all.length),
     ),
-    local('info', -2, { ...named, summary: 'Describes commands.' }, (_c, args, reply) => {
-      if (args.count === 2) return describeAll(parts, reply);
-      reply.array(args.count - 2);
-      for (let index = 2; index < args.count; index++) {
-        const spec = parts.table.named(args.text(index));
-        if (spec === null) reply.nil();
-        else writeValue(reply, description(spec, args.text(index).toLowerCase()));
-      }
-    }),
-    local('docs', -2, { ...named, summary: 'Documents commands.' }, (_c, args, reply) =>
-      docs(parts, args, reply),
+    local(
+      'info',
+      -2,
+      { ...named, summary: "Returns the given commands' arity, flags and key positions." },
+      (_c, args, reply) => {
+        if (args.count === 2) return describeAll(parts, reply);
+        reply.array(args.count - 2);
+        for (let index = 2; index < args.count; index++) {
+          const spec = parts.table.named(args.text(index));
+          if (spec === null) reply.nil();
+          else writeValue(reply, description(spec, args.text(index).toLowerCase()));
+        }
+      },
+    ),
+    local(
+      'docs',
+      -2,
+      { ...named, summary: "Returns commands' summaries and arguments." },
+      (_c, args, reply) => docs(parts, args, reply),
     ),
     local(
       'list',

@@ -142,7 +142,7 @@ const asking = local(
 /** Creates READONLY and READWRITE. */
 function staleReads(name: string, allowed: boolean): LocalSpec {
   const summary = allowed
-    ? 'Lets followers answer writes with MOVED, and reads as replica-reads says.'
+    ? "Makes followers redirect this connection's writes, and apply replica-reads to its reads."
     : 'Ends READONLY.';
   const described = { since: '3.0.0', group: 'cluster', summary } as const;
   return local(name, 1, described, (client, _args, reply) => {

@@ -34,14 +34,14 @@ export function debugCommands(parts: DebugCommandParts): LocalSpec[] {
           ...shared,
           // The reply is asynchronous, so it cannot be part of a transaction.
           flags: [...shared.flags, 'no_multi'],
-          summary: 'Returns the digest of the state.',
+          summary: "Returns a hash of this node's replicated state.",
         },
         async (client) => client.reply.simple((await parts.report.digest()).digest),
       ),
       local(
         'sleep',
         3,
-        { ...shared, summary: 'Blocks the whole node for some time.', syntax: 'seconds' },
+        { ...shared, summary: 'Blocks the whole node for a number of seconds.', syntax: 'seconds' },
         sleep,
       ),
       ignored('set-active-expire', '<0 | 1>', 'expiry is part of the log, the same on all nodes'),
@@ -51,22 +51,26 @@ export function debugCommands(parts: DebugCommandParts): LocalSpec[] {
       local(
         'stringmatch-len',
         4,
-        { ...shared, summary: 'Matches a pattern against many As.', syntax: 'length pattern' },
+        {
+          ...shared,
+          summary: 'Tests a glob pattern against a given number of repetitions of the letter A.',
+          syntax: 'length pattern',
+        },
         (_client, args, reply) => matchLength(args, reply),
       ),
       local(
         'error',
         3,
-        { ...shared, summary: 'Returns an error.', syntax: 'text' },
+        { ...shared, summary: 'Replies with the given text as an error.', syntax: 'text' },
         (_client, args, reply) => reply.error(args.text(2)),
       ),
-      ignored('log', 'message', 'it writes to the log of Redis'),
+      ignored('log', 'message', "the message isn't logged"),
       local(
         'protocol',
         3,
         {
           ...shared,
-          summary: 'Returns a reply of a type.',
+          summary: 'Returns a sample reply of the given RESP type.',
           syntax: `<${[...replySamples.keys(), 'push'].join(' | ')}>`,
         },
         protocol,
@@ -91,7 +95,7 @@ function reload(
   arity: number,
   syntax: string,
 ): LocalSpec {
-  const summary = 'Rebuilds the state of this node from a snapshot, as a start does.';
+  const summary = "Rebuilds this node's state from a snapshot, as a restart does.";
   return local(name, arity, { ...shared, syntax, summary }, (_client, args, reply) => {
     for (let index = 2; index < args.count; index++) {
       if (!['MERGE', 'NOFLUSH', 'NOSAVE'].some((option) => args.is(index, option))) {

@@ -27,7 +27,7 @@ export function identityCommand(parts: IdentityParts): LocalSpec {
       // Like HELLO it needs a login but no permission, so it works for all existing users.
       flags: ['fast', 'loading', 'stale', 'noscript', 'no_multi', 'no_auth'],
       since: '7.2.4',
-      summary: 'Returns the id of the cluster, the uptime of the node, and the ids of the shards.',
+      summary: 'Returns the cluster ID, the uptime of the node, and the shard IDs.',
     },
     (client, _args, reply) => {
       if (!client.isAuthenticated) return reply.error(noAuth);

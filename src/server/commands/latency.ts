@@ -35,7 +35,7 @@ export function latencyCommands(parts: LatencyCommandParts): LocalSpec[] {
       local(
         'latest',
         2,
-        { ...shared, summary: "Shows each event's newest and worst latency." },
+        { ...shared, summary: "Shows each event's newest and worst latency, in milliseconds." },
         (_client, _args, reply) => latest(parts, reply),
       ),
       local(
@@ -43,7 +43,8 @@ export function latencyCommands(parts: LatencyCommandParts): LocalSpec[] {
         3,
         {
           ...shared,
-          summary: 'Lists when an event was slow, and how long it took.',
+          summary:
+            'Lists when an event was slow, in Unix seconds, and how many milliseconds it took.',
           syntax: 'event',
         },
         (_client, args, reply) => history(parts, args, reply),
@@ -51,7 +52,11 @@ export function latencyCommands(parts: LatencyCommandParts): LocalSpec[] {
       local(
         'reset',
         -2,
-        { ...shared, summary: 'Resets the data of events.', syntax: '[event [event ...]]' },
+        {
+          ...shared,
+          summary: 'Discards the latency samples of the given events, or of all events.',
+          syntax: '[event [event ...]]',
+        },
         (_client, args, reply) => reset(parts, args, reply),
       ),
       local(
@@ -80,7 +85,7 @@ export function latencyCommands(parts: LatencyCommandParts): LocalSpec[] {
           ...shared,
           since: '7.0.0',
           complexity: 'O(N) where N is the number of commands',
-          summary: 'Returns how long commands took, as cumulative counts.',
+          summary: "Returns a cumulative histogram of each command's latency, in microseconds.",
           syntax: '[command [command ...]]',
         },
         (_client, args, reply) => histogram(parts, args, reply),

@@ -37,7 +37,7 @@ export function persistenceCommands(parts: PersistenceCommandParts): LocalSpec[]
         ...shared,
         acl: ['admin', 'fast', 'dangerous'],
         flags: ['loading', 'stale', 'fast'],
-        summary: 'Returns the Unix time of the last snapshot of this node, or of its start.',
+        summary: 'Returns when this node last saved a snapshot, or else started, in Unix seconds.',
       },
       (_client, _args, reply) => reply.integer(lastSaveSeconds(parts)),
     ),
@@ -54,13 +54,21 @@ export function persistenceCommands(parts: PersistenceCommandParts): LocalSpec[]
     local(
       'bgsave',
       -1,
-      { ...shared, summary: 'Writes a snapshot of this node.', syntax: '[SCHEDULE]' },
+      {
+        ...shared,
+        summary: 'Starts a snapshot of this node in the background.',
+        syntax: '[SCHEDULE]',
+      },
       (client, args, reply) => saveLater(parts, rewrite, client, args, reply),
     ),
     local(
       'bgrewriteaof',
       1,
-      { ...shared, summary: 'Writes a snapshot of this node, which shortens its log.' },
+      {
+        ...shared,
+        summary:
+          "Starts a snapshot of this node, in place of Redis's rewrite of its append-only file.",
+      },
       (client, args, reply) => rewriteLog(parts, rewrite, client, args, reply),
     ),
   ];

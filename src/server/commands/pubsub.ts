@@ -32,6 +32,12 @@ interface Family {
   readonly what: string;
 }
 
+const plurals: Readonly<Record<string, string>> = {
+  channel: 'channels',
+  pattern: 'channel patterns',
+  shardchannel: 'shard channels',
+};
+
 const families: readonly Family[] = [
   { subscribe: 'subscribe', kind: 'channels', since: '2.0.0', what: 'channel' },
   { subscribe: 'psubscribe', kind: 'patterns', since: '2.0.0', what: 'pattern' },
@@ -53,7 +59,7 @@ export function pubsubCommands(parts: PubSubCommandParts): LocalSpec[] {
         local(
           'numpat',
           2,
-          { ...shared, summary: 'Returns the number of patterns with subscribers.' },
+          { ...shared, summary: 'Counts the patterns that have subscribers.' },
           (_client, _args, reply) => reply.integer(countPatterns(parts)),
         ),
         channelsSpec(pubsub, 'shardchannels', 'shards'),
@@ -67,7 +73,7 @@ function subscribeSpec(pubsub: PubSub, { subscribe, kind, since, what }: Family)
   const described = {
     ...shared,
     since,
-    summary: `Listens for messages to a ${what}.`,
+    summary: `Listens for messages on the given ${plurals[what]}.`,
     complexity: 'O(N) where N is the number of channels.',
     syntax: `${what} [${what} ...]`,
     channels: { first: 1, last: -1, pattern: kind === 'patterns' },
@@ -84,7 +90,7 @@ function leaveSpec(pubsub: PubSub, { subscribe, kind, since, what }: Family): Lo
   const described = {
     ...shared,
     since,
-    summary: `Stops listening to a ${what}, or to all.`,
+    summary: `Stops listening to the given ${plurals[what]}, or to all of them.`,
     complexity: 'O(N) where N is the number of channels.',
     syntax: `[${what} [${what} ...]]`,
     shardChannels: kind === 'shards' ? allKeys : undefined,
@@ -140,7 +146,7 @@ function publishSpec(
     flags: ['pubsub', 'loading', 'stale', 'fast'],
     acl: ['pubsub', 'fast'],
     since,
-    summary: `Posts a message to a ${what}.`,
+    summary: `Sends a message to a ${kind === 'shard' ? 'shard channel' : 'channel'}'s subscribers.`,
     complexity: 'O(N+M) with N subscribers of the channel and M patterns of all nodes.',
     syntax: `${what} message`,
     channels: { first: 1, last: 1, pattern: false },
@@ -153,7 +159,11 @@ function publishSpec(
 }
 
 function channelsSpec(pubsub: PubSub, name: string, kind: SubscriptionKind): LocalSpec {
-  const described = { ...shared, summary: 'Lists active channels.', syntax: '[pattern]' };
+  const described = {
+    ...shared,
+    summary: `Lists the ${kind === 'shards' ? 'shard channels' : 'channels'} that have subscribers.`,
+    syntax: '[pattern]',
+  };
   return local(name, -2, described, (_client, args, reply) => {
     if (args.count > 3) return reply.error(wrongCount(name));
     const pattern = args.count === 3 ? args.text(2) : '*';
@@ -174,7 +184,7 @@ function countPatterns(parts: PubSubCommandParts): number {
 function countsSpec(parts: PubSubCommandParts, name: string, kind: SubscriptionKind): LocalSpec {
   const described = {
     ...shared,
-    summary: 'Returns the number of subscribers of channels.',
+    summary: `Counts the subscribers of each given ${kind === 'shards' ? 'shard channel' : 'channel'}.`,
     syntax: '[channel [channel ...]]',
   };
   return local(name, -2, described, (_client, args, reply) => {

@@ -48,7 +48,7 @@ export function sentinelCommands(parts: SentinelCommandParts): LocalSpec[] {
       args.text(2) === live.masterName ? run(reply, seenBy(client, group), client) : unknown(reply),
     );
   const replicas = (name: string) =>
-    about(name, 'Lists the replicas of a master.', noSuchMaster, (reply, seen, client) =>
+    about(name, "Lists a master's replicas, given its name.", noSuchMaster, (reply, seen, client) =>
       listReplicas(parts, client, seen, reply),
     );
   return [
@@ -90,8 +90,11 @@ export function sentinelCommands(parts: SentinelCommandParts): LocalSpec[] {
       about('ckquorum', 'Checks whether a majority can be reached.', noSuchMaster, (reply) =>
         checkQuorum(group, reply),
       ),
-      local('myid', 2, { ...shared, summary: 'Returns the id.' }, (_client, _args, reply) =>
-        reply.text(redisNodeId(parts.nodeId)),
+      local(
+        'myid',
+        2,
+        { ...shared, summary: "Returns this node's ID as a sentinel." },
+        (_client, _args, reply) => reply.text(redisNodeId(parts.nodeId)),
       ),
     ]),
   ];

@@ -50,7 +50,12 @@ export function serverCommands(parts: ServerCommandParts): LocalSpec[] {
     local(
       'time',
       1,
-      { group: 'server', acl: ['fast'], since: '2.6.0', summary: 'Returns the time.' },
+      {
+        group: 'server',
+        acl: ['fast'],
+        since: '2.6.0',
+        summary: "Returns this node's Unix time, as seconds and microseconds.",
+      },
       (_client, _args, reply) => {
         const now = parts.clock.wallMs();
         reply.array(2);
@@ -121,7 +126,7 @@ function following(name: string, since: string): LocalSpec {
       ...server,
       flags: ['admin', 'noscript', 'stale', 'no_async_loading'],
       since,
-      summary: 'Refused, as by a node of Redis Cluster.',
+      summary: 'Always fails, as in Redis Cluster, because the cluster elects its own leader.',
       syntax: '<host port | NO ONE>',
     },
     (_client, _args, reply) => reply.error('ERR REPLICAOF not allowed in cluster mode.'),
@@ -138,7 +143,7 @@ const forward = local(
     acl: ['connection', 'write', 'fast'],
     flags: ['fast', 'loading', 'stale', 'noscript'],
     since: '7.2.4',
-    summary: 'Forwards the writes of this connection to the leader, whatever follower-writes says.',
+    summary: "Forwards this connection's writes to the leader, regardless of follower-writes.",
   },
   (client, _args, reply) => {
     client.session.goesToLeader = true;
@@ -153,7 +158,11 @@ function stateCommands(parts: ServerCommandParts): LocalSpec[] {
       local(
         'applied',
         2,
-        { ...alone, summary: 'Returns the applied index and the digest of the state there.' },
+        {
+          ...alone,
+          summary:
+            "Returns this node's last applied log position, and the digest of its state there.",
+        },
         async (client) => {
           const { index, digest } = await parts.report.digest();
           client.reply.array(2);

@@ -47,7 +47,7 @@ export function getKeysInSlot(parts: SlotKeysParts): LocalSpec {
   const described = {
     ...shared,
     delegates: true,
-    summary: 'Returns keys of a slot.',
+    summary: 'Lists up to a given number of the keys in a hash slot.',
     syntax: 'slot count',
   };
   const spec = readSpec('getkeysinslot', 4, (keyspace, args, reply) =>

@@ -32,7 +32,8 @@ export function slowLogCommands(parts: SlowLogCommandParts): LocalSpec[] {
         {
           ...shared,
           complexity: 'O(N) where N is the number of entries returned',
-          summary: 'Lists recent slow commands, newest first.',
+          summary:
+            'Lists recent slow commands, newest first, with their durations in microseconds.',
           syntax: '[count]',
         },
         (client, args, reply) => get(parts, client.user, args, reply),

@@ -32,19 +32,27 @@ export function trackingCommands(parts: TrackingCommandParts): LocalSpec[] {
     local(
       'caching',
       3,
-      { since, summary: 'Whether the next command may be cached.', syntax: '<YES | NO>' },
+      {
+        since,
+        summary: 'Sets whether the keys that the next command reads are tracked for invalidation.',
+        syntax: '<YES | NO>',
+      },
       (client, args, reply) => caching(tracking, client, args, reply),
     ),
     local(
       'trackinginfo',
       2,
-      { since: '6.2.0', summary: 'Describes the tracking of the connection.' },
+      { since: '6.2.0', summary: "Describes this connection's CLIENT TRACKING settings." },
       (client, _args, reply) => describe(tracking, client, reply),
     ),
     local(
       'getredir',
       2,
-      { since, summary: 'Returns the client that gets the invalidation messages.' },
+      {
+        since,
+        summary:
+          "Returns the ID of the client that receives this connection's invalidation messages.",
+      },
       (client, _args, reply) => reply.integer(tracking.modeOf(client)?.redirect ?? -1),
     ),
   ];

@@ -23,7 +23,8 @@ export function waitCommands(parts: StoredWritesParts): LocalSpec[] {
       {
         ...shared,
         since: '3.0.0',
-        summary: 'Blocks until the writes of the connection are on the given number of replicas.',
+        summary:
+          "Waits for this connection's writes to reach enough replicas (timeout in milliseconds).",
         syntax: 'numreplicas timeout',
       },
       (client, args, reply) => wait(parts, client, args, reply),
@@ -34,7 +35,8 @@ export function waitCommands(parts: StoredWritesParts): LocalSpec[] {
       {
         ...shared,
         since: '7.2.0',
-        summary: 'Blocks until the writes of the connection are on the given number of disks.',
+        summary:
+          "Waits for this connection's writes to reach enough disks (timeout in milliseconds).",
         syntax: 'numlocal numreplicas timeout',
       },
       (client, args, reply) => waitAof(parts, client, args, reply),

@@ -17,6 +17,7 @@ import {
   dueOf,
   type ExpireUnit,
   expireAt,
+  expiryPhrases,
   persistKey,
 } from '../values/expire-time.js';
 
@@ -76,7 +77,7 @@ function expireSpec(opcode: number, name: string, unit: ExpireUnit, word: string
       group,
       keys: withKeyUses(oneKey, 'RW update'),
       since: unit === 'EX' ? '1.0.0' : unit === 'EXAT' ? '1.2.0' : '2.6.0',
-      summary: 'Sets when a key expires.',
+      summary: `Makes a key expire ${expiryPhrases[unit]}.`,
       syntax: `key ${word} [NX | XX | GT | LT]`,
     },
     (args) => {
@@ -92,9 +93,9 @@ function ttlSpec(
   opcode: number,
   name: string,
   since: string,
+  summary: string,
   value: (context: ReadContext, dueMs: number) => number,
 ): ReadSpec {
-  const summary = 'Returns when a key expires.';
   return readSpec(opcode, name, 2, { group, since, summary }, (context, args, reply) => {
     const slot = inspectKey(context, args, 1);
     if (slot === ABSENT) return reply.integer(-2);
@@ -121,10 +122,24 @@ export const expiryCommands: readonly KeyspaceSpec[] = [
   expireSpec(51, 'pexpire', 'PX', 'milliseconds'),
   expireSpec(52, 'expireat', 'EXAT', 'unix-time-seconds'),
   expireSpec(53, 'pexpireat', 'PXAT', 'unix-time-milliseconds'),
-  ttlSpec(54, 'ttl', '1.0.0', (context, due) => seconds(left(context, due))),
-  ttlSpec(55, 'pttl', '2.6.0', left),
-  ttlSpec(56, 'expiretime', '7.0.0', (context, due) => seconds(wallOf(context, due))),
-  ttlSpec(57, 'pexpiretime', '7.0.0', wallOf),
+  ttlSpec(54, 'ttl', '1.0.0', "Returns a key's remaining TTL, in seconds.", (context, due) =>
+    seconds(left(context, due)),
+  ),
+  ttlSpec(55, 'pttl', '2.6.0', "Returns a key's remaining TTL, in milliseconds.", left),
+  ttlSpec(
+    56,
+    'expiretime',
+    '7.0.0',
+    'Returns the Unix time at which a key expires, in seconds.',
+    (context, due) => seconds(wallOf(context, due)),
+  ),
+  ttlSpec(
+    57,
+    'pexpiretime',
+    '7.0.0',
+    'Returns the Unix time at which a key expires, in milliseconds.',
+    wallOf,
+  ),
   writeSpec(
     58,
     'persist',

@@ -24,7 +24,7 @@ export const raiseLevelSpec: WriteSpec = {
       since: '7.2.4',
       level: Level.raiseLevelCommand,
       levelOf: (args) => Number(args.text(1)) || newestLevel(),
-      summary: 'Ends an upgrade at once, and returns the level of the cluster.',
+      summary: 'Finishes an upgrade immediately, and returns the cluster level.',
       syntax: '',
     },
     noCheck,

@@ -106,7 +106,7 @@ export const scanCommands: readonly KeyspaceSpec[] = [
       keys: noKeys,
       flags: [],
       since: '2.8.0',
-      summary: 'Iterates over the keys.',
+      summary: 'Lists the keys one page at a time.',
       syntax: 'cursor [MATCH pattern] [COUNT count] [TYPE type]',
     },
     scan,

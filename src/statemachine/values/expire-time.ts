@@ -81,3 +81,11 @@ export function unitAt(args: Args, index: number): ExpireUnit | null {
   if (args.is(index, 'EXAT')) return 'EXAT';
   return args.is(index, 'PXAT') ? 'PXAT' : null;
 }
+
+/** How a command's summary describes its time argument, after "Makes a key expire". */
+export const expiryPhrases: Readonly<Record<ExpireUnit, string>> = {
+  EX: 'after a number of seconds',
+  PX: 'after a number of milliseconds',
+  EXAT: 'at a Unix time in seconds',
+  PXAT: 'at a Unix time in milliseconds',
+};

@@ -28,7 +28,7 @@ interface Entry {
 
 const shown = (name: string) => name.replace('|', ' ').toUpperCase();
 
-function entriesOf(spec: AnySpec): Entry[] {
+export function entriesOf(spec: AnySpec): Entry[] {
   const group = spec.name === 'tgcache' ? spec.name : spec.group;
   const own = { name: spec.name, spec, group };
   if (spec.kind !== 'local' || spec.subcommands === undefined) return [own];

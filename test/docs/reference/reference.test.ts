@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { makeProgram } from '../../../cmd/program.js';
 import { startNode } from '../../harness/scenario/index.js';
 import { commandLinePage } from './command-line-page.js';
-import { commandsPage } from './commands-page.js';
+import { commandsPage, entriesOf } from './commands-page.js';
 import { findingsPage } from './findings-page.js';
 import { findLocal, membersOf, parseFile } from './library-exports.js';
 import { readOption } from './library-options.js';
@@ -27,6 +27,26 @@ it.each(Object.entries(pages))('the page %s is up to date', async (name, generat
   const text = await generate();
   if (process.env.WRITE_DOCS === 'yes') writeFileSync(file, text);
   expect(readFileSync(file, 'utf8'), 'run `npm run docs`').toBe(text);
+});
+
+/** Each group lists the names of one command, in alphabetical order. */
+const aliases = [
+  'cluster|replicas cluster|slaves',
+  'debug|loadaof debug|reload',
+  'function|kill script|kill',
+  'getrange substr',
+  'json.del json.forget',
+  'replicaof slaveof',
+  'sentinel|replicas sentinel|slaves',
+];
+
+it('two commands share a summary only if they are aliases', async () => {
+  const namesBySummary = new Map<string, string[]>();
+  for (const { name, spec } of (await startNode()).server.table.all.flatMap(entriesOf)) {
+    namesBySummary.set(spec.summary, [...(namesBySummary.get(spec.summary) ?? []), name]);
+  }
+  const shared = [...namesBySummary.values()].filter((names) => names.length > 1);
+  expect(shared.map((names) => names.sort().join(' ')).sort()).toEqual(aliases);
 });
 
 it.each([

@@ -38,7 +38,7 @@ export const ftInfo: SearchCommand = {
   arity: 2,
   access: 'read',
   syntax: 'index',
-  summary: 'Returns the definition of an index, its size and its progress at this node.',
+  summary: "Describes an index's definition, size and indexing progress on this node.",
   async run(call) {
     const open = () => call.open('Unknown index name');
     const named = open();

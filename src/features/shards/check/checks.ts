@@ -36,7 +36,7 @@ export class Checks {
       since: '7.2.4',
       acl: ['admin', 'slow', 'dangerous'],
       flags: ['admin', 'noscript', 'no_multi'],
-      summary: 'Watches all nodes for what would stop working with shards.',
+      summary: 'Watches all nodes for usage that would stop working with shards.',
       syntax: 'id [END]',
     },
     (client, args, reply) => {

@@ -55,7 +55,7 @@ export function moveCommands(parts: MoveCommandParts): LocalSpec[] {
       -7,
       {
         ...shared,
-        summary: 'Begins to move slots from this shard to others.',
+        summary: 'Starts migrating slots from this shard to others.',
         complexity: 'O(N) with N keys in the shard.',
         syntax: 'SLOTSRANGE start-slot end-slot [start-slot end-slot ...] NODE node-id [EVICT]',
       },
@@ -64,13 +64,13 @@ export function moveCommands(parts: MoveCommandParts): LocalSpec[] {
     local(
       'getslotmigrations',
       2,
-      { ...shared, summary: 'Lists the moves from this shard.' },
+      { ...shared, summary: 'Lists the slot migrations from this shard.' },
       (client) => listMoves(parts, client),
     ),
     local(
       'cancelslotmigrations',
       2,
-      { ...shared, summary: 'Cancels the moves from this shard.' },
+      { ...shared, summary: 'Cancels the slot migrations from this shard.' },
       (client) => replyLater(client, cancel),
     ),
   ];

@@ -56,7 +56,7 @@ export class PeerCommands {
         ...described,
         anytime: true,
         delegates: true,
-        summary: 'Takes news, keys and published messages from another shard.',
+        summary: 'Receives updates, keys and published messages from another shard.',
         syntax: '<ASK | RULE | STORE | PUBLISH | HTTP> argument argument [argument ...]',
       },
       (client, args, reply) => this.run(client, args, reply),

@@ -121,7 +121,7 @@ export const bloomReads: readonly KeyspaceSpec[] = [
     -2,
     {
       ...described,
-      summary: 'Returns the capacity, the size and other facts of a Bloom filter.',
+      summary: 'Describes a Bloom filter, including its capacity in items and its size in bytes.',
       syntax: 'key [CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION]',
     },
     info,

@@ -193,7 +193,7 @@ export const bloomWrites: readonly KeyspaceSpec[] = [
     {
       ...describedWrite,
       flags: ['denyoom', 'fast'],
-      summary: 'Creates an empty Bloom filter.',
+      summary: 'Creates an empty Bloom filter with a given error rate and capacity in items.',
       syntax: 'key error_rate capacity [EXPANSION expansion] [NONSCALING]',
     },
     (args) => errorOf(reserveOptions(args)),
@@ -203,7 +203,7 @@ export const bloomWrites: readonly KeyspaceSpec[] = [
     441,
     'bf.add',
     3,
-    { ...adding, summary: 'Adds an item to a Bloom filter.', syntax: 'key item' },
+    { ...adding, summary: 'Adds one item to a Bloom filter.', syntax: 'key item' },
     noCheck,
     (context, args, reply) => insert(context, args, reply, defaults, false),
   ),
@@ -211,7 +211,7 @@ export const bloomWrites: readonly KeyspaceSpec[] = [
     442,
     'bf.madd',
     -3,
-    { ...adding, summary: 'Adds items to a Bloom filter.', syntax: 'key item [item ...]' },
+    { ...adding, summary: 'Adds several items to a Bloom filter.', syntax: 'key item [item ...]' },
     noCheck,
     (context, args, reply) => insert(context, args, reply, defaults, true),
   ),
@@ -221,7 +221,7 @@ export const bloomWrites: readonly KeyspaceSpec[] = [
     -4,
     {
       ...adding,
-      summary: 'Adds items to a Bloom filter, which it creates with these options if necessary.',
+      summary: "Like BF.MADD, but takes options for creating the filter if it doesn't exist.",
       syntax:
         'key [CAPACITY capacity] [ERROR error] [EXPANSION expansion] [NOCREATE] [NONSCALING] ' +
         'ITEMS item [item ...]',

@@ -304,7 +304,7 @@ export const geoCommands: readonly KeyspaceSpec[] = [
     {
       ...described,
       since: '3.2.0',
-      summary: 'Measures how far apart two members are.',
+      summary: 'Measures how far apart two members are, in meters unless you give a unit.',
       syntax: 'key member1 member2 [M | KM | FT | MI]',
     },
     geodist,

@@ -14,7 +14,7 @@ import type {
   WriteSpec,
 } from '../../specs/command-spec.js';
 import { noCheck, oneKey, readSpec, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
-import { dueOf, type ExpireUnit } from '../../values/expire-time.js';
+import { dueOf, type ExpireUnit, expiryPhrases } from '../../values/expire-time.js';
 import {
   expireField,
   fieldsError,
@@ -125,7 +125,7 @@ function expireSpec(opcode: number, command: string, unit: ExpireUnit, word: str
         return longestValue(context, args, fieldsAt(args, context.level) + 2);
       },
       levelOf: levelOfOrder(form),
-      summary: 'Sets the expiration time of fields of a hash.',
+      summary: `Makes hash fields expire ${expiryPhrases[unit]}.`,
       syntax: `key ${word} [NX | XX | GT | LT] FIELDS numfields field [field ...]`,
     },
     noCheck,
@@ -136,11 +136,12 @@ function expireSpec(opcode: number, command: string, unit: ExpireUnit, word: str
 function ttlSpec(
   opcode: number,
   name: string,
+  summary: string,
   value: (context: ReadContext, dueMs: number) => number,
 ): ReadSpec {
   const described74 = {
     ...described,
-    summary: 'Returns the expiration time of fields of a hash.',
+    summary,
     syntax: 'key FIELDS numfields field [field ...]',
   };
   return readSpec(opcode, name, -5, described74, (context, args, reply) => {
@@ -187,10 +188,22 @@ export const fieldExpiry: readonly KeyspaceSpec[] = [
   expireSpec(351, 'hpexpire', 'PX', 'milliseconds'),
   expireSpec(352, 'hexpireat', 'EXAT', 'unix-time-seconds'),
   expireSpec(353, 'hpexpireat', 'PXAT', 'unix-time-milliseconds'),
-  ttlSpec(354, 'httl', (context, due) => seconds(left(context, due))),
-  ttlSpec(355, 'hpttl', left),
-  ttlSpec(356, 'hexpiretime', (context, due) => seconds(wallOf(context, due))),
-  ttlSpec(357, 'hpexpiretime', wallOf),
+  ttlSpec(354, 'httl', "Returns hash fields' remaining TTLs, in seconds.", (context, due) =>
+    seconds(left(context, due)),
+  ),
+  ttlSpec(355, 'hpttl', "Returns hash fields' remaining TTLs, in milliseconds.", left),
+  ttlSpec(
+    356,
+    'hexpiretime',
+    'Returns the Unix time at which hash fields expire, in seconds.',
+    (context, due) => seconds(wallOf(context, due)),
+  ),
+  ttlSpec(
+    357,
+    'hpexpiretime',
+    'Returns the Unix time at which hash fields expire, in milliseconds.',
+    wallOf,
+  ),
   writeSpec(
     358,
     'hpersist',
@@ -199,7 +212,7 @@ export const fieldExpiry: readonly KeyspaceSpec[] = [
       ...described,
       keys: withKeyUses(oneKey, 'RW update'),
       resultBytes: (context, args) => longestValue(context, args, 4),
-      summary: 'Removes the expiration time of fields of a hash.',
+      summary: 'Stops hash fields from expiring.',
       syntax: 'key FIELDS numfields field [field ...]',
     },
     noCheck,

@@ -221,7 +221,7 @@ export const valuesWithExpiry: readonly WriteSpec[] = [
       flags: ['denyoom', 'fast'],
       keys: withKeyUses(oneKey, 'RW update'),
       levelOf: levelOfParser(checkedSet),
-      summary: 'Sets fields of a hash and their expiration time.',
+      summary: 'Stores hash fields, with an optional condition and a shared TTL.',
       syntax:
         'key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | ' +
         'PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]',
@@ -245,7 +245,7 @@ export const valuesWithExpiry: readonly WriteSpec[] = [
         return longestValue(context, args, readFieldsAt(args) + 2);
       },
       levelOf: levelOfOrder(getForm),
-      summary: 'Returns the values of fields of a hash and changes their expiration time.',
+      summary: 'Reads hash fields, and optionally sets or removes their TTLs.',
       syntax:
         'key [EX seconds | PX milliseconds | EXAT unix-time-seconds | ' +
         'PXAT unix-time-milliseconds | PERSIST] FIELDS numfields field [field ...]',
@@ -260,7 +260,7 @@ export const valuesWithExpiry: readonly WriteSpec[] = [
     {
       ...described,
       keys: withKeyUses(oneKey, 'RW access delete'),
-      summary: 'Returns the values of fields of a hash and deletes them.',
+      summary: 'Reads hash fields, and then deletes them.',
       syntax: 'key FIELDS numfields field [field ...]',
     },
     noCheck,

@@ -237,7 +237,7 @@ export const hyperLogLogCommands: readonly KeyspaceSpec[] = [
       ...shared,
       flags: [],
       keys: withKeyUses(allKeys, 'RW access'),
-      summary: 'Estimates how many different elements were added to HyperLogLogs.',
+      summary: 'Estimates the number of distinct elements across one or more HyperLogLogs.',
       syntax: 'key [key ...]',
     },
     pfcount,

@@ -237,7 +237,7 @@ export const jsonReads: readonly KeyspaceSpec[] = [
     'get',
     -2,
     {
-      summary: 'Returns values of a document as JSON.',
+      summary: 'Reads a document, or the values at some paths, as JSON text.',
       syntax: 'key [INDENT indent] [NEWLINE newline] [SPACE space] [path [path ...]]',
     },
     get,
@@ -272,7 +272,7 @@ export const jsonReads: readonly KeyspaceSpec[] = [
     405,
     'objlen',
     -2,
-    { summary: 'Returns the numbers of members of objects in a document.' },
+    { summary: 'Counts the properties of objects in a document.' },
     readKind({
       kind: 'object',
       answerOf: countOf,
@@ -285,7 +285,7 @@ export const jsonReads: readonly KeyspaceSpec[] = [
     406,
     'objkeys',
     -2,
-    { summary: 'Returns the names of the members of objects in a document.' },
+    { summary: 'Lists the property names of objects in a document.' },
     readKind({ kind: 'object', answerOf: namesOf, mayBeMissing: true, otherKind: noObject }),
   ),
   spec(
@@ -298,14 +298,20 @@ export const jsonReads: readonly KeyspaceSpec[] = [
     },
     arrayIndex,
   ),
-  spec(408, 'resp', -2, { summary: 'Returns values of a document as nested replies.' }, resp),
+  spec(
+    408,
+    'resp',
+    -2,
+    { summary: 'Reads the values at a path as nested RESP arrays instead of JSON text.' },
+    resp,
+  ),
   spec(
     409,
     'debug',
     -2,
     {
       keys: withKeyUses({ ...oneKey, first: 2, last: 2 }, 'RO'),
-      summary: 'Returns the memory that values of a document take.',
+      summary: 'With MEMORY, returns how many bytes the values at a path use.',
       syntax: 'MEMORY key [path]',
     },
     debug,

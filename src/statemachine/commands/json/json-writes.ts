@@ -46,7 +46,7 @@ function spec(
 }
 
 const grows = { flags: ['denyoom'], isQuick } as const;
-const deletes = { isQuick, summary: 'Deletes values of a document.' };
+const deletes = { isQuick, summary: 'Deletes a document, or the values at a path.' };
 
 export const jsonWrites: readonly KeyspaceSpec[] = [
   spec(
@@ -60,7 +60,7 @@ export const jsonWrites: readonly KeyspaceSpec[] = [
       flags: ['denyoom'],
       keys: { first: 1, last: -1, step: 3 },
       since: '2.6.0',
-      summary: 'Sets values in several documents at once.',
+      summary: 'Sets values in several documents atomically.',
     },
     multipleSet,
   ),

@@ -53,7 +53,7 @@ export const listReads: readonly ReadSpec[] = [
     {
       ...described,
       keys: withKeyUses(oneKey, 'RO'),
-      summary: 'Returns the number of elements of a list.',
+      summary: "Counts a list's elements.",
     },
     llen,
   ),
@@ -61,7 +61,7 @@ export const listReads: readonly ReadSpec[] = [
     321,
     'lrange',
     4,
-    { ...slow, summary: 'Returns a range of elements of a list.', syntax: 'key start stop' },
+    { ...slow, summary: "Reads a list's elements between two indexes.", syntax: 'key start stop' },
     lrange,
   ),
   readSpec(
@@ -83,7 +83,7 @@ export const listReads: readonly ReadSpec[] = [
     {
       ...slow,
       since: '6.0.6',
-      summary: 'Returns the indexes of equal elements of a list.',
+      summary: 'Finds the positions at which a list holds a given value.',
       syntax: 'key element [RANK rank] [COUNT num-matches] [MAXLEN len]',
     },
     lpos,

@@ -121,7 +121,7 @@ export const listWrites: readonly WriteSpec[] = [
       flags: ['denyoom'],
       keys: withKeyUses(oneKey, 'RW update'),
       complexity: 'O(log N)',
-      summary: 'Replaces an element of a list.',
+      summary: 'Replaces the list element at an index.',
       syntax: 'key index element',
       isQuick: () => true,
     },

@@ -184,7 +184,7 @@ export const sortedSetRemovals: readonly WriteSpec[] = [
       keys: { first: 2, last: -1, step: 1, countAt: 1, uses: ['RW access delete'] },
       since: '7.0.0',
       complexity: 'O(K)+O(M*log(N))',
-      summary: 'Removes and returns members of the first sorted set that exists.',
+      summary: "Pops the lowest or highest members from the first sorted set that isn't empty.",
       syntax: 'numkeys key [key ...] <MIN | MAX> [COUNT count]',
     },
     checkMultiplePop(ends),

@@ -272,7 +272,7 @@ export const sortedSetResults: readonly KeyspaceSpec[] = [
       keys: sourceKeys,
       since: '7.0.0',
       complexity: 'O(N*K)',
-      summary: 'Counts the members that all sets share.',
+      summary: 'Counts the members that all the sorted sets share.',
       syntax: `${severalKeys} [LIMIT limit]`,
     },
     combine('zintercard', 'inter', 'count'),
@@ -307,7 +307,7 @@ export const sortedSetResults: readonly KeyspaceSpec[] = [
       keys: withKeyUses(twoKeys, 'OW update', 'RO access'),
       since: '6.2.0',
       complexity: 'O(log(N)+M)',
-      summary: 'Stores a range of members of a sorted set in a key.',
+      summary: 'Like ZRANGE, but stores the result in a key.',
       syntax: 'destination source min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]',
     },
     (args) => {

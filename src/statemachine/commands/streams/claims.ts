@@ -250,7 +250,7 @@ export const claims: readonly WriteSpec[] = [
       ...described,
       since: '5.0.0',
       complexity: 'O(N log M) with N IDs and M pending entries.',
-      summary: 'Assigns pending entries of a group to another consumer.',
+      summary: 'Claims pending entries by ID, if they have been idle for enough milliseconds.',
       syntax:
         'key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] ' +
         '[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]',
@@ -267,7 +267,8 @@ export const claims: readonly WriteSpec[] = [
       keys: withKeyUses(oneKey, 'RW delete'),
       since: '6.2.0',
       complexity: 'O(N) with N checked entries.',
-      summary: 'Assigns pending entries that are idle to another consumer.',
+      summary:
+        'Scans for pending entries that have been idle for enough milliseconds, and claims them.',
       syntax: 'key group consumer min-idle-time start [COUNT count] [JUSTID]',
     },
     checkAutoClaim,

@@ -292,7 +292,8 @@ const xreadgroupSpec: WriteSpec = {
       keys: withKeyUses(keysOfGroupRead, 'RO access'),
       since: '5.0.0',
       complexity: 'O(N) with N returned entries.',
-      summary: 'Delivers entries of streams to a consumer of a group; can wait for new ones.',
+      summary:
+        'Delivers entries to a consumer in a group, and can block (timeout in milliseconds).',
       syntax:
         'GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] ' +
         'STREAMS key [key ...] id [id ...]',

@@ -454,7 +454,8 @@ export const groupReads: readonly ReadSpec[] = [
       ...described,
       keys: withKeyUses(oneKey, 'RO access'),
       complexity: 'O(N) with N returned entries, or with N consumers.',
-      summary: 'Returns the entries that a group has delivered and not acknowledged.',
+      summary:
+        "Summarizes or lists a group's entries that were delivered but not yet acknowledged.",
       syntax: 'key group [[IDLE min-idle-time] start end count [consumer]]',
     },
     xpending,

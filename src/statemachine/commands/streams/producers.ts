@@ -133,7 +133,8 @@ export const producerCommands: readonly WriteSpec[] = [
     {
       ...described,
       since: '8.6.0',
-      summary: 'Sets how long and how many messages of each producer a stream remembers.',
+      summary:
+        'Sets how many messages per producer a stream deduplicates, and for how many seconds.',
       syntax: 'key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]',
     },
     (args) => {
@@ -150,7 +151,8 @@ export const producerCommands: readonly WriteSpec[] = [
       ...described,
       flags: ['denyoom', 'fast'],
       since: '8.6.2',
-      summary: 'Remembers an entry of a stream as a message of a producer.',
+      summary:
+        "Records which producer's message an existing entry is, so that a retry is deduplicated.",
       syntax: 'key pid iid id',
     },
     checkRecord,

@@ -81,7 +81,8 @@ export const releases: readonly WriteSpec[] = [
       keys: withKeyUses(oneKey, 'RW update'),
       since: '8.8.0',
       complexity: 'O(N) with N IDs.',
-      summary: 'Releases pending entries of a group, so that any consumer can claim them at once.',
+      summary:
+        "Releases a group's pending entries, so that any consumer can claim them immediately.",
       syntax: 'key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE]',
       // A group's first XNACK indexes all its pending entries by delivery time.
       isQuick: () => false,

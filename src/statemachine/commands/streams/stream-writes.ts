@@ -285,7 +285,7 @@ export const streamWrites: readonly WriteSpec[] = [
       keys: withKeyUses(oneKey, 'RW delete'),
       since: '5.0.0',
       complexity: 'O(N) with N IDs.',
-      summary: 'Deletes entries of a stream.',
+      summary: 'Deletes stream entries by ID, but leaves them pending in consumer groups.',
       syntax: 'key id [id ...]',
     },
     checkIds,
@@ -300,7 +300,7 @@ export const streamWrites: readonly WriteSpec[] = [
       keys: withKeyUses(oneKey, 'RW delete'),
       since: '8.2.0',
       complexity: 'O(N) with N IDs, for each consumer group.',
-      summary: 'Deletes entries of a stream, and handles references to them.',
+      summary: 'Like XDEL, but can also clear pending entries, or delete only acknowledged ones.',
       syntax: `key ${referencesSyntax} IDS numids id [id ...]`,
     },
     (args) => {

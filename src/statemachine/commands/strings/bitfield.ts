@@ -244,7 +244,7 @@ export const bitFieldCommands: readonly KeyspaceSpec[] = [
       flags: ['denyoom'],
       since: '3.2.0',
       complexity: 'O(N)',
-      summary: 'Reads and changes integers of any width in a string.',
+      summary: 'Reads and changes integers of up to 64 bits inside a string.',
       resultBytes: (context, args) => {
         const { bytes } = fieldOperations(args) as Operations;
         return bytes === 0 ? 0 : Math.max(stringBytes(context, args, 1), bytes);
@@ -264,7 +264,7 @@ export const bitFieldCommands: readonly KeyspaceSpec[] = [
       group: 'bitmap',
       since: '6.0.0',
       complexity: 'O(N)',
-      summary: 'Reads integers of any width in a string.',
+      summary: 'Like BITFIELD, but can only read.',
       syntax: 'key [GET encoding offset [GET encoding offset ...]]',
     },
     bitFieldReadOnly,

@@ -123,7 +123,7 @@ export const conditionalCommands: readonly KeyspaceSpec[] = [
     {
       keys: withKeyUses(oneKey, 'RW access delete'),
       since: '9.0.0',
-      summary: 'Deletes a key if its value is the given one (Valkey).',
+      summary: 'Deletes a key only if it holds the given string.',
       syntax: 'key value',
     },
     noCheck,
@@ -142,7 +142,7 @@ export const conditionalCommands: readonly KeyspaceSpec[] = [
       since: '8.4.0',
       complexity: 'O(N)',
       summary:
-        'Deletes a key if its value or the digest of its value is, or is not, the given one.',
+        'Deletes a key, optionally only if its value or digest matches or differs from yours.',
       syntax:
         'key [IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest | ' +
         'IFUNCHANGED position]',
@@ -160,7 +160,7 @@ export const conditionalCommands: readonly KeyspaceSpec[] = [
       flags: ['denyoom', 'movablekeys'],
       since: '8.4.0',
       complexity: 'O(N)',
-      summary: 'Sets several keys, with one expiration time for all of them.',
+      summary: 'Stores several strings atomically, with an optional condition and a shared TTL.',
       syntax:
         'numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | ' +
         'EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]',

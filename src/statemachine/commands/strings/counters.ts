@@ -127,7 +127,7 @@ export const counterCommands: readonly WriteSpec[] = [
     {
       flags,
       since: '2.6.0',
-      summary: 'Increments a floating point value.',
+      summary: 'Adds a decimal number to a counter.',
       syntax: 'key increment',
     },
     checkFloat,

@@ -231,7 +231,7 @@ export const incrExCommands: readonly WriteSpec[] = [
     {
       flags: ['denyoom', 'fast'],
       since: '8.8.0',
-      summary: 'Increments a number within bounds and sets the expiration time of its key.',
+      summary: 'Adds to a counter, with optional bounds and an optional TTL.',
       syntax:
         'key [BYFLOAT increment | BYINT increment] [LBOUND lowerbound] [UBOUND upperbound] ' +
         '[SATURATE] [EX seconds | PX milliseconds | EXAT unix-time-seconds | ' +

@@ -166,7 +166,7 @@ function setWithTtl(opcode: number, name: string, unit: ExpireUnit, word: string
     keys: withKeyUses(oneKey, 'OW update'),
     flags: denyoom,
     since: unit === 'EX' ? '2.0.0' : '2.6.0',
-    summary: 'Stores a string with a TTL.',
+    summary: `Stores a string with a TTL in ${word}.`,
     syntax: `key ${word} value`,
   };
   return writeSpec(
@@ -214,7 +214,11 @@ export const setCommands: readonly WriteSpec[] = [
     2,
     'getset',
     3,
-    { flags: denyoomFast, summary: 'Sets a key and returns the old value.', syntax: 'key value' },
+    {
+      flags: denyoomFast,
+      summary: 'Stores a string, and returns the one that it replaced.',
+      syntax: 'key value',
+    },
     noCheck,
     (context, args, reply) => {
       const slot = peekString(context, args, 1, reply);
@@ -231,7 +235,7 @@ export const setCommands: readonly WriteSpec[] = [
     {
       keys: withKeyUses(oneKey, 'OW insert'),
       flags: denyoomFast,
-      summary: 'Sets a key only when it does not exist.',
+      summary: 'Stores a string, unless the key exists.',
       syntax: 'key value',
     },
     noCheck,
@@ -252,7 +256,7 @@ export const setCommands: readonly WriteSpec[] = [
       keys: withKeyUses(pairKeys, 'OW update'),
       since: '1.0.1',
       complexity: 'O(N)',
-      summary: 'Sets several keys.',
+      summary: 'Stores several strings atomically.',
       syntax: 'key value [key value ...]',
     },
     checkPairs('mset'),
@@ -270,7 +274,7 @@ export const setCommands: readonly WriteSpec[] = [
       keys: withKeyUses(pairKeys, 'OW insert'),
       since: '1.0.1',
       complexity: 'O(N)',
-      summary: 'Sets several keys only when none of them exists.',
+      summary: 'Stores several strings, unless any of the keys exists.',
       syntax: 'key value [key value ...]',
     },
     checkPairs('msetnx'),

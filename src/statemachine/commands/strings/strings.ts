@@ -193,7 +193,7 @@ export const stringCommands: readonly KeyspaceSpec[] = [
     {
       keys: allKeys,
       complexity: 'O(N)',
-      summary: 'Returns several values.',
+      summary: 'Reads several strings.',
       syntax: 'key [key ...]',
     },
     mget,
@@ -213,7 +213,7 @@ export const stringCommands: readonly KeyspaceSpec[] = [
       flags: [],
       since: '2.4.0',
       complexity: 'O(N)',
-      summary: 'Returns a substring.',
+      summary: 'Reads the part of a string between two byte offsets.',
       syntax: 'key start end',
     },
     getRange,
@@ -222,7 +222,12 @@ export const stringCommands: readonly KeyspaceSpec[] = [
     14,
     'substr',
     4,
-    { flags: [], complexity: 'O(N)', summary: 'Returns a substring.', syntax: 'key start end' },
+    {
+      flags: [],
+      complexity: 'O(N)',
+      summary: 'Reads the part of a string between two byte offsets.',
+      syntax: 'key start end',
+    },
     getRange,
   ),
   writeSpec(
@@ -248,7 +253,7 @@ export const stringCommands: readonly KeyspaceSpec[] = [
       keys: withKeyUses(oneKey, 'RW update'),
       flags: ['denyoom'],
       since: '2.2.0',
-      summary: 'Writes into a string at an offset.',
+      summary: 'Overwrites part of a string, starting at a byte offset.',
       resultBytes: (context, args) =>
         args.length(3) === 0 ? 0 : Math.max(stringBytes(context, args, 1), rangeEnd(args)),
       syntax: 'key offset value',
@@ -274,7 +279,7 @@ export const stringCommands: readonly KeyspaceSpec[] = [
     -2,
     {
       since: '6.2.0',
-      summary: 'Reads a string, and changes its TTL.',
+      summary: 'Reads a string, and optionally sets or removes its TTL.',
       syntax:
         'key [EX seconds | PX milliseconds | EXAT unix-time-seconds | ' +
         'PXAT unix-time-milliseconds | PERSIST]',

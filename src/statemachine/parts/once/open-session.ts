@@ -19,7 +19,7 @@ export const openSessionSpec = {
       flags: ['fast', 'noscript', 'no_multi'],
       since: '7.2.4',
       level: Level.onceSessions,
-      summary: 'Returns the name of a new session, whose writes TGCACHE ONCE does exactly once.',
+      summary: 'Opens a session for TGCACHE ONCE, and returns its name.',
       syntax: '',
     },
     noCheck,
