@@ -1,8 +1,11 @@
 /**
- * The deadline of a member in 6 bytes, which sort by time: the highest bit is 1, the next one says
- * whether the deadline follows the wall clock, and 46 bits are the time in ms. A deadline by the
- * wall clock is stored as that time and not as the log's (deadline.ts). So a correction of the wall
- * clock applies to all members at once, however many there are.
+ * Encodes a hash field's deadline in 6 bytes, such that deadlines on the same clock sort by time:
+ *
+ *   1 bit, always set | 1 bit, set for the wall clock | 46 bits of time in ms
+ *
+ * A key's deadline is always stored in log time (deadline.ts), but a field's wall-clock deadline is
+ * stored in wall-clock time. So a correction of the wall clock applies to all fields without
+ * rewriting any of them.
  */
 
 import { type Header, Num } from '../memory/header.js';
@@ -16,10 +19,10 @@ const ALWAYS = 0x80;
 const BY_WALL = 0x40;
 const WORD_RANGE = 2 ** 32;
 
-/** The first bytes of the two kinds of deadlines, each with the lowest time. */
+/** The lowest possible first byte of a deadline on each clock. */
 export const lowest = { byLog: ALWAYS, byWall: ALWAYS | BY_WALL } as const;
 
-/** One moment in the time of the log and of the wall clock, in ms. */
+/** The same instant in log time and in wall-clock time, in ms. */
 export interface Moment {
   readonly logMs: number;
   readonly wallMs: number;

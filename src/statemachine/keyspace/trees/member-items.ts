@@ -1,14 +1,15 @@
 /**
- * What hashes and sets have in common: a set is a hash without values. While all items fit in one
- * leaf of 8 KiB, they are in the order of insertion, as in small hashes of Redis, and are searched
- * one by one. An item is
+ * The storage format that hashes and sets share. A set is stored as a hash without values.
  *
- * length of the field, field, value
+ * A small ("plain") hash fits in one 8 KiB leaf. Its items are in insertion order, as in Redis's
+ * small hashes, and are searched linearly:
  *
- * In a larger hash, each item begins with the hash of the field (31 bits, highest byte first), and
- * the tree is sorted. Fields with the same hash only need a longer comparison, so choosing such
- * fields on purpose does not slow down a node. Items that begin with 0x80 or more are no members:
- * they come after all members, and have other uses (hash-items.ts).
+ *   field length | field | value
+ *
+ * In a large hash, the tree is sorted, and each item starts with the field's hash code (31 bits,
+ * big-endian). A collision only makes a comparison longer, so a client can't slow down a node by
+ * choosing colliding fields. Items whose first byte is 0x80 or higher aren't members: they sort
+ * after all members, and form the expiry index (hash-items.ts).
  */
 import { copyBytes } from '../../bytes/byte-ranges.js';
 import { hashBytes } from '../records/key-hash.js';
@@ -18,19 +19,22 @@ import { compare, type Nodes, WIDE } from './nodes.js';
 import { readHash, scanSmall } from './small-scan.js';
 
 export const HASH_BYTES = 4;
-/** Redis keeps no more fields in their order. */
+/** The most fields for which Redis preserves insertion order. */
 const PLAIN_ITEMS_MAX = 512;
-/** Limit for the total length of items without hashes, as sort() copies all of them. */
+/** Limits a small hash's total size, including long items, because sort() copies it all. */
 const PLAIN_BYTES_MAX = 64 * 1024;
 
 /** Returns true for an item whose member has expired. */
 export type ExpiredTest = (bytes: Uint8Array, start: number) => boolean;
 
-/** An item without a deadline or none at all, one with a deadline, or one that is hidden. */
+/**
+ * The result of find(): the field is missing or has no deadline (`plain`), has a deadline
+ * (`timed`), or has expired but hasn't been removed yet (`expired`).
+ */
 export const Found = { plain: 0, timed: 1, expired: 2 } as const;
 
 export class MemberItems extends Collection {
-  /** Buffer for the item to find or write: hash, length, field, value. */
+  /** A scratch buffer for the item to find or write: hash code, field length, field, value. */
   protected item = new Uint8Array(1024);
   protected fieldEnd = 0;
   /** True while the items are in the order of insertion, without hashes. */
@@ -65,12 +69,12 @@ export class MemberItems extends Collection {
     return this.findItem() || (this.hasDeadlines && this.findExpiring());
   }
 
-  /** Searches the field in the buffer among those that expire, if there are any. */
+  /** Looks for the field in `item` among the timed fields. Only HashItems has any. */
   protected findExpiring(): boolean {
     return false;
   }
 
-  /** Does the same as find() for the beginning of an item in the buffer. */
+  /** Like find(), but searches for the key that is already in `item`, up to `fieldEnd`. */
   protected findItem(): boolean {
     const { tree, item, fieldEnd } = this;
     if (this.isPlain) return tree.find(0, false, item, HASH_BYTES, fieldEnd);
@@ -114,7 +118,7 @@ export class MemberItems extends Collection {
     return !isHeld;
   }
 
-  /** Does the same as set(), directly after find() returned `isHeld`. */
+  /** Like set(), for a caller that has just called find(). `isHeld` is its result. */
   protected put(
     isHeld: boolean,
     bytes: Uint8Array,
@@ -180,7 +184,7 @@ export class MemberItems extends Collection {
     return true;
   }
 
-  /** Moves to the member with this number, in an arbitrary order. */
+  /** Moves to the member at this index in the tree. The order of members is arbitrary. */
   at(index: number): void {
     this.tree.seekAt(index);
     this.tree.exists();
@@ -207,18 +211,21 @@ export class MemberItems extends Collection {
   }
 
   /**
-   * Returns null unless expired members are left in the tree. The result stays valid after changes.
+   * Returns a function that recognizes expired items, or null if the tree has none. The function
+   * remains usable after the tree changes.
    */
   expiredTest(): ExpiredTest | null {
     return null;
   }
 
   /**
-   * Visits about `count` fields from a cursor on, and all others with the same hash (HSCAN, SSCAN).
-   * Returns the next cursor, which is a hash, or 0 at the end. A field that exists throughout is
-   * visited once, whatever is added or removed between calls. A small hash is visited at once
-   * unless `isPaged`. During visit() the current position is that of the field. After it has
-   * returned true, only fields with the same hash are visited.
+   * Implements HSCAN and SSCAN. Calls visit() for about `count` fields, starting at the cursor,
+   * with the tree positioned at each field. visit() returns true to end the page early. Returns the
+   * next cursor, which is a hash code, or 0 at the end.
+   *
+   * A page never ends between fields with the same hash code. So a field that exists throughout the
+   * scan is visited exactly once, whatever is added or removed between calls. A small hash is
+   * visited in a single call unless `isPaged` is true.
    */
   scan(cursor: number, count: number, visit: () => boolean, isPaged: boolean): number {
     if (this.isPlain && isPaged) return scanSmall(this, 0, cursor, count, visit);
@@ -239,7 +246,7 @@ export class MemberItems extends Collection {
     return 0;
   }
 
-  /** Converts the full leaf, with at most some hundred items, to a sorted tree. */
+  /** Converts a small hash, which has at most a few hundred items, to a sorted tree. */
   protected sort(): void {
     const { tree, nodes } = this;
     const plain = tree.root;

@@ -6,7 +6,7 @@ import { copyBytes } from '../../bytes/byte-ranges.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { HASH_BYTES, MemberItems } from './member-items.js';
 
-/** Collection.encoding of sets. Those of integers have the number of bytes of an integer. */
+/** The values of Collection.encoding for sets. `intsN` is an intset with N bytes per integer. */
 export const SetEncoding = { ints2: 0, ints4: 1, ints8: 2, listpack: 3, hashtable: 4 } as const;
 
 export class SetItems extends MemberItems {
@@ -15,8 +15,8 @@ export class SetItems extends MemberItems {
   }
 
   /**
-   * Returns true if the member is new, and otherwise leaves the tree as it is, so that it need not
-   * be saved. Set the encoding first.
+   * Adds a member and returns true if it is new. If it isn't, the tree doesn't change and needn't
+   * be saved. Set `encoding` first, because it determines where the member goes.
    */
   add(bytes: Uint8Array, from: number, to: number): boolean {
     if (this.find(bytes, from, to)) return false;
@@ -25,8 +25,8 @@ export class SetItems extends MemberItems {
   }
 
   /**
-   * Adds a member to a sorted set by its whole item, after all others. The change before must have
-   * been such an addition, too.
+   * Appends a complete item, including its hash code, to a large set without searching. The item
+   * must sort after all others, and the previous change must also have been an append.
    */
   addLast(item: Uint8Array, from: number, to: number): void {
     this.reserve(to - from);

@@ -1,6 +1,6 @@
 /**
- * Scans a small collection by pages, in the order that it would have if it were large. So a cursor
- * stays valid when the collection grows.
+ * Pages through a small collection in hash code order, which is the order that it would have if it
+ * were large. So a scan cursor stays valid if the collection grows and changes its format.
  */
 import { lengthBytes, readLength } from './lengths.js';
 
@@ -12,7 +12,7 @@ interface SmallCollection {
   readonly tree: { read(): void };
 }
 
-/** `hashAt`: the offset of the hash in the items of `sortedFields`. The rest is as for scan(). */
+/** Works like MemberItems.scan(). `hashAt` is the hash code's offset in sortedFields() items. */
 export function scanSmall(
   items: SmallCollection,
   hashAt: number,

@@ -1,16 +1,18 @@
 /**
- * A block with up to 25 entries of a stream, which is one item of the tree:
+ * Packs up to 25 stream entries into one tree item (a block), so that they can share their field
+ * names and most of their IDs:
  *
- * mark | ID | number of entries u8 | number of fields, their names | entries
+ *   mark | base ID | number of entries u8 | number of fields | field names | entries
  *
- * The ID is that of the entry with which the block began, even if that one is deleted. The names
- * are those of the same entry. An entry is
+ * The base ID and the field names come from the first entry that was added to the block, and stay
+ * even if that entry is deleted. Each entry is stored as:
  *
- * head u8 | [time] | [sequence number] | [number of fields] | names and values
+ *   head u8 | [time delta] | [sequence number] | [number of fields] | names and values
  *
- * The head says by how many ms the entry is later than the block, whether its sequence number is 0,
- * and whether it has the fields of the block; then only its values follow. Deleted entries leave
- * nothing in a block, and a block without entries is removed.
+ * The head holds the entry's time delta from the base ID in ms, if it is small enough, and two
+ * flags. One means that the sequence number is 0. The other means that the entry has the block's
+ * field names, so only its values are stored. Deleted entries leave no tombstones, and an empty
+ * block is removed.
  */
 import { type ByteRange, copyBytes, equalBytes } from '../../bytes/byte-ranges.js';
 import { lengthBytes, readLength, writeLength } from './lengths.js';
@@ -33,10 +35,13 @@ import {
 
 /** Maximum number of entries in a block. */
 export const BLOCK_ENTRIES_MAX = 25;
-/** A block gets no further entry that would make it longer. Only a single entry may be longer. */
+/** The size limit for a block. Only a block with a single entry may exceed it. */
 const BLOCK_BYTES_MAX = 4096;
 
-/** Bits in the head of an entry. The others are the difference in ms, or all set if it follows. */
+/**
+ * The head's two flags. Its upper six bits are the time delta in ms, or LONG_DIFFERENCE if the
+ * delta follows as a separate number.
+ */
 const SAME_FIELDS = 1;
 const NO_SEQUENCE = 2;
 const TIME_SHIFT = 2;
@@ -51,11 +56,11 @@ export class StreamEntry {
   private knownId: StreamId | null = null;
 
   constructor(
-    /** The time with which the block began, and by how many ms the entry is later. */
+    /** The time in the block's base ID. `difference` is the entry's delta from it, in ms. */
     private readonly firstTime: bigint,
     private readonly difference: number | bigint,
     private readonly sequence: number | bigint,
-    /** Positions from the start of the block: of the entry, of its strings, and its end. */
+    /** `start`, `stringsAt` and `end` are offsets from the start of the block. */
     readonly start: number,
     readonly stringsAt: number,
     readonly end: number,
@@ -76,7 +81,7 @@ export class StreamEntry {
   }
 }
 
-/** Names and values in turn. */
+/** Alternating field names and values. */
 export type FieldStrings = readonly ByteRange[];
 
 /** Returns the number of entries in the block that begins at this position. */
@@ -84,12 +89,12 @@ export function entriesIn(bytes: Uint8Array, start: number): number {
   return bytes[idEnd(bytes, start + MARK_BYTES)]!;
 }
 
-/** Reads a block. The result is valid while its bytes are. */
+/** A parsed block. It is only valid as long as the block's bytes don't change. */
 export class StreamBlock {
   readonly entries: readonly StreamEntry[];
-  /** The ID with which the block began. */
+  /** The base ID. Its entry may have been deleted. */
   readonly firstId: StreamId;
-  /** Start and end of each name, from the start of the block. */
+  /** The start and end offsets of each field name, relative to the block. */
   readonly names: readonly number[];
 
   constructor(bytes: Uint8Array, start: number) {
@@ -140,8 +145,8 @@ export class StreamBlock {
   }
 
   /**
-   * Returns start and end of the names and values of an entry, in turn, from the start of the
-   * block. `bytes` from `start` on are the block.
+   * Returns an entry's offsets as [name start, name end, value start, value end, ...], relative to
+   * the block, which begins at `start` in `bytes`.
    */
   stringsOf({ isSame, stringsAt }: StreamEntry, bytes: Uint8Array, start: number): number[] {
     const at = start + stringsAt;
@@ -165,7 +170,7 @@ export class StreamBlock {
   }
 }
 
-/** Returns start and end of each of the next strings. */
+/** Returns the start and end offsets of `count` consecutive length-prefixed strings. */
 function stringsFrom(bytes: Uint8Array, from: number, count: number): number[] {
   const found: number[] = [];
   let at = from;
@@ -199,7 +204,7 @@ export class BlockWriter {
     this.length = at;
   }
 
-  /** Continues with a copy of a block. Returns false if the block is too long to be changed. */
+  /** Loads a copy of a block for editing. Returns false if the block exceeds the size limit. */
   copy(bytes: Uint8Array, start: number, end: number): boolean {
     if (end - start > BLOCK_BYTES_MAX) return false;
     this.length = 0;
@@ -209,7 +214,7 @@ export class BlockWriter {
     return true;
   }
 
-  /** Adds an entry at the end. Returns false if the block already has as many as it may have. */
+  /** Appends an entry. Returns false if that would exceed the block's entry or size limit. */
   add(id: StreamId, fields: FieldStrings): boolean {
     const countAt = idEnd(this.bytes, MARK_BYTES);
     const count = this.bytes[countAt]!;
@@ -239,7 +244,7 @@ export class BlockWriter {
     return true;
   }
 
-  /** Removes the entries that StreamBlock found from number `from` to before `to`. */
+  /** Removes entries [from, to). `entries` must come from parsing the same block. */
   remove(entries: readonly StreamEntry[], from: number, to: number): void {
     const { start } = entries[from]!;
     const { end } = entries[to - 1]!;
@@ -249,7 +254,7 @@ export class BlockWriter {
     this.bytes[countAt]! -= to - from;
   }
 
-  /** Releases the buffer of a long entry. */
+  /** Releases the buffer if a large entry has made it grow. */
   end(): void {
     if (this.bytes.length > 2 * BLOCK_BYTES_MAX) this.bytes = new Uint8Array(2 * BLOCK_BYTES_MAX);
   }

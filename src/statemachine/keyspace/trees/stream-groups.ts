@@ -1,21 +1,24 @@
 /**
- * The consumer groups of a stream, in the tree of the stream. The items begin with a mark, as those
- * of the stream (stream-items.ts). Groups and consumers have numbers, so that their names are not
- * repeated:
+ * Stores a stream's consumer groups, consumers and pending entries in the stream's own tree
+ * (stream-items.ts). Groups and consumers are numbered, so that other items don't repeat their
+ * names. A group's item starts with Mark.group, followed by:
  *
- * - a group: name | number u32 | last delivered ID | entries read i64 | pending u32 | consumers u32
- *   | next consumer u32, and one more byte if it has its entries by time
+ *   name | number u32 | last delivered ID | entries read i64 | pending u32 | consumers u32
+ *        | next consumer u32 | one more byte if the group has a time index
  *
- * The others begin with the number of the group and a second mark:
+ * Everything that belongs to a group starts with Mark.ofGroup, the group's number and a Part:
  *
- * - a consumer: name | number u32 | last seen u48 | last active u48 | pending u32
- * - the name of a consumer, by its number
- * - a pending entry: ID | consumer | delivered u48 | deliveries
- * - the same entry once more, by its consumer: consumer | ID
- * - and by time, from the first XNACK or CLAIM in the group on: has a consumer u8 | time u48 | ID
+ *   consumer    name | number u32 | last seen u48 | last active u48 | pending u32
+ *   name        consumer number | name
+ *   pending     ID | consumer number | delivery time u48 | delivery count
+ *   byConsumer  consumer number | ID
+ *   byTime      has a consumer u8 | delivery time u48 | ID
  *
- * Times are those of the log, in ms. An entry that XNACK has released has the consumer 0, and in
- * place of a time its number in the order of the releases.
+ * The last two are indexes of the pending entries. The time index is only built when the group
+ * first uses XNACK or the CLAIM option.
+ *
+ * Times are log times in ms. An entry that XNACK has released belongs to consumer 0, and its
+ * delivery time is replaced by a counter that records the order of releases.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -40,16 +43,19 @@ import {
   writeNumber,
 } from './stream-ids.js';
 
-/** The first byte of each item of a stream. */
+/** The first byte of each item in a stream's tree. `facts` is the stream's metadata. */
 export const Mark = { facts: 0, group: 1, ofGroup: 2, entries: 3 } as const;
 /** The byte after the number of a group. */
 const Part = { consumer: 0, name: 1, pending: 2, byConsumer: 3, byTime: 4 } as const;
 /** The consumer of released entries. */
 export const noConsumer = 0;
-/** Where each pending entry needs a consumer, released ones get this. Others can claim them. */
+/**
+ * Stands in for consumer 0 in formats that require every pending entry to have a consumer. Other
+ * consumers can then claim the released entries from it.
+ */
 export const releasedConsumer = latin1Bytes('released');
 
-/** What streams of older servers lack, by the command that makes it. */
+/** Describes the stream state that older servers can't store, keyed by the command that sets it. */
 export const newerParts = {
   xidmprecord: 'the messages that it remembers for IDMP',
   xcfgset: 'its settings of XCFGSET',
@@ -59,21 +65,24 @@ export const newerParts = {
 const GROUP_BYTES = 40;
 const CONSUMER_BYTES = 20;
 const TIME_BYTES = 6;
-/** A number of a group or consumer in a key. */
+/** The maximum encoded size of a group number or a consumer number. */
 const KEY_NUMBER_BYTES_MAX = 5;
 const PENDING_BYTES_MAX =
   2 + 2 * KEY_NUMBER_BYTES_MAX + ID_BYTES_MAX + TIME_BYTES + NUMBER_BYTES_MAX;
 
-/** From this share of all pending entries on, those of a consumer are found by reading all. */
+/**
+ * If a consumer owns more than 1/16 of the pending entries, deleting it scans all of them instead
+ * of looking up each of its own.
+ */
 const manyShare = 16;
 
-/** Looking up one busy consumer takes as long as passing over this many idle ones. */
+/** Looking up one consumer with pending entries costs as much as scanning this many others. */
 const lookupCost = 64;
 
-/** After this number of entries of others, the next one of a consumer is looked up instead. */
+/** After this many consecutive entries of other consumers, a scan seeks ahead using the index. */
 const foreignRunMax = 32;
 
-/** Number of pending entries that are read together, to be sorted by time. */
+/** The number of pending entries to read per batch when building the time index. */
 const sortedAtOnce = 1000;
 
 export interface Group {
@@ -86,7 +95,7 @@ export interface Group {
   pending: number;
   consumers: number;
   nextConsumer: number;
-  /** True if the pending entries can be found by their times. */
+  /** True if the group has a time index of its pending entries. */
   isTimed: boolean;
 }
 
@@ -140,7 +149,7 @@ export class StreamGroups {
   next = 1;
   private item = new Uint8Array(256);
 
-  /** `onPending` is called for each entry that is assigned, or is no longer pending. */
+  /** `onPending` is called whenever an entry is assigned to a consumer or stops being pending. */
   constructor(
     private readonly tree: ItemTree,
     private readonly onPending: (group: Group, id: StreamId) => void,
@@ -168,8 +177,8 @@ export class StreamGroups {
   }
 
   /**
-   * Returns at most `most` groups after this name, or from the first on. Those whose stored name is
-   * longer than `nameBytesMax` are skipped.
+   * Returns up to `most` groups whose names sort after `name`, or the first groups if it is null.
+   * Groups whose encoded name is longer than `nameBytesMax` are skipped.
    */
   after(name: Uint8Array | null, most: number, nameBytesMax: number): Group[] {
     const { tree } = this;
@@ -191,7 +200,7 @@ export class StreamGroups {
     return found;
   }
 
-  /** Reads the current item, in which the name ends at this position. */
+  /** Decodes the current item as a group. `valueAt` is the offset just after its name. */
   private readGroup(name: Uint8Array, valueAt: number): Group {
     const { nodes } = this.tree;
     this.tree.read();
@@ -209,7 +218,7 @@ export class StreamGroups {
     };
   }
 
-  /** The caller knows that there is no group with this name. */
+  /** Adds a group. The caller must have checked that the name is unused. */
   add(name: Uint8Array, lastId: StreamId, read: bigint | null): Group {
     const number = this.next++;
     const counts = { pending: 0, consumers: 0, nextConsumer: 1 };
@@ -234,7 +243,7 @@ export class StreamGroups {
     this.put(end, end + GROUP_BYTES + Number(isTimed));
   }
 
-  /** Removes a group with its consumers. `drop` gets what is no longer needed of the tree. */
+  /** Removes a group and everything that belongs to it, and passes unused subtrees to `drop`. */
   remove({ name, number }: Group, drop: DropNodes): void {
     const end = this.setName(this.begin(Mark.group, name.length), name);
     if (this.seek(end)) this.tree.remove();
@@ -278,7 +287,7 @@ export class StreamGroups {
     return found;
   }
 
-  /** Follows the pending entries by consumer. Returns null if a scan would be faster. */
+  /** Finds the consumers through the byConsumer index. Returns null if a scan would be faster. */
   private lookUpBusy(group: Group): Consumer[] | null {
     const { tree } = this;
     const found: Consumer[] = [];
@@ -323,7 +332,7 @@ export class StreamGroups {
     return nodes.bytes.slice(nodes.start + end, nodes.end);
   }
 
-  /** The caller knows that there is no consumer with this name. */
+  /** Adds a consumer. The caller must have checked that the name is unused. */
   addConsumer(group: Group, name: Uint8Array, seenMs: number, activeMs = 0): Consumer {
     const number = this.numberForConsumer(group);
     group.consumers++;
@@ -336,7 +345,7 @@ export class StreamGroups {
     return consumer;
   }
 
-  /** After the highest number, those of removed consumers are used again. */
+  /** Returns an unused consumer number. Numbers wrap around, skipping any that are still in use. */
   private numberForConsumer(group: Group): number {
     for (;;) {
       const number = group.nextConsumer;
@@ -401,7 +410,7 @@ export class StreamGroups {
     return this.collect(from, read, writeId(this.item, from, first), most);
   }
 
-  /** Returns where the items of the pending entries with these IDs are in the tree. */
+  /** Returns the range of tree items for the pending entries from `first` to `last` inclusive. */
   pendingItems(group: Group, first: StreamId, last: StreamId): PendingItems {
     const { tree } = this;
     const idAt = this.beginPart(group, Part.pending);
@@ -412,8 +421,9 @@ export class StreamGroups {
   }
 
   /**
-   * Returns at most `most` selected entries of these. Returns null if it has checked `checkedMax`
-   * entries of the consumer without finding that many. Other entries never become objects.
+   * Returns up to `most` entries in the range that match the filter. Gives up and returns null if
+   * it has checked `checkedMax` of the consumer's entries without finding that many. Entries that
+   * don't match are never decoded into objects.
    */
   selectPending(
     group: Group,
@@ -468,8 +478,8 @@ export class StreamGroups {
   }
 
   /**
-   * Assigns an entry to a consumer. `held` is what was known of it until now, or null if it was not
-   * pending. The caller stores the group and the consumer.
+   * Assigns an entry to a consumer. `held` is the entry's previous state, or null if it wasn't
+   * pending. The caller must save the group and the consumer.
    */
   assign(group: Group, delivery: Delivery, held: Pending | null, consumer: Owner): void {
     const { id, deliveredMs, deliveries } = delivery;
@@ -491,7 +501,10 @@ export class StreamGroups {
     this.put(keyEnd, keyEnd);
   }
 
-  /** Makes an entry the last one without a consumer. The caller stores the group. */
+  /**
+   * Releases an entry (XNACK), queuing it after those already released. The caller must save the
+   * group.
+   */
   giveBack(group: Group, id: StreamId, deliveries: bigint, held: Pending | null): void {
     const { tree } = this;
     this.sortByTime(group);
@@ -515,7 +528,7 @@ export class StreamGroups {
     return tree.rank() - from;
   }
 
-  /** From now on the pending entries can be found by time. The caller stores the group. */
+  /** Builds the group's time index, unless it already has one. The caller must save the group. */
   sortByTime(group: Group): void {
     if (group.isTimed) return;
     group.isTimed = true;
@@ -527,8 +540,8 @@ export class StreamGroups {
   }
 
   /**
-   * Returns the IDs of at most `most` entries that were released, or last delivered by `untilMs`,
-   * in that order. The group must have its entries by time.
+   * Returns up to `most` IDs: first the released entries, and then those that were last delivered
+   * at or before `untilMs`, oldest first. The group must have a time index.
    */
   idleIds(group: Group, untilMs: number, most: number): StreamId[] {
     const { tree, item } = this;
@@ -549,7 +562,10 @@ export class StreamGroups {
     this.put(end, end);
   }
 
-  /** An entry that is deleted from the stream may stay pending without being found by its time. */
+  /**
+   * Removes an entry from the time index, if it is there. An entry that was deleted from the stream
+   * can remain pending without being in the index.
+   */
   removeTime(group: Group, pending: Pending): void {
     if (this.seek(this.setTime(group, pending))) this.tree.remove();
   }
@@ -562,8 +578,9 @@ export class StreamGroups {
   }
 
   /**
-   * Removes a pending entry. The caller stores the group, and the consumer `known` if the entry may
-   * be pending for that one.
+   * Removes a pending entry. If the caller has already loaded a consumer that may own the entry, it
+   * passes it as `known`, and that object is updated instead of the tree. The caller must save the
+   * group and `known`.
    */
   removePending(group: Group, held: Pending, known?: Consumer): void {
     this.onPending(group, held.id);
@@ -574,7 +591,7 @@ export class StreamGroups {
     this.release(group, held, known);
   }
 
-  /** Removes the pending entries from `first` to before `end`. The caller stores the group. */
+  /** Removes the pending entries with IDs in [first, end). The caller must save the group. */
   removePendingBetween(group: Group, first: StreamId, end: StreamId, drop: DropNodes): void {
     const { tree } = this;
     const { from, count } = this.pendingItems(group, first, end - 1n);
@@ -599,7 +616,7 @@ export class StreamGroups {
     }
   }
 
-  /** Removes the entry from those of its consumer. */
+  /** Removes an entry from the byConsumer index, and decrements its consumer's pending count. */
   private release(group: Group, { id, consumer: number }: Pending, known?: Consumer): void {
     const from = writeLength(this.item, this.beginPart(group, Part.byConsumer), number);
     if (this.seek(writeId(this.item, from, id))) this.tree.remove();
@@ -626,7 +643,10 @@ export class StreamGroups {
     return at + 1;
   }
 
-  /** Writes a name so that items are sorted by names, and no name begins with another one. */
+  /**
+   * Writes a name in an order-preserving, prefix-free encoding: each zero byte is escaped as `00
+   * ff`, and the name ends with `00 00`. Returns the end offset.
+   */
   private setName(from: number, name: Uint8Array): number {
     const { item } = this;
     let at = from;
@@ -655,8 +675,8 @@ export class StreamGroups {
   }
 
   /**
-   * Reads at most `most` items that begin with the first `prefixEnd` bytes in the buffer, from the
-   * key that ends at `keyEnd` on.
+   * Decodes up to `most` items that start with `item[0..prefixEnd)`, beginning at the first one
+   * that is at or after `item[0..keyEnd)`.
    */
   private collect<Found>(
     prefixEnd: number,
@@ -736,7 +756,7 @@ function isDeliveredBy(bytes: Uint8Array, consumerAt: number, untilMs: number): 
   return first === noConsumer || readTime(bytes, consumerAt + lengthBytes(first)) <= untilMs;
 }
 
-/** Adds `ms` to the times of the log in any item of a stream. */
+/** Adds `ms` to the log times in a stream's item, if it contains any. */
 export function shiftGroupTimes(item: Uint8Array, ms: number): void {
   if (item[0] !== Mark.ofGroup || item[1] === 0) return;
   const shift = (at: number) => {

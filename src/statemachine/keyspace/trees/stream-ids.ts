@@ -1,10 +1,10 @@
 /**
- * The IDs of stream entries. An ID has a time in ms and a sequence number, both with 64 bits. It is
- * one BigInt with the time in the high half, so IDs are compared like numbers.
+ * Encodes and formats stream entry IDs. An ID consists of a time in ms and a sequence number, each
+ * of 64 bits. In memory, it is one BigInt with the time in the high half, so IDs compare like
+ * numbers.
  *
- * In items of trees, IDs are bytes that sort like IDs, and no ID begins with another one. An ID
- * needs 7 bytes while its time fits in 47 bits, which is until the year 6429, and there are fewer
- * than 248 entries per ms.
+ * In tree items, IDs use an order-preserving, prefix-free encoding. It takes 7 bytes as long as the
+ * time fits in 47 bits (until the year 6429) and there are fewer than 248 entries per ms.
  */
 import { textOfBytes } from '../../bytes/latin1.js';
 import { writeDigits } from '../../bytes/numbers.js';
@@ -25,7 +25,7 @@ export function textOfId(id: StreamId): string {
 
 const textBytes = new Uint8Array(33);
 
-/** Does the same without BigInts. Returns null if a half is too large to be exact. */
+/** Formats an ID without using BigInts. Returns null if either half is not a safe integer. */
 export function textOfHalves(time: number, sequence: number): string | null {
   if (time > Number.MAX_SAFE_INTEGER || sequence > Number.MAX_SAFE_INTEGER) return null;
   const dash = writeDigits(textBytes, textBytes.length, sequence) - 1;
@@ -37,7 +37,7 @@ export function textOfHalves(time: number, sequence: number): string | null {
 const LONG_TIME = 0x80;
 const SHORT_TIME_BYTES = 6;
 const SHORT_TIME_MAX = 2n ** 47n - 1n;
-/** From this value on, the first byte of a number tells how many more bytes it has. */
+/** Smaller numbers take one byte. Otherwise, a first byte of 0xf8 + n precedes n + 1 bytes. */
 const LONG_NUMBER = 0xf8;
 export const NUMBER_BYTES_MAX = 9;
 /** Converts bytes to a BigInt, which is much faster than shifting. */
@@ -93,7 +93,7 @@ export function readTime(bytes: Uint8Array, at: number): bigint {
   return takeBytes(bytes, bytes[at]! < LONG_TIME ? at : at + 1, timeEnd(bytes, at));
 }
 
-/** Returns the text of the ID at this position. Usual IDs need no BigInt, which is slow. */
+/** Formats the ID at this position. It avoids BigInts for typical IDs, because they are slow. */
 export function readIdText(bytes: Uint8Array, at: number): string {
   const sequenceAt = at + SHORT_TIME_BYTES;
   const isShort = bytes[at]! < LONG_TIME && bytes[sequenceAt]! < LONG_NUMBER + SHORT_TIME_BYTES;
@@ -104,7 +104,7 @@ export function readIdText(bytes: Uint8Array, at: number): string {
   return textOfHalves(takeExact(bytes, at, sequenceAt), sequence)!;
 }
 
-/** Like readNumber(), but small numbers are no BigInts. */
+/** Like readNumber(), but returns a plain number if the value was encoded in one byte. */
 export function readCount(bytes: Uint8Array, at: number): number | bigint {
   return bytes[at]! < LONG_NUMBER ? bytes[at]! : readNumber(bytes, at);
 }

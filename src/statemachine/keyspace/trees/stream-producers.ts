@@ -1,15 +1,18 @@
 /**
- * What a stream remembers of its producers (XADD with IDMP), in its tree. A producer names each
- * message, and the stream keeps the ID of its entry for some time. The items begin like those of a
- * group with the number 0, which no group has. Names follow their lengths:
+ * Deduplicates messages for idempotent producers (XADD with IDMP). A producer gives each message a
+ * name, and the stream remembers for a while which entry ID that name received.
  *
- * - the settings: seconds u32 | messages per producer u32 | added u64 | duplicates u64
- * - a producer, by its newest message: ID | producer
- * - a message: producer | name | ID
- * - the same by its producer: producer | ID | name
- * - the same by its age: ID | producer | name
+ * This state is in the stream's tree, under group number 0, which no real group has
+ * (stream-groups.ts). After that prefix comes a Part, and then the following. Producers and names
+ * are length-prefixed.
  *
- * A message counts as forgotten once it is too old. Each new one removes some of those.
+ *   settings    seconds u32 | messages per producer u32 | added u64 | duplicates u64
+ *   producer    ID of its newest message | producer
+ *   message     producer | name | ID
+ *   byProducer  producer | ID | name
+ *   byAge       ID | producer | name
+ *
+ * Expired messages are ignored, and are removed lazily: each new message removes a few of them.
  */
 
 import { viewOf } from '../../bytes/byte-ranges.js';
@@ -23,19 +26,19 @@ const Part = { settings: 0, producer: 1, message: 2, byProducer: 3, byAge: 4 } a
 const PREFIX_BYTES = 3;
 const LENGTH_BYTES_MAX = 5;
 const SETTINGS_BYTES = 24;
-/** Number of forgotten messages that each new one removes. */
+/** The maximum number of expired messages that each new message removes. */
 const sweptMax = 4;
 
 export interface ProducerSettings {
-  /** How long messages are remembered, and how many of each producer. */
+  /** How long messages are remembered. `messagesMax` limits their number per producer. */
   readonly seconds: number;
   readonly messagesMax: number;
-  /** Numbers of all messages that were added, and that came again. */
+  /** Running totals of the messages that were added, and of the duplicates that were detected. */
   readonly added: bigint;
   readonly duplicates: bigint;
 }
 
-/** The settings of Redis for a new stream. */
+/** Redis's defaults for a new stream. */
 export const usualSettings: ProducerSettings = {
   seconds: 100,
   messagesMax: 100,
@@ -98,7 +101,7 @@ export function nameOfFields(fields: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(view.buffer);
 }
 
-/** Returns the lowest ID whose message is remembered at this time of the wall clock. */
+/** Returns the lowest ID whose message hasn't expired at this wall-clock time. */
 export function oldestKept({ seconds }: ProducerSettings, unixMs: number): StreamId {
   return BigInt(Math.max(0, unixMs - seconds * 1000 + 1)) << HALF_BITS;
 }
@@ -131,14 +134,17 @@ export class StreamProducers {
     else this.insert(item);
   }
 
-  /** Returns the ID of a message, also if that is too old to count, or null. */
+  /** Returns a message's entry ID, even if the message has expired, or null if it is unknown. */
   find(producer: Uint8Array, name: Uint8Array): StreamId | null {
     const key = keyOf(Part.message, producer, name);
     const { nodes } = this.tree;
     return this.seek(key) ? readId(nodes.bytes, nodes.start + key.length) : null;
   }
 
-  /** Remembers a message in place of any with its name, and at most `most` of its producer. */
+  /**
+   * Records a message, replacing any of the same name. If the producer then has more than `most`
+   * messages, its oldest is removed.
+   */
   add(message: Message, most: number): void {
     const { producer, name, id } = message;
     const known = this.find(producer, name);
@@ -165,7 +171,7 @@ export class StreamProducers {
     });
   }
 
-  /** Changes the messages of a producer, and keeps its own item at the newest one. */
+  /** Runs `change`, and then updates the producer's item to hold the ID of its newest message. */
   private changeProducer(producer: Uint8Array, change: () => void): void {
     const before = this.newestOf(producer);
     change();
@@ -180,7 +186,7 @@ export class StreamProducers {
     return count === 0 ? null : this.messageOf(producer, from + count - 1).id;
   }
 
-  /** Reads the item at this place of the tree, which has a message by its producer. */
+  /** Decodes the byProducer item at this tree index. */
   private messageOf(producer: Uint8Array, place: number): Message {
     const { tree } = this;
     tree.seekAt(place);
@@ -213,13 +219,13 @@ export class StreamProducers {
     return { producers: count(Part.producer), messages: count(Part.byAge) };
   }
 
-  /** Forgets all messages. `drop` gets what is no longer needed of the tree. */
+  /** Forgets all messages, and passes unused subtrees to `drop`. */
   clear(drop: DropNodes): void {
     const from = this.rankOf(keyOf(Part.producer));
     this.tree.removeRange(from, this.rankOf(keyOf(Part.byAge + 1)) - from, drop);
   }
 
-  /** Returns where the items are that continue this key with an ID. */
+  /** Returns the range of tree items that consist of this prefix followed by an ID. */
   private rangeOf(key: Uint8Array): { readonly from: number; readonly count: number } {
     const after = new Uint8Array(key.length + 1).fill(0xff);
     after.set(key);

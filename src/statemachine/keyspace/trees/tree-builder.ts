@@ -1,7 +1,7 @@
 /**
- * Creates a sorted tree from items that arrive in their order, in a fraction of the time that
- * ItemTree.insert() takes: each node is filled up before the next one begins. Only the last nodes
- * may be nearly empty.
+ * Bulk-loads a B+ tree from items that are already sorted, which is much faster than calling
+ * ItemTree.insert() for each. Every node is filled before the next one is started, so only the last
+ * node of each level can be nearly empty.
  */
 import { chargeOf, type ItemTree } from './item-tree.js';
 import { CHILD_BYTES, type Nodes, setWordAt } from './nodes.js';
@@ -43,7 +43,7 @@ export class TreeBuilder {
     this.nodes.insert(node, this.nodes.count(node), source, from, to);
   }
 
-  /** Returns the shortest key that is after the last item of the leaf and not after the new one. */
+  /** Returns the shortest separator key between the leaf's last item and the new item. */
   private keyBefore(leaf: number, source: Uint8Array, from: number, to: number): Uint8Array {
     const { nodes } = this;
     nodes.read(leaf, nodes.count(leaf) - 1);
@@ -53,7 +53,7 @@ export class TreeBuilder {
     return source.slice(from, Math.min(to, from + length + 1));
   }
 
-  /** Begins the next node of a level, whose items are not before the key. */
+  /** Starts a new node at this level, with `key` as its separator key. */
   private begin(level: number, key: Uint8Array): void {
     const { path } = this;
     if (level === path.length - 1) {

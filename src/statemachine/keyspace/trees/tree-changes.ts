@@ -1,22 +1,29 @@
 /**
- * Keeps copies of trees current, by the items that differ, whatever has changed them. It remembers
- * which leaves a copy has. Like a streamed reply it is called before a block changes, and then
- * notes the items of that leaf. This is local to the node and no part of the state.
+ * Computes the removals and insertions that bring a copy of a tree up to date, regardless of which
+ * commands changed the tree. This lets a large value be copied in steps while writes continue.
+ *
+ * We don't hold the copy itself, only a list of pieces that records which leaves it was made from.
+ * Like a streamed reply (held-tree.ts), we are notified before a block changes, and then save that
+ * leaf's old items. update() skips the unchanged leaves, and diffs the saved items against the new
+ * leaves. None of this is replicated state.
  */
 import { textOfBytes } from '../../bytes/latin1.js';
 import { machineLimits } from '../../limits.js';
 import { LONG_HEAD_BYTES, type NodeKeeper, Nodes } from './nodes.js';
 
-/** Receives the changes for a copy. Positions are those after all earlier calls. */
+/** Receives the edits to apply to a copy. Each index assumes that earlier edits were applied. */
 export interface Splices {
   /** Returns true if further insertions should wait for the next update. */
   isFull(): boolean;
   remove(at: number, count: number): void;
-  /** Inserts the item at this place of a leaf. */
+  /** Inserts item number `place` of `leaf` into the copy at index `at`. */
   insert(at: number, leaf: number, place: number): void;
 }
 
-/** The text of a short item, or a number that a long one keeps while its block exists. */
+/**
+ * Identifies an item for diffing: by its text if it is short, or by a serial number for its block
+ * if it is long (nodes.ts).
+ */
 type Item = string | number;
 
 /** Consecutive items of a copy. */
@@ -24,14 +31,14 @@ interface Piece {
   /** The leaf with exactly these items, or null if it has changed. */
   leaf: number | null;
   readonly count: number;
-  /** The items if there is no such leaf. Null if they are unknown, so that none can be kept. */
+  /** The saved items, once `leaf` is null. If they're null too, the whole piece is replaced. */
   items: readonly Item[] | null;
 }
 
-/** What a copy contains. A new copy is empty. */
+/** Describes a copy's contents. A new copy is an empty array. */
 export type TreeCopy = readonly Piece[];
 
-/** An update in progress: the pieces so far, and the number of their items. */
+/** An update in progress. `at` is the total number of items in `pieces` so far. */
 interface Update {
   readonly pieces: Piece[];
   readonly splices: Splices;
@@ -53,12 +60,12 @@ export function leavesOf(nodes: Nodes, node: number, leaves: number[] = []): num
 const nameOf = (address: number, large: boolean) => (large ? address + 0.5 : address | 0);
 
 export class TreeChanges implements NodeKeeper {
-  /** A reader of its own, because a command may be using the item of the other one. */
+  /** A separate Nodes object, because a command may be using the shared one's current item. */
   private readonly nodes: Nodes;
   private readonly unchanged = new Map<number, Piece>();
   private readonly longItems = new Map<number, number>();
   private nextLongItem = 0;
-  /** The pieces that have noted their items, from the oldest on. */
+  /** The pieces whose old items have been saved, oldest first. */
   private readonly noted = new Set<Piece>();
 
   constructor({ blocks, bytesMax }: Nodes) {
@@ -80,7 +87,10 @@ export class TreeChanges implements NodeKeeper {
     this.noted.delete(oldest!);
   }
 
-  /** Brings a copy closer to the tree. Call it between entries, until the copy is equal. */
+  /**
+   * Applies edits until the copy matches the tree or `splices` is full. Call it between log
+   * entries, and repeat until `isEqual` is true.
+   */
   update(copy: TreeCopy, root: number, splices: Splices): { copy: TreeCopy; isEqual: boolean } {
     if (this.longItems.size > machineLimits.changedLongItemsMax) this.longItems.clear();
     const update: Update = { pieces: [], splices, at: 0, isEqual: true };
@@ -102,7 +112,10 @@ export class TreeChanges implements NodeKeeper {
     return { copy: update.pieces, isEqual: update.isEqual };
   }
 
-  /** Removals come first, so a sorted copy stays sorted, and never has a member twice. */
+  /**
+   * Replaces the `old` pieces with the contents of `leaves`. Removals come first, so that a sorted
+   * copy stays sorted and never contains a member twice.
+   */
   private replace(update: Update, old: TreeCopy, leaves: readonly number[]): void {
     if (update.splices.isFull() && old.length + leaves.length > 0) {
       for (const piece of old) add(update, piece);
@@ -119,10 +132,14 @@ export class TreeChanges implements NodeKeeper {
     }
   }
 
-  /** Removes the old items that the leaves lack. Returns which items of the first leaves stay. */
+  /**
+   * Removes the old items that aren't in `leaves`. For each of the first few leaves, returns which
+   * of its items the copy already has.
+   */
   private removeOthers(update: Update, old: TreeCopy, leaves: readonly number[]): boolean[][] {
     const [places, repeated] = [new Map<Item, number>(), new Map<number, Item>()];
-    // A leaf is unchanged and yet replaced if a write has copied it, or has cut it off.
+    // An unchanged leaf can still leave the tree, if a write copied it or cut it out. Its items can
+    // then be read from the leaf itself.
     const readsUnchanged =
       old.length <= Math.min(4 * leaves.length, machineLimits.changedLeavesMax);
     let [count, knownPieces] = [0, 0];
