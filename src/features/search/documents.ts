@@ -1,4 +1,7 @@
-/** Reads the fields of a hash or a JSON document. No other file of search knows these types. */
+/**
+ * Reads the fields of hashes and JSON documents through one interface, KeyReader, so that the rest
+ * of search doesn't need to know how either type is stored.
+ */
 import { agreedLimits } from '../../agreed-limits.js';
 import type { StreamedView } from '../../statemachine/api/keys.js';
 import {
@@ -28,30 +31,30 @@ import type { VectorBuffer } from './store/vector-buffer.js';
 export const typeCodes = { HASH: hashCode, JSON: jsonCode } as const;
 export type KeyType = keyof typeof typeCodes;
 
-/** A key is in no result if its indexed fields are larger, or their paths take more steps. */
+/** A key isn't indexed if its indexed fields, or evaluating their paths, exceed these limits. */
 const INDEXED_BYTES_MAX = 1024 * 1024;
 const PATH_STEPS_MAX = 100_000;
 const PATH_STEP_BYTES = 16;
 const PIECE_BYTES = 64 * 1024;
-/** A longer piece is a buffer. In the heap, each collection of young objects would copy it. */
+/** Longer pieces are stored in buffers, because young-generation GC would copy heap strings. */
 const STRING_PIECE_BYTES_MAX = 4096;
 
 export type Piece = string | Uint8Array;
-/** A text of any length, in pieces that are each copied in one step. */
+/** A text of any length, split into pieces that are small enough to copy in one step. */
 export type Pieces = readonly Piece[];
 export type Content = (readonly [name: Pieces, value: Pieces | null])[];
 
 export interface CopiedField {
-  /** Null stands for the null of JSON. */
+  /** Null represents JSON's null. */
   readonly text: Pieces | null;
-  /** True for a number of JSON. As in Redis, true and false are the numbers 1 and 0. */
+  /** True for a JSON number. As in Redis, true and false count as the numbers 1 and 0. */
   readonly isNumber: boolean;
 }
 
-/** Is told the size of each piece before it is kept, and throws if that is too much. */
+/** Accounts for bytes that are about to be copied, and throws if they exceed the limit. */
 export type Charge = (bytes: number) => void;
 
-/** The name of a field or a path, prepared for use with many keys. */
+/** A hash field name or a JSON path, parsed once so that it can be used with many keys. */
 export class Locator {
   readonly bytes: Uint8Array;
   readonly path: Path;
@@ -62,25 +65,28 @@ export class Locator {
   }
 }
 
-/** Finds the first byte of a text that is needed. A text without one is not copied at all. */
+/**
+ * Skips the irrelevant start of a text before it is copied. find() returns the offset of the first
+ * byte that is needed, or `end` to skip the whole text.
+ */
 export interface TextStart {
   find(bytes: Uint8Array, start: number, end: number): number;
 }
 
-/** The steps of its methods may only continue while the key has not changed. */
+/** Reads one key. The caller must not resume its generators after the key has changed. */
 export interface KeyReader {
-  /** True after a value was read that does not suit its field, or too much was read. */
+  /** True once a value has had the wrong type for its field, or a read limit was exceeded. */
   readonly isWrong: boolean;
-  /** The log's time at which a field expires, or 0 if none does. */
+  /** The log time at which the next hash field expires, or 0 if none has a deadline. */
   readonly fieldDueMs: number;
-  /** The work of the reads so far, as a number of bytes that take as long. */
+  /** The cost of the reads so far, expressed as an equivalent number of bytes. */
   readonly workBytes: number;
-  /** As in Redis, the null of JSON and an empty array are there. */
+  /** Returns true if the field exists. As in Redis, a JSON null or an empty array counts. */
   has(at: Locator): boolean;
   values(at: Locator, type: keyof typeof kindsByType, from?: TextStart): string[];
   /** Returns false if there is no vector of this length. */
   readVector(at: Locator, into: VectorBuffer): boolean;
-  /** Returns a field as replies have it, or null if there is none. */
+  /** Copies a field in the form that replies use. Returns null if it doesn't exist. */
   copy(at: Locator, charge: Charge): Steps<CopiedField | null>;
   copyAll(charge: Charge): Steps<Content>;
 }
@@ -95,7 +101,7 @@ export function keyName(keyspace: StreamedView, record: number): string {
   return latin1(keyspace.keyBuffer(record).subarray(start, start + keyspace.keyLength(record)));
 }
 
-/** Throws if a path is wrong. `isSingle` is true if it selects at most one value. */
+/** Throws if a JSON path is invalid. `isSingle` is true if it selects at most one value. */
 export function checkPath(text: string): { readonly isSingle: boolean } {
   try {
     if (text.length > agreedLimits.jsonPathBytesMax) throw new Refusal();
@@ -209,7 +215,7 @@ class HashReader extends BoundedReader implements KeyReader {
     return value === null ? null : value.bytes.subarray(value.start, value.end);
   }
 
-  /** Returns the place of a value, which is valid until any tree is read again. */
+  /** Returns a value's location, which is only valid until the next read of any tree. */
   private seek({ bytes: name }: Locator) {
     const hash = this.open();
     if (!hash.find(name, 0, name.length)) return null;
@@ -283,8 +289,9 @@ class JsonReader extends BoundedReader implements KeyReader {
   }
 
   *copy({ path }: Locator, charge: Charge): Steps<CopiedField | null> {
-    // The writer keeps pages across pauses, in which compaction may move them. Only a string has a
-    // long page, which is not kept.
+    // The writer holds on to pages across yields, when compaction may move them, so we give it
+    // copies. A large page with a single string is exempt, because the writer doesn't hold on to
+    // it.
     const page = (rank: number) => {
       const found = this.page(rank);
       const { bytes, start, end } = found;
@@ -307,7 +314,7 @@ class JsonReader extends BoundedReader implements KeyReader {
     return [[['$'], (yield* this.copy(root, charge))!.text]];
   }
 
-  /** Visits the values that a path selects, and the elements in place of an array. */
+  /** Visits the values that a path selects, flattening arrays by one level. */
   private eachValue(at: Locator, visit: (place: Place) => void): void {
     this.eachSelected(at, (place) => {
       if (place.kind === 'array') this.reader.forEach(place, visit);
@@ -330,7 +337,10 @@ class JsonReader extends BoundedReader implements KeyReader {
   }
 }
 
-/** The page of a member with a long name is long too, but has more than one value. */
+/**
+ * Returns true if a page holds just one string. A page can also be large because of a long member
+ * name, but it then holds more than one value.
+ */
 function isStringPage({ bytes, start, end }: Page): boolean {
   const place = placeOf(bytes, start);
   return place.kind === 'string' && place.end === end;

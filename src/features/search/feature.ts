@@ -1,4 +1,4 @@
-/** Search in hashes and JSON documents: the commands FT.*, and the indexes behind them. */
+/** The entry point of search. Registers the FT.* commands, metrics and routes with the server. */
 
 import type { Extension } from '../../server/extension.js';
 import { slotOfIndex } from '../../statemachine/api/entries.js';

@@ -1,28 +1,29 @@
-/** The limits of search. Those that decide what an index contains stand beside their code. */
+/** Resource limits for search. Limits that affect an index's contents are next to their code. */
 import { MiB } from '../../limits.js';
 
 export const searchLimits = {
-  /** Time for which search works in one iteration of the event loop. */
+  /** How long search may run per event loop iteration. */
   searchTurnMs: 2,
-  /** The same while it must keep pace with writes. */
+  /** Replaces `searchTurnMs` while changed keys are waiting to be indexed. */
   searchHurriedTurnMs: 8,
-  /** Maximum number of steps for each of these milliseconds, whatever the clock says. */
+  /** Also caps each time slice at this many steps per millisecond, regardless of the clock. */
   searchStepsPerMs: 4096,
-  /** Time after which a search without TIMEOUT ends with an error. */
+  /** The timeout for a search that doesn't specify TIMEOUT. */
   searchTimeoutMs: 5000,
   /**
-   * Maximum size of the searches that wait at a node. Each counts 8 KiB more than its command.
-   * As much again is divided into shares, of which each index may use one.
+   * The maximum total size of a node's queued searches, counting each as its command plus 8 KiB.
+   * The same amount again is split into `searchWaitingShares` allowances, and each index may use
+   * one.
    */
   searchWaitingBytesMax: 32 * MiB,
   searchWaitingShares: 256,
   /** Maximum number of matches that one search orders or aggregates. */
   searchHitsMax: 100_000,
-  /** Number of further matches that a search keeps, to replace those that change meanwhile. */
+  /** The number of extra matches that a search keeps, in case some of its results change. */
   searchSpareHits: 8,
   /** Maximum size of the values that one search copies from keys. */
   searchReplyBytesMax: 64 * MiB,
-  /** The same for all running searches and cursors together. Cursors may take half of it. */
+  /** Limits the copies of all running searches and cursors together. Cursors may use half. */
   searchCopiedBytesMax: 96 * MiB,
   /** Maximum size of a command, and the number of its arguments. */
   searchCommandBytesMax: MiB,
@@ -33,16 +34,16 @@ export const searchLimits = {
   searchQueryTermsMax: 4096,
   /** Maximum number of parentheses, negations and field names around a part of a query. */
   searchQueryDepthMax: 64,
-  /** Building an index may exceed even a small maxmemory by this size. */
+  /** An index build may always exceed maxmemory by at least this much. */
   searchExcessBytesMin: 16 * MiB,
   /** Maximum number of VECTOR_RANGE in a query. */
   searchVectorRangesMax: 8,
-  /** Searches run in their order, until one has waited for this long. Then cheap ones go first. */
+  /** Searches run in arrival order until one has waited this long. Then cheap ones go first. */
   searchInOrderMs: 10,
-  /** Time for which a client that has closed its side of the connection may hold up others. */
+  /** How long a client that has half-closed its connection may hold up other searches. */
   searchAbandonedMs: 100,
-  /** Time after which a cursor that nobody reads is deleted. */
+  /** An idle cursor is deleted after this long. */
   searchCursorIdleMsMax: 300_000,
-  /** To be built, each index reads the names of all keys. */
+  /** The number of indexes is limited because building each one scans the names of all keys. */
   searchIndexesMax: 4096,
 } as const;

@@ -1,4 +1,4 @@
-/** What HTTP shows of the indexes of this node: their list, and the metrics. */
+/** Reports this node's indexes over HTTP, through GET /v1/indexes and the metrics. */
 import { type Exchange, sendJson } from '../http/exchange.js';
 import { counter, gauge, type Metric } from '../http/metric.js';
 import { encodePart } from '../http/percent.js';
@@ -47,7 +47,7 @@ export const indexesRoute: Route<Parts> = {
   },
 };
 
-/** They are sums, because a user of the metrics may have no right to know a single index. */
+/** Only reports totals, because whoever reads metrics may not be allowed to see each index. */
 export function searchMetrics({ parts: { indexes } }: Exchange<Parts>): readonly Metric[] {
   const building = indexes.sum(({ isWalking }) => Number(isWalking));
   const pending = indexes.sum(({ records }) => records.markedCount);

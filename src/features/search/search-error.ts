@@ -1,11 +1,11 @@
-/** The errors of search. Libraries recognize some by their text, which then has no code. */
+/** Search errors. Some have no error code, because libraries match Redis's exact text. */
 
 /** Ends a command. The message is its reply. */
 export class SearchError extends Error {}
 
 export class TimeIsOver extends SearchError {}
 
-/** Returns text of a client as an error may contain it. */
+/** Makes client input safe to quote in an error, by truncating it and removing line breaks. */
 export function shown(text: string): string {
   return text.slice(0, 128).replace(/[\r\n]/g, ' ');
 }

@@ -1,4 +1,7 @@
-/** Long work is a generator. At each `yield` the node may apply entries and serve other clients. */
+/**
+ * Cooperative multitasking for search, and sorting that uses it. Long-running work is written as a
+ * generator, and at each `yield` the node may apply log entries and serve other clients.
+ */
 export type Steps<Result = void> = Generator<undefined, Result, undefined>;
 
 export type Order<Item> = (one: Item, other: Item) => number;
@@ -9,7 +12,7 @@ export const BATCH = 1024;
 /** Returns true for the last item of each batch. */
 export const endsBatch = (nth: number) => (nth & (BATCH - 1)) === BATCH - 1;
 
-/** Returns the first `most` items in order. Equal items keep their order. */
+/** Returns the first `most` items in sorted order, using a stable merge sort. */
 export function* sorted<Item>(
   items: readonly Item[],
   order: Order<Item>,
@@ -39,7 +42,7 @@ function* merged<Item>(
   return all;
 }
 
-/** Like merged(), but it compares few items of `many` if `added` is short. */
+/** Like merged(), but if `added` is short, it uses binary search to save comparisons. */
 export function* inserted<Item>(
   many: readonly Item[],
   added: readonly Item[],

@@ -1,4 +1,7 @@
-/** What all commands of search share: they wait like a read, check rights, and reply once. */
+/**
+ * The common path of all FT.* commands. Each one first waits like an ordinary read, so that it sees
+ * fresh data. It then runs asynchronously, checks permissions, and writes a single reply.
+ */
 
 import type { Origin, Refusal, SessionReadSpec } from '../../../group/group.js';
 import { seenBy } from '../../../group/nodes.js';
@@ -29,18 +32,18 @@ export interface SearchCommand {
   readonly name: string;
   readonly arity: number;
   readonly access: 'read' | 'write';
-  /** The position of the name of the index, if that is not the first argument. */
+  /** The argument position of the index name. The default is 1. */
   readonly nameAt?: number;
   readonly syntax: string;
   readonly summary: string;
   run(call: Call): Answer | Promise<Answer>;
 }
 
-/** The arguments for code that needs none of the real ones. */
+/** Placeholder arguments, for APIs that require some but don't use them here. */
 export const noArguments = commandOf('ft');
 
 export class Call {
-  /** The name of the index, and the other arguments. */
+  /** The index name. `words` holds the remaining arguments. */
   readonly name: string;
   readonly words: readonly string[];
   readonly bytes: number;
@@ -62,14 +65,14 @@ export class Call {
     return prefixes.every((prefix) => this.client.user.mayUsePrefix(this.spec, prefix, use));
   }
 
-  /** The error names no prefix, because that would tell something about the keys. */
+  /** Throws unless the user has access. The error omits the prefix, to avoid leaking key names. */
   checkRights(use: 'read' | 'write', definition: Definition): void {
     if (this.may(use, definition)) return;
     const user = shown(this.client.user.name);
     throw new SearchError(`NOPERM User ${user} may not ${use} all keys that the index can contain`);
   }
 
-  /** With shards, throws unless this one serves the index, and all keys of the definition. */
+  /** In a sharded cluster, throws unless this shard owns the index and all of its keys. */
   checkShard(definition?: Definition): void {
     const { shard } = this.parts.group.keyspace().slots;
     if (shard === null) return;
@@ -82,7 +85,7 @@ export class Call {
     );
   }
 
-  /** Returns the index if the user may read its keys. */
+  /** Returns the index. Throws if it doesn't exist, or if the user may not read its keys. */
   open(errorIfMissing: string): NamedIndex {
     this.checkShard();
     const named = this.parts.indexes.find(this.name);
@@ -98,8 +101,8 @@ export class Call {
 }
 
 /**
- * Takes the path of a read without keys for a client, so that leases and local reads work as for
- * DBSIZE. After it, every state of this node is new enough for the reply.
+ * Sends a no-op read on the client's behalf, so that leases and local reads work as they do for
+ * DBSIZE. Once that read completes, this node's state is fresh enough for the reply.
  */
 class ReadBarrier implements Origin {
   pending = 0;
@@ -109,7 +112,7 @@ class ReadBarrier implements Origin {
   readonly protocol = 2;
   readonly tracker = null;
   readonly database = 0;
-  /** The command itself is counted already, so this read must not change the metrics. */
+  /** The command has already been counted, so this keeps the extra read out of the metrics. */
   readonly isOfConsole = true;
   readonly noTouch = true;
   /** It stays empty unless the read fails. */
@@ -122,7 +125,7 @@ class ReadBarrier implements Origin {
     this.stale = client.stale;
   }
 
-  /** A provisional login may have ended while the read waited. */
+  /** A provisional login may have been revoked while the read was waiting. */
   denied(): string | null {
     return this.client.isAuthenticated ? null : noAuth;
   }
@@ -183,7 +186,7 @@ async function answer(command: SearchCommand, call: Call, barrier: ReadBarrier):
   }
 }
 
-/** Returns whether all keys of an index have the hash slot of its name, as shards require. */
+/** Returns true if all of an index's keys share its name's hash slot, as sharding requires. */
 export function isInOneSlot(name: string, { prefixes }: Definition): boolean {
   return prefixes.every((prefix) => slotOfPrefix(prefix) === slotOfIndex(name));
 }

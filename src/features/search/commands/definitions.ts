@@ -17,7 +17,7 @@ import { parseDefinition } from '../syntax/definition.js';
 import type { Call, SearchCommand } from './call.js';
 
 const NAME_BYTES_MAX = 1024;
-/** One DEL has about this size, with 64 bytes for each key in addition to its name. */
+/** The approximate size of each DEL batch, counting each key as its name plus 64 bytes. */
 const DELETED_BYTES = 32 * 1024;
 const indexExists = 'Index already exists';
 const unknownIndex = 'Unknown Index name';
@@ -58,14 +58,17 @@ export const ftDropIndex: SearchCommand = {
     const deletesKeys = args.takes('DD');
     if (args.hasMore) throw args.unknown('FT.DROPINDEX');
     const named = call.open(unknownIndex);
-    // The definition goes last, so that the command can be repeated after an error.
+    // Delete the definition last, so that the command can be retried after an error.
     if (deletesKeys) await deleteKeys(call, named);
     if (!(await replace(call, named.text, ''))) throw new SearchError(unknownIndex);
     return (reply) => reply.ok();
   },
 };
 
-/** Returns false if another client has created or deleted the index since it was `known`. */
+/**
+ * Does a compare-and-set of the stored definition from `known` to `text`, where '' means that there
+ * is no index. Returns false if another client has created or deleted the index in the meantime.
+ */
 async function replace(
   call: Call,
   known: string,

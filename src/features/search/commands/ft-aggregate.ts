@@ -1,4 +1,7 @@
-/** FT.AGGREGATE: it copies the needed values of all matches, and passes them through stages. */
+/**
+ * FT.AGGREGATE. It copies the required values from every match into rows, and then passes the rows
+ * through a pipeline of stages (GROUPBY, APPLY, FILTER, SORTBY and LIMIT).
+ */
 
 import {
   type Charge,
@@ -47,20 +50,20 @@ export const ftAggregate: SearchCommand = {
 const SORTED_ROWS_DEFAULT = 10;
 const SORT_KEYS_MAX = 8;
 const STAGES_MAX = 16;
-/** A value is compared and sent in one step. */
+/** Limits a value's size, because comparing or sending it can't be split across steps. */
 const VALUE_BYTES_MAX = 1024 * 1024;
 const SCORE = '__score';
 
 interface Source {
-  /** A number stands for that distance of the query. */
+  /** Where a column's value comes from. A number selects a vector distance (`Query.nears`). */
   readonly at: Locator | number | 'key' | 'score' | null;
   readonly isNumeric: boolean;
-  /** As in Redis, a sortable text is in lower case unless LOAD names it. */
+  /** As in Redis, a sortable text is lowercased unless LOAD explicitly asks for it. */
   readonly isFolded: boolean;
 }
 
 class Pipeline implements Prepared<Table> {
-  /** What is read of each key. The columns that APPLY adds have no source. */
+  /** The columns to load from each key. Columns that APPLY adds have a null source. */
   private readonly loaded: { readonly source: string | null; readonly name: string }[] = [];
   /** The properties that stages use without LOAD. They must be fields, distances or the score. */
   private readonly implied: string[] = [];
@@ -69,7 +72,7 @@ class Pipeline implements Prepared<Table> {
   private readonly stages: Stage[] = [];
   /** The order and the range of the last stage, if it has them. SORTBY and LIMIT share a stage. */
   private arranged: { keys: SortKey[]; offset: number; limit: number | null } | null = null;
-  /** Number of rows before the last stage that cuts them. */
+  /** The number of rows that entered the last stage, before its LIMIT was applied. */
   private total = 0;
   private hasScores = false;
   private cursor: CursorOptions | null = null;
@@ -171,7 +174,8 @@ class Pipeline implements Prepared<Table> {
       this.grouped?.indexOf(name) ?? this.loaded.findIndex((each) => each.name === name);
     if (column >= 0) return column;
     if (this.grouped !== null) throw unknownProperty(name);
-    // Only distances and the score are no fields, so a longer list has an unknown name.
+    // Besides schema fields, only the vector distances and the score are valid names. If there are
+    // more names than that, one of them must be unknown.
     const others = this.implied.filter((each) => !this.index.definition.fields.has(each));
     if (others.length > searchLimits.searchVectorRangesMax + 1) throw unknownProperty(name);
     this.implied.push(name);
@@ -265,7 +269,7 @@ function* copyRow(
     else row.push(valueIn(yield* key.copy(at, charge), isFolded));
     yield;
   }
-  // The copy has none of the spare capacity that push() leaves.
+  // Copy the array to drop the spare capacity that push() leaves.
   return row.slice();
 }
 

@@ -1,4 +1,4 @@
-/** WITHCURSOR of FT.AGGREGATE, and FT.CURSOR, which continues its reply. */
+/** FT.AGGREGATE's WITHCURSOR option and FT.CURSOR, which return a result page by page. */
 import type { Cursor } from '../index/cursors.js';
 import { noSuchIndex } from '../index/indexes.js';
 import type { SearchIndex } from '../index/search-index.js';

@@ -1,4 +1,4 @@
-/** FT.INFO and FT._LIST. Libraries rebuild a schema from the reply, so it is that of Redis. */
+/** FT.INFO and FT._LIST. Libraries reconstruct the schema from the reply, so it matches Redis's. */
 
 import { MiB } from '../../../limits.js';
 import {
@@ -16,7 +16,7 @@ import type { Steps } from '../steps.js';
 import { defaultStopWords } from '../syntax/words.js';
 import type { Answer, Call, SearchCommand } from './call.js';
 
-/** Maximum time for which FT.INFO waits for the first build, before it shows progress. */
+/** How long FT.INFO waits for an index's first build before it reports progress instead. */
 const buildMsMax = 100;
 
 export const ftList: SearchCommand = {
@@ -46,7 +46,8 @@ export const ftInfo: SearchCommand = {
       yield* named.index.catchUp();
       return describe(call, open().index);
     }
-    // Libraries name new keys by `num_docs`, so a count that is too low overwrites documents.
+    // Wait for the index to catch up. Libraries derive new key names from `num_docs`, so a count
+    // that is too low would make them overwrite documents.
     for (;;) {
       const { isFirstBuild } = named.index;
       const waitMs = isFirstBuild ? buildMsMax : searchLimits.searchTimeoutMs;
@@ -63,8 +64,9 @@ export const ftInfo: SearchCommand = {
 };
 
 /**
- * node-redis 4 reads the reply by position. The fields up to `stopwords_list` have their released
- * positions, and each later one stands where that client looks for its figure.
+ * node-redis 4 reads this reply by position, so the order matters. The fields up to
+ * `stopwords_list` stay where earlier releases had them, and each later field is placed where that
+ * client expects the corresponding statistic.
  */
 function describe({ name, client, parts }: Call, index: SearchIndex): Answer {
   const { keyType, prefixes, fields, stopWords } = index.definition;
@@ -86,7 +88,7 @@ function describe({ name, client, parts }: Call, index: SearchIndex): Answer {
       ? { offset_vectors_sz_mb: doubleOf(0) }
       : { stopwords_list: [...stopWords] }),
     doc_table_size_mb: doubleOf(tableMeter.bytes / MiB),
-    // An index has no copies for sorting, no positions of words, and no garbage.
+    // These are 0 because we don't keep copies for sorting, word positions or garbage.
     sortable_values_size_mb: doubleOf(0),
     key_table_size_mb: doubleOf(index.records.meter.bytes / MiB),
     records_per_doc_avg: doubleOf(count && postings.size / count),

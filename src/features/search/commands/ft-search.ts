@@ -1,4 +1,4 @@
-/** FT.SEARCH: its options, and what it returns of each key. */
+/** FT.SEARCH. Parses its options, and selects what to return from each matching key. */
 import { type Content, type Locator, textOfPiece } from '../documents.js';
 import { AllOf, type Condition } from '../fields/condition.js';
 import { readGeoFilter } from '../fields/geo.js';
@@ -42,7 +42,7 @@ export const ftSearch: SearchCommand = {
 };
 
 class SearchOptions {
-  /** Null stands for the whole key. */
+  /** The fields to return, or null for the whole key. */
   readonly returned: readonly Wanted[] | null = null;
   readonly filters: Condition[] = [];
   readonly hasScores: boolean = false;
@@ -88,7 +88,7 @@ function* planOf(index: SearchIndex, query: Query, options: SearchOptions): Step
   };
 }
 
-/** The query is parsed in a step, so that many long ones do not add up in one iteration. */
+/** Parsing happens inside a step, so that many long queries can't block the event loop together. */
 function* run(
   index: SearchIndex,
   plan: () => Steps<Plan<Content>>,
@@ -121,7 +121,7 @@ function* loaderOf(
   query: Query,
   { returned, sortBy }: SearchOptions,
 ): Steps<Plan<Content>['load']> {
-  // As in Redis, a whole key comes after its distance and the value by which it is sorted.
+  // As in Redis, the distances and the sort value come before the key's own fields.
   const leading = [...query.nears.map(({ alias }) => alias), sortBy].filter(
     (name) => name !== null,
   );
@@ -136,7 +136,7 @@ function* loaderOf(
   return (key, hit, charge) => copy(query, sources, returned === null, key, hit, charge);
 }
 
-/** A number among the sources stands for that distance of the query. */
+/** Copies one hit's content. A numeric source selects a vector distance (`Query.nears`). */
 function* copy(
   query: Query,
   sources: ReadonlyMap<string, Locator | number | 'key'>,

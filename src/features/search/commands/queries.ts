@@ -1,4 +1,4 @@
-/** What FT.SEARCH and FT.AGGREGATE do in the same way. */
+/** Queues and runs a query, which works the same way for FT.SEARCH and FT.AGGREGATE. */
 
 import { checkPath, Locator } from '../documents.js';
 import { noSuchIndex } from '../index/indexes.js';
@@ -11,9 +11,12 @@ import { CommonOptions } from '../syntax/common-options.js';
 import type { Query } from '../syntax/query.js';
 import type { Answer, Call } from './call.js';
 
-/** A command whose arguments were read. */
+/** A query command whose arguments have been parsed. */
 export interface Prepared<Found> {
-  /** Parses the query. An estimate calls it too, so that a waiting search holds no parsed query. */
+  /**
+   * Parses the query and plans the search. The cost estimate calls this separately, so that a
+   * queued search doesn't have to hold a parsed query in memory.
+   */
   plan(): Steps<Plan<unknown>>;
   run(): Steps<Found>;
   answer(found: Found): Answer;
@@ -28,7 +31,8 @@ export async function runQuery<Found>(
   const named = call.open(noSuchIndex(call.name));
   const common = new CommonOptions();
   const prepared = prepare(named.index, new Arguments(call.words), common);
-  // The rights may change while the search waits. Then not even its error is shown.
+  // Permissions may be revoked while the search is queued, so check them again afterwards. A failed
+  // check also replaces any error from the search.
   const found = await parts.indexes
     .run(
       named,
@@ -51,12 +55,12 @@ function* estimate(index: SearchIndex, prepared: Prepared<unknown>): Steps<numbe
   return yield* estimateWork(index, yield* prepared.plan());
 }
 
-/** Returns a distance of a hit as replies have it. */
+/** Returns a hit's `nth` vector distance, with the precision that replies use. */
 export function distanceOf({ nears }: Query, { distances }: Hit<unknown>, nth: number): number {
   return nears[nth]!.field.shown(distances[nth]!);
 }
 
-/** Finds a field of the schema, another field of a hash, or a path. Null if it is none of these. */
+/** Resolves a name to a schema field, another hash field or a JSON path. Returns null otherwise. */
 export function locate({ definition }: SearchIndex, source: string): Locator | null {
   const field = definition.fields.get(source);
   if (field !== undefined) return field.at;

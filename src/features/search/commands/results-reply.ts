@@ -5,7 +5,7 @@ import type { Pieces } from '../documents.js';
 import type { Table } from '../run/table.js';
 import type { Steps } from '../steps.js';
 
-/** The reply leaves out what is null. */
+/** One result. Its null properties are omitted from the reply. */
 export interface Entry {
   readonly key: string | null;
   readonly score: number | null;
@@ -15,15 +15,15 @@ export interface Entry {
 export interface Results {
   readonly total: number;
   readonly count: number;
-  /** All entries have the same parts. */
+  /** Every entry must have the same properties set to null. */
   readonly entryAt: (nth: number) => Entry;
   /** Approximate memory of the entries. */
   readonly bytes: number;
-  /** The id of the cursor for further entries, or 0 if a cursor has ended. */
+  /** The ID of the cursor for the remaining entries, or 0 if the cursor is exhausted. */
   readonly cursor?: number;
 }
 
-/** What a text counts towards the size of a piece, in addition to its bytes. */
+/** The fixed cost of each step in writing the reply, in addition to the bytes that it writes. */
 const TEXT_COST_BYTES = 64;
 
 /** Returns a number with the 12 digits that Redis shows. */
@@ -33,7 +33,7 @@ export function numberText(number: number): string {
   return String(Number.isInteger(number) ? number : Number(number.toPrecision(12)));
 }
 
-/** Returns some rows of a table. The results keep no others in memory. */
+/** Returns a range of a table's rows, without keeping the other rows in memory. */
 export function resultsOf(table: Table, from = 0, to = table.rows.length): Results {
   const { names, total, showsNull } = table;
   const rows = table.rows.slice(from, to);

@@ -1,30 +1,30 @@
-/** What a query asks of a row, and how conditions are combined. */
+/** The Condition interface, which filters a set of rows, and its AND, OR and NOT combinators. */
 import type { KeyReader } from '../documents.js';
 import type { Steps } from '../steps.js';
 import type { Postings } from '../store/postings.js';
 import type { RowSet } from '../store/row-set.js';
 
-/** What conditions read of an index. */
+/** The parts of an index that conditions can read. */
 export interface IndexView {
   readonly rows: { readonly count: number; readonly words: number; readonly postings: Postings };
-  /** Returns null if the key has changed. A later round then judges its row again. */
+  /** Returns null if the key has changed. A later round then reevaluates its row. */
   open(row: number): KeyReader | null;
 }
 
 export interface Estimate {
   /** Approximate upper bound for the number of matches. */
   readonly rows: number;
-  /** The unit is the time for reading one posting. */
+  /** The cost, in units of the time that it takes to read one posting. */
   readonly work: number;
 }
 
-/** The work of reading a small key. */
+/** The estimated cost of reading a small key. */
 export const KEY_WORK = 200;
 
 export interface Condition {
-  /** Returns those of the rows `among` that match, which may be the same set. */
+  /** Returns the rows in `among` that match. The result may be `among` itself. */
   match(index: IndexView, among: RowSet): Steps<RowSet>;
-  /** Predicts match() for this number of rows. It decides only the order of work. */
+  /** Estimates match() on `among` rows. This only affects the order of work, never the result. */
   estimate(index: IndexView, among: number): Steps<Estimate>;
 }
 

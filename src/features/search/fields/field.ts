@@ -1,6 +1,9 @@
 /**
- * One field of one index: its definition, and what the index keeps of it. Each type is a subclass,
- * and has a line in the table of syntax/definition.ts.
+ * The base class of field types. A Field holds the definition and the indexed data of one field in
+ * one index. Each subclass has an entry in the table in syntax/definition.ts.
+ *
+ * All fields of an index share one inverted index (store/postings.ts). To keep them apart, every
+ * term starts with a byte that identifies its field, called a mark.
  */
 
 import { Level } from '../../../levels.js';
@@ -16,9 +19,9 @@ import type { QueryScanner } from '../syntax/query-scanner.js';
 import { lowerCase, type StopWords } from '../syntax/words.js';
 import type { Condition, IndexView } from './condition.js';
 
-/** The first byte of a term has the number of its field, and one further bit. */
+/** A mark is one byte, with seven bits for the field's number and one for the kind of term. */
 export const FIELDS_MAX = 128;
-/** Texts are ordered by this many bytes at their start. */
+/** Only this many leading bytes of a text are compared when sorting. */
 const SORTED_BYTES_MAX = 256;
 
 export type Flag =
@@ -39,7 +42,7 @@ export interface FieldPlace {
   readonly number: number;
   readonly keyType: KeyType;
   readonly stopWords: StopWords;
-  /** Counts all bytes that the field keeps. */
+  /** Accounts for all memory that the field uses. */
   readonly meter: Meter;
 }
 
@@ -50,19 +53,22 @@ export interface SharedTerms {
   words: number;
 }
 
-/** The constructor of a type parses the arguments of FT.CREATE after the name of the type. */
+/** Each subclass's constructor parses the FT.CREATE arguments that follow the type's name. */
 export abstract class Field<Values = unknown> {
   abstract readonly type: string;
   readonly name: string;
   readonly at: Locator;
-  /** The first byte of its terms. Alone, it marks an empty text, or several numbers. */
+  /**
+   * The prefix of this field's terms. As a term by itself, it flags rows that have an empty text,
+   * or more than one number or position.
+   */
   readonly mark: string;
-  /** The first byte of the stems of its words. Alone, it marks a missing value. */
+  /** The prefix of this field's word stems. As a term by itself, it flags a missing value. */
   readonly secondMark: string;
   flags: readonly Flag[] = [];
-  /** The level that all members need before an index may have this field. */
+  /** The cluster level that is required before an index can use this field. */
   level = Level.searchIndexes;
-  /** A number is sorted by what the index keeps, and a text by what its key holds. */
+  /** Numbers are sorted by their indexed values, whereas texts have to be read from the keys. */
   readonly sortsAs: 'text' | 'number' | null = 'text';
 
   constructor(readonly place: FieldPlace) {
@@ -72,16 +78,18 @@ export abstract class Field<Values = unknown> {
     this.secondMark = String.fromCharCode(FIELDS_MAX + place.number);
   }
 
-  /** Returns null if the values do not suit the field. They are valid until the next call. */
+  /**
+   * Reads the field's values, which are valid until the next call. Returns null if they're invalid.
+   */
   abstract read(key: KeyReader): Values | null;
 
-  /** Replaces the values of a row, which has no terms. Long work is returned as steps. */
+  /** Stores a row's values. Its old terms are already removed. Slow types return steps to run. */
   abstract add(row: number, values: Values, terms: SharedTerms): Steps | undefined;
 
-  /** Removes a row, whose number the last one gets. Its terms are removed already. */
+  /** Removes a row by moving the last row into its place. Its terms are already removed. */
   remove(_row: number, _last: number): void {}
 
-  /** Parses what follows `@name` in a query. Returns null unless that has the form of this type. */
+  /** Parses what follows `@name` in a query. Returns null if it isn't this type's syntax. */
   parse(_scanner: QueryScanner): Condition | null {
     return null;
   }
@@ -108,7 +116,10 @@ export abstract class Field<Values = unknown> {
     return this.flags.includes(flag);
   }
 
-  /** `allowed` is in the order of FT.INFO. Each of the `options` reads its own value. */
+  /**
+   * Parses the field's flags. `allowed` lists them in the order that FT.INFO reports them.
+   * `options` maps each keyword that takes a value to a function that reads the value.
+   */
   protected readFlags(
     args: Arguments,
     allowed: readonly Flag[],
@@ -122,7 +133,7 @@ export abstract class Field<Values = unknown> {
       else if (allowed.includes(name as Flag)) given.add(name);
       else throw unsupported(`${name} for the type ${this.type}`);
     }
-    // Redis sorts these as they are, and reports that.
+    // Redis sorts these fields without normalizing them, and reports that with the UNF flag.
     const isUnchanged =
       this.sortsAs === 'number' || this.place.keyType === 'JSON' || given.has('CASESENSITIVE');
     if (given.has('SORTABLE') && isUnchanged) given.add('UNF');

@@ -1,4 +1,7 @@
-/** GEO: positions such as `13.4,52.5`, within a radius as in `@place:[13 52 50 km]`. */
+/**
+ * The GEO field type. It stores positions such as `13.4,52.5`, and answers radius queries such as
+ * `@place:[13 52 50 km]` by narrowing down the latitude and then checking the exact distance.
+ */
 
 import { Level } from '../../../levels.js';
 import {
@@ -20,7 +23,7 @@ import { Field, type FieldPlace, type SharedTerms } from './field.js';
 import { Range } from './range.js';
 
 const POSITION_BYTES_MAX = 128;
-/** Covers the rounding of a distance, in degrees. */
+/** A margin for rounding errors in distances, in degrees. */
 const TOLERANCE = 1e-6;
 
 export class GeoField extends Field<readonly Position[]> {
@@ -72,7 +75,8 @@ export class GeoField extends Field<readonly Position[]> {
     const { latitudes, longitudes } = this;
     const angle = angleOf(metres) + TOLERANCE;
     const [low, high] = [center.latitude - angle, center.latitude + angle];
-    // Rounding can make the distance to the opposite point NaN, so the whole earth is no circle.
+    // Rounding can make the distance to the antipode NaN, so skip the distance check if the radius
+    // covers the whole earth.
     const fits = (at: Position) =>
       at.latitude >= low &&
       at.latitude <= high &&

@@ -1,4 +1,4 @@
-/** NUMERIC: ranges and comparisons, as in `@price:[10 (20]` and `@price>=10`. */
+/** The NUMERIC field type, for ranges and comparisons like `@price:[10 (20]` and `@price>=10`. */
 import type { KeyReader } from '../documents.js';
 import { SortedNumbers } from '../store/sorted-numbers.js';
 import { type Arguments, parseNumber } from '../syntax/arguments.js';

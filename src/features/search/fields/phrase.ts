@@ -1,4 +1,7 @@
-/** Words that follow each other. The index has no positions of words, so this reads the keys. */
+/**
+ * Matches a phrase, which is a sequence of consecutive words. The index doesn't store word
+ * positions, so we read each candidate key and run Knuth-Morris-Pratt (KMP) over its words.
+ */
 import type { Locator } from '../documents.js';
 import type { Steps } from '../steps.js';
 import { RowSet } from '../store/row-set.js';
@@ -8,17 +11,17 @@ import { type Condition, type Estimate, type IndexView, KEY_WORK } from './condi
 
 /** A step ends when it has read about this much. */
 const STEP_BYTES = 16 * 1024;
-/** What a field or a compared word counts in that. */
+/** The fixed cost of a field or a compared word, which counts toward STEP_BYTES. */
 const ITEM_BYTES = 64;
 
 export class Phrase implements Condition {
-  /** For each number of matched words, how many of them still match after a wrong word. */
+  /** The KMP failure function: given n matched words, how many still match after a mismatch. */
   private readonly fallbacks = [0, 0];
-  /** Number of words of the phrase that were read last in the present text. */
+  /** How many words of the phrase match at the current position in the text. */
   private matched = 0;
   private leftBytes = STEP_BYTES;
 
-  /** The `skipped` words may stand between those of the phrase. */
+  /** The `skipped` stop words are ignored when they appear between the words of the phrase. */
   constructor(
     private readonly places: readonly Locator[],
     private readonly words: readonly string[],
@@ -84,7 +87,7 @@ export class Phrase implements Condition {
     return true;
   }
 
-  /** Returns the number of matched words after one more (Knuth, Morris and Pratt). */
+  /** Advances KMP by one word, and returns the new number of matched words. */
   private after(matched: number, word: string): number {
     let count = matched;
     while (count > 0 && this.words[count] !== word) count = this.fallbacks[count]!;

@@ -1,6 +1,7 @@
 /**
- * The condition that numbers and positions share. A column has the first value of each row. Rows
- * with more values have a term that says so, and are read from their keys.
+ * The range condition behind NUMERIC and GEO queries. A sorted column holds the first value of each
+ * row. Rows with several values are flagged by a special term, and are checked by reading their
+ * keys.
  */
 import type { KeyReader } from '../documents.js';
 import type { Steps } from '../steps.js';
@@ -10,7 +11,7 @@ import { type Condition, type Estimate, type IndexView, KEY_WORK } from './condi
 import { Terms } from './terms.js';
 
 export interface RangeTest {
-  /** The first value can only fit if its number in the column is within these bounds. */
+  /** A prefilter: a row's first value can only match if its column value is in [low, high]. */
   readonly low: number;
   readonly high: number;
   fitsFirst(row: number): boolean;

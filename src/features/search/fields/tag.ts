@@ -1,4 +1,4 @@
-/** TAG: whole values, as in `@kind:{shoes | coats}`. */
+/** The TAG field type, which matches whole values, as in `@kind:{shoes | coats}`. */
 import type { KeyReader } from '../documents.js';
 import { endsBatch, type Steps } from '../steps.js';
 import { type Arguments, badArgument } from '../syntax/arguments.js';
@@ -13,7 +13,7 @@ const unquotedTag = /(\*?)((?:\\.|[^\\|{}*])+)(\*?)/sy;
 
 export class TagField extends Field<readonly string[]> {
   readonly type = 'TAG';
-  /** Empty if a value is one tag. */
+  /** Splits a value into tags. If it is empty, the whole value is one tag. */
   private separator = this.place.keyType === 'HASH' ? ',' : '';
 
   constructor(place: FieldPlace, args: Arguments) {
@@ -87,6 +87,6 @@ export class TagField extends Field<readonly string[]> {
 
 function textOf(scanner: QueryScanner, given: string): string {
   if (given.startsWith('$')) return literalOf(scanner.resolved(given));
-  // Some programs escape all bytes but ASCII letters and digits.
+  // Some clients escape every byte except ASCII letters and digits.
   return given.replace(/\\([^a-zA-Z\d])/g, '$1');
 }

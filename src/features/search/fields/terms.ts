@@ -1,4 +1,7 @@
-/** The conditions that the postings answer. Their time depends on the rows that are asked about. */
+/**
+ * Conditions that the inverted index can answer: exact terms, prefixes and suffixes. Each one
+ * either reads the terms' postings or the candidate rows' terms, whichever is cheaper.
+ */
 import { unsupported } from '../search-error.js';
 import { BATCH, endsBatch, type Steps } from '../steps.js';
 import { NO_TERM } from '../store/dictionary.js';
@@ -16,7 +19,7 @@ export function countPostings({ rows }: IndexView, terms: Iterable<number>): num
   return count;
 }
 
-/** A row has one of these terms. */
+/** Matches rows that contain any of these terms. */
 export class Terms implements Condition {
   constructor(private readonly texts: readonly string[]) {}
 
@@ -54,7 +57,7 @@ export class Terms implements Condition {
   }
 }
 
-/** A row has a term that begins and ends in this way. */
+/** Matches rows that contain a term with the given prefix and suffix. */
 class Affix implements Condition {
   constructor(
     private readonly begin: string,
@@ -80,7 +83,10 @@ class Affix implements Condition {
   }
 }
 
-/** The match has the stars before and after the text. Returns null if there is none. */
+/**
+ * Returns the condition for `text*` or `*text`, or null if there is no star. Groups 1 and 3 of the
+ * regular expression match are the stars before and after the text.
+ */
 export function affixOf(
   fields: readonly { readonly mark: string }[],
   text: string,

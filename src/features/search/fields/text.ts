@@ -1,4 +1,7 @@
-/** TEXT: words and their stems. A query may name several such fields at once, or none. */
+/**
+ * The TEXT field type, which indexes words and their stems. A query can search specific text
+ * fields, or all of them by default.
+ */
 import { doubleOf } from '../../../resp/reply-fields.js';
 import type { KeyReader } from '../documents.js';
 import type { Steps } from '../steps.js';
@@ -52,7 +55,7 @@ export class TextField extends Field<readonly string[]> {
   }
 }
 
-/** Makes the conditions for words in some fields. */
+/** Builds the conditions for a query's words, within a given set of text fields. */
 export class TextScope {
   constructor(
     private readonly scanner: QueryScanner,
@@ -65,7 +68,10 @@ export class TextScope {
     return new TextScope(this.scanner, this.stopWords, fields);
   }
 
-  /** The match has a word or a parameter, and its stars. Returns null for a bare stop word. */
+  /**
+   * Handles an unquoted word or parameter, whose match groups are the leading star, the word and
+   * the trailing star. Returns null for a plain stop word, which the query ignores.
+   */
   unquoted(found: RegExpExecArray): Condition | null {
     const { scanner, fields } = this;
     const word = lowerCase(scanner.resolved(found[2]!));
@@ -76,7 +82,11 @@ export class TextScope {
     return affix;
   }
 
-  /** The index has no stop words, so they are looked for in the keys that the other words find. */
+  /**
+   * Handles a quoted text. Double quotes mean an exact phrase, whereas single quotes only require
+   * all of the words. Stop words aren't indexed, so we look for them in the keys that the other
+   * words match.
+   */
   quoted([, phrase, loose]: RegExpExecArray): Condition {
     const { scanner, fields, stopWords } = this;
     const text = phrase ?? loose!;

@@ -1,4 +1,7 @@
-/** VECTOR. A search for near vectors yields distances, so it is no condition: see run/. */
+/**
+ * The VECTOR field type. A similarity search produces distances as well as matches, so it isn't a
+ * Condition, and is implemented in run/neighbours.ts.
+ */
 
 import { Level } from '../../../levels.js';
 import { checkPath, type KeyReader } from '../documents.js';
@@ -9,7 +12,9 @@ import { type Arguments, badArgument } from '../syntax/arguments.js';
 import { Field, type FieldPlace } from './field.js';
 
 const DIMENSIONS_MAX = 32_768;
-/** These tune a graph or its memory. An exact scan has no use for them. */
+/**
+ * Options that tune a graph index or its memory. We accept them, but our exact scan ignores them.
+ */
 const tunings = ['M', 'EF_CONSTRUCTION', 'EF_RUNTIME', 'EPSILON', 'INITIAL_CAP', 'BLOCK_SIZE'];
 
 export class VectorField extends Field<Vector | 'none'> {
@@ -38,7 +43,7 @@ export class VectorField extends Field<Vector | 'none'> {
         const name = args.choice('the vector attribute', tunings);
         this.tuning.set(name, args.number(name));
       }
-      // An older member refuses a newer type also if a second TYPE replaces it.
+      // Check every TYPE, because older nodes reject a new type even if a later TYPE overrides it.
       if (type !== null && type !== 'FLOAT32') this.level = Level.extendedSearchFields;
     }
     if (type === null || metric === null || dimensions < 1 || dimensions > DIMENSIONS_MAX) {
@@ -79,7 +84,7 @@ export class VectorField extends Field<Vector | 'none'> {
     this.vectors.replaceRow(row, last);
   }
 
-  /** Returns the vector in a parameter of a query. */
+  /** Decodes the vector in a query parameter. */
   vectorOf(text: string): Vector {
     const buffer = new VectorBuffer(this.buffer.type, this.buffer.numbers.length);
     if (buffer.decode(Buffer.from(text, 'latin1'))) return buffer.numbers;

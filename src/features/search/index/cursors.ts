@@ -1,4 +1,4 @@
-/** The results of FT.AGGREGATE that clients read in parts. They exist only at this node. */
+/** Holds FT.AGGREGATE results that clients read page by page. Cursors are local to this node. */
 import type { Clock, Random } from '../../../ports.js';
 import type { Table } from '../run/table.js';
 import { SearchError } from '../search-error.js';
@@ -9,12 +9,12 @@ export interface Cursor {
   readonly user: { readonly name: string; readonly deleted: boolean };
   readonly table: Table;
   readonly idleMsMax: number;
-  /** The next row, and the number of rows in a reply. */
+  /** The index of the next row to return. `count` is the number of rows per reply. */
   at: number;
   count: number;
 }
 
-/** What a cursor counts in addition to its rows. This also bounds the number of cursors. */
+/** The fixed memory charge per cursor, which also limits the number of cursors. */
 const CURSOR_OVERHEAD_BYTES = 8 * 1024;
 
 const bytesOf = ({ table }: Cursor) => table.bytes + CURSOR_OVERHEAD_BYTES;
@@ -33,7 +33,7 @@ export class Cursors {
     return this.byId.size;
   }
 
-  /** Returns its id. That is random, so that it means nothing to another node or process. */
+  /** Returns the cursor's ID, which is random so that it isn't valid on another node or process. */
   add(cursor: Cursor): number {
     const most = Math.floor(this.bytesMax());
     if (bytesOf(cursor) > most) {
@@ -51,7 +51,7 @@ export class Cursors {
     return id;
   }
 
-  /** Returns the cursor and renews its time. Returns null unless it has this index and user. */
+  /** Returns a cursor and resets its idle timer, or null unless the index and the user match. */
   use(id: number, index: SearchIndex, user: Cursor['user']): Cursor | null {
     const open = this.byId.get(id);
     if (open?.cursor.index !== index) return null;

@@ -1,7 +1,9 @@
 /**
- * The indexes of one node. It follows their definitions, tells them of changed keys, and gives them
- * a few milliseconds of each iteration of the event loop. Without an index it listens to nothing.
- * Writes, searches and turns take no time for the indexes that they do not concern.
+ * Manages all of a node's indexes. It creates and drops them as their definitions change, notifies
+ * them of changed keys, and gives them a few milliseconds per event loop iteration.
+ *
+ * If there are no indexes, it doesn't listen to the keyspace at all. Otherwise, the cost of a
+ * write, a search or a time slice doesn't grow with the number of unrelated indexes.
  */
 import { internalError } from '../../../server/faults.js';
 import type { Server } from '../../../server/server.js';
@@ -29,20 +31,20 @@ export interface NamedIndex {
   readonly queue: TaskQueue;
 }
 
-/** The command for which an index works. */
+/** The command that requested some work. `bytes` is the size of its arguments. */
 export interface Caller {
   readonly client: Task['client'];
   readonly bytes: number;
 }
 
-/** Approximate memory of a search that waits, in addition to its command. */
+/** The approximate memory use of a queued search, in addition to its command. */
 const WAITING_OVERHEAD_BYTES = 8 * 1024;
 
 export const noSuchIndex = (name: string) => `${shown(name)}: no such index`;
 
 export class Indexes implements KeyListener {
   readonly cursors: Cursors;
-  /** Number of searches that have ended with an error because their time was over. */
+  /** The number of searches that have timed out. */
   timeouts = 0;
   /** Time that this node has spent on indexing and searching. */
   workedMs = 0;
@@ -53,9 +55,12 @@ export class Indexes implements KeyListener {
   private readonly meter = new Meter();
   private readonly byName = new Map<string, NamedIndex>();
   private readonly byPrefix = new PrefixTree<NamedIndex>();
-  /** The indexes that are behind their keys or have searches, in the order of their turns. */
+  /** Indexes that have changes to process or queued searches, in round-robin order. */
   private readonly busy = new Set<NamedIndex>();
-  /** Those of them that have searches. They begin every second turn, however many are built. */
+  /**
+   * The busy indexes that have searches. These go first in every other time slice, so that index
+   * builds can't starve them.
+   */
   private readonly searched = new Set<NamedIndex>();
   private readonly lanes = [this.busy, this.searched];
 
@@ -93,7 +98,7 @@ export class Indexes implements KeyListener {
     return this.byName.get(name) ?? null;
   }
 
-  /** Runs the steps when it is their turn. Meanwhile the rows change only if they ask for it. */
+  /** Queues the steps. While they run, the index's rows only change if the steps call catchUp(). */
   run<Result>(
     named: NamedIndex,
     caller: Caller,
@@ -140,7 +145,7 @@ export class Indexes implements KeyListener {
     this.reserveMemory();
   }
 
-  /** From now on the indexes work only for the searches that clients still send. */
+  /** Stops background indexing, except while connected clients are waiting for searches. */
   stop(): void {
     this.isStopped = true;
   }
@@ -157,7 +162,7 @@ export class Indexes implements KeyListener {
     });
   }
 
-  /** The walk begins after the entry, so it also finds what an undone flush has brought back. */
+  /** The full scan starts after the entry, so it also finds keys that an undone flush restored. */
   flushed(database = 0): void {
     if (database !== 0) return;
     for (const named of this.byName.values()) {
@@ -168,7 +173,7 @@ export class Indexes implements KeyListener {
 
   settled(): void {}
 
-  /** The bounds for the whole node. Searches and cursors together stay within their sum. */
+  /** The node-wide memory limits. Searches and cursors together stay within the sum of the two. */
   private get bytesMax() {
     const { searchWaitingBytesMax: waiting, searchCopiedBytesMax: copied } = searchLimits;
     const share = this.parts.live.searchesShare;
@@ -179,7 +184,7 @@ export class Indexes implements KeyListener {
     return sumOf(this.searched, ({ queue }) => queue.bytes);
   }
 
-  /** Each index has a share, so that a slow one does not lock out the others. */
+  /** Each index has its own extra allowance, so that a slow one can't lock out the others. */
   private mayWait({ queue }: NamedIndex, bytes: number): boolean {
     const most = this.bytesMax.waiting;
     const isInShare = queue.bytes + bytes <= most / searchLimits.searchWaitingShares;
@@ -239,7 +244,7 @@ export class Indexes implements KeyListener {
     this.parts.clock.nextIteration(work);
   }
 
-  /** Leaves out one iteration, so that the first turn does not lengthen the pause of an entry. */
+  /** Skips one iteration, so that indexing doesn't add to the pause that a log entry has caused. */
   private readonly workLater = (): void => this.parts.clock.nextIteration(this.work);
 
   private readonly work = (): void => {
@@ -275,7 +280,7 @@ export class Indexes implements KeyListener {
     this.reserveMemory();
   };
 
-  /** Ends the search that has copied most, if all searches and cursors together have too much. */
+  /** Aborts the search that has copied the most, if searches and cursors use too much memory. */
   private boundCopies(): void {
     const copied = sumOf(this.searched, ({ index }) => index.copiedBytes);
     if (copied === 0) return;
@@ -287,7 +292,7 @@ export class Indexes implements KeyListener {
     largest.queue.endRunning('TRYAGAIN too many large searches run at this node');
   }
 
-  /** An index is derived from the keys, so a bug in it need not end the node. */
+  /** Rebuilds an index that has thrown. It is derived data, so a bug needn't crash the node. */
   private rebuild(broken: NamedIndex, error: unknown): void {
     this.parts.faults.reportPeriodic('a search index', error);
     this.drop(broken, `ERR ${internalError}`);

@@ -1,4 +1,7 @@
-/** Finds the items whose prefixes a key has. The time does not depend on other prefixes. */
+/**
+ * A radix tree that maps key prefixes to indexes. A lookup finds every prefix of a given key, in
+ * time that doesn't depend on how many other prefixes there are.
+ */
 
 export class PrefixTree<Item> {
   private items: Item[] = [];

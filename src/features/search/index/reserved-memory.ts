@@ -1,14 +1,15 @@
 /**
- * Makes the indexes count towards maxmemory. The leader logs what they take, and all nodes leave
- * that much less to the keys. So eviction still depends on the log alone.
+ * Makes indexes count toward maxmemory. Each node builds its own indexes, but eviction must be the
+ * same everywhere. So the leader writes its indexes' size to the log, and every node subtracts that
+ * from the memory available to keys.
  */
 import type { Group, MemoryReport, SharedSettings } from '../../../group/group.js';
 import { indexBytesSetting } from '../../../statemachine/api/entries.js';
 import { searchLimits } from '../limits.js';
 
-/** A change by less than this share of maxmemory is not logged. */
+/** Changes smaller than this fraction of maxmemory aren't logged. */
 const ignoredShare = 1 / 200;
-/** Building may exceed maxmemory by this share, which is what causes the evictions. */
+/** A build may exceed maxmemory by this fraction. The excess is what triggers evictions. */
 const excessShare = 1 / 8;
 
 export class ReservedMemory {
@@ -20,7 +21,9 @@ export class ReservedMemory {
     private readonly memory: Pick<MemoryReport, 'usedBytesMax'>,
   ) {}
 
-  /** Without this limit, a new index could end all nodes of a cluster that evicts no keys. */
+  /**
+   * Without this limit, a new index could exhaust every node's memory if no keys can be evicted.
+   */
   allowsBuilding(bytes: number): boolean {
     const limit = this.memory.usedBytesMax;
     const free = Math.max(0, limit - this.group.keyspace().usedBytes);
@@ -28,20 +31,21 @@ export class ReservedMemory {
     return limit === 0 || bytes <= free + excess;
   }
 
-  /** While `isBuilding`, the indexes will take more than they do now. */
+  /** Logs the indexes' size if it has changed. While `isBuilding`, the size is never lowered. */
   update(bytes: number, isBuilding: boolean): void {
     const { group, settings } = this;
     if (!group.isLeader || this.isLogging) return;
     const logged = Number(settings.clusterSetting(indexBytesSetting));
     const limit = this.memory.usedBytesMax;
-    // Above the limit, keys and indexes shrink together. With all bytes reserved, an index that is
-    // larger than its keys would cause far too many evictions.
+    // Over the limit, reserve only the indexes' proportional share, because they shrink as keys are
+    // evicted. Reserving their full size would evict far too much if an index is larger than its
+    // keys.
     const total = bytes + group.keyspace().usedBytes;
     const wanted = Math.ceil(total > limit ? (bytes * limit) / total : bytes);
     if (wanted === logged || (isBuilding && wanted < logged)) return;
     if (wanted > 0 && Math.abs(wanted - logged) < limit * ignoredShare) return;
     this.isLogging = true;
-    // If the change is refused, the next call finds the same difference.
+    // If the change is refused, the next call tries again.
     void settings.changeSettings([[indexBytesSetting, String(wanted || '')]]).then(() => {
       this.isLogging = false;
     });

@@ -1,6 +1,7 @@
 /**
- * What an index knows of its keys. Each key has a row. The last row takes the place of a removed
- * one, so that rows have no gaps. Nothing here may be read while the steps of a change run.
+ * The contents of an index, stored as columns with one row per key. Removing a row moves the last
+ * row into its place, so there are no gaps. Nothing here may be read while write() or remove() is
+ * in progress.
  */
 import type { KeyReader } from '../documents.js';
 import type { Field } from '../fields/field.js';
@@ -9,7 +10,7 @@ import { Deadlines } from '../store/deadlines.js';
 import { Integers, Meter } from '../store/pages.js';
 import { Postings } from '../store/postings.js';
 
-/** What was read of a key. It is valid until the next key is read. */
+/** The field values of one key. They are valid until the next key is read. */
 export interface Values {
   readonly byField: readonly unknown[];
   /** The fields with INDEXMISSING that the key does not have. */
@@ -20,7 +21,7 @@ export class Rows {
   count = 0;
   /** Number of words in all rows. */
   words = 0;
-  /** Counts the four columns that every index has. */
+  /** Accounts for the memory of the four columns that every index has. */
   readonly tableMeter: Meter;
   readonly records: Integers;
   readonly versions: Integers;
@@ -43,7 +44,7 @@ export class Rows {
     this.mayBeMissing = fields.filter((field) => field.has('INDEXMISSING'));
   }
 
-  /** Returns null if a value does not suit its field. As in Redis, the key is then left out. */
+  /** Returns null if a value is invalid for its field. As in Redis, the key then isn't indexed. */
   read(key: KeyReader): Values | null {
     const byField: unknown[] = [];
     for (const field of this.fields) {

@@ -1,6 +1,10 @@
 /**
- * Keeps the rows of one index equal to the keys. A write only marks its record, and a later step
- * reads what the record holds then. So eviction, renaming and undone scripts need no code here.
+ * Keeps one index's rows in sync with the keyspace. A write only marks its record as dirty, and a
+ * later step indexes whatever the record holds by then. So eviction, renaming and rolled-back
+ * scripts need no special handling.
+ *
+ * When keys may have changed without being marked, a full scan (a "walk") compares every record
+ * with its row. The same walk builds a new index.
  */
 import { equalBytes } from '../../../statemachine/api/bytes.js';
 import type { StreamedView } from '../../../statemachine/api/keys.js';
@@ -14,7 +18,7 @@ import type { Definition } from '../syntax/definition.js';
 import { Rows } from './rows.js';
 import { definitionOf } from './stored-definitions.js';
 
-/** Approximate heap of an index, and of each field, prefix and 256 bytes of its definition. */
+/** Approximate heap use per index, and per field, prefix and 256 bytes of its definition. */
 const [INDEX_HEAP_BYTES, PART_HEAP_BYTES] = [12 * 1024, 768];
 
 export class SearchIndex {
@@ -22,25 +26,25 @@ export class SearchIndex {
   readonly records: RecordTable;
   readonly rows: Rows;
   isDropped = false;
-  /** True during the walk that follows FT.CREATE, unless this process has only replayed that. */
+  /** True during the initial walk after FT.CREATE, but not if FT.CREATE was replayed at startup. */
   isFirstBuild = false;
-  /** Number of keys that are left out because of a wrong value. */
+  /** The number of keys that aren't indexed because of an invalid value. */
   failures = 0;
-  /** Number of walks that have begun. A search that sees another number begins again. */
+  /** Counts the walks that have started. A search restarts if this changes while it runs. */
   walks = 0;
-  /** Collects the rows that change, for the search that runs. */
+  /** Collects the changed rows while the running search waits for the index to catch up. */
   changed: RowSet | null = null;
-  /** Size of what the search that runs has copied from keys. */
+  /** The number of bytes that the running search has copied from keys. */
   copiedBytes = 0;
   /** The next record of the walk, or null if there is no walk. */
   private walkAt: number | null = 0;
   /** While this is false, a walk adds no rows. It still removes some, which may free the memory. */
   private hasMemory = true;
-  /** The first record that the walk has skipped for that reason, or null. */
+  /** The first record that the walk skipped for lack of memory, or null. */
   private skippedAt: number | null = null;
-  /** True if the walk has returned to that record, and waits there. */
+  /** True if the walk has gone back to `skippedAt`, and is waiting for memory. */
   lacksMemory = false;
-  /** The change in progress. It always runs to its end, also if the search that began it ends. */
+  /** The update in progress. It always runs to completion, even if its search is aborted. */
   private change: Steps | null = null;
   private wallAheadMs: number;
   private readonly prefixes: readonly Uint8Array[];
@@ -84,7 +88,7 @@ export class SearchIndex {
     return this.lacksMemory && this.change === null && this.records.markedCount === 0;
   }
 
-  /** True if the rows say exactly what a read of all keys would find now. */
+  /** True if the rows reflect exactly what reading all keys would find right now. */
   get isCurrent(): boolean {
     const { nowMs, wallAheadMs } = this.keyspace();
     const hasSameTime = nowMs < this.rows.deadlines.earliestMs && wallAheadMs === this.wallAheadMs;
@@ -102,7 +106,7 @@ export class SearchIndex {
     return false;
   }
 
-  /** Compares all records with their rows. Call it when keys have changed without a report. */
+  /** Starts a full scan. Call it when keys may have changed without being marked. */
   beginWalk(): void {
     this.walkAt = 0;
     this.skippedAt = null;
@@ -122,7 +126,7 @@ export class SearchIndex {
     if (this.change?.next().done) this.change = null;
   }
 
-  /** There is no pause between the moment at which the index is current and the return. */
+  /** Runs until the index is current. It doesn't yield after that, so the caller can rely on it. */
   *catchUp(): Steps {
     while (!this.isCurrent) {
       this.step();
@@ -130,7 +134,10 @@ export class SearchIndex {
     }
   }
 
-  /** Returns false if the key has changed. Then its row will change too, or a walk has begun. */
+  /**
+   * Returns false if the row's key has changed or expired, or if a walk is in progress. The row
+   * will then be updated later.
+   */
   isReadable(row: number): boolean {
     const record = this.rows.records.get(row);
     if (this.isWalking || this.records.isMarked(record)) return false;
@@ -188,7 +195,7 @@ export class SearchIndex {
     );
   }
 
-  /** Reads the key in its first step, so the key may change during the others. */
+  /** Reindexes a record. It reads the key before its first yield, so the key may change after. */
   private *refresh(record: number): Steps {
     const { records, rows } = this;
     const keyspace = this.keyspace();
@@ -219,7 +226,10 @@ export class SearchIndex {
   }
 }
 
-/** An expired field hides the next deadline until it is removed, so its key stays due. */
+/**
+ * Returns when a row must next be rechecked. An expired field hides the following deadline until it
+ * is removed, so in that case the row is due again in the next millisecond.
+ */
 function dueMsOf(keyspace: StreamedView, record: number, key: KeyReader): number {
   const dueMs = Math.min(keyspace.dueMs(record) || NEVER, key.fieldDueMs || NEVER);
   return Math.max(dueMs, keyspace.nowMs + 1);

@@ -1,4 +1,7 @@
-/** A definition is a shared setting with the arguments of FT.CREATE, so backups have it too. */
+/**
+ * Serializes an index definition as its percent-encoded FT.CREATE arguments. The result is stored
+ * in a shared setting, so backups include it.
+ */
 import type { Meter } from '../store/pages.js';
 import { type Definition, parseDefinition } from '../syntax/definition.js';
 

@@ -1,7 +1,8 @@
 /**
- * The searches of one index. They take turns, because the rows must not change during a scan. When
- * they pile up, the next is the one that has waited longest in proportion to its estimated work. So
- * cheap ones pass slow ones, and a slow one still gets its turn.
+ * Schedules one index's searches. They run one at a time, because rows must not change during a
+ * scan. When a backlog builds up, we use highest-response-ratio-next scheduling: the next search is
+ * the one that has waited longest relative to its estimated cost. So cheap searches overtake slow
+ * ones, but slow ones don't starve.
  */
 import type { Clock } from '../../../ports.js';
 import { searchLimits } from '../limits.js';
@@ -11,7 +12,9 @@ import type { SearchIndex } from './search-index.js';
 
 export interface Work<Result> {
   readonly steps: Steps<Result>;
-  /** Predicts the work of the steps, as fields/condition.ts does. Without it they are cheap. */
+  /**
+   * Estimates the cost, in the unit of fields/condition.ts. If omitted, the work counts as cheap.
+   */
   readonly estimate?: Steps<number> | undefined;
 }
 
@@ -19,7 +22,7 @@ export interface Task extends Work<unknown> {
   readonly sinceMs: number;
   /** The result of the estimate, or null before that is known. */
   work: number | null;
-  /** The monotonic time at which it ends with an error. */
+  /** The monotonic time at which the task times out. */
   readonly untilMs: number;
   /** Approximate memory of its command. */
   readonly bytes: number;
@@ -28,7 +31,7 @@ export interface Task extends Work<unknown> {
   reject(error: unknown): void;
 }
 
-/** The work of a search that finds nothing. */
+/** The base cost of a search, even one that finds nothing. */
 const LEAST_WORK = 5000;
 
 export class TaskQueue {
@@ -37,7 +40,10 @@ export class TaskQueue {
   private tasks: Task[] = [];
   /** The task whose steps or whose estimate have begun. */
   private running: Task | null = null;
-  /** While estimates run, the time up to which tasks take part in the choice. Otherwise null. */
+  /**
+   * When we started estimating costs, or null if we aren't. Tasks that arrive later are left out of
+   * this choice, so that new arrivals can't delay it forever.
+   */
   private choosingMs: number | null = null;
 
   constructor(
@@ -82,11 +88,12 @@ export class TaskQueue {
     this.index.copiedBytes = 0;
   }
 
-  /** Ends the tasks whose time is over, or whose client has gone. */
+  /** Fails the tasks that have timed out, or whose client has disconnected. */
   endLate(nowMs: number): void {
     this.end(({ client }) => client.closed, 'ERR the client has gone');
     this.end(({ untilMs }) => nowMs >= untilMs, this.whyLate, TimeIsOver);
-    // A client that has closed only its own side may still read, as `printf ... | nc` does.
+    // A half-closed client may still be reading, as with `printf ... | nc`. So we only drop its
+    // search if others are waiting.
     if (this.tasks.length < 2) return;
     this.end(
       ({ client, sinceMs }) => client.hasLeft && nowMs - sinceMs >= searchLimits.searchAbandonedMs,

@@ -1,4 +1,9 @@
-/** Finds the rows whose vectors may be near enough, and reads their exact distances. */
+/**
+ * Exact vector search (KNN and VECTOR_RANGE) by filter and refine. A scan of the quantized vectors
+ * (store/vectors.ts) gives lower and upper bounds for each row's distance, which rules out most
+ * rows. We then compute exact distances for the remaining candidates from the vectors in their
+ * keys.
+ */
 import type { SearchIndex } from '../index/search-index.js';
 import { endsBatch, type Steps } from '../steps.js';
 import { RowSet } from '../store/row-set.js';
@@ -6,21 +11,21 @@ import { type BoundsReceiver, distance, type Probe, type Vectors } from '../stor
 import type { Nearness } from '../syntax/query.js';
 
 const PAGES_PER_STEP = 32;
-/** Further candidates are read from their keys, also if the final radius would exclude them. */
+/** The most candidates to recheck against the final radius. Any others are read from their keys. */
 const DOUBTFUL_MAX = 200_000;
 
 export class Neighbours implements BoundsReceiver {
-  /** Rows that are further away are left out. The first scan of KNN lowers it. */
+  /** Rows further away than this are excluded. For KNN, it shrinks during the first scan. */
   radius: number;
   private readonly vectors: Vectors;
   private readonly probe: Probe;
-  /** The lowest upper bounds, as a heap with the highest of them first. Null if not needed. */
+  /** A max-heap of the `count` smallest upper bounds, or null if the radius is fixed. */
   private heap: Float64Array | null;
   private found = new RowSet(0);
-  /** Rows and their lower bounds, in turns, which a smaller radius may still exclude. */
+  /** Alternating rows and lower bounds, for candidates that a smaller radius may still exclude. */
   private doubtful: number[] = [];
 
-  /** At least `count` rows stay within the radius, unless that is null. */
+  /** If `count` isn't null, the radius shrinks, but always includes at least that many rows. */
   constructor(
     private readonly index: SearchIndex,
     private readonly near: Nearness,

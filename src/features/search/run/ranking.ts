@@ -1,6 +1,7 @@
 /**
- * Keeps the best matches of a search. It always has exactly those that come before its bar, so it
- * stays right when matches are removed and added, as long as enough are left.
+ * Keeps the top k matches of a search while keys change. `bar` is the best match that has been
+ * discarded, and we always hold exactly the matches that rank before it. So the ranking stays
+ * correct when matches are removed and added, as long as enough remain.
  */
 import { searchLimits } from '../limits.js';
 import { SearchError } from '../search-error.js';
@@ -24,7 +25,7 @@ export function compareValues(one: Value, other: Value, isDescending: boolean): 
 }
 
 export class Ranking<Hit extends { readonly row: number }> {
-  /** In order. It is complete after settle(). */
+  /** The best matches, in order. Call settle() first to include recent offers. */
   best: Hit[] = [];
   /** The best match that was left out, or null if none was. */
   bar: Hit | null = null;

@@ -1,4 +1,7 @@
-/** Ranks text by BM25. How rare a word is, and how long texts are, is measured once per search. */
+/**
+ * Scores text matches with BM25. Each term's inverse document frequency and the average document
+ * length are computed once per search, so that scores from different rounds are comparable.
+ */
 
 import { countPostings, isFewRows } from '../fields/terms.js';
 import type { SearchIndex } from '../index/search-index.js';
@@ -8,13 +11,16 @@ import { PAGE_LENGTH, PAGE_MASK, PAGE_SHIFT } from '../store/pages.js';
 import type { RowSet } from '../store/row-set.js';
 
 const [K1, B] = [1.2, 0.75];
-/** Sums of multiples of this do not depend on their order, which differs between nodes. */
+/**
+ * Partial scores are rounded to multiples of this, so that their sum doesn't depend on the order of
+ * addition, which differs between nodes.
+ */
 const GRAIN = 2 ** -32;
 
 export class Scores {
   private readonly weights = new Map<string, number>();
   private readonly usualWords: number;
-  /** The scores of few rows are in the map, and those of many in the pages. */
+  /** Scores are stored in this map if there are few rows, and in `pages` otherwise. */
   private few: Map<number, number> | null = null;
   private pages: Float64Array[] = [];
 
@@ -25,7 +31,7 @@ export class Scores {
     this.usualWords = index.rows.words / index.rows.count || 1;
   }
 
-  /** Returns the score of a row of the last call of compute(). */
+  /** Returns a row's score from the last call to compute(). */
   of(row: number): number {
     return (this.few ? this.few.get(row) : this.pages[row >>> PAGE_SHIFT]?.[row & PAGE_MASK]) ?? 0;
   }

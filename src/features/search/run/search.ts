@@ -1,7 +1,8 @@
 /**
- * Runs a search in rounds. The first one judges all rows, while the node continues to apply writes.
- * Each further one indexes these writes, and judges the rows that they have changed. If no write
- * came during a round, the result is that of the keys at its end. So no step needs to be long.
+ * Runs a search in rounds, so that it returns a consistent result without blocking writes. The
+ * first round evaluates all rows while the node continues to apply writes. Each later round indexes
+ * those writes and reevaluates only the rows that changed. Once a round completes without any
+ * writes, its result is correct for that moment.
  */
 import { type Charge, type KeyReader, keyName } from '../documents.js';
 import { KEY_WORK } from '../fields/condition.js';
@@ -23,26 +24,28 @@ const TEXT_OVERHEAD_BYTES = 64;
 export interface Plan<Loaded> {
   readonly query: Query;
   /**
-   * A number stands for that distance of the query, or for no order if there is none. Equal matches
-   * are in the order of their records, which all nodes share.
+   * What to sort by. A number selects a vector distance (`query.nears`), or means unsorted if there
+   * is no such distance. Ties are broken by record number, which is the same on all nodes.
    */
   readonly sortBy: Field | number | 'score';
   readonly isDescending: boolean;
   readonly needsScores: boolean;
   readonly offset: number;
   readonly limit: number;
-  /** Copies what the reply needs of a key. */
+  /** Copies the parts of a key that the reply needs. */
   load(key: KeyReader, hit: Hit<unknown>, charge: Charge): Steps<Loaded>;
 }
 
 export interface Hit<Loaded> {
   readonly row: number;
   readonly record: number;
-  /** One for each of the `nears` of the query. */
+  /** One distance per entry in `query.nears`. */
   readonly distances: readonly number[];
   readonly score: number;
   readonly sortValue: Value;
-  /** The name of the key, what was copied of it, and the size of both, once it is loaded. */
+  /**
+   * The key's name. It is set when the hit is loaded, along with `loaded` and their size, `bytes`.
+   */
   key: string;
   loaded: Loaded | null;
   bytes: number;
@@ -90,9 +93,9 @@ class Attempt<Loaded> {
   private readonly scores: Scores | null;
   private readonly neighbours: readonly Neighbours[];
   private readonly order: Order<AnyHit>;
-  /** The count of KNN, or null. */
+  /** The k of a KNN query, or null for other queries. */
   private readonly nearest: number | null;
-  /** Number of the best matches that decide the result. */
+  /** How many of the top matches are needed to produce the result. */
   private readonly needed: number;
 
   constructor(
@@ -119,7 +122,7 @@ class Attempt<Loaded> {
     );
   }
 
-  /** Returns null if the search must begin again. */
+  /** Returns null if the search has to restart. */
   *run(): Steps<Result<Loaded> | null> {
     const { index, ranking, nearest, needed } = this;
     const { offset, limit } = this.plan;
@@ -127,7 +130,8 @@ class Attempt<Loaded> {
     for (let rows = RowSet.all(index.rows.count); index.walks === walks; ) {
       yield* this.judge(rows);
       const isCut = nearest !== null && this.neighbours[0]!.radius < Number.POSITIVE_INFINITY;
-      // Too many of the best have changed, so matches that were left out may count now.
+      // If too many of the top matches have changed, discarded ones may now belong in the result,
+      // so the search has to restart.
       const wanted = isCut ? needed : Math.min(needed, this.matched.size);
       if (wanted > searchLimits.searchHitsMax) throw tooManyHits();
       if (ranking.best.length < wanted) return null;
@@ -142,7 +146,7 @@ class Attempt<Loaded> {
     return null;
   }
 
-  /** Also counts the bytes of the others. One pass does both, as each round repeats it. */
+  /** Also totals the loaded hits' bytes. This runs every round, so it does both in one pass. */
   private findUnloaded(hits: readonly Hit<Loaded>[]): Hit<Loaded>[] {
     const unloaded: Hit<Loaded>[] = [];
     this.index.copiedBytes = 0;
@@ -202,7 +206,7 @@ class Attempt<Loaded> {
     let sortValue: Value = typeof sortBy === 'number' ? (distances[sortBy] ?? 0) : score;
     if (typeof sortBy === 'object') sortValue = sortBy.sortValue(this.index, row);
     const { bar } = this.ranking;
-    // Most matches of a large search end here, without an object.
+    // In a large search, most matches are rejected here, before an object is allocated for them.
     const isSorted = bar !== null && this.nearest === null;
     if (isSorted && compareValues(sortValue, bar.sortValue, this.plan.isDescending) > 0) return;
     const record = this.index.rows.records.get(row);

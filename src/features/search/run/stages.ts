@@ -1,4 +1,6 @@
-/** The stages of FT.AGGREGATE. They work on copied values, so keys may change meanwhile. */
+/**
+ * The stages of FT.AGGREGATE. They work on copied values, so writes to the keys don't affect them.
+ */
 import { searchLimits } from '../limits.js';
 import { SearchError } from '../search-error.js';
 import { type Steps, sorted } from '../steps.js';
@@ -84,7 +86,9 @@ export function* groupRows(
   return groups;
 }
 
-/** Values that are no numbers are left out. Without any number, all results are 0. */
+/**
+ * Accumulates a group's values, ignoring non-numbers. If there are no numbers, all results are 0.
+ */
 class Summary {
   COUNT = 0;
   SUM = 0;

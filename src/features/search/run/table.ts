@@ -1,4 +1,4 @@
-/** The result of FT.AGGREGATE. It refers to no key, so a cursor can keep it. */
+/** The result of FT.AGGREGATE. It holds no references to keys, so a cursor can keep it. */
 import type { Steps } from '../steps.js';
 import type { Row } from '../syntax/expression-parser.js';
 
@@ -6,10 +6,10 @@ import type { Row } from '../syntax/expression-parser.js';
 const [ROW_BYTES, VALUE_BYTES] = [64, 40];
 
 export class Table {
-  /** The approximate memory of all rows before each one, and at last of all. */
+  /** Prefix sums of the rows' approximate sizes: `sizes[n]` is the size of the first n rows. */
   private readonly sizes = [0];
 
-  /** A group shows a missing value as null, and a key leaves it out. */
+  /** `showsNull` is set after GROUPBY, when missing values are returned as null, not omitted. */
   constructor(
     readonly rows: readonly Row[],
     readonly names: readonly string[],
@@ -25,7 +25,9 @@ export class Table {
     return this.sizes[to]! - this.sizes[from]!;
   }
 
-  /** Call it first. The sizes include the names, which a reply repeats for each row. */
+  /**
+   * Computes the sizes, so call it first. They include the column names, which every row repeats.
+   */
   *measure(): Steps<Table> {
     const rowBytes = ROW_BYTES + this.names.join().length + VALUE_BYTES * this.names.length;
     let bytes = 0;

@@ -1,4 +1,4 @@
-/** The search indexes, as the console shows them. */
+/** The JSON that GET /v1/indexes returns, which the console uses to list the search indexes. */
 
 export interface IndexRow {
   /** Percent-encoded like a key, as are the prefixes and the names of the fields. */
@@ -7,9 +7,9 @@ export interface IndexRow {
   readonly prefixes: readonly string[];
   readonly fields: readonly { readonly name: string; readonly type: string }[];
   readonly keys: number;
-  /** Number of keys that are left out because of a wrong value. */
+  /** The number of keys that aren't indexed because of an invalid value. */
   readonly failures: number;
-  /** Number of changed keys that wait to be indexed. */
+  /** The number of changed keys that are waiting to be indexed. */
   readonly pending: number;
   readonly bytes: number;
   /** From 0 to 1, while the node builds the index. */

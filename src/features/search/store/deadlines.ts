@@ -1,6 +1,6 @@
 /**
- * When the key of each row, or one of its fields, expires. The keyspace reports only the removal,
- * which comes later if many keys expire at once.
+ * Tracks when each row's key, or one of its fields, expires. We can't rely on the keyspace for
+ * this: it only reports a key's removal, which can lag if many keys expire together.
  */
 import type { Steps } from '../steps.js';
 import { Doubles, PAGE_LENGTH, PAGE_SHIFT } from './pages.js';

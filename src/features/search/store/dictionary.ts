@@ -1,28 +1,31 @@
 /**
- * Finds the number of a term by its text, which has one character per byte. It is a hash table
- * that grows and shrinks by one bucket at a time (linear hashing).
+ * Maps each term's text, with one character per byte, to a term number. It uses linear hashing, so
+ * the table grows and shrinks by one bucket at a time and never pauses to rehash.
  */
 import { Integers, type Meter } from './pages.js';
 import { PairLists } from './pair-lists.js';
 
 export const NO_TERM = -1;
 const PAIR_BYTES = 8;
-/** The integers of a term. Its first bytes are among them, and only the others are in a list. */
+/**
+ * The offsets in a term's entry in `facts`, which has WIDTH integers. The two at HEAD hold the
+ * first 8 bytes of its text, and the rest is in `texts`.
+ */
 const [HASH, NEXT, LENGTH, HEAD, WIDTH] = [0, 1, 2, 3, 5];
 
 export class Dictionary {
   size = 0;
-  /** All terms have lower numbers. */
+  /** One more than the highest term number that may be in use. */
   limit = 0;
   private firstFree = NO_TERM;
   private bucketCount = 1;
   private readonly buckets: Integers;
   private readonly facts: Integers;
   private readonly texts: PairLists;
-  /** The text that was read last, with four bytes in each integer and zeros after its end. */
+  /** The text from the last read(), packed four bytes per integer and padded with zeros. */
   private packed = new Int32Array(64);
 
-  /** Without the random `seed`, a text could be made of words that share one bucket. */
+  /** The random `seed` prevents hash flooding with words that were chosen to collide. */
   constructor(
     meter: Meter,
     private readonly seed: number,
@@ -33,7 +36,9 @@ export class Dictionary {
     this.buckets.set(0, NO_TERM);
   }
 
-  /** The text may come in two parts, because joining them would take as long as all the rest. */
+  /**
+   * Looks up `begin + end`. It takes two parts because concatenating them would double the cost.
+   */
   find(begin: string, end = ''): number {
     const hash = this.read(begin, end);
     const length = begin.length + end.length;
@@ -44,7 +49,7 @@ export class Dictionary {
     return term;
   }
 
-  /** The text must be new, and not empty. */
+  /** Adds a term and returns its number. The text must be new and non-empty. */
   add(text: string): number {
     let term = this.firstFree;
     if (term === NO_TERM) term = this.limit++;
@@ -89,7 +94,7 @@ export class Dictionary {
     return endAt >= begin.length && this.hasAt(term, 0, begin) && this.hasAt(term, endAt, end);
   }
 
-  /** Gives a term a free number. No term may be added before the next call of shorten(). */
+  /** Renumbers a term to an unused number. Don't add terms until shorten() has been called. */
   move(from: number, to: number): void {
     this.unlink(from);
     for (let fact = 0; fact < WIDTH; fact++)
@@ -98,7 +103,7 @@ export class Dictionary {
     this.link(to);
   }
 
-  /** Call it when the numbers of the terms have no gaps. */
+  /** Frees unused space. Call it once the term numbers have no gaps. */
   shorten(): void {
     this.limit = this.size;
     this.firstFree = NO_TERM;
@@ -174,7 +179,7 @@ export class Dictionary {
     this.facts.set(WIDTH * before + NEXT, this.fact(term, NEXT));
   }
 
-  /** Moves the terms of a bucket to where they belong with the present number of buckets. */
+  /** Rehashes one bucket's terms for the current number of buckets. */
   private spread(bucket: number): void {
     let term = this.buckets.get(bucket);
     this.buckets.set(bucket, NO_TERM);

@@ -1,4 +1,7 @@
-/** Loads the WebAssembly of kernel.wat. Its test assembles that file, and prints the new bytes. */
+/**
+ * Loads the SIMD dot product in kernel.wat, with a JavaScript fallback. To update the bytes below,
+ * run the kernel's test, which assembles that file and prints them.
+ */
 
 export const kernelBase64 =
   'AGFzbQEAAAABCAFgBH9/f38AAwIBAAUEAQECAgcVAgZtZW1vcnkCAAhtdWx0aXBseQAACr4BAbsBAgN/AXsDQCAAIQQg' +
@@ -6,7 +9,7 @@ export const kernelBase64 =
   'AxAgBv0ABCD9ugEgBP0BAxggBv0ABDD9ugH9rgH9rgEgB/2uASEHIAZBwABqIQYgBEEgaiEEIAQgBUkNAAsgACAH/RsA' +
   'IAf9GwFqIAf9GwIgB/0bA2pqNgIAIAAgA2ohACAAIAFNDQALCw==';
 
-/** The types of Node.js do not describe this. */
+/** Node.js's type definitions don't include WebAssembly. */
 declare const WebAssembly: {
   Module: new (bytes: Uint8Array) => object;
   Instance: new (
@@ -16,13 +19,15 @@ declare const WebAssembly: {
   };
 };
 
-/** The address for stored vectors. The longest query ends before it. */
+/**
+ * Where stored vectors are copied in the kernel's memory. Even the longest query fits before it.
+ */
 export const VECTORS_AT = 65_536;
 
-/** All searches share its memory, so nothing in it is valid after a pause. */
+/** All searches share the kernel's memory, so its contents don't survive a yield. */
 export interface Kernel {
   readonly multiply: (first: number, last: number, width: number, stride: number) => void;
-  /** Why WebAssembly could not be used, or null if it is. */
+  /** Why WebAssembly couldn't be loaded, or null if it was. */
   readonly failure: string | null;
   readonly query: Int16Array;
   readonly bytes: Int8Array;
@@ -32,18 +37,18 @@ export interface Kernel {
 
 let loaded: Kernel | null = null;
 
-/** A node that searches no vectors compiles nothing. */
+/** Loads the kernel on first use, so a node that never searches vectors doesn't compile it. */
 export function loadKernel(): Kernel {
   loaded ??= createKernel();
   return loaded;
 }
 
-/** Returns why vectors are compared without WebAssembly, or null if none were. */
+/** Returns why the JavaScript fallback is in use, or null if it isn't. */
 export function kernelFailure(): string | null {
   return loaded?.failure ?? null;
 }
 
-/** V8 reserves gigabytes of addresses for WebAssembly, which a limit of the process may forbid. */
+/** V8 reserves gigabytes of address space for WebAssembly, which fails under `ulimit -v`. */
 export function createKernel(): Kernel {
   try {
     const module = new WebAssembly.Module(Buffer.from(kernelBase64, 'base64'));

@@ -1,9 +1,9 @@
-;; The dot products of a query with stored vectors. kernel.ts has the assembled bytes.
+;; Computes a query's dot products with stored vectors, using SIMD. kernel.ts embeds the binary.
 (module
   (memory (export "memory") 2 2)
-  ;; The query has 16 bits per number and begins at address 0. A vector has 8 bits per number, and
-  ;; a multiple of 32 numbers. Its product replaces its first four bytes. Sums of integers are the
-  ;; same on every processor.
+  ;; The query has 16-bit components and starts at address 0. Each vector has 8-bit components,
+  ;; padded to a multiple of 32, and its dot product overwrites its first four bytes. Integer
+  ;; arithmetic gives the same result on every CPU.
   (func (export "multiply")
     (param $row i32) (param $last i32) (param $width i32) (param $stride i32)
     (local $at i32) (local $end i32) (local $query i32) (local $sums v128)

@@ -1,10 +1,11 @@
 /**
- * Pages of bytes, of which only the last ones are added and removed. Most are parts of resizable
- * buffers, which return their memory to the system at once. The allocator would keep it.
+ * A stack of equally sized byte pages. Most pages are slices of resizable buffers, because
+ * shrinking those returns memory to the operating system immediately, whereas the allocator would
+ * hold on to it.
  */
 import { hasSurplus, type Meter } from './pages.js';
 
-/** These first pages come from the allocator, because the mappings of a process are limited. */
+/** The first pages are allocated normally, because a process can only have so many mappings. */
 const ALLOCATED_PAGES = 64;
 const PAGES_PER_BUFFER = 1024;
 

@@ -1,26 +1,29 @@
-/** Numbers in pages outside of the heap. Growing copies nothing, and shrinking frees pages. */
+/**
+ * Growable numeric arrays that are stored in off-heap pages, and the Meter that accounts for their
+ * memory. Growing adds a page instead of copying the array, and shrinking frees pages.
+ */
 import { assert } from '../../../errors.js';
 
-/** What the engine and the allocator need for each page, in addition to its content. */
+/** The memory that V8 and the allocator use per page, in addition to its contents. */
 const PAGE_OVERHEAD_BYTES = 224;
 export const PAGE_SHIFT = 11;
 export const PAGE_LENGTH = 1 << PAGE_SHIFT;
 export const PAGE_MASK = PAGE_LENGTH - 1;
-/** The first page begins with this part of its length, so that a small index stays small. */
+/** The first page starts at this fraction of its full size, so that a small index stays small. */
 const FIRST_PAGE_SHARE = 1 / 64;
 
 type NumberPage = Int32Array | Float64Array | Uint16Array;
 
-/** Half a page is spare, so that none comes and goes. */
+/** Returns true if a page can be freed. Half a page of slack prevents thrashing at a boundary. */
 export function hasSurplus(pages: readonly ArrayBufferView[], neededPages: number): boolean {
   return pages.length > neededPages + 1.5;
 }
 
-/** Counts the pages of one index, or of a part of it. */
+/** Accounts for the memory of one index, or part of one. */
 export class Meter {
   bytes = 0;
 
-  /** `whole` counts these pages too. */
+  /** `whole` is a parent meter, whose total includes this one. */
   constructor(private whole: Meter | null = null) {}
 
   add<Page extends ArrayBufferView>(page: Page): Page {
@@ -38,13 +41,15 @@ export class Meter {
     this.whole?.count(bytes);
   }
 
-  /** From now on these pages are no part of the whole. */
+  /** Subtracts this meter from its parent, and stops reporting to it. */
   detach(): void {
     this.whole?.count(-this.bytes);
     this.whole = null;
   }
 
-  /** Lengthens the first page, or adds a whole one. Returns the length of all pages. */
+  /**
+   * Doubles the first page until it is full size, and then adds pages. Returns the total capacity.
+   */
   grow<Page extends NumberPage>(
     pages: Page[],
     Kind: new (length: number) => Page,
@@ -78,7 +83,7 @@ abstract class Column<Page extends NumberPage> {
   constructor(private readonly meter: Meter) {}
 
   abstract get(at: number): number;
-  /** The position is at most a few after the last one. */
+  /** Columns grow by appending, so `at` must be at most a few positions past the end. */
   abstract set(at: number, value: number): void;
 
   shorten(length: number): void {
@@ -86,7 +91,7 @@ abstract class Column<Page extends NumberPage> {
     this.capacity = Math.min(this.capacity, this.pages.length * PAGE_LENGTH);
   }
 
-  /** Removes a row, whose number the last one gets. */
+  /** Removes a row by moving the last row into its place. */
   replaceRow(row: number, last: number): void {
     this.set(row, this.get(last));
     this.shorten(last);
@@ -109,7 +114,7 @@ export class Integers extends Column<Int32Array> {
   }
 }
 
-/** If it shared the methods of Integers, the engine would treat all numbers as doubles. */
+/** This duplicates Integers, because with shared methods V8 would treat all values as doubles. */
 export class Doubles extends Column<Float64Array> {
   get(at: number): number {
     return this.pages[at >>> PAGE_SHIFT]![at & PAGE_MASK]!;

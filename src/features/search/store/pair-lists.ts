@@ -1,7 +1,9 @@
 /**
- * A list of pairs of integers for each owner, which is a number without gaps. A short list is a
- * block in a pool of equal blocks. The last block of a pool fills each hole, so memory never needs
- * compaction. A long list has pages of its own.
+ * Stores many growable lists of integer pairs off the heap. Each list belongs to an owner, which is
+ * a small integer such as a row or a term number.
+ *
+ * A short list is a block in the pool for its size class. Freeing a block moves the pool's last
+ * block into the hole, so the pools never need compaction. A long list has its own pages.
  */
 import { assert } from '../../../errors.js';
 import { Integers, type Meter } from './pages.js';
@@ -15,13 +17,15 @@ const poolByLength = Uint8Array.from({ length: RUN_PAIRS + 1 }, (_, length) =>
   capacities.findIndex((capacity) => capacity >= length),
 );
 
-/** A list keeps its memory while this stays the same. A long one is checked at each half page. */
+/**
+ * A list is only reallocated when its size class changes. For long lists, that's every half page.
+ */
 function sizeClassOf(length: number): number {
   if (length <= RUN_PAIRS) return poolByLength[length]!;
   return capacities.length + ((length - 1) >>> (RUN_SHIFT - 1));
 }
 
-/** Each block begins with its owner. */
+/** The blocks of one size class. Each starts with its owner, so that the block can be moved. */
 class Pool {
   count = 0;
   readonly pages: Int32Array[] = [];
@@ -68,7 +72,10 @@ export class PairLists {
     return this.heads.get(2 * owner);
   }
 
-  /** Returns the position in `page`. The pairs up to the next multiple of RUN_PAIRS follow it. */
+  /**
+   * Sets `page` and returns the pair's offset in it. Pairs are contiguous up to the next multiple
+   * of RUN_PAIRS.
+   */
   locate(owner: number, nth: number): number {
     const length = this.length(owner);
     const block = this.heads.get(2 * owner + 1);
@@ -92,7 +99,7 @@ export class PairLists {
     this.page[at + half] = value;
   }
 
-  /** Keeps the first pairs. New ones have any content. */
+  /** Truncates or extends a list. New pairs are uninitialized. */
   resize(owner: number, length: number): void {
     const before = this.length(owner);
     if (sizeClassOf(before) === sizeClassOf(length)) this.heads.set(2 * owner, length);
@@ -114,7 +121,7 @@ export class PairLists {
     }
   }
 
-  /** Forgets the owners from this one on, whose lists must be empty. */
+  /** Frees the space for owners numbered `owners` and above, whose lists must be empty. */
   shorten(owners: number): void {
     this.heads.shorten(2 * owners);
   }

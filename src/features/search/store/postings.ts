@@ -1,6 +1,7 @@
 /**
- * Which rows have which terms, and how often. A posting stands in the list of its term and in that
- * of its row, and each knows the position of the other. So a removal leaves nothing behind.
+ * The inverted index, which records how often each term occurs in each row. Every posting is stored
+ * twice, in its term's list and in its row's list, and each copy holds the other's position. So a
+ * row can be removed without searching, and without leaving tombstones.
  */
 import { assert } from '../../../errors.js';
 import { endsBatch, type Steps } from '../steps.js';
@@ -15,9 +16,9 @@ const TIMES_MAX = (1 << TIMES_BITS) - 1;
 export class Postings {
   size = 0;
   readonly dictionary: Dictionary;
-  /** Pairs of a row, and of the position in its list together with the number of occurrences. */
+  /** Per term, pairs of (row, position in that row's list << TIMES_BITS | occurrences). */
   private readonly byTerm: PairLists;
-  /** Pairs of a term and the position in its list. */
+  /** Per row, pairs of (term, position in that term's list). */
   private readonly byRow: PairLists;
 
   constructor(
@@ -33,7 +34,7 @@ export class Postings {
     this.byRow.create(row);
   }
 
-  /** Adds one occurrence. All terms of a row must be added one after the other. */
+  /** Adds one occurrence of a term. A row's terms must all be added before any other row's. */
   add(row: number, mark: string, text = ''): void {
     const { byTerm, byRow, dictionary } = this;
     let term = dictionary.find(mark, text);
@@ -70,7 +71,7 @@ export class Postings {
     if (limit > 1.5 * size + PAGE_LENGTH) yield* this.closeGaps();
   }
 
-  /** Removes a cleared row, whose number the last one gets. */
+  /** Removes a row that has been cleared, by moving the last row into its place. */
   *replaceRow(row: number, last: number): Steps {
     assert(last > 0 || this.size + this.dictionary.size === 0, 'postings have outlived all rows');
     yield* renumber(this.byRow, this.byTerm, last, row, 0);
@@ -81,7 +82,7 @@ export class Postings {
     return this.byTerm.length(term);
   }
 
-  /** Calls `visit` for those of the rows `among` that have the term. */
+  /** Calls `visit` for each row in `among` that contains the term. */
   *eachRow(term: number, among: RowSet, visit: (row: number, times: number) => void): Steps {
     for (let first = 0; first < this.countRows(term); first += RUN_PAIRS) {
       const start = this.byTerm.locate(term, first);
@@ -90,7 +91,7 @@ export class Postings {
     }
   }
 
-  /** Adds those of the rows `among` that have the term to `found`. */
+  /** Adds each row in `among` that contains the term to `found`. */
   *collect(term: number, among: RowSet, found: RowSet): Steps {
     for (let first = 0; first < this.countRows(term); first += RUN_PAIRS) {
       const start = this.byTerm.locate(term, first);
@@ -139,7 +140,7 @@ export class Postings {
     this.size--;
   }
 
-  /** Gives the terms the lowest numbers, so that the pages of the others are freed. */
+  /** Renumbers the terms to remove gaps, so that the pages at the end can be freed. */
   private *closeGaps(): Steps {
     const { dictionary } = this;
     for (let term = dictionary.size, gap = 0; term < dictionary.limit; term++) {

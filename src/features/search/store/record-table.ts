@@ -1,21 +1,24 @@
 /**
- * The row of each record of the keyspace, and the records whose keys the index must read again. The
- * keys of many indexes are mixed in the keyspace, so a page with few entries is only a sorted list.
+ * Maps keyspace records to an index's rows, and tracks which records are dirty ("marked") and must
+ * be reindexed. An index may only cover a few of the keys, so a sparsely used page of this table is
+ * stored as a sorted list instead of an array.
  */
 import { Integers, type Meter, PAGE_LENGTH, PAGE_MASK, PAGE_SHIFT } from './pages.js';
 import { PairLists } from './pair-lists.js';
 
 export const NO_ROW = -1;
-/** Stands for the row of a key that belongs to the index, but has a wrong value. */
+/** Stored instead of a row if the index covers the key, but one of its values is invalid. */
 export const FAILED = -2;
 const LISTED_MAX = 64;
 const POINTER_BYTES = 8;
 
 export class RecordTable {
   markedCount = 0;
-  /** Twice the row + 1, and the mark. The last integer of a page counts those that are not 0. */
+  /**
+   * Each entry is `(row + 1) << 1 | isMarked`. A page's last integer counts its non-zero entries.
+   */
   private readonly pages: (Int32Array | null)[] = [];
-  /** Pairs of a record and its value, for each page that is null. */
+  /** The sorted (record, entry) pairs of each sparse page. Such a page is null in `pages`. */
   private readonly lists: PairLists;
   private readonly marked: Integers;
 
@@ -24,7 +27,7 @@ export class RecordTable {
     this.marked = new Integers(meter);
   }
 
-  /** No record from this one on has a row. */
+  /** No record with this number or higher has a row. */
   get limit(): number {
     return this.pages.length * PAGE_LENGTH;
   }

@@ -1,4 +1,4 @@
-/** A set of the rows of an index, with one bit for each. */
+/** A bitset of an index's rows, which holds the candidates and matches of a query. */
 import { BATCH } from '../steps.js';
 
 export class RowSet {
@@ -33,8 +33,8 @@ export class RowSet {
   }
 
   /**
-   * Adds the first number of each pair, if `among` has it. This set must have been created for all
-   * rows. The loop does not branch on a bit, because the processor could not predict that.
+   * Adds the first number of each pair, if it is in `among`. This set must already be large enough
+   * for all rows. The loop avoids branching on membership, because the CPU couldn't predict it.
    */
   addPairs(pairs: Int32Array, start: number, end: number, among: RowSet): void {
     const { words } = this;
@@ -76,7 +76,7 @@ export class RowSet {
     }
   }
 
-  /** Returns the row after the last one that it has found. */
+  /** Fills the batch with rows starting at `from`, and returns where to continue. */
   private fill(batch: Int32Array, from: number): number {
     const { words } = this;
     let at = from >>> 5;

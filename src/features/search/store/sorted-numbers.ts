@@ -1,6 +1,7 @@
 /**
- * A number for each row, or NaN for none. Each page also lists its rows in the order of their
- * numbers. So a range takes two binary searches per page, and a write moves at most 4 KiB.
+ * A numeric column that supports range queries. It holds one number per row, or NaN if there is
+ * none. Each page keeps its own sorted list of rows, so a range query takes two binary searches per
+ * page, and a write moves at most 4 KiB.
  */
 import { assert } from '../../../errors.js';
 import { BATCH, type Steps } from '../steps.js';
@@ -25,7 +26,7 @@ export class SortedNumbers {
     return this.numbers.get(row);
   }
 
-  /** The row is at most one after the last one. */
+  /** Sets an existing row, or appends the next one. */
   set(row: number, number: number): void {
     const page = row >>> PAGE_SHIFT;
     const at = row & PAGE_MASK;
@@ -42,7 +43,7 @@ export class SortedNumbers {
     this.orders[page]![rank] = at;
   }
 
-  /** Removes a row, whose number the last one gets. */
+  /** Removes a row by moving the last row into its place. */
   replaceRow(row: number, last: number): void {
     assert(last === this.rows - 1, 'a column has another number of rows than its index');
     this.set(row, this.get(last));
@@ -89,13 +90,14 @@ export class SortedNumbers {
     this.orders[page]!.copyWithin(rank, rank + 1, this.counts[page]!--);
   }
 
-  /** Returns how many rows of a page come before this number at this position. */
+  /** Returns how many of a page's rows sort before the pair (number, position). */
   private rankOf(page: number, number: number, position: number): number {
     const order = this.orders[page]!;
     const numbers = this.numbers.pages[page]!;
     let from = 0;
     let to = this.counts[page]!;
-    // Times and counters often grow with the rows, so that most pages are wholly on one side.
+    // Timestamps and counters tend to grow with the row number, so most pages lie entirely above or
+    // below the number.
     if (to === 0 || number < numbers[order[0]!]!) return 0;
     if (number > numbers[order[to - 1]!]!) return to;
     while (from < to) {

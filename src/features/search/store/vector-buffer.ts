@@ -1,18 +1,18 @@
-/** Holds one vector of any type as numbers, without losing a bit. */
+/** Decodes and validates a vector of any supported type into a float array, with no loss. */
 
 export type Vector = Float32Array | Float64Array;
 
 export const vectorTypes = ['FLOAT32', 'FLOAT64', 'FLOAT16', 'BFLOAT16'] as const;
 export type VectorType = (typeof vectorTypes)[number];
 
-/** Within these bounds of a squared length, no distance overflows or loses its precision. */
+/** If a vector's squared length is in this range, distances can't overflow or lose precision. */
 const [SQUARES_MIN, SQUARES_MAX] = [1e-120, 1e120];
 
-/** A number of 16 bits: a sign, an exponent and a fraction. */
+/** A 16-bit floating-point format (FLOAT16 or BFLOAT16): a sign, an exponent and a fraction. */
 class ShortFloat {
   private readonly bias: number;
   private readonly largest: number;
-  /** The value of the lowest bit for each exponent. The last one is that of infinity and NaN. */
+  /** The unit in the last place for each exponent. The last exponent means infinity or NaN. */
   private readonly units: Float64Array;
 
   constructor(private readonly fractionBits: number) {
@@ -36,7 +36,7 @@ class ShortFloat {
   /** Returns the nearest number of this type, or NaN if it is too large. */
   round(number: number): number {
     const exponent = Math.max(0, Math.floor(Math.log2(Math.abs(number))) + this.bias);
-    // The lowest bit of this double is one unit, so the addition rounds, with ties to even.
+    // The last bit of `shift` is worth one unit, so adding it rounds to nearest, ties to even.
     const shift = 1.5 * 2 ** 52 * (this.units[exponent] ?? Number.NaN);
     const rounded = number + shift - shift;
     return Math.abs(rounded) <= this.largest ? rounded : Number.NaN;
@@ -85,7 +85,7 @@ export class VectorBuffer {
     return this.isValid;
   }
 
-  /** Rounds a number of a document to the type. */
+  /** Sets one component from a JSON number, rounding it to the vector's type. */
   set(nth: number, number: number): void {
     this.numbers[nth] = this.short === null ? number : this.short.round(number);
   }

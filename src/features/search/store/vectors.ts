@@ -1,6 +1,7 @@
 /**
- * The vectors of one field, rounded to a byte per number. The size of the rounding error is kept
- * too, so a scan yields certain bounds of each distance. The exact vector stays in its key.
+ * Stores one field's vectors with 8-bit scalar quantization. Each row also records the size of its
+ * quantization error, so a scan gives guaranteed lower and upper bounds for every distance. The
+ * exact vector is only stored in its key.
  */
 
 import { loadKernel, VECTORS_AT } from './kernel.js';
@@ -10,18 +11,21 @@ import type { Vector } from './vector-buffer.js';
 
 export type Metric = 'COSINE' | 'IP' | 'L2';
 
-/** The copy of a page stays in the first cache of the processor. */
+/** Small enough that a copy of a page fits in the CPU's L1 cache. */
 const PAGE_BYTES = 16 * 1024;
-/** The doubles after the bytes of a vector. The unit is NaN in a row without a vector. */
+/**
+ * Three doubles ("facts") follow each quantized vector: its scale, the norm of its quantization
+ * error, and its own norm. They are NaN if the row has no vector.
+ */
 const [UNIT, ERROR, LENGTH] = [0, 1, 2];
 const FACTS_BYTES = 24;
-/** Covers the rounding of doubles, in a scan and in distance(). */
+/** A margin for floating-point rounding, both in the scan and in distance(). */
 const TOLERANCE = 1e-9;
 
 const facts = new Float64Array(FACTS_BYTES / 8);
 const factsAsBytes = new Int8Array(facts.buffer);
 
-/** Writes multiples of a unit, up to `most` units, and sets `facts`. */
+/** Quantizes a vector to integers from -`most` to `most`, and sets `facts`. */
 function round(vector: Vector, target: Int8Array | Int16Array, most: number) {
   let largest = 0;
   for (let nth = 0; nth < vector.length; nth++) {
@@ -45,7 +49,7 @@ function round(vector: Vector, target: Int8Array | Int16Array, most: number) {
   facts[LENGTH] = Math.sqrt(squares);
 }
 
-/** As in Redis, L2 is the square of the distance. A vector of zeros has the cosine 0. */
+/** As in Redis, L2 is the squared distance. A zero vector has a cosine similarity of 0. */
 export function distance(metric: Metric, one: Vector, other: Vector): number {
   let product = 0;
   let ofOne = 0;
@@ -63,7 +67,7 @@ export function distance(metric: Metric, one: Vector, other: Vector): number {
   return 1 - (metric === 'IP' ? product : product / (Math.sqrt(ofOne * ofOther) || 1));
 }
 
-/** A query as the kernel needs it. */
+/** A query vector, quantized to 16 bits for the kernel. */
 export interface Probe {
   readonly numbers: Int16Array;
   readonly unit: number;
@@ -72,7 +76,7 @@ export interface Probe {
 }
 
 export interface BoundsReceiver {
-  /** Rows that are certainly further away are left out. */
+  /** The scan skips rows whose lower bound is greater than this. */
   readonly radius: number;
   take(row: number, least: number, most: number): void;
 }
@@ -80,7 +84,7 @@ export interface BoundsReceiver {
 export class Vectors {
   readonly rowsPerPage: number;
   private readonly stack: PageStack;
-  /** A row is prepared here, because single bytes of a resizable buffer are slow to write. */
+  /** A scratch row, because writing single bytes to a resizable buffer is slow. */
   private readonly rounded: Int8Array;
   readonly width: number;
   private readonly stride: number;
@@ -106,7 +110,7 @@ export class Vectors {
     this.view(row, 1).set(rounded);
   }
 
-  /** Removes a row, whose number the last one gets. */
+  /** Removes a row by moving the last row into its place. */
   replaceRow(row: number, last: number): void {
     this.view(row, 1).set(this.view(last, 1));
     this.stack.shorten(last / this.rowsPerPage);
@@ -114,12 +118,12 @@ export class Vectors {
 
   probe(vector: Vector): Probe {
     const numbers = new Int16Array(this.width);
-    // The sum of all products must fit into 31 bits, of which the stored numbers take 7.
+    // The dot product must fit in 31 bits, and the stored components use 7 of them.
     round(vector, numbers, Math.min(32_767, Math.floor(2 ** 24 / this.width)));
     return { numbers, unit: facts[UNIT]!, error: facts[ERROR]!, length: facts[LENGTH]! };
   }
 
-  /** Reports bounds for the distances of rows, which are in ascending order. */
+  /** Reports distance bounds for the given rows, which must be in ascending order. */
   scan(probe: Probe, rows: Int32Array, receiver: BoundsReceiver): void {
     const { query, bytes } = loadKernel();
     const { rowsPerPage } = this;
@@ -154,7 +158,7 @@ export class Vectors {
       const error = doubles[factsAt + ERROR]!;
       const length = doubles[factsAt + LENGTH]!;
       const lengths = length * probe.length;
-      // By the inequality of Cauchy and Schwarz, the true product differs by no more than this.
+      // By the Cauchy-Schwarz inequality, the true dot product is within this much of `product`.
       const doubt = probe.length * error + probe.error * (length + error) + TOLERANCE * lengths;
       const base = isL2 ? length * length + probe.length * probe.length : 1;
       const factor = isL2 ? 2 : isCosine && lengths > 0 ? 1 / lengths : 1;

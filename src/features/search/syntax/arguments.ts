@@ -1,11 +1,14 @@
-/** Reads the arguments of a command in order. All texts of search have one character per byte. */
+/**
+ * Reads a command's arguments in order. Like all strings in search, they hold one byte per
+ * character.
+ */
 import { SearchError, shown, unsupported } from '../search-error.js';
 
 const decimal = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 const infinite = /^[+-]?inf(inity)?$/i;
 const numberBytesMax = 400;
 
-/** Returns NaN if the text is no number. */
+/** Returns NaN if the text isn't a number. */
 export function parseNumber(text: string): number {
   if (text.length > numberBytesMax) return Number.NaN;
   if (decimal.test(text)) return Number(text);
@@ -39,7 +42,7 @@ export class Arguments {
     return isNext;
   }
 
-  /** `option` is what an error names. */
+  /** Returns the next argument. If it is missing, the error mentions `option`. */
   text(option: string): string {
     if (!this.hasMore) throw badArgument(option, 'Expected an argument, but none provided');
     return this.all[this.at++]!;

@@ -4,7 +4,7 @@ import { SearchError, shown } from '../search-error.js';
 import type { Arguments } from './arguments.js';
 import type { QueryOptions } from './query-scanner.js';
 
-/** All of these rank by the frequency of words, for which BM25 stands in. */
+/** The scorers that we accept. They all rank by word frequency, so we use BM25 for each. */
 const scorers = ['BM25', 'BM25STD', 'TFIDF', 'TFIDF.DOCNORM'];
 
 export class CommonOptions implements QueryOptions {

@@ -1,6 +1,7 @@
 /**
- * Parses the arguments of FT.CREATE after the name. Each node parses the stored arguments again, so
- * a release that accepts more of them needs a level, and none may accept fewer.
+ * Parses the FT.CREATE arguments that follow the index name. Every node parses the stored arguments
+ * again, so accepting new syntax requires a new cluster level, and no release may reject syntax
+ * that an earlier one accepted.
  */
 import { checkPath, type KeyType } from '../documents.js';
 import { FIELDS_MAX, type Field } from '../fields/field.js';
@@ -33,7 +34,7 @@ export interface Definition {
   readonly fields: ReadonlyMap<string, Field>;
 }
 
-/** The fields are empty, and `meter` counts what is added to them. */
+/** The returned fields hold no data yet. `meter` accounts for their memory as they fill. */
 export function parseDefinition(words: readonly string[], meter = new Meter()): Definition {
   if (words.join(' ').length > DEFINITION_BYTES_MAX) {
     throw new SearchError(`ERR a definition has at most ${DEFINITION_BYTES_MAX} bytes`);

@@ -1,4 +1,7 @@
-/** Parses FILTER and APPLY of FT.AGGREGATE: arithmetic, comparisons, `&&`, `||` and `!`. */
+/**
+ * A recursive descent parser for FT.AGGREGATE's FILTER and APPLY expressions. It compiles
+ * arithmetic, comparisons, `&&`, `||` and `!` into a function of a row.
+ */
 import { SearchError, unsupported } from '../search-error.js';
 import { parseNumber } from './arguments.js';
 import { quotation, Scanner } from './scanner.js';
@@ -69,7 +72,7 @@ export function parseExpression(text: string, columnOf: (name: string) => number
     const first = chain(level + 1);
     const rest: (readonly [Operator, Expression])[] = [];
     for (let sign = scanner.take(pattern); sign !== null; sign = scanner.take(pattern)) {
-      // Each `&&` or `||` would count in addition to the comparison after it.
+      // Don't count `&&` and `||` as terms, because the comparisons that they join already count.
       if (level > 1) scanner.countTerms(1);
       rest.push([operators[sign[0]]!, chain(level + 1)]);
     }

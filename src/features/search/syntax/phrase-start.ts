@@ -1,21 +1,32 @@
-/** Finds in bytes where a phrase begins at the earliest, much faster than Words can read them. */
+/**
+ * A fast prefilter for phrase queries. It scans raw bytes for the first place where the phrase
+ * could start, which is much faster than splitting the text with Words (words.ts).
+ */
 import { isSeparator, type StopWords } from './words.js';
 
-/** A word of ASCII has other spellings only with a backslash, or with the sign for kelvin. */
+/**
+ * An ASCII word can only be spelled differently with a backslash escape or with the Kelvin sign,
+ * which lowercases to `k`. 0x84 is the middle byte of that sign in UTF-8.
+ */
 const [BACKSLASH, IN_KELVIN] = [0x5c, 0x84];
 const [SPACE, OTHER] = [32, 0];
-/** Each byte in lower case, with one value for separators, and one for escapes and UTF-8. */
+/** Maps each byte to lower case, separators to SPACE, and escapes and non-ASCII to OTHER. */
 const folded = Uint8Array.from({ length: 256 }, (_, byte) => {
   if (isSeparator(byte)) return SPACE;
   if (byte === BACKSLASH || byte > 127) return OTHER;
   return String.fromCharCode(byte).toLowerCase().charCodeAt(0);
 });
-/** After this many occurrences, or bytes of a next word, Words takes over, which works in steps. */
+/**
+ * Limits both the candidates that we check and the bytes that we read of the next word. Beyond
+ * that, we leave the text to Words, which can yield.
+ */
 const LOOKS_MAX = 64;
 const views = new WeakMap<ArrayBufferLike, DataView>();
 
 export class PhraseStart {
-  /** The first word, or nothing unless that is a plain one and another follows. */
+  /**
+   * The phrase's first word. It is '', which disables the filter, unless it's ASCII and not alone.
+   */
   private readonly first: string;
 
   constructor(
@@ -25,7 +36,7 @@ export class PhraseStart {
     this.first = phrase.length > 1 && /^\w+$/.test(phrase[0]!) ? phrase[0]! : '';
   }
 
-  /** Returns the start of the text or of a word, or `end` if the text lacks the phrase. */
+  /** Returns a word boundary before which the phrase can't start, or `end` if it doesn't occur. */
   find(bytes: Uint8Array, start: number, end: number): number {
     const { first } = this;
     if (first === '') return start;
@@ -64,8 +75,8 @@ export class PhraseStart {
 }
 
 /**
- * Skips bytes, four at a time, that are neither BACKSLASH nor IN_KELVIN and do not begin the first
- * two letters of the word in any case. It never skips the last byte.
+ * Skips ahead to the first two letters of `word` in either case, or to a BACKSLASH or IN_KELVIN. It
+ * tests four bytes at a time (SWAR), and never skips the last byte.
  */
 function skip(view: DataView, start: number, end: number, word: string): number {
   const gap = word.length > 1 ? 1 : 0;
@@ -81,5 +92,5 @@ function skip(view: DataView, start: number, end: number, word: string): number 
   return at;
 }
 
-/** The lowest bit that is set in the result lies in the lowest byte that is zero. */
+/** The classic zero-byte test. The result's lowest set bit is in the lowest zero byte. */
 const zerosIn = (four: number) => (four - 0x01010101) & ~four & 0x80808080;

@@ -1,4 +1,7 @@
-/** Parses a query of dialect 2. In dialect 1, it refuses what Redis would group in another way. */
+/**
+ * A recursive descent parser for Redis's query syntax, dialect 2. It also accepts dialect 1, except
+ * for queries whose operators Redis would group differently in that dialect.
+ */
 import { AllOf, AnyOf, type Condition, everything, Not, nothing } from '../fields/condition.js';
 import type { Field } from '../fields/field.js';
 import { Terms } from '../fields/terms.js';
@@ -16,18 +19,20 @@ import { unescaped } from './words.js';
 const patterns = {
   name: /(?:\\.|[\w\x80-\xff])+/sy,
   word: /(\*?)(\$?(?:\\.|[\w\x80-\xff])+)(\*?)/sy,
-  /** An apostrophe directly after a word begins no quotation. */
+  /** An apostrophe directly after a word doesn't start a quoted text. */
   punctuation: /(?:[ \t-\r.,!?#&+/^`]|(?<=[\w\x80-\xff])')+/y,
   negativeNumber: /-\d+(?:\.\d+)?(?![\\*\w\x80-\xff])/y,
   endOfSequence: /(?=[|)]|=>|$)/y,
   wordOrUnion: /(?=[|"'$\\\w\x80-\xff])/y,
 };
-/** These choose how a graph is searched, and do not change an exact result. */
+/** Attributes that tune a graph search. We ignore them, because our search is exact. */
 const tunings = /^(EF_RUNTIME|EPSILON|HYBRID_POLICY|BATCH_SIZE)$/i;
 /** Keeps scores finite, however many weights are multiplied. */
 const WEIGHT_MAX = 1e100;
 
-/** Null stands for bare stop words, such as the AND of libraries. Nothing else is left out. */
+/**
+ * Null means a plain stop word, such as an `AND` that a library inserts. Only these are dropped.
+ */
 type Parsed = Condition | null;
 
 export function parseQuery(text: string, definition: Definition, options: QueryOptions): Query {
@@ -182,7 +187,10 @@ class QueryParser {
     return inner;
   }
 
-  /** Every match must be within the radius, so the condition that stays in its place is empty. */
+  /**
+   * Parses VECTOR_RANGE. The radius is enforced through `nears` for the whole query, so the
+   * returned condition matches everything.
+   */
   private within(field: Field): Condition {
     const most = searchLimits.searchVectorRangesMax;
     if (this.nears.length === most) throw unsupported(`more than ${most} VECTOR_RANGE in a query`);
@@ -216,7 +224,7 @@ class QueryParser {
     return { field, vector: field.vectorOf(scanner.parameter(scanner.expect(/\$(\w+)/y)[1]!)) };
   }
 
-  /** Reads the attributes after a search for vectors, and returns the name of the distance. */
+  /** Reads the attributes after a vector clause, and returns the name for its distance. */
   private alias(given: string | null): string | null {
     const alias = this.attribute('YIELD_DISTANCE_AS', tunings) ?? given;
     if (alias === null) return null;

@@ -1,4 +1,7 @@
-/** What the parser of queries shares with the types of fields: values, parameters and scores. */
+/**
+ * Scans a query's values and parameters, and collects the terms to score. The query parser and the
+ * field types share it, because each type parses its own syntax.
+ */
 import { SearchError, shown, unsupported } from '../search-error.js';
 import { parseNumber } from './arguments.js';
 import { Scanner } from './scanner.js';
@@ -14,7 +17,7 @@ export interface QueryOptions {
 interface ScoredTerm {
   readonly text: string;
   weight: number;
-  /** A tag counts for the score only if it is optional or has a weight. */
+  /** Whether the term affects the score. A tag only does if it is optional or has a weight. */
   counts: boolean;
 }
 
@@ -25,7 +28,7 @@ const lacking = [
 ] as const;
 
 export class QueryScanner extends Scanner {
-  /** The terms that were read so far, without those of negations. */
+  /** The terms that have been read so far, excluding negated ones. */
   readonly scored: ScoredTerm[] = [];
 
   constructor(

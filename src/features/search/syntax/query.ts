@@ -1,9 +1,9 @@
-/** A query after it was parsed. */
+/** A parsed query: its filter, its vector clauses and the terms that affect the score. */
 import type { Condition } from '../fields/condition.js';
 import type { VectorField } from '../fields/vector.js';
 import type { Vector } from '../store/vector-buffer.js';
 
-/** KNN has a count and an infinite radius. VECTOR_RANGE has no count. */
+/** A vector clause. KNN has a count and an infinite radius, and VECTOR_RANGE has a null count. */
 export interface Nearness {
   readonly field: VectorField;
   readonly vector: Vector;
@@ -15,7 +15,7 @@ export interface Nearness {
 
 export interface Query {
   readonly condition: Condition;
-  /** One KNN, or any number of VECTOR_RANGE, which must all hold. */
+  /** Either one KNN clause, or any number of VECTOR_RANGE clauses that must all match. */
   readonly nears: readonly Nearness[];
   /** The terms that count for the score, with their weights. */
   readonly scored: ReadonlyMap<string, number>;

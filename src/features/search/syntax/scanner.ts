@@ -1,9 +1,9 @@
-/** What the parsers of queries and of expressions share: a position, errors, and the limits. */
+/** The scanner for queries and expressions. It tracks the position and enforces size limits. */
 import { searchLimits } from '../limits.js';
 import { SearchError, shown } from '../search-error.js';
 
 const spaces = /[ \t-\r]*/y;
-/** The first group has a text in double quotes, and the second one a text in single quotes. */
+/** Matches a quoted text. Group 1 captures double-quoted text, and group 2 single-quoted text. */
 export const quotation = /"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'/sy;
 
 export class Scanner {

@@ -11,19 +11,19 @@ export const defaultStopWords: ReadonlySet<string> = new Set(
   ).split(' '),
 );
 
-/** The first number is MINSTEMLEN of Redis. */
+/** Only words of these lengths are stemmed. The minimum is Redis's MINSTEMLEN. */
 const [STEMMED_BYTES_MIN, STEMMED_BYTES_MAX] = [4, 64];
 const BACKSLASH = 92;
 const beyondAscii = /[\x80-\xff]/;
 const [SEPARATOR, PLAIN, SPECIAL] = [0, 1, 3];
-/** A word of plain bytes is in lower case already, and has no escapes. */
+/** Classifies each byte. A word of only PLAIN bytes needs no lowercasing or unescaping. */
 const kinds = Uint8Array.from({ length: 256 }, (_, byte) => {
   const char = String.fromCharCode(byte);
   if (/[a-z\d_]/.test(char)) return PLAIN;
   return /[A-Z\\\x80-\xff]/.test(char) ? SPECIAL : SEPARATOR;
 });
 
-/** Bytes that are no UTF-8 stay as they are. */
+/** Lowercases ASCII or UTF-8 text. Text that isn't valid UTF-8 is returned unchanged. */
 export function lowerCase(text: string): string {
   if (!beyondAscii.test(text)) return text.toLowerCase();
   const bytes = Buffer.from(text, 'latin1');
@@ -41,18 +41,18 @@ export function unescaped(text: string): string {
   return bytes.toString('latin1', 0, length);
 }
 
-/** As in Redis, a backslash in a literal escapes only punctuation and spaces. Others are kept. */
+/** Unescapes a literal. As in Redis, a backslash is kept unless punctuation or a space follows. */
 export function literalOf(text: string): string {
   return text.replace(/\\([\t-\r -/:-@[-`{-~])/g, '$1');
 }
 
 export function stemOf(word: string): string {
   if (word.length < STEMMED_BYTES_MIN || word.length > STEMMED_BYTES_MAX) return word;
-  // An empty stem would be the term of a missing value.
+  // An empty stem would collide with the term that flags a missing value.
   return stem(word) || word;
 }
 
-/** Removes the spaces around a tag. String.trim() would also remove bytes of UTF-8. */
+/** Trims a tag and normalizes its case. String.trim() would also remove some UTF-8 bytes. */
 export function tagOf(text: string, isCaseSensitive: boolean): string {
   const isSpace = (at: number) => ' \t\n\v\f\r'.includes(text[at]!);
   let [start, end] = [0, text.length];
@@ -91,7 +91,7 @@ export class Words {
     return false;
   }
 
-  /** Reads up to `most` words, and returns those that are no stop words. */
+  /** Reads up to `most` words, and returns the ones that aren't stop words. */
   next(most = 256): string[] {
     const words: string[] = [];
     for (let left = most; left > 0 && this.hasMore; left--) {
@@ -112,7 +112,9 @@ export class Words {
     return this.isPlain ? given : lowerCase(unescaped(given));
   }
 
-  /** Moves to the end of the next word, and returns its start. Without one, both are the same. */
+  /**
+   * Moves to the end of the next word and returns its start, which equals `at` if there is none.
+   */
   private scan(): number {
     const { text } = this;
     let { at } = this;
