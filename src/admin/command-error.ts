@@ -1,6 +1,6 @@
 /**
- * An expected failure of a command. The operator gets one line and the exit code, but no stack
- * trace.
+ * An expected failure of a command. The operator sees a one-line message and an exit code, but no
+ * stack trace.
  */
 export class CommandError extends Error {
   override readonly name = 'CommandError';

@@ -1,16 +1,16 @@
-/** The person who runs a command. cmd/terminal.ts connects this to the process. */
+/** How commands interact with the person who runs them. cmd/terminal.ts implements it. */
 export interface Operator {
   /** Reports progress and advice. */
   readonly say: (line: string) => void;
-  /** Prints a line of the result, such as a key that was left out. */
+  /** Prints a line of the result, such as a key that was skipped. */
   readonly print: (line: string) => void;
-  /** Says what will happen. Throws CommandError unless the operator agrees. */
+  /** Describes what is about to happen, and throws CommandError unless the operator agrees. */
   readonly confirm: (what: string) => Promise<void>;
-  /** Calls `cancel` at Ctrl-C, instead of ending the process, until the result is called. */
+  /** Makes Ctrl-C call `cancel` instead of exiting. Returns a function that undoes that. */
   readonly onInterrupt: (cancel: () => void) => () => void;
 }
 
-/** A file that the operator has named, or a pipe. */
+/** A file or a pipe that the operator has specified. */
 export interface Input {
   readonly name: string;
   open(): AsyncIterable<Uint8Array>;
@@ -20,7 +20,7 @@ export interface Input {
 
 export interface Output {
   readonly name: string;
-  /** A file is written again from its beginning, but not what a pipe has already taken. */
+  /** True if writing can start over, which is possible for a file but not for a pipe. */
   readonly canRepeat: boolean;
   readonly write: (pieces: AsyncIterable<Uint8Array>) => Promise<void>;
 }

@@ -7,11 +7,11 @@ export const ownScript = fileURLToPath(new URL('../../cmd/tgcache-node.js', impo
 
 export const defaultDir = './tgcache-data';
 
-/** Returns how this program is called. */
+/** Returns the command with which the operator runs this program. */
 export function ownCommand(): string {
   const called = process.argv[1] ?? '';
   if (path.basename(called) === 'tgcache-node') {
-    // In a project the program is available only through npx.
+    // When tgcache is a project's dependency, the program is only available through npx.
     return called.includes('/node_modules/.bin/') ? 'npx tgcache-node' : 'tgcache-node';
   }
   return `node ${quoted(path.relative(process.cwd(), ownScript))}`;

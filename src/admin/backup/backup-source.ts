@@ -1,7 +1,4 @@
-/**
- * Reads a backup from a running cluster: preferably from a follower, because the leader has more to
- * do.
- */
+/** Streams a backup from a running cluster. It prefers a follower, because the leader is busier. */
 
 import { formatHostPort, type HostPort } from '../../net/host-port.js';
 import { ErrorReply } from '../../net/resp-client.js';
@@ -14,18 +11,18 @@ import { CommandError } from '../command-error.js';
 /** A node answers each request within a second, unless it is very busy. */
 export const answerMs = 30_000;
 
-/** The node was lost, or could not continue. Another one may be able to. */
+/** The node failed or couldn't continue, but a retry on another node may succeed. */
 export class Interrupted extends CommandError {}
 
 export interface BackupSource {
   readonly address: string;
   readonly pieces: AsyncIterable<Uint8Array>;
-  /** Reports that the backup is stored, so that the cluster knows its age. */
+  /** Tells the cluster that the backup is stored, so that it can report its latest backup's age. */
   done(): Promise<void>;
   close(): void;
 }
 
-/** Begins a backup at the first of these nodes that can do it. */
+/** Starts a backup on the first member that accepts it, trying followers first. */
 export async function openBackupSource(
   given: readonly HostPort[],
   login: Login,
@@ -35,7 +32,7 @@ export async function openBackupSource(
     try {
       return await begin(address, login);
     } catch (error) {
-      // The answer of a node says more than that another one is down.
+      // Keep a node's error reply, which is more useful than a later connection error.
       if (!(failure instanceof ErrorReply)) failure = error as Error;
       if (isUserRefused(failure)) break;
     }
@@ -57,7 +54,7 @@ async function begin(address: HostPort, login: Login): Promise<BackupSource> {
   return sourceOn(session, name);
 }
 
-/** Returns the backup that is begun on this connection. */
+/** Wraps a connection on which a backup has already been started. */
 export function sourceOn(session: RespSession, name: string): BackupSource {
   const ask = (word: string) => session.ask(['TGCACHE', 'BACKUP', word], answerMs);
   return {
@@ -77,7 +74,7 @@ async function* piecesFrom(
       throw new Interrupted(`the backup from ${name} was interrupted: ${error.message}`);
     });
     if (piece === null) return;
-    // An empty piece means that the node still writes its snapshot.
+    // An empty piece means that the node is still writing its snapshot.
     if (Buffer.isBuffer(piece) && piece.length > 0) yield piece;
   }
 }

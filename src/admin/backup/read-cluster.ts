@@ -6,12 +6,12 @@ import { CommandError } from '../command-error.js';
 import { type Operator, reportEveryMs, sizeText } from '../operator.js';
 import { type BackupSource, Interrupted, openBackupSource } from './backup-source.js';
 
-/** Number of nodes that may fail during a backup, as in a rolling restart. */
+/** The maximum number of attempts. Nodes can fail mid-backup, for example in a rolling restart. */
 const triesMax = 3;
 
 /**
- * Passes the state of a running cluster to `use`, and repeats that if a node is lost meanwhile and
- * `canRepeat` is true.
+ * Passes a running cluster's state to `use`. If the source node fails and `canRepeat` is true, it
+ * starts over with a new source.
  */
 export async function readCluster(
   nodes: NodeFinder,
@@ -27,7 +27,7 @@ export async function readCluster(
       isCancelled = true;
       source.close();
     };
-    // An interrupted read fails, so that the incomplete file is deleted.
+    // On Ctrl-C, close the source. That makes `use` fail, which deletes the incomplete file.
     const stopListening = onInterrupt(cancel);
     try {
       return await use(source);

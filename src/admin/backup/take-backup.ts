@@ -1,4 +1,4 @@
-/** Writes a backup of a running cluster, and checks it on the way. */
+/** Implements `backup`, which saves a running cluster's state and verifies it while writing. */
 
 import { type BackupHead, BackupReader } from '../../storage/backup-format.js';
 import type { NodeFinder } from '../client/nodes.js';
@@ -18,7 +18,7 @@ async function copy(source: BackupSource, output: Output, { say }: Operator): Pr
   });
 }
 
-/** Writes the pieces of a backup, and checks them as a restore does. */
+/** Writes a backup to `output`, and verifies it in the same way that a restore would. */
 export async function writeChecked(
   source: BackupSource,
   output: Output,

@@ -1,6 +1,6 @@
 /**
- * The directory of `tgcache-node certs`: a CA with its key, and a certificate with its key for each
- * node and client. Files are replaced by a rename, so a node never reads half of one.
+ * Maintains the directory of `tgcache-node certs`, which holds a certificate and a key for the CA
+ * and for each node and client. Files are replaced atomically, so a node never reads a partial one.
  */
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -20,13 +20,13 @@ import { replaceFile } from '../../settings/replace-file.js';
 import { CommandError } from '../command-error.js';
 
 export interface CertificateOrder {
-  /** The nodes and clients that need a certificate. Those in the directory are added to them. */
+  /** The nodes and clients that need a certificate, besides those already in the directory. */
   readonly subjects: readonly Subject[];
-  /** Days for which new certificates are valid. */
+  /** How many days new certificates are valid for. */
   readonly days: number;
-  /** Whether all certificates are renewed, even if they are still valid for long. */
+  /** Whether to renew all certificates, even those that don't expire soon. */
   readonly renewsAll: boolean;
-  /** `new` creates another CA next to the present one, `only` removes all former ones. */
+  /** `new` adds a new CA and keeps trusting the old ones. `only` removes all former CAs. */
   readonly authority: 'keep' | 'new' | 'only';
 }
 
@@ -55,8 +55,9 @@ export function credentialFiles(dir: string, name: string) {
 }
 
 /**
- * Creates what is missing and renews what expires soon. Returns the state of all certificates, the
- * CA first. Throws CommandError before it changes anything if a file was not created here.
+ * Creates missing certificates and renews those that expire soon. Returns the state of every
+ * certificate, starting with the CA's. Throws CommandError, before changing anything, if it would
+ * have to overwrite a file that it didn't create.
  */
 export async function updateCertificates(
   dir: string,
@@ -99,7 +100,7 @@ function readAuthority(dir: string): AuthorityFiles | null {
         'choose another directory for a new CA',
     );
   }
-  // If the creation of another CA was interrupted, the first certificate has no key.
+  // Search all certificates, because the first has no key if adding a new CA was interrupted.
   const certificate = certificates.find(
     (each) => attempt(() => isPair({ certificate: each, privateKey })) === true,
   );
@@ -143,8 +144,8 @@ function stateOf(dir: string, name: string, change: string | null): CertificateS
 }
 
 /**
- * Writes the certificate first: if this is interrupted, the next run finds a certificate of its own
- * without its key, and issues it again.
+ * Writes the certificate before the key. If this is interrupted, the next run recognizes the
+ * certificate as ours, sees that the key doesn't match, and reissues it.
  */
 function write(dir: string, name: string, { certificate, privateKey }: Credentials): void {
   const files = credentialFiles(dir, name);
@@ -177,8 +178,8 @@ function existingOf(dir: string, certificate: IssuedCertificate, present: Creden
 }
 
 /**
- * Returns the given nodes and clients and those in the directory, nodes first. There is always a
- * client.
+ * Combines the given subjects with those in the directory, nodes first. Adds a default client if
+ * there isn't one.
  */
 function allSubjects(given: readonly Subject[], known: readonly IssuedCertificate[]): Subject[] {
   for (const { name, kind } of given) {
@@ -220,7 +221,7 @@ function readIfAny(file: string): string | null {
   }
 }
 
-/** Returns null if the function throws, because a file contains something else. */
+/** Returns null if `read` throws, as it does when a file isn't a valid certificate or key. */
 function attempt<T>(read: () => T): T | null {
   try {
     return read();

@@ -28,7 +28,7 @@ export function parseClient(name: string): Subject {
   return { kind: 'client', name, hosts: [] };
 }
 
-/** Names are also names of files. */
+/** Names are restricted because they are also used as file names. */
 function checkName(name: string, what: string): void {
   if (/^[\w-][\w.-]{0,63}$/.test(name) && name !== authorityName) return;
   throw new CommandError(

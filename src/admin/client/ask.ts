@@ -1,7 +1,6 @@
 /**
- * Sends the few commands that this program needs, such as INFO, over one short-lived RESP2
- * connection. Every wait has a time limit, because a paused node accepts connections but never
- * answers.
+ * Sends a few commands, such as INFO, to one node over a short-lived RESP2 connection. Every wait
+ * has a timeout, because a paused node accepts connections but never responds.
  */
 
 import type { HostPort } from '../../net/host-port.js';
@@ -14,24 +13,24 @@ import { RespSession } from './resp-session.js';
 export interface AskOptions extends Login {
   readonly address: HostPort;
   readonly commands: readonly (readonly string[])[];
-  /** For connecting and all answers together, without the login. */
+  /** The timeout for connecting and receiving all replies. A login adds `extraTimeMs` to it. */
   readonly timeoutMs: number;
-  /** How much longer a node may take for its answers if it has answered a PING before them. */
+  /** Extends the timeout once the node has shown that it is alive by replying to a PING. */
   readonly extraTimeMs?: number;
   /** Also waits, within the time limit, until the node has closed its end of the connection. */
   readonly awaitsClose?: boolean;
 }
 
 /**
- * A node first asks the leader for the newest users, and waits for the next one when that is lost.
- * So a login may take this much longer, if the node has answered the PING before it.
+ * The default `extraTimeMs` when logging in. A login can be slow, because the node first asks the
+ * leader for the latest users, and may have to wait for an election.
  */
 const loginMs = 5000;
 
 /**
- * Returns one reply for each command, in order. Error replies are Error objects. Rejects if the
- * connection is lost. A node that accepts no commands on a connection sends one error and closes
- * it, which is then the reply to all of them.
+ * Returns one reply per command, in order, with error replies as Error objects. Rejects if the
+ * connection is lost. If the node refuses the connection by sending one error and closing it, that
+ * error is returned as the reply to every command.
  */
 export async function ask(options: AskOptions): Promise<unknown[]> {
   return (await converse(options)).replies;
@@ -52,7 +51,7 @@ export async function converse(options: AskOptions): Promise<Conversation> {
   const commands = [...before, ...options.commands];
   const session = new RespSession(address, tls);
   const sent = commands.map((command) => session.send(encodeCommand(command), 1));
-  // If the connection ends, the first reply that is missing reports why.
+  // Avoid unhandled rejections. If the connection closes, the loop throws the first error.
   void Promise.allSettled(sent);
   const replies: TextReply[] = [];
   let cancel = session.closeAfter(timeoutMs);
@@ -68,7 +67,7 @@ export async function converse(options: AskOptions): Promise<Conversation> {
   } catch (error) {
     const [first] = replies;
     const isRefusal = replies.length === 1 && first instanceof Error;
-    // Before the login NOAUTH is the normal reply, so the connection was lost later.
+    // NOAUTH is the normal reply before a login, so it doesn't mean the connection was refused.
     if (!isRefusal || first.message.startsWith('NOAUTH')) throw error;
     if (!(error instanceof ConnectionClosed)) throw error;
     return { replies: options.commands.map(() => first), requiresPassword: null };
@@ -79,8 +78,9 @@ export async function converse(options: AskOptions): Promise<Conversation> {
 }
 
 /**
- * After a wrong password all other replies say only that a login is needed, so the error of AUTH
- * replaces them. So does the LOADING of a node that has not read its users yet.
+ * Returns the replies to the caller's commands. After a failed login, those would only say NOAUTH,
+ * so they are replaced with the real reason: WRONGPASS, or LOADING from a node that hasn't loaded
+ * its users yet.
  */
 function answersIn(replies: readonly unknown[], first: number): unknown[] {
   const [, ...logins] = replies.slice(0, first);

@@ -14,15 +14,15 @@ import { TlsError } from './tls-options.js';
 
 export interface LeaderRequest extends Nodes {
   readonly command: readonly string[];
-  /** No retry starts after this time. */
+  /** How long to keep retrying. */
   readonly withinMs: number;
-  /** How much longer a node may take for the answer if it works. */
+  /** Extends the reply timeout for a node that is responsive. */
   readonly extraTimeMs?: number;
 }
 
 /**
- * Maximum time for an answer. A node may wait until a change is committed or the leadership is
- * transferred.
+ * The reply timeout. It is long because a node may wait for a change to commit, or for a leadership
+ * transfer.
  */
 const answerMs = 12_000;
 const anyAnswerMs = 3000;
@@ -48,7 +48,7 @@ export async function askLeader(request: LeaderRequest): Promise<unknown> {
   }
 }
 
-/** Asks all nodes at once. Returns the first reply that is no error, or else an error. */
+/** Asks all nodes concurrently. Returns the first successful reply, or an error if all fail. */
 export function askAny({ addresses, ...login }: Nodes, command: string[]): Promise<unknown> {
   const answers = addresses.map(async (address) => {
     const [reply] = await ask({ ...login, address, commands: [command], timeoutMs: anyAnswerMs });
@@ -79,16 +79,17 @@ function movedTo(error: Error, asked: HostPort): HostPort | null {
 }
 
 /**
- * Maximum time for retries during elections, other membership changes and while learners catch up.
+ * How long to retry by default, which allows for elections, other membership changes, and learners
+ * that are catching up.
  */
 const usualWithinMs = 15_000;
 
-/** Returns the request for the command TGCACHE with these arguments. */
+/** Builds the request for a TGCACHE command with these arguments. */
 export function leaderRequest(nodes: NodeFinder, words: readonly string[]): LeaderRequest {
   return { ...nodes.find(), command: ['TGCACHE', ...words], withinMs: usualWithinMs };
 }
 
-/** Explains an error reply, or that no node answers. */
+/** Turns an error reply or a connection failure into a message for the operator. */
 export function failure(error: Error, { isGuess }: NodeFinder): CommandError {
   const text = errorForPeople(error.message);
   return new CommandError(text + hintFor(error, isGuess), 1, { cause: error });

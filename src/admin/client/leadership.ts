@@ -16,10 +16,10 @@ export type Leadership =
 
 const names = (nodes: readonly NodeStatus[]) => nodes.map(({ node }) => node).join(', ');
 
-/** Only a local cluster's processes can be seen to be stopped. */
+/** These roles only occur in a local cluster, whose processes we can inspect. */
 const isStopped = ({ role }: NodeStatus) => role === 'down' || role === 'paused';
 const isSilent = ({ role }: NodeStatus) => role === 'no answer' || role === 'starting';
-/** A node that is loading its data doesn't follow a leader yet, even if there is one. */
+/** True if the node's view of the leader counts. A loading node doesn't follow one yet. */
 const isWitness = ({ term, loading }: NodeStatus) => term !== null && loading === null;
 
 export function leadershipIn(nodes: readonly NodeStatus[]): Leadership {

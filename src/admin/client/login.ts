@@ -1,4 +1,4 @@
-/** How operator commands connect to nodes: the user, the password, and the options for TLS. */
+/** Works out how commands connect to nodes: the user, the password and the TLS options. */
 
 import type { ConnectionOptions } from 'node:tls';
 import { listOf } from '../../settings/node-config.js';
@@ -12,7 +12,7 @@ export interface Login {
   readonly user?: string | undefined;
   /** If empty, no password is sent. */
   readonly password: string;
-  /** Tried too: the nodes may have had another password when they started. */
+  /** A second password to try, in case it has been changed since the nodes started. */
   readonly otherPassword?: string;
   /** If absent or null, the connection is not encrypted. */
   readonly tls?: ConnectionOptions | null;
@@ -25,7 +25,7 @@ export interface LoginOptions extends TlsOptions {
   readonly connect?: string;
 }
 
-/** Returns a setting that the environment has, or its default. */
+/** Returns a setting's value from the environment, or its default. */
 function fromEnvironment(setting: 'requirepass' | 'tls-key-file-pass'): string {
   const sources = gatherSettings([], null).filter(({ name }) => name === setting);
   return new Settings(sources).get(setting);
@@ -58,7 +58,7 @@ export function urlsIn(text: string): RedisUrl[] {
   return urls.map((value) => parseRedisUrl(value, 'a URL in --connect'));
 }
 
-/** Returns the commands for the login. It is accepted if one of them succeeds. */
+/** Returns the AUTH commands to send. The login succeeds if any of them does. */
 export function authentication({ user, password, otherPassword = password }: Login): string[][] {
   const passwords = [...new Set([otherPassword, password])];
   if (user !== undefined) return passwords.map((each) => ['AUTH', user, each]);

@@ -12,7 +12,7 @@ export interface Nodes extends Login {
 export interface NodeFinder {
   /** Returns the nodes that can be asked now. Throws CommandError if there are none. */
   find(): Nodes;
-  /** Whether the operator has named no node, so that the usual address is tried. */
+  /** True if the operator didn't specify a node, so that we're trying the default address. */
   readonly isGuess: boolean;
 }
 

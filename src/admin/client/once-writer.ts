@@ -1,6 +1,7 @@
 /**
- * Sends many writes to a cluster, and each takes effect once. If the connection or the leader is
- * lost, it sends again what was not answered, to another node.
+ * Sends many writes to a cluster, such that each takes effect exactly once. Each write carries a
+ * session ID and a sequence number (TGCACHE ONCE), which let the cluster discard duplicates. So if
+ * the connection or the leader is lost, we can safely resend the unanswered writes to another node.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,18 +16,18 @@ import { RespSession } from './resp-session.js';
 import { isCaughtUp, type NodeStatus, rankedNodes } from './status.js';
 import { TlsError } from './tls-options.js';
 
-/** By default a write is sent again for this time. It covers the restart of all nodes. */
+/** How long to retry a write by default. It is long enough for all nodes to restart. */
 const usualRetryMsMax = 60_000;
 const answerMs = 30_000;
 const pauseMs = 200;
 const argumentBytesMax = 512 * 1024 * 1024;
-/** Another node may do the write. */
+/** Errors after which the write should be retried on another node. */
 const elsewhere = /^(MOVED|CLUSTERDOWN|LOADING)\b/;
 
-/** At most this many writes are sent and answered together. */
+/** The maximum number of writes per batch. */
 const writesAtOnce = 500;
 
-/** A write that was not sent yet. */
+/** A write that hasn't been sent yet. */
 interface Write {
   readonly words: readonly Word[];
   readonly resolve: (reply: Reply) => void;
@@ -34,15 +35,15 @@ interface Write {
 }
 
 export interface WriterOptions {
-  /** How long a write is sent again. */
+  /** How long to keep retrying a write. */
   readonly retryMsMax?: number;
-  /** Called with the reason each time when something is sent again. */
+  /** Called with the reason before each retry. */
   readonly onRetry?: (reason: string) => void;
-  /** Called after MOVED. It throws if the key may be in another shard, and not at another node. */
+  /** Called after MOVED. It should throw if the key may have moved to another shard. */
   readonly onMoved?: () => Promise<void>;
 }
 
-/** The leader first, because the others forward writes to it. */
+/** Prefers the leader, because other nodes would only forward the writes to it. */
 function rank(node: NodeStatus, leader: NodeStatus | null): number {
   if (node === leader) return 0;
   return leader !== null && isCaughtUp(node, leader) ? 1 : 2;
@@ -56,7 +57,7 @@ export class OnceWriter {
   private isClosed = false;
   private readonly others: OnceWriter[] = [];
   private writes: Write[] = [];
-  /** A node ends the connection at a longer argument, and so would get it again and again. */
+  /** We reject longer arguments, because a node would disconnect and we'd keep resending them. */
   private argumentBytesMax = argumentBytesMax;
 
   private constructor(
@@ -67,26 +68,28 @@ export class OnceWriter {
     this.connection = this.connect();
   }
 
-  /** Throws CommandError if no node lets the user write. */
+  /** Throws CommandError if no node accepts the connection and the login. */
   static async open(
     addresses: readonly HostPort[],
     login: Login,
     options: WriterOptions = {},
   ): Promise<OnceWriter> {
     const writer = new OnceWriter(addresses, login, options);
-    // Only a cluster that was reached before may be restarting.
+    // Don't retry the first connection, because there's no reason to think it's just a restart.
     await writer.connection.catch(({ message }: Error) => {
       throw new CommandError(`couldn't connect to any node: ${errorForPeople(message)}`);
     });
     writer.session = writer.newSession();
     await writer.session;
     const setting = await writer.send(encodeCommand(['CONFIG', 'GET', 'proto-max-bulk-len']));
-    // For a user who may not ask, the default stays.
+    // Keep the default if the user isn't allowed to run CONFIG GET.
     if (Array.isArray(setting)) writer.argumentBytesMax = Number(String(setting[1]));
     return writer;
   }
 
-  /** Returns whether the cluster has created this session, and was not replaced since. */
+  /**
+   * Returns true if the cluster knows this session, which shows that it is still the same cluster.
+   */
   async knows(session: string, unusedKey: string): Promise<boolean> {
     const reply = await this.send(
       encodeCommand(['TGCACHE', 'ONCE', session, '1', 'PERSIST', unusedKey]),
@@ -98,7 +101,7 @@ export class OnceWriter {
     return String(await this.ask(['TGCACHE', 'SESSION']));
   }
 
-  /** Sends a command that need not run only once. Throws CommandError if it is refused. */
+  /** Sends a command that is safe to run twice. Throws CommandError if it is refused. */
   async ask(words: readonly Word[]): Promise<Reply> {
     const reply = await this.send(encodeCommand(words));
     if (reply instanceof Error) throw new CommandError(errorForPeople(reply.message));
@@ -111,7 +114,7 @@ export class OnceWriter {
       return Promise.resolve(new Error('ERR the value is longer than proto-max-bulk-len'));
     }
     return new Promise((resolve, reject) => {
-      // Writes that follow at once are sent together, which takes much less time for each.
+      // Batch the writes that are made in the same tick, which is much cheaper per write.
       if (this.writes.length === 0) process.nextTick(() => this.sendWrites());
       this.writes.push({ words, resolve, reject });
       if (this.writes.length === writesAtOnce) this.sendWrites();
@@ -137,14 +140,14 @@ export class OnceWriter {
     for (const [at, { words, resolve, reject }] of writes.entries()) {
       const reply = replies[at]!;
       if (reply instanceof Error && reply.message.startsWith('NOSESSION ')) {
-        // The cluster has removed the session, because it was not used while others were created.
+        // The cluster evicted our idle session to make space for newer ones.
         if (this.session === session) this.session = this.newSession();
         this.write(words).then(resolve, reject);
       } else resolve(reply);
     }
   }
 
-  /** Selects the database of later writes. Call it when all others are answered. */
+  /** Selects the database for later writes. Call it only when no writes are pending. */
   async select(database: string): Promise<Reply> {
     const reply = await this.send(encodeCommand(['SELECT', database]));
     if (!(reply instanceof Error)) this.database = database;
@@ -180,8 +183,8 @@ export class OnceWriter {
   }
 
   /**
-   * Returns the replies to this number of commands. Sends all of them again if the result of one is
-   * not known.
+   * Sends `count` encoded commands and returns their replies. If any outcome is unknown, it resends
+   * all of them.
    */
   private async sendAll(commands: Buffer, count: number): Promise<readonly Reply[]> {
     const { onMoved, onRetry, retryMsMax = usualRetryMsMax } = this.options;
@@ -203,7 +206,7 @@ export class OnceWriter {
         if (message.startsWith('MOVED ')) await onMoved?.();
         onRetry?.(message);
         await sleep(pauseMs);
-        // All writes of a lost connection continue on the same new one.
+        // Only reconnect if another batch hasn't already, so that all share the new connection.
         const canStay = isReply && !elsewhere.test(message);
         if (canStay || this.connection !== connection) continue;
         this.disconnect();

@@ -1,4 +1,4 @@
-/** Parses URLs of servers. No message repeats one, because it may contain a password. */
+/** Parses redis:// URLs. Errors never quote the URL, because it may contain a password. */
 import { CommandError } from '../command-error.js';
 
 export interface RedisUrl {
@@ -17,7 +17,7 @@ export function parseRedisUrl(text: string, what: string): RedisUrl {
   const invalid = new CommandError(`${what} is not valid: ${encodeAdvice}`, 2);
   if (!URL.canParse(text)) throw invalid;
   const url = new URL(text);
-  // Such a character in the password has ended the host too early.
+  // An @ after the host means that an unescaped /, ? or # in the password cut the URL short.
   if (`${url.pathname}${url.search}${url.hash}`.includes('@')) throw invalid;
   if (url.hostname === '') throw new CommandError(`${what} has no host`, 2);
   try {

@@ -1,4 +1,4 @@
-/** What the error replies of nodes mean, and how operators get them. */
+/** Classifies the nodes' error replies, and formats them for operators. */
 
 const passwordHint = 'Set the password with --password or TGCACHE_REQUIREPASS.';
 
@@ -12,12 +12,12 @@ export function errorForPeople(message: string): string {
   return `${text.replace(/\.?$/, '.')} ${passwordHint}`;
 }
 
-/** Returns whether nothing is known about the result yet, or the command was not run. */
+/** Returns true if a retry may help: the command didn't run, or its outcome is unknown. */
 export function isTransient({ message }: Error): boolean {
   return /^(MOVED|CLUSTERDOWN|TRYAGAIN|LOADING|UNCERTAIN)\b/.test(message);
 }
 
-/** Returns whether the user was refused. All nodes have the same users, so no other one helps. */
+/** Returns true for a login or permission error. Other nodes would return the same error. */
 export function isUserRefused({ message }: Error): boolean {
   return /^(NOPERM|NOAUTH|WRONGPASS) /.test(message);
 }

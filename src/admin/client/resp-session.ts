@@ -1,6 +1,6 @@
 /**
- * A RespClient as operators need it: with their login, and with advice if TLS fails. For single
- * questions use ask.ts.
+ * A RespClient that logs in as the operator, and adds advice to TLS errors. For one-off requests,
+ * use ask.ts.
  */
 
 import type { HostPort } from '../../net/host-port.js';
@@ -36,10 +36,7 @@ export class RespSession extends RespClient {
     }
   }
 
-  /**
-   * Sends a command, which may follow others that are not answered yet. @throws ErrorReply if it is
-   * refused.
-   */
+  /** Sends a command, which may be pipelined behind others. Throws ErrorReply if it is refused. */
   async ask(command: readonly Word[], timeoutMs: number): Promise<Reply> {
     const [reply] = await this.send(encodeCommand(command), 1, timeoutMs);
     if (reply instanceof Error) throw reply;
@@ -52,7 +49,7 @@ export class RespSession extends RespClient {
     await this.ended;
   }
 
-  /** Commands that follow at once are sent together. */
+  /** Combines the commands that are sent in the same tick into one socket write. */
   override send(bytes: Buffer, count: number, timeoutMs: number | null = null) {
     this.socket.cork();
     process.nextTick(() => this.socket.uncork());

@@ -21,7 +21,7 @@ export function findingsIn(nodes: readonly NodeStatus[]): Finding[] {
   return merged.map((each) => (each.check === 'no-leader' ? { ...each, cause } : each));
 }
 
-/** If no node responded (`isBlind`), the address is as likely to be wrong as the node is down. */
+/** If no node responded (`isBlind`), a wrong address is as likely as a node that is down. */
 function findingsAbout(status: NodeStatus, isBlind: boolean): Finding[] {
   const { node, role, refusal, address, connectionError } = status;
   if (refusal !== null) {

@@ -1,6 +1,6 @@
 /**
- * Requests the status of each node over RESP. Every wait has a time limit, so that nodes that are
- * down, paused or stuck are shown as such.
+ * Collects each node's status, for `cluster status` and for commands that have to choose a node.
+ * Every request has a timeout, so nodes that are down, paused or stuck are reported as such.
  */
 
 import type { Finding, Notice } from '../../group/node-reports.js';
@@ -23,7 +23,7 @@ export interface Endpoint {
   readonly http: HostPort | null;
   /** Null for nodes that are known only by their address. */
   readonly process: ProcessState | null;
-  /** Its id in `CLUSTER NODES`. That tells which member it is, even if it does not answer. */
+  /** The node's ID in `CLUSTER NODES`, which identifies the member even if it doesn't respond. */
   readonly redisId?: string;
 }
 
@@ -63,18 +63,18 @@ export interface NodeStatus {
   readonly keys: number | null;
   /** Bytes of keys and values. */
   readonly memory: number | null;
-  /** Present if something does not fit the node's memory-limit. */
+  /** Present if the node has a warning about its `memory-limit`. */
   readonly memoryWarning?: string;
-  /** Present if the node finds something wrong. */
+  /** Present if the node reports any problems. */
   readonly findings?: readonly Finding[];
   /** Present if a setting needs attention. */
   readonly notices?: readonly Notice[];
-  /** The last comparison of the data of all nodes, if there was one. */
+  /** The result of the last consistency check across the nodes, if there has been one. */
   readonly verification?: { readonly result: string; readonly ageMs: number };
   readonly clients: number | null;
   /** Progress in percent while the node loads its data at the start, otherwise null. */
   readonly loading: number | null;
-  /** Bytes read of that data, or received and then loaded of a snapshot from the leader. */
+  /** Progress in bytes, while the node loads its data or a snapshot from the leader. */
   readonly read: number | null;
   /** The error reply of a node that is `refused`, or why the TLS connection failed. */
   readonly refusal: string | null;
@@ -86,7 +86,7 @@ export interface NodeStatus {
   readonly requiresPassword?: boolean;
 }
 
-/** Time limit for an answer in ms. A node on a busy machine can take longer than a second. */
+/** The reply timeout. A node on a busy machine can take longer than a second. */
 const answerMs = 2500;
 
 const sections = [
@@ -100,7 +100,9 @@ const sections = [
   'notices',
   'cluster',
 ];
-/** ACL rules can allow single sections, so the last one, which only adds the version, may fail. */
+/**
+ * ACL rules can allow individual sections, so `server` may be refused. It only adds the version.
+ */
 const questions = [...sections, 'server'].map((section) => ['INFO', section]);
 
 /** The answer of one node. */
@@ -113,7 +115,7 @@ interface Answer {
   readonly shardId: string | null;
   /** ID=HOST:PORT for the HTTP ports of the node's peers. */
   readonly peerHttp?: readonly string[];
-  /** If the connection failed, how much of the node's time to answer is left. */
+  /** If the connection failed, how much of the timeout is left for trying the HTTP port. */
   readonly leftMs?: number;
 }
 
@@ -257,7 +259,7 @@ function redisIdOf(member: string, shardId: string | null): string {
   return redisNodeId(shardId ? nodeOfShard(shardId, member) : member);
 }
 
-/** If no peer knows the address, only a node with the default ports can be found. */
+/** Finds a node's HTTP address. If no peer knows it, we can only guess for the default ports. */
 function httpAddressOf(
   { http, address }: Endpoint,
   node: string,
@@ -326,8 +328,8 @@ export async function statusOfMembers(
 }
 
 /**
- * Returns a row for each member that has never connected. The leader counts such a member in INFO,
- * but can't list it in CLUSTER NODES. Returns none if the user may not run both commands.
+ * Returns a row for each member that has never connected. The leader includes such a member in
+ * INFO, but can't list it in CLUSTER NODES. Returns no rows unless the user may run both commands.
  */
 export async function unjoinedMembers(
   nodes: readonly NodeStatus[],
@@ -350,18 +352,18 @@ export async function unjoinedMembers(
 const nodeLine = /(\S+) (\S+):(\d+)@\S* ?(\S*) ?(\S*)/g;
 
 /**
- * Returns all members that this node knows, and none if it does not answer.
- * If there are other shards, their nodes are left out, and `shard` is the name of its own.
+ * Returns the members that this node knows, or none if it doesn't respond. Nodes of other shards
+ * are excluded, and if there are any, `shard` is the name of this node's shard.
  */
 async function membersOf(address: HostPort, login: Login) {
-  // The status follows immediately, and must not count this connection as a client.
+  // Wait for the close, so that the status request that follows doesn't count this connection.
   const request = { ...login, address, timeoutMs: answerMs, awaitsClose: true };
   const lastReply = async (...commands: string[][]) =>
     (await ask({ ...request, commands }).catch(() => [])).at(-1);
   const nodes = ['CLUSTER', 'NODES'];
   const first = await lastReply(nodes);
-  // Nodes with `cluster-enabled no` show the cluster after READONLY. Others do not get it, because
-  // they would record in ACL LOG that a user lacks the permission.
+  // With `cluster-enabled no`, a node only shows the cluster after READONLY. We don't send READONLY
+  // otherwise, because it would add an ACL LOG entry if the user lacks permission.
   const isHidden = first instanceof Error && first.message.includes('cluster support disabled');
   const reply = isHidden ? await lastReply(['READONLY'], nodes) : first;
   const lines = typeof reply === 'string' ? reply.matchAll(nodeLine) : [];
@@ -373,7 +375,7 @@ async function membersOf(address: HostPort, login: Login) {
   }));
   const self = found.find(({ isSelf }) => isSelf);
   const own = found.filter(({ master }) => self === undefined || master === self.master);
-  // Other masters are members too, unless this is a shard.
+  // In a sharded cluster, other masters belong to other shards. Otherwise, they are members too.
   const info = own.length < found.length ? await lastReply(['INFO', 'cluster']) : '';
   const shard = parseInfo(String(info)).get('shard_name') ?? null;
   const members = typeof info === 'string' && shard === null ? found : own;
@@ -402,7 +404,7 @@ export async function rankedNodes(
 /** A node with one of these findings may be unable to confirm a login. */
 const sickChecks = ['hung-disk', 'wrong-data', 'unrepaired-data', 'lagging'];
 
-/** Followers first, then the leader, then those that are sick or did not say what they are. */
+/** Ranks healthy followers first, then the leader, and then unhealthy, lagging or silent nodes. */
 export function followersFirst(node: NodeStatus, leader: NodeStatus | null): number {
   if (node === leader) return 1;
   if (node.findings?.some(({ check }) => sickChecks.includes(check))) return 2;

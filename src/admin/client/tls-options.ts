@@ -1,4 +1,4 @@
-/** The options for TLS of all commands that connect to nodes. Most are those of redis-cli. */
+/** The TLS options of the commands that connect to nodes. Most of them match redis-cli's. */
 
 import { readFileSync } from 'node:fs';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
@@ -16,8 +16,8 @@ export interface TlsOptions {
 }
 
 /**
- * Returns the options for connections with TLS, or null for plain text. Any option for TLS switches
- * it on. Throws CommandError if a file cannot be used.
+ * Returns the TLS connection options, or null for plain text. Specifying a certificate, a key or a
+ * server name implies --tls. Throws CommandError if a file can't be used.
  */
 export function tlsOf({
   tls,
@@ -49,7 +49,7 @@ export function tlsOf({
   }
 }
 
-/** Returns how dial() connects with these options. Undefined stands for plain text. */
+/** Returns the connect function for dial(), or undefined for plain text. */
 export function connectOf(tls: ConnectionOptions | null = null): Connect | undefined {
   return tls === null ? undefined : connectWithTls(tls);
 }
@@ -62,7 +62,7 @@ function read(option: string, file: string): Buffer {
   }
 }
 
-/** What may help, by the error code. */
+/** Advice for the operator, by error code. */
 const hints: readonly (readonly [RegExp, string])[] = [
   [/WRONG_VERSION_NUMBER/, 'connect without --tls'],
   [/ALERT_.*CERTIFICATE|ALERT_UNKNOWN_CA/, 'use --cert and --key'],
@@ -70,10 +70,10 @@ const hints: readonly (readonly [RegExp, string])[] = [
   [/^ERR_TLS_CERT_ALTNAME/, 'specify the expected name with --sni'],
 ];
 
-/** A connection failed because of TLS, so the same node will refuse the next one too. */
+/** A connection failed because of TLS, so there is no point in retrying the same node. */
 export class TlsError extends Error {}
 
-/** Returns an error that says what an operator can do, if the reason is TLS. */
+/** Adds advice for the operator to a TLS error, and returns other errors unchanged. */
 export function explainTlsError(error: NodeJS.ErrnoException): Error {
   const problem = serverProblem(error);
   if (problem === null) return error;

@@ -45,7 +45,7 @@ export interface LinkRow {
 }
 
 export interface AddedLink extends LinkRow {
-  /** Its prefixes whose home is not known yet. */
+  /** The link's prefixes whose home cluster isn't known yet. */
   readonly pending: readonly string[];
 }
 
@@ -53,7 +53,7 @@ export interface LinksReport {
   readonly name: string | null;
   readonly links: readonly LinkRow[];
   readonly homes: Readonly<Record<string, string>>;
-  /** Nodes up to 0.5.0 report neither of these two. */
+  /** Nodes that run 0.5.0 or earlier don't report `lines` or `pending`. */
   readonly lines?: Readonly<Record<string, string | null>>;
   readonly pending?: readonly string[];
   readonly readers: readonly string[];
@@ -64,8 +64,8 @@ const contactMs = 10_000;
 const pauseMs = 200;
 
 /**
- * Time for commands that ask the other cluster: ten seconds to reach it, and ten for its answer. A
- * comparison reads all keys.
+ * Extra time for subcommands that contact the other cluster: ten seconds to reach it, and ten for
+ * its reply. COMPARE gets much longer, because it reads all keys.
  */
 const extraTimes: ReadonlyMap<string, number> = new Map([
   ...['ADD', 'HOME', 'REMOVE'].map((word) => [word, 20_000] as const),
@@ -76,7 +76,7 @@ export async function listLinks(nodes: NodeFinder): Promise<LinksReport> {
   return JSON.parse(await ask(nodes, ['LIST']));
 }
 
-/** Returns the state of the new link when it has reached the other cluster, or after a while. */
+/** Adds a link, and returns its state once it has reached the other cluster or timed out. */
 export async function addLink(
   nodes: NodeFinder,
   name: string,

@@ -1,6 +1,6 @@
-/** Rewrites the errors of TGCACHE LINK for operators, who type options and not its words. */
+/** Rewrites TGCACHE LINK's errors so that they mention command-line flags instead of keywords. */
 
-/** The words in errors of TGCACHE LINK, and what they are called here. */
+/** Maps each keyword in an error to its command-line equivalent. */
 const typedWords: Readonly<Record<string, string>> = {
   AS: '--as',
   PREFIX: '--prefix',
@@ -15,10 +15,9 @@ const typedWords: Readonly<Record<string, string>> = {
   'LINK LIST': '`link list`',
   'TGCACHE LINK REMOVE': '`link remove`',
 };
-/** Quoted texts are names and prefixes, which stay as they are. */
+/** Also matches quoted names and prefixes, so that keywords inside them aren't replaced. */
 const shownWords = new RegExp(`'[^']*'|\\b(${Object.keys(typedWords).join('|')})\\b`, 'g');
 
-/** Replaces the words of the command by the options that operators type. */
 export function asTyped(text: string): string {
   return text.replace(shownWords, (found) => typedWords[found] ?? found);
 }

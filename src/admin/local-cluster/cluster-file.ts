@@ -1,6 +1,6 @@
 /**
  * Reads and writes `DIR/cluster.json`, which describes the cluster that `cluster start` created.
- * Later commands find the nodes with it, and another start resumes them.
+ * Later commands use it to find the nodes, and to resume the cluster.
  */
 
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
@@ -14,18 +14,18 @@ import { clusterCommand } from '../own-command.js';
 import { tlsSettings } from './cluster-tls.js';
 import { refuseShards } from './shards-file.js';
 
-/** Maximum number of nodes that a cluster may have had. */
+/** The maximum number of nodes over a cluster's lifetime, including removed ones. */
 export const nodesMax = 64;
 
 const schema = z.object({
   version: z.literal(1),
   /** Number of nodes that the cluster has ever had. */
   nodes: z.int().min(1).max(nodesMax),
-  /** Whether nodes have joined the cluster since it was formed. If absent, none has. */
+  /** Whether nodes have joined since the cluster was formed. Absent means false. */
   hasGrown: z.boolean().optional(),
   /**
-   * IDs of the nodes that `cluster scale` has removed or is removing. They are never used again,
-   * because a node with an old id and a new directory would count as the old one.
+   * The IDs of the nodes that `cluster scale` has removed or is removing. IDs are never reused,
+   * because a new node with an old ID would be mistaken for the old node.
    */
   removed: z.array(z.string()).optional(),
   basePort: z.int().min(1).max(65535),
@@ -35,7 +35,7 @@ const schema = z.object({
   config: z.string().nullable(),
   /** The HTTP port of each node. If absent, the nodes use the default ports. */
   httpPorts: z.array(z.int().min(1).max(65535)).optional(),
-  /** Whether all ports use TLS, with the certificates in DIR/tls. If absent, none does. */
+  /** Whether all ports use TLS, with the certificates in DIR/tls. Absent means false. */
   tls: z.boolean().optional(),
   /** `stopped` tells a `cluster start` in the foreground that the nodes were stopped on purpose. */
   state: z.enum(['running', 'stopped']),
@@ -104,9 +104,9 @@ export function writeClusterFile(dir: string, cluster: ClusterFile): void {
 }
 
 /**
- * Call it when the node in this directory has become a new cluster of one. The other nodes of the
- * cluster file join it from then on, as they are not its first members. Returns the directory of
- * the cluster file, or null if the node does not belong to one.
+ * Call it after the node in `dataDir` has become a new one-node cluster, through a restore or a
+ * recovery. It makes the other nodes in `cluster.json` join that cluster instead of forming their
+ * own. Returns the directory of `cluster.json`, or null if the node isn't part of a local cluster.
  */
 export function letOthersJoin(dataDir: string): string | null {
   const dir = path.dirname(dataDir);
@@ -119,8 +119,8 @@ export function letOthersJoin(dataDir: string): string | null {
 }
 
 /**
- * Returns the addresses and paths of the nodes that were not removed. A node whose removal was
- * interrupted may still have a vote. It counts until its data is deleted, which is the last step.
+ * Returns the addresses and paths of the current nodes. A node whose removal was interrupted may
+ * still be a voter, so it is included until its data is deleted, which is the last step.
  */
 export function nodePlaces(dir: string, cluster: ClusterFile): readonly NodePlace[] {
   return placesEver(dir, cluster).filter(
@@ -152,9 +152,10 @@ export function placesEver(dir: string, cluster: ClusterFile): readonly NodePlac
 }
 
 /**
- * Returns the arguments of `tgcache-node` that start the node. Once the cluster has grown, every
- * node joins it: the remaining first nodes could otherwise form a second cluster if they lost their
- * data. A node with data finds the others with the same addresses.
+ * Returns the `tgcache-node` arguments that start a node. Once the cluster has grown, every node
+ * gets --join instead of --initial-cluster. Otherwise, the original nodes could form a second
+ * cluster if they lost their data. A node that still has its data uses the same addresses to find
+ * its peers.
  */
 export function nodeArguments(
   place: NodePlace,

@@ -1,6 +1,6 @@
 /**
- * TLS of a cluster on this machine: its certificates are in DIR/tls, where the nodes and the
- * commands that manage them find them.
+ * Sets up TLS for a local cluster. The certificates are in DIR/tls, where both the nodes and the
+ * commands that manage them look for them.
  */
 import path from 'node:path';
 import type { HostPort } from '../../net/host-port.js';
@@ -20,7 +20,7 @@ export function tlsFileIn(dir: string, name: string): string {
 
 /** Creates or renews the certificates of the nodes and of a client. */
 export async function prepareCertificates(dir: string, places: readonly NodeName[]) {
-  // It is loaded only here, because most commands do not need it.
+  // Load this lazily, because most commands don't need it.
   const { updateCertificates } = await import('../certificates/certificate-files.js');
   const subjects = places.map(({ id, client }) => {
     return { kind: 'node', name: id, hosts: [client.host] } as const;
@@ -29,7 +29,7 @@ export async function prepareCertificates(dir: string, places: readonly NodeName
   await updateCertificates(path.join(dir, 'tls'), order, new Date());
 }
 
-/** Returns the settings of a node, as NAME=VALUE. All its ports accept only TLS. */
+/** Returns the NAME=VALUE settings that make all of a node's ports accept only TLS. */
 export function tlsSettings(dir: string, { id, client }: NodeName): string[] {
   return [
     `tls-port=${client.port}`,
@@ -41,7 +41,7 @@ export function tlsSettings(dir: string, { id, client }: NodeName): string[] {
   ];
 }
 
-/** Returns how commands of this program connect to the nodes. `given` replaces files. */
+/** Returns the TLS options for connecting to the nodes. `given` overrides the default files. */
 export function clientTls(dir: string, given: TlsOptions = {}): TlsOptions {
   const pair = {
     cert: tlsFileIn(dir, `${clientName}.crt`),

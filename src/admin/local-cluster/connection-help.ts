@@ -1,6 +1,6 @@
 /**
- * Words the next steps after a start: the web console, connection strings for clients, and how to
- * test a failover.
+ * Formats the help that is printed after a cluster starts: the web console's address, connection
+ * strings for clients, and how to test a failover.
  */
 import path from 'node:path';
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';

@@ -1,4 +1,4 @@
-/** Asks the operating system about a process, which Node.js has no function for. */
+/** Looks up another process's start time and whether it is paused. Node.js has no API for that. */
 
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -27,8 +27,8 @@ export function inspectProcess(pid: number): ProcessInfo | null {
 function inspectInProc(pid: number): ProcessInfo | null {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    // The name in brackets may contain any characters. The state is the 3rd field and the start
-    // time the 22nd.
+    // The command name in parentheses can contain anything, so split after it. The state is the 3rd
+    // field of the line, and the start time is the 22nd.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return infoOf(fields[0]!, fields[19]!);
   } catch (error) {

@@ -1,6 +1,6 @@
 /**
- * A cluster on this machine, as described by its directory: the paths, processes and status of its
- * nodes. The commands of `tgcache-node cluster` are built from these steps.
+ * Manages a cluster on this machine: its nodes' files, processes and status. The subcommands of
+ * `tgcache-node cluster` are built from these operations.
  */
 
 import type { ChildProcess } from 'node:child_process';
@@ -48,11 +48,11 @@ import { StartProgress } from './start-progress.js';
 /** A node that is still running this long after SIGTERM is killed. */
 const stopMsMax = 20_000;
 /**
- * Maximum time without progress. Creating a cluster, or catching up after a restart, may take
- * longer.
+ * How long to wait without seeing progress. The total wait for a cluster to start, or for a node to
+ * catch up, may be longer.
  */
 const stillMsMax = 60_000;
-/** How long a refused login is retried, because a node loads its users at the start. */
+/** How long to retry a refused login, because a starting node may not have loaded its users. */
 const refusedMsMax = 10_000;
 const checkEveryMs = 50;
 
@@ -70,7 +70,7 @@ export interface ClusterOptions {
 }
 
 export class LocalCluster {
-  /** The nodes of the cluster, with those that `cluster scale` has not completely removed. */
+  /** The cluster's nodes, including any that `cluster scale` hasn't finished removing. */
   places: readonly NodePlace[];
   /** The description in `cluster.json`. */
   file: ClusterFile;
@@ -107,15 +107,12 @@ export class LocalCluster {
     return this.file.removed?.includes(id) === true;
   }
 
-  /** Reads the description again, because another command may have changed the nodes. */
+  /** Rereads `cluster.json`, because another command may have changed the nodes. */
   reload(): void {
     this.follow(readClusterFile(this.dir) ?? this.file);
   }
 
-  /**
-   * Changes the description of the cluster. It is read again first, because another command may
-   * have changed it.
-   */
+  /** Updates `cluster.json`, rereading it first in case another command has changed it. */
   update(change: (file: ClusterFile) => Partial<ClusterFile>): void {
     const file = clusterIn(this.dir);
     const next = { ...file, ...change(file) };
@@ -127,20 +124,21 @@ export class LocalCluster {
     this.file = file;
     const places = nodePlaces(this.dir, file);
     const ids = (of: readonly NodePlace[]) => of.map(({ id }) => id).join();
-    // Commands compare places by identity, so they are only replaced if nodes came or went.
+    // Commands compare these objects by identity, so only replace them if the node list changed.
     if (ids(places) !== ids(this.places)) this.places = places;
   }
 
   /**
-   * Stores whether the nodes are stopped on purpose. Call it before they stop, because a `cluster
-   * start` in the foreground reads it. Does nothing if the cluster was deleted meanwhile.
+   * Records whether the nodes are stopped on purpose. Call it before stopping them, because a
+   * foreground `cluster start` checks it when they exit. Does nothing if the cluster has been
+   * deleted.
    */
   markState(state: ClusterFile['state']): void {
     if (readClusterFile(this.dir) !== null) this.update(() => ({ state }));
   }
 
   /**
-   * Errors are only reported, so that nodes can be stopped even if their settings file is missing.
+   * Prints errors instead of throwing, so nodes can be stopped even without their settings file.
    */
   private passwordForNodes(): string {
     try {
@@ -263,14 +261,17 @@ export class LocalCluster {
     this.discard();
   }
 
-  /** Like wipe(), but keeps the data. Before a first start, any data is that of someone else. */
+  /**
+   * Like wipe(), but keeps the data directories. Use it to undo a failed first start, when any data
+   * there belongs to someone else.
+   */
   discard(): void {
     if (this.usesTls) rmSync(path.join(this.dir, 'tls'), { recursive: true, force: true });
     rmSync(clusterFileIn(this.dir), { force: true });
     if (readdirSync(this.dir).length === 0) rmdirSync(this.dir);
   }
 
-  /** Waits until all nodes follow one leader and prints the progress. Rejects if a node ends. */
+  /** Waits until all nodes follow one leader, printing progress. Rejects if a node exits. */
   becomeReady(cancelled: () => boolean = () => false): Promise<NodeStatus[]> {
     const progress = new Progress(this.say);
     return this.allReady((nodes) => {
@@ -287,7 +288,7 @@ export class LocalCluster {
     });
   }
 
-  /** Waits until the node has caught up. A new one also waits for its vote. */
+  /** Waits until the node has caught up and, if it is new, has become a voter. */
   async becomeCaughtUp(place: NodePlace, isNew = false): Promise<void> {
     const caughtUp = (nodes: readonly NodeStatus[]) => {
       const leader = leaderOf(nodes);

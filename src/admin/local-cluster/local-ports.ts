@@ -1,4 +1,4 @@
-/** Finds the ports on which the nodes of a cluster on this machine can listen. */
+/** Checks that a local cluster's ports are free, and chooses other HTTP ports if they aren't. */
 import net from 'node:net';
 import { formatHostPort } from '../../net/host-port.js';
 import { httpPortOffset } from '../../settings/node-config.js';
@@ -6,8 +6,8 @@ import { CommandError } from '../command-error.js';
 import type { ClusterFile, NodePlace } from './cluster-file.js';
 
 /**
- * Throws CommandError if another program uses a client or peer port of these nodes. `otherwise`
- * says what the operator can do apart from stopping that program.
+ * Throws CommandError if another program is using one of these nodes' client or peer ports.
+ * `otherwise` is the alternative to stopping that program that the message suggests.
  */
 export async function refuseUsedPorts(
   places: readonly NodePlace[],

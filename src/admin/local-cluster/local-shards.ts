@@ -1,4 +1,4 @@
-/** Shards on this machine. Each is a cluster of its own in DIR/s1, DIR/s2 and so on. */
+/** Runs a sharded cluster on this machine. Each shard is a local cluster in DIR/s1, DIR/s2, etc. */
 import {
   existsSync,
   lstatSync,
@@ -22,7 +22,7 @@ import { defaultBasePort, isShardName, prepareCluster, type StartOptions } from 
 
 /** Distance between the base ports of shards, which leaves ports for `cluster scale`. */
 const portsPerShard = 100;
-/** More shards would reach the HTTP ports of the first one. */
+/** With more shards, their client ports would collide with the first shard's HTTP ports. */
 export const localShardsMax = 10;
 
 export interface ShardsOptions extends StartOptions {
@@ -42,8 +42,8 @@ export function sayFor(dir: string, say: (line: string) => void): (text: string)
 }
 
 /**
- * Like prepareCluster(), for each shard. Returns null if there are to be no shards. `given` has the
- * names of shards that are restored.
+ * Runs prepareCluster() for each shard. Returns null if the cluster isn't sharded. When restoring a
+ * backup, `given` holds the names of its shards.
  */
 export async function prepareShards(
   options: ShardsOptions,
@@ -84,7 +84,7 @@ export async function prepareShards(
     try {
       clusters.push(await prepareCluster({ ...options, dir, basePort, set }, sayFor(dir, say)));
     } catch (error) {
-      // No node has run yet, and the next attempt may have other ports.
+      // Nothing has run yet, so undo a first start. The next attempt may use different ports.
       if (before === null) for (const cluster of clusters) cluster.discard();
       throw error;
     }
@@ -109,7 +109,7 @@ function shareCertificates(dir: string): void {
   if (!existsSync(own)) symlinkSync(shared, own, 'junction');
 }
 
-/** Joins the running clusters and divides the slots, unless an earlier start has done that. */
+/** Turns the running clusters into shards and divides the slots, unless that's already done. */
 export async function formShards(
   { dir, shared }: Pick<ShardsOptions, 'dir' | 'shared'>,
   [first, ...others]: readonly LocalCluster[],
@@ -138,15 +138,15 @@ export async function formShards(
 }
 
 /**
- * Tells the running shards where the others are, as --tls and --no-tls change all addresses at
- * once. Returns their status, or null if all of them were removed or disabled.
+ * Tells the running shards each other's addresses, because --tls and --no-tls change all of them at
+ * the same time. Returns the shards' status, or null if they have all been removed or disabled.
  */
 export async function connectShards(
   clusters: readonly LocalCluster[],
 ): Promise<readonly ShardRow[] | null> {
   const running = [];
   for (const { nodes } of clusters) {
-    // INFO would not do, because a node that has just started may show an earlier state there.
+    // Don't use INFO, because a node that has just started may report stale state there.
     const status = await shardStatus(nodes).catch((error: Error) => {
       if (!isNoShard(error)) throw error;
       return null;
@@ -157,7 +157,7 @@ export async function connectShards(
   }
   if (running.length === 0) return null;
   const { nodes, shards } = running[0]!;
-  // What happens to a shard that was restored or lost is for the operator to decide.
+  // Don't repair if a shard was restored or lost, because that is the operator's decision.
   const serving = running.flatMap(({ own }) => (own.report?.isRestored === false ? [own.id] : []));
   const areAllHere = shards.every(({ id }) => serving.includes(id));
   if (!areAllHere || shards.every(({ report }) => report !== null)) return shards;
@@ -166,10 +166,10 @@ export async function connectShards(
   return (await shardStatus(nodes)).shards;
 }
 
-/** Deletes what is left after each shard was wiped. */
+/** Deletes the files that remain after every shard has been wiped. */
 export function wipeShards(dir: string, keepsCertificates = false): void {
   for (const own of readShardsFile(dir)!.names.map((name) => path.join(dir, name))) {
-    // A shard that has returned to plain text still has its link to the certificates.
+    // A shard that has switched back to plain text still has its symlink to the certificates.
     const link = path.join(own, 'tls');
     if (!lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink()) continue;
     rmSync(link);

@@ -1,4 +1,4 @@
-/** Finds the nodes that options name: by their addresses, or as a cluster on this machine. */
+/** Finds the nodes that a command should talk to, from --connect or the local cluster in --dir. */
 
 import path from 'node:path';
 import { formatHostPort } from '../../net/host-port.js';
@@ -21,7 +21,7 @@ export class NamedNodes implements NodeFinder {
   constructor(
     private readonly options: NodesOptions,
     private readonly say: (line: string) => void,
-    /** Whether a directory of shards stands for one that runs. Otherwise it is refused. */
+    /** If --dir holds several shards, whether to pick a running one instead of failing. */
     private readonly takesAnyShard = false,
   ) {}
 
@@ -51,8 +51,8 @@ export class NamedNodes implements NodeFinder {
 }
 
 /**
- * Returns a node of each running shard in a directory of shards, for a repair. A shard
- * that has lost its data does not know the others.
+ * Returns one address per running shard in --dir. A repair needs them, because a shard that has
+ * lost its data doesn't know where the others are.
  */
 export async function localShardAddresses(
   options: NodesOptions,

@@ -1,6 +1,6 @@
 /**
- * Starts, signals and monitors the node processes of a cluster on this machine. A pid file contains
- * the process id and the start time of the process, so that a reused id is never signalled.
+ * Starts, signals and monitors a local cluster's node processes. Each pid file holds the process's
+ * start time as well as its ID, so we never signal another process that has reused the ID.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -28,8 +28,8 @@ interface PidFile {
   readonly pid: number;
   readonly startedAt: string;
   /**
-   * Only where we use `ps`. There, `startedAt` is in the local time zone and language, as the tools
-   * of 0.11.0 and earlier expect.
+   * Only set on systems where we use `ps`. There, `startedAt` is in the local time zone and
+   * language, because the tools in 0.11.0 and earlier expect that.
    */
   readonly startedAtUtc?: string;
 }
@@ -64,7 +64,7 @@ function findProcess(place: NodePlace): (ProcessInfo & { pid: number }) | null {
   return isNode ? { ...seen, pid: file.pid } : null;
 }
 
-/** Recognizes a node by its arguments, for a pid file whose time zone is unknown. */
+/** Recognizes a node by its command line, for pid files that have no `startedAtUtc`. */
 function runsNode(pid: number, { id, peer }: NodePlace): boolean {
   const command = ps(pid, 'command=');
   const parts = [` start --id ${id} --data-dir `, ` --peer-listen ${formatHostPort(peer)} `];
@@ -109,8 +109,8 @@ export function waitForEnd(place: NodePlace, timeoutMs: number): Promise<boolean
 }
 
 /**
- * Returns false if the process is not paused after `timeoutMs`. A process that waits for its disk
- * stops a little after the signal.
+ * Returns false if the process is still running, unpaused, after `timeoutMs`. A process that is
+ * waiting for the disk doesn't stop immediately.
  */
 export function waitForPause(place: NodePlace, timeoutMs: number): Promise<boolean> {
   return waitWhile(() => processState(place) === 'running', timeoutMs);
@@ -125,7 +125,7 @@ async function waitWhile(holds: () => boolean, timeoutMs: number): Promise<boole
   return true;
 }
 
-/** Returns the number of shards that `cluster start` runs together with this node's, or 1. */
+/** Returns how many local shards there are, including this node's, or 1 if it isn't sharded. */
 function shardsAround({ dataDir }: NodePlace): number {
   const dir = path.dirname(dataDir);
   const names = readShardsFile(path.dirname(dir))?.names ?? [];
@@ -133,8 +133,8 @@ function shardsAround({ dataDir }: NodePlace): number {
 }
 
 /**
- * Starts the node in its own session, so that neither Ctrl-C nor the end of this process affects
- * it. Its output is appended to `node.log`.
+ * Starts the node in its own session, so that it survives Ctrl-C and the exit of this process. Its
+ * output is appended to `node.log`.
  */
 export function spawnNode(
   place: NodePlace,
@@ -164,8 +164,8 @@ export function spawnNode(
 }
 
 /**
- * Returns the last line that the node wrote, to report why it ended. On a full disk that line is
- * incomplete or missing.
+ * Returns the node's last log line, to explain why it exited. If the disk is full, it reports that
+ * instead, because the line would be incomplete or missing.
  */
 export function lastLogLine(place: NodePlace): string {
   try {

@@ -22,7 +22,7 @@ import { readShardsFile, shardsFileIn } from './shards-file.js';
 
 type Say = (line: string) => void;
 
-/** Creates a cluster for each shard, whose first node has its backup. The others will join it. */
+/** Creates a cluster per shard, and restores the backup into its first node. Others join later. */
 export async function restoreShards(
   folder: string,
   options: ShardsOptions,
@@ -33,9 +33,9 @@ export async function restoreShards(
   checkPlace(options, names);
   const hadCertificates = existsSync(path.join(options.dir, 'tls'));
   const clusters = (await prepareShards(options, say, names))!;
-  // Without their descriptions, old data directories would otherwise be replaced or deleted.
+  // Data directories may exist without a cluster.json, and we must not overwrite or delete them.
   await refuseOldData(options.dir, clusters);
-  // The shards of which these are copies may still run, and must not take them for their own.
+  // Use a new shared key, so that the original shards, which may still run, don't trust these.
   const key = randomBytes(32).toString('hex');
   try {
     for (const [nth, entry] of shards.entries()) {
@@ -93,7 +93,7 @@ async function refuseOldData(dir: string, clusters: readonly LocalCluster[]): Pr
   }
 }
 
-/** Lets the restored shards serve, once their nodes run. */
+/** Runs the repair that lets restored shards serve. Call it once their nodes are running. */
 export async function resumeShards(clusters: readonly LocalCluster[], say: Say): Promise<void> {
   const via = clusters.map(({ places }) => formatHostPort(places[0]!.client));
   await repairShards(clusters[0]!.nodes, { lost: [], via }, (shards) => {

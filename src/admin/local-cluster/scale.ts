@@ -1,7 +1,7 @@
 /**
- * Implements `tgcache-node cluster scale`, which adds or removes nodes of a cluster on this machine
- * while it serves clients. What it is about to do is in cluster.json first, so the same command
- * continues a run that was interrupted.
+ * Implements `tgcache-node cluster scale`, which adds or removes a local cluster's nodes while it
+ * keeps serving. Each step is recorded in cluster.json before it starts, so repeating the command
+ * resumes an interrupted run.
  */
 
 import { existsSync } from 'node:fs';
@@ -16,11 +16,11 @@ import { freeHttpPort, refuseUsedPorts } from './local-ports.js';
 import { processState, waitForEnd } from './node-process.js';
 
 /**
- * Maximum time for retries of a member change: elections, other changes and a transfer of the
- * leadership.
+ * How long to retry a membership change, which allows for elections, other changes and a leadership
+ * transfer.
  */
 const withinMs = 30_000;
-/** Time after which a removed node that still runs is stopped. */
+/** How long to wait for a removed node to exit before we stop it. */
 const endMsMax = 10_000;
 
 export async function scaleCluster(cluster: LocalCluster, wanted: number): Promise<void> {
@@ -75,7 +75,7 @@ async function grow(
   }
 }
 
-/** Adds a node with an ID that was never used to the description of the cluster. */
+/** Adds a node with a fresh ID to cluster.json. */
 async function addPlace(cluster: LocalCluster): Promise<NodePlace> {
   const { file, dir } = cluster;
   const nodes = file.nodes + 1;
@@ -114,15 +114,15 @@ async function shrink(
 }
 
 /**
- * Removes the nodes that the description of the cluster no longer contains, and their data. A node
- * without data may still be a member: its disk was lost, or its directory was deleted by hand.
+ * Finishes removing the nodes that cluster.json marks as removed, and deletes their data. A node
+ * without data may still be a member, if its disk was lost or its directory was deleted by hand.
  */
 async function finishRemovals(cluster: LocalCluster): Promise<void> {
   const members = await memberIds(cluster);
   for (const place of cluster.removedPlaces) {
     if (!existsSync(place.dataDir) && !members.includes(place.id)) continue;
     await removeMember(cluster, place);
-    // A removed node ends by itself, after it has answered its clients.
+    // A removed node exits by itself, once it has replied to its clients.
     if (!(await waitForEnd(place, endMsMax))) await cluster.stopNode(place);
     cluster.deleteData(place);
     cluster.say(`  ${place.id} was removed, and its copy of the data was deleted`);
@@ -133,7 +133,7 @@ async function removeMember(cluster: LocalCluster, { id }: NodePlace): Promise<v
   try {
     await ask(cluster, 'REMOVE', id);
   } catch (error) {
-    // Only a refusal is certain. Otherwise the next run finishes the removal.
+    // Only unmark the node after a definite refusal. Otherwise, the next run finishes removing it.
     const { cause } = error as Error;
     if (cause instanceof Error && /^(ERR|NOPERM|NOAUTH|WRONGPASS)\b/.test(cause.message)) {
       cluster.update(({ removed = [] }) => ({ removed: removed.filter((each) => each !== id) }));

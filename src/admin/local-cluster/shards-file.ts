@@ -7,9 +7,9 @@ import { CommandError } from '../command-error.js';
 import { quoted } from '../own-command.js';
 
 const schema = z.object({
-  /** They are also the names of the directories. */
+  /** The shards' names, which are also their directory names. */
   names: z.array(z.string().regex(/^\w[\w-]*$/)).min(1),
-  /** Whether the clusters have become shards, and each has got its slots. */
+  /** Whether the clusters have become shards, and the slots have been divided between them. */
   isFormed: z.boolean(),
 });
 
@@ -35,7 +35,7 @@ export function writeShardsFile(dir: string, shards: ShardsFile): void {
   replaceFile(shardsFileIn(dir), `${JSON.stringify(shards, null, 2)}\n`, 0o600);
 }
 
-/** Throws CommandError if the directory has shards. It is for commands that need one cluster. */
+/** Throws CommandError if the directory holds shards, for commands that need a single cluster. */
 export function refuseShards(dir: string): void {
   const names = readShardsFile(dir)?.names;
   if (names === undefined) return;

@@ -22,9 +22,9 @@ export class StartProgress {
   stillMs(nodes: readonly NodeStatus[], nowMs: number): number {
     const leader = leaderOf(nodes);
     for (const node of nodes) {
-      // A node cannot show its progress to a user that it has not loaded yet.
+      // A node that is still loading its users can't report progress, so assume that it's moving.
       if (node.refusal?.startsWith('LOADING')) this.movedAtMs = nowMs;
-      // A node that does not answer may still be working. Its next answer counts.
+      // Skip nodes that didn't respond. If they've made progress, their next reply will show it.
       if (node.applied === null || (leader !== null && isCaughtUp(node, leader))) continue;
       const position = `${node.read} ${node.applied}`;
       if (this.positions.get(node.node) !== position) this.movedAtMs = nowMs;

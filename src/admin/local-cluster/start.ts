@@ -27,7 +27,7 @@ export const isShardName = (setting: string) => setting.startsWith('shard-name='
 const defaultNodes = 3;
 export const defaultBasePort = 7001;
 
-/** Checks and stores the description of the cluster. Its nodes can be started afterwards. */
+/** Validates the options and writes cluster.json, so that the nodes can then be started. */
 export async function prepareCluster(
   options: StartOptions,
   say: (line: string) => void,
@@ -42,7 +42,7 @@ export async function prepareCluster(
     ...(user === undefined ? {} : { user }),
     ...(password === undefined ? {} : { password }),
   };
-  // The nodes that are running may still use the former ports.
+  // Check with the old cluster.json, because running nodes may still use its ports.
   await refuseWhenRunning(new LocalCluster(dir, before ?? wanted, { login, say }));
   const httpPorts = await freeHttpPorts(wanted);
   const file: ClusterFile = { ...wanted, httpPorts, state: 'running' };
@@ -72,7 +72,10 @@ function newCluster(options: StartOptions): ClusterFile {
   return { version: 1, nodes, basePort, set: [...options.set], config, tls, state: 'running' };
 }
 
-/** A cluster keeps its members and addresses, which are in its log. The settings can be changed. */
+/**
+ * Applies the options to an existing cluster. Its settings can change, but its members and
+ * addresses can't, because they are recorded in its log.
+ */
 function resumed(before: ClusterFile, options: StartOptions): ClusterFile {
   const { dir } = options;
   const count = nodePlaces(dir, before).length;
@@ -84,7 +87,7 @@ function resumed(before: ClusterFile, options: StartOptions): ClusterFile {
       2,
     );
   }
-  // The name of a shard says what the directory is, so other settings do not replace it.
+  // `shard-name` identifies the shard, so keep it when --set replaces the other settings.
   const name = options.set.some(isShardName) ? [] : before.set.filter(isShardName);
   const set = options.set.length > 0 ? [...options.set, ...name] : before.set;
   const config = options.config === undefined ? before.config : path.resolve(options.config);

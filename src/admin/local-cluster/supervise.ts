@@ -1,4 +1,4 @@
-/** Starts the nodes of a cluster, and looks after them until the operator stops them. */
+/** Starts a local cluster's nodes, and monitors them until the operator stops the cluster. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeStatus } from '../client/status.js';
@@ -7,7 +7,7 @@ import { Watch } from './watch.js';
 
 const watchEveryMs = 500;
 
-/** The request of the operator to stop, such as Ctrl-C. */
+/** The operator's request to stop, such as Ctrl-C. */
 export interface StopRequest {
   readonly promise: Promise<unknown>;
   readonly isAsked: boolean;
@@ -22,8 +22,8 @@ export interface Started {
 }
 
 /**
- * Resolves when the nodes of each cluster follow one leader, and `finish` has run. Otherwise all
- * are stopped again.
+ * Starts the nodes, waits until each cluster's nodes follow one leader, and then runs `finish`. If
+ * anything fails, it stops all of the nodes again.
  */
 export async function startNodes(
   clusters: readonly LocalCluster[],
@@ -51,7 +51,7 @@ export async function startNodes(
   }
 }
 
-/** Reports what happens to the nodes, and stops them at the request. */
+/** Reports what happens to the nodes, and stops them when the operator asks. */
 export async function supervise(
   { cluster, watch }: Started,
   interrupt: StopRequest,

@@ -1,6 +1,6 @@
 /**
- * Prints events of the nodes while `cluster start` runs in the foreground: ended, paused and
- * returned nodes, and new leaders.
+ * Prints what happens while `cluster start` runs in the foreground: nodes that exit, pause or come
+ * back, and new leaders.
  */
 import type { ChildProcess } from 'node:child_process';
 import { leaderOf, type NodeStatus } from '../client/status.js';
@@ -30,7 +30,7 @@ export class Watch {
 
   look(nodes: readonly NodeStatus[]): void {
     for (const [at, place] of this.cluster.places.entries()) {
-      // The command that removes a node reports it.
+      // The command that is removing the node reports on it, so we don't.
       if (this.cluster.isRemoved(place)) continue;
       const now = condition(nodes[at]!);
       this.forgetEnded(place);
@@ -69,18 +69,15 @@ export class Watch {
   }
 
   /**
-   * The exit code is known a moment after the process ends, so the event is printed at the next
-   * check.
+   * Returns true until our child's exit code is available. That happens shortly after the process
+   * exits, so the event has to wait for the next check.
    */
   private isEnding(id: string): boolean {
     const child = this.children.get(id);
     return child !== undefined && child.exitCode === null && child.signalCode === null;
   }
 
-  /**
-   * After another process has started the node again, the exit code of the old one no longer
-   * matters.
-   */
+  /** Forgets the old exit code once another command has restarted the node. */
   private forgetEnded(place: NodePlace): void {
     if (!this.isEnding(place.id) && pidOf(place) !== null) this.children.delete(place.id);
   }
@@ -94,7 +91,7 @@ export class Watch {
 
 const events: readonly NodeStatus['role'][] = ['down', 'removed', 'replaced', 'paused'];
 
-/** A slow answer is not an event. */
+/** Maps all other roles to `up`, so that a slow reply isn't reported as an event. */
 function condition({ role }: NodeStatus): string {
   return events.includes(role) ? role : 'up';
 }

@@ -6,7 +6,7 @@ import { askLeader, failure, type LeaderRequest, leaderRequest } from '../client
 import type { NodeFinder } from '../client/nodes.js';
 import { type MemberRow, memberRows } from './member-rows.js';
 
-/** The time for retries is short, because the list is useful even without a leader. */
+/** Only retry briefly, because the list is useful even without a leader. */
 const listMs = 3000;
 
 export interface MemberList {
@@ -17,7 +17,7 @@ export interface MemberList {
   readonly replaced: readonly string[];
 }
 
-/** Runs the command TGCACHE with these arguments at the leader, and returns what that says. */
+/** Runs TGCACHE with these arguments on the leader, and returns its message. */
 export async function changeMembers(nodes: NodeFinder, words: readonly string[]): Promise<string> {
   const reply = await askLeader(leaderRequest(nodes, words));
   if (reply instanceof Error) throw failure(reply, nodes);
@@ -34,14 +34,14 @@ export async function listMembers(nodes: NodeFinder): Promise<MemberList> {
   return { leader, members, replaced: await replacedMembers(asked) };
 }
 
-/** Returns former members that a spare has replaced, as far as the user may run INFO. */
+/** Returns the former members that a spare has replaced, or none if the user can't run INFO. */
 async function replacedMembers(asked: LeaderRequest): Promise<readonly string[]> {
   const reply = await askLeader({ ...asked, command: ['INFO', 'raft'] });
   const replaced = reply instanceof Error ? '' : (parseInfo(String(reply)).get('replaced') ?? '');
   return replaced === '' ? [] : replaced.split(',');
 }
 
-/** Without a leader, returns what any of the nodes knows. */
+/** Falls back to any node's view of the members, for when there is no leader. */
 async function listAnywhere(
   asked: LeaderRequest,
   error: Error,

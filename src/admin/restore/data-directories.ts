@@ -1,4 +1,4 @@
-/** Opens real data directories for the commands that work while no node runs on them. */
+/** Opens data directories on disk, for the commands that run while the node is stopped. */
 
 import { TgError } from '../../errors.js';
 import { formatHostPort } from '../../net/host-port.js';
@@ -35,8 +35,8 @@ export async function nodeIn(dir: string): Promise<string | null> {
 }
 
 /**
- * Returns whether a restore deletes data of a node. The data of an interrupted restore does not
- * count. @throws TgError DIRECTORY_LOCKED if a node uses the directory.
+ * Returns true if a restore would delete a node's data. Leftovers from an interrupted restore don't
+ * count. @throws TgError DIRECTORY_LOCKED if a node is using the directory.
  */
 export async function hasDataToLose(dir: string): Promise<boolean> {
   if ((await ownContents(dir)).length === 0) return false;
@@ -52,18 +52,18 @@ export function directoryToRestore(
   let layout = wantedLayout(config.settings);
   return {
     begin: async (rebuild, stateBytes) => {
-      // Another restore may use the directory, whose mark must stay.
+      // Check first, so that we don't touch the marker of another restore that is still running.
       await refuseRunning(dataDir);
       const isRepeated = (await unfinishedRebuild(dataDir)) !== null;
       await beginRebuild(dataDir, rebuild, stateBytes);
-      // A node may have started since the last check. From now on none can.
+      // A node may have started since the first check. The marker now prevents any more starts.
       await refuseRunning(dataDir).catch(async (error: unknown) => {
         if (!isRepeated) await endRebuild(dataDir);
         throw error;
       });
     },
     deleteContents: async () => {
-      // A directory whose identity is damaged counts as a new one.
+      // If the identity file is damaged, treat the directory as new.
       layout ??= (await readLayout(dataDir).catch(() => null)) ?? undefined;
       owner = await ownerOf(dataDir);
       await deleteContents(dataDir);
@@ -77,11 +77,11 @@ export function directoryToRestore(
   };
 }
 
-/** The directory of a node whose cluster is lost. No other process can use it until close(). */
+/** The directory of a node whose cluster is lost. It stays locked until close(). */
 export interface OpenSurvivor extends Survivor {
-  /** Null unless a check has put this node out. */
+  /** A warning if a consistency check found this node's data to be wrong, or null. */
   readonly warning: string | null;
-  /** Returns a text about each other member that may still run. */
+  /** Returns a message for each other member that may still be running. */
   living(transport: LoneTransport): Promise<string[]>;
   /** Makes this node the only member of a new cluster. */
   recover(): Promise<void>;
@@ -139,7 +139,10 @@ function noData(dataDir: string): TgError {
   );
 }
 
-/** Changes nothing in the directory. @throws TgError DIRECTORY_LOCKED if its node runs. */
+/**
+ * Calls `read` with a stopped node's history, without changing its directory. @throws TgError
+ * DIRECTORY_LOCKED if the node is running.
+ */
 export function withHistory(
   { id: node, dataDir }: Pick<NodeConfig, 'id' | 'dataDir'>,
   read: (history: History, directory: DataDirectory) => Promise<void>,

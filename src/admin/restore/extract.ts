@@ -1,4 +1,4 @@
-/** Makes a backup of an earlier moment from the directory of a stopped node. */
+/** Implements `backup extract`, which replays a stopped node's log to back up an earlier state. */
 import { z } from 'zod';
 import { TgError } from '../../errors.js';
 import type { LogMoment, UndoSpan } from '../../ports.js';
@@ -25,7 +25,10 @@ export interface Extracted {
 const refuse = (text: string) => new TgError('BAD_CONFIG', `--before: ${text}`);
 const timeText = (unixMs: number) => new Date(unixMs).toISOString();
 
-/** A time needs its zone, because a guess could be wrong by hours. @throws TgError BAD_CONFIG */
+/**
+ * Parses --before. A time must include its zone, because a guess could be hours off. @throws
+ * TgError BAD_CONFIG
+ */
 export function parseBefore(given = ''): Before {
   const text = given.trim().toUpperCase().replace(' ', 'T');
   if (/^[1-9]\d{0,14}$/.test(text)) return { by: 'index', value: Number(text) };
@@ -35,7 +38,10 @@ export function parseBefore(given = ''): Before {
   throw refuse('specify an entry index, or a time with a time zone, such as 2026-01-31T14:05:00Z');
 }
 
-/** @throws TgError BAD_CONFIG if the directory does not have that moment, EntryError */
+/**
+ * Replays the log up to the given point, and encodes that state as a backup. Throws TgError
+ * BAD_CONFIG if the directory doesn't cover that point, or EntryError if an entry fails.
+ */
 export async function extractBackup(
   history: History,
   { by, value }: Before,

@@ -21,7 +21,7 @@ export async function* gunzipped(
   }
   if (start[0] !== 0x1f || start[1] !== 0x8b) return yield* all();
   try {
-    // Reading the last stream throws the errors of both.
+    // The callback can be empty, because errors from either stream surface when we read.
     yield* pipeline(all(), createGunzip({ chunkSize: 1024 * 1024 }), () => {});
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;

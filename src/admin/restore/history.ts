@@ -1,6 +1,6 @@
 /**
- * Reads the past of a stopped node without changing it: its snapshot with the log, and the copies
- * that it has kept from before flushes.
+ * Reads a stopped node's history without changing it. That consists of its snapshot and log, and
+ * the undo copies of earlier states that it saved before flushes such as FLUSHALL.
  */
 import { Loading } from '../../node/consensus/loading.js';
 import { inspect } from '../../node/snapshots/recovery.js';
@@ -22,16 +22,19 @@ export interface History extends Pick<OpenStores, 'log' | 'snapshots'>, CheckedD
 
 export interface TimedEntry {
   readonly entry: Entry;
-  /** Null for the entries of Raft itself, which have no time. */
+  /** Null for Raft's own entries, which have no timestamp. */
   readonly unixMs: number | null;
 }
 
-/** A state, and consecutive entries that begin no later than directly after it. */
+/**
+ * A starting state and the entries to replay on it. The first entries may already be included in
+ * the state, but there is no gap.
+ */
 export interface Replay {
   readonly machine: StateMachine;
   readonly term: Term;
   readonly entries: AsyncIterable<TimedEntry>;
-  /** The node did not know whether the entries after this one are committed. */
+  /** The last index that the node knew to be committed. */
   readonly commit: LogIndex;
 }
 

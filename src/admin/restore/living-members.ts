@@ -1,6 +1,6 @@
 /**
- * Asks the members of a cluster whether they still run, at their peer ports. A member that is only
- * paused or busy accepts connections without an answer, and counts as running.
+ * Probes the other members' peer ports, so that `recover` can tell whether they are really gone. A
+ * paused or busy member accepts connections without responding, and counts as running.
  */
 
 import { formatHostPort, readHostPort } from '../../net/host-port.js';
@@ -14,13 +14,13 @@ import type { TcpTransport } from '../../transport/tcp-transport.js';
 /** Maximum time until a connection is accepted. */
 const dialMs = 3000;
 
-/** A transport with the secret and the certificates of the node that asks. It is used once. */
+/** A single-use transport with this node's cluster secret and certificates. */
 export interface LoneTransport {
   readonly transport: Pick<TcpTransport, 'start' | 'introduce'>;
   readonly stop: () => Promise<void>;
 }
 
-/** Returns a text about each member that may still run. `self` is the node that asks. */
+/** Returns a message for each member that may still be running. `self` is this node. */
 export async function livingMembers(
   members: readonly Member[],
   config: NodeConfig,
@@ -45,14 +45,15 @@ export async function livingMembers(
   }
 }
 
-/** Returns null if the member does not run at its address. */
+/** Describes why the member seems to be alive, or returns null if it isn't at its address. */
 function troubleOf(member: Member, self: Identity, answer: PeerHello | string): string | null {
   if (typeof answer === 'string') {
     const reason = answer.replace(/^Error: no introduction from \S+: /, '');
     return `accepts connections, but doesn't respond like a node (${reason})`;
   }
   const { nodeId, incarnation, clusterId } = answer;
-  // Another node may have the address now, or the member has lost its data and waits for others.
+  // The address may belong to another node now, or the member may have lost its data and be waiting
+  // to rejoin. Neither counts as running.
   const isMember = nodeId === member.id && clusterId === self.clusterId;
   return isMember || incarnation === member.incarnation ? 'answers' : null;
 }
@@ -74,7 +75,7 @@ function accepts(address: string): Promise<boolean> {
   });
 }
 
-/** Introduces this node, and accepts no peer. */
+/** Returns a handler that introduces this node to its peers, but rejects incoming connections. */
 function onlyAsking(config: NodeConfig, { nodeId, clusterId, incarnation }: Identity) {
   const hello: PeerHello = {
     nodeId,

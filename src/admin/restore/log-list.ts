@@ -1,4 +1,6 @@
-/** Lists the commands in the log of a stopped node. It applies none of them. */
+/**
+ * Implements `log list`, which lists the commands in a stopped node's log without applying them.
+ */
 import { matchesGlob } from '../../group/glob-names.js';
 import type { Entry, LogIndex } from '../../raft/types.js';
 import { type LoggedCommand, listCommands } from '../../statemachine/api/entries.js';
@@ -18,7 +20,7 @@ export interface LogRow extends LoggedCommand {
   readonly knownCommitted: boolean;
 }
 
-/** Yields the rows of each entry that has any. `say` is told which entries are gone. */
+/** Yields the matching rows, one entry at a time. Gaps in the log are reported through `say`. */
 export async function* listLog(
   history: History,
   filter: LogFilter,
@@ -59,7 +61,9 @@ function makeFilter({ command = '*', key }: LogFilter): (logged: LoggedCommand) 
     (pattern === null || logged.keys.some((each) => matchesGlob(pattern, each)));
 }
 
-/** Writes all but visible ASCII as `\xNN`, so that a key cannot pose as a line or as two keys. */
+/**
+ * Escapes all but visible ASCII as `\xNN`, so that a key can't look like two keys or a new line.
+ */
 function escapeKey(key: string): string {
   const hex = (byte: string) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`;
   return key.replace(/[^!-~]|["\\]/g, hex);

@@ -1,8 +1,8 @@
 /**
- * Writes a state to a data directory as the first one of a new cluster, whose only member is this
- * node. The cluster has a new id, and its log begins far after the old one. So nodes of the old
- * cluster are refused, and clients notice that the changes and positions that they know may be lost
- * (group/log-number.ts).
+ * Writes a state to a data directory as the initial state of a new cluster, with this node as its
+ * only member. The cluster gets a new ID, and its log starts far beyond the end of the old one. So
+ * the old cluster's nodes are rejected, and clients can tell that their log positions are no longer
+ * valid and that changes may have been lost (group/log-number.ts).
  */
 import { randomBytes } from 'node:crypto';
 import { logNumber } from '../../group/log-number.js';
@@ -31,7 +31,10 @@ export interface FirstState {
   readonly peerAddress: string;
 }
 
-/** Returns an id whose feed positions differ from those of the old cluster. */
+/**
+ * Returns a random ID whose log number differs from the old cluster's, so that clients can't
+ * confuse the two clusters' feed positions.
+ */
 export function newClusterId(old: string | null): string {
   for (;;) {
     const id = randomBytes(16).toString('hex');
@@ -40,8 +43,8 @@ export function newClusterId(old: string | null): string {
 }
 
 /**
- * Resolves when everything is on the disk. Until then the directory must not be used: call
- * beginRebuild() before. If it was interrupted, it can be repeated with the same state.
+ * Resolves when everything is on disk. Call beginRebuild() first, so that no node uses the
+ * directory in the meantime. After an interruption, it can be repeated with the same state.
  */
 export async function writeNewCluster(
   stores: OpenStores,

@@ -1,4 +1,4 @@
-/** Warns before the data of a node that a check has put out becomes a backup or a new cluster. */
+/** Warns before a backup or a recovery uses the data of a node that failed a consistency check. */
 import { isNodeOut, parseVerification, verificationSetting } from '../../group/verification.js';
 import type { Trust } from '../../ports.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
@@ -9,7 +9,7 @@ export interface CheckedDirectory {
   readonly trust: Trust;
 }
 
-/** Returns null unless this state of the directory, or a later one, was found to differ. */
+/** Returns a warning if a check found this state, or a later one, to be wrong. Otherwise null. */
 export function outWarning(machine: StateMachine, directory: CheckedDirectory): string | null {
   const last = parseVerification(machine.clusterSetting(verificationSetting), directory.clusterId);
   if (!isNodeOut(last, directory.incarnation, directory.trust.wrongIndex)) return null;

@@ -1,4 +1,4 @@
-/** Reads a backup, and makes a data directory from it with which a new cluster can begin. */
+/** Implements `restore`, which turns a backup into the data directory of a new cluster. */
 
 import { TgError } from '../../errors.js';
 import { pauseLinks } from '../../node/snapshots/first-state.js';
@@ -27,12 +27,12 @@ export interface RestoredDirectory {
   end(): Promise<void>;
 }
 
-/** The only group of a node. */
+/** The ID of a node's only Raft group. */
 export const groupId = 1;
 
 /**
- * Reads and checks a whole backup. `name` is for errors, and `onProgress` gets the share that was
- * read. @throws TgError CORRUPT or UNKNOWN_FORMAT
+ * Reads and verifies a whole backup. `name` is used in errors, and `onProgress` receives the number
+ * of bytes read so far. @throws TgError CORRUPT or UNKNOWN_FORMAT
  */
 export async function readBackup(
   name: string,
@@ -52,15 +52,15 @@ export async function readBackup(
   return { head, digest: reader.digest, machine: finishRestore(restorer, meta) };
 }
 
-/** Gives a shard another key, so that it trusts only the shards that get the same one. */
+/** Replaces the key that shards authenticate with, so it only trusts shards with the new key. */
 export function replaceShardKey({ machine: { shards } }: ReadBackup, key: string): void {
   shards.use({ ...shards.state!, key });
 }
 
 /**
- * Replaces the contents of the directory. After a crash it has its old contents, or the new ones,
- * or a start refuses it until this was repeated. Returns the names of the links, which are
- * paused now.
+ * Replaces the directory's contents with the backup. After a crash, the directory has either its
+ * old or its new contents, or else nodes refuse to start on it until the restore is repeated. Links
+ * to other clusters are paused, and their names are returned.
  */
 export async function restoreInto(
   directory: RestoredDirectory,

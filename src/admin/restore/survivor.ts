@@ -1,6 +1,7 @@
 /**
- * Makes a new cluster from the data directory of one node, after the others were lost. It keeps all
- * entries that the node has in its log, because each may have been acknowledged.
+ * Implements `recover`, which makes a new cluster from one node's data directory after the other
+ * nodes have been lost. It keeps every entry in the node's log, because any of them may have been
+ * acknowledged.
  */
 
 import { entryFailure } from '../../node/consensus/entry-failure.js';
@@ -20,7 +21,7 @@ export interface Survivor extends Pick<FirstState, 'machine' | 'term'> {
   readonly members: readonly Member[];
 }
 
-/** Reads the stores of a node that does not run without changing them, and applies the log. */
+/** Loads a stopped node's snapshot and applies its whole log in memory. Nothing is written. */
 export async function readSurvivor(
   log: LogStore,
   snapshots: SnapshotStore,
@@ -47,8 +48,8 @@ export async function applyLog(
 }
 
 /**
- * Applies an entry as a node does. `host` must check the permissions of scripts like a node's
- * (assembly/replay-host.ts). @throws EntryError
+ * Applies an entry in the same way as a running node. `host` must enforce the same script
+ * permissions as a node would (assembly/replay-host.ts). @throws EntryError
  */
 export function applyEntry(
   machine: StateMachine,
@@ -71,7 +72,7 @@ function newestMembers({ configurations, snapshot }: RestoredLog): readonly Memb
   return newest?.members ?? [];
 }
 
-/** The marks with which a start refuses the directory meanwhile; see storage/rebuild.ts. */
+/** Sets and clears the marker that stops nodes from starting mid-recovery (storage/rebuild.ts). */
 export interface RecoveredDirectory {
   /** Rejects before anything is changed if the disk has no space for `stateBytes`. */
   begin(rebuild: Rebuild, stateBytes: number): Promise<void>;
@@ -79,8 +80,9 @@ export interface RecoveredDirectory {
 }
 
 /**
- * Makes the directory that of a new cluster. After a crash it has its old state, or the new one, or
- * a start refuses it until this was repeated. No data is deleted before the new state is complete.
+ * Converts the directory to a new cluster. After a crash, it has either its old or its new state,
+ * or else nodes refuse to start on it until the recovery is repeated. No data is deleted until the
+ * new state is complete.
  */
 export async function recoverIn(
   marks: RecoveredDirectory,

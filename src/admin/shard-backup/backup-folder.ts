@@ -1,4 +1,4 @@
-/** The directory with a backup of all shards. */
+/** Creates and reads the directory of a `shard backup`: one file per shard, and a manifest. */
 import { createReadStream, existsSync, statSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -14,7 +14,10 @@ export function isFolder(name: string): boolean {
   return name !== '-' && existsSync(name) && statSync(name).isDirectory();
 }
 
-/** Returns the file in a folder that tgcache-backup has made of one cluster, or else the name. */
+/**
+ * If `name` is a directory that tgcache-backup wrote for an unsharded cluster, returns the backup
+ * file in it. Otherwise, returns `name`.
+ */
 export function backupAt(name: string): string {
   if (!isFolder(name) || existsSync(path.join(name, 'manifest.json'))) return name;
   const files = ['tgcache.backup', 'tgcache.backup.gz'].map((file) => path.join(name, file));
@@ -45,7 +48,7 @@ export function outputDirectory(dir: string, outputOf: (file: string) => Output)
   };
 }
 
-/** Another command may have found the same directory empty, and have been faster. */
+/** Runs `write` under a lock file, because another command may have chosen the same directory. */
 async function whileClaimed<Result>(dir: string, write: () => Promise<Result>) {
   const mark = path.join(dir, `${manifestName}.lock`);
   const taken = new CommandError(`something else is writing to ${dir}: choose another name`);
@@ -60,7 +63,7 @@ async function whileClaimed<Result>(dir: string, write: () => Promise<Result>) {
   }
 }
 
-/** Also checks that the files of `shard`, or of all shards, are there. */
+/** Reads the manifest, and checks that the file for `shard`, or for every shard, exists. */
 export async function readManifest(dir: string, shard?: string): Promise<Manifest> {
   if (!isFolder(dir)) throw new CommandError(`${dir} is not a 'shard backup' directory`, 2);
   const name = path.join(dir, manifestName);
@@ -76,8 +79,9 @@ export async function readManifest(dir: string, shard?: string): Promise<Manifes
 }
 
 /**
- * Returns the backup for a node. `asked` is the option, and `own` its setting `shard-name`. Errors
- * name `means` as the way to choose a shard.
+ * Selects the shard's backup that a node should restore. `asked` is the shard from the command
+ * line, and `own` is the node's `shard-name` setting. `means` is how errors tell the operator to
+ * choose a shard.
  */
 export async function partFor(
   dir: string,
@@ -100,7 +104,7 @@ export async function partFor(
   throw new CommandError(`${dir} has ${what}: choose one of ${names} with ${means}`, 2);
 }
 
-/** Checks each byte of all backups, without loading them. */
+/** Verifies every shard's backup in full, without loading it into memory. */
 export async function checkFiles(dir: string, manifest: Manifest, say: Operator['say']) {
   for (const entry of manifest.shards) {
     const file = path.join(dir, entry.file);

@@ -1,6 +1,6 @@
 /**
- * The file that lists the backups of all shards. It is written last, so a directory that has it is
- * complete, and its digests tie the files to one moment.
+ * The manifest that lists the shards' backups. It is written last, so a directory that has one is
+ * complete. Its digests prove that the files all belong to the same backup.
  */
 import { z } from 'zod';
 import { countSlots, HASH_SLOTS, type SlotRanges, unite } from '../../statemachine/api/slots.js';
@@ -13,7 +13,7 @@ const range = z.tuple([slot, slot]).refine(([first, last]) => first <= last);
 const shardShape = z.object({
   name: z.string().regex(/^[\w.-]{1,64}$/),
   id: z.string(),
-  /** Unlike the id of the shard, this changes when it loses its disks. Missing before 0.8.0. */
+  /** Unlike the shard's ID, this changes if the shard loses its disks. Absent before 0.8.0. */
   clusterId: z.string().optional(),
   /** The name of its backup in the same directory. */
   file: z.string().regex(/^[\w.-]+\.backup$/),
@@ -25,7 +25,7 @@ const shardShape = z.object({
 });
 const manifestShape = z.object({
   format: z.literal(1),
-  /** The moment that all backups show. */
+  /** The moment at which all of the backups were taken. */
   takenAt: z.iso.datetime(),
   shards: z.array(shardShape),
 });
@@ -38,7 +38,7 @@ export function ownsEachSlotOnce(shards: readonly { readonly slots: SlotRanges }
   return sum === HASH_SLOTS && countSlots(unite(...shards.map(({ slots }) => slots))) === sum;
 }
 
-/** `name` is for errors. Throws CommandError unless the text lists a whole set of shards. */
+/** Throws CommandError unless the text lists a complete set of shards. Errors mention `name`. */
 export function parseManifest(name: string, text: string): Manifest {
   let manifest: Manifest;
   try {

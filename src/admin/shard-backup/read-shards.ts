@@ -1,4 +1,7 @@
-/** Reads the states of all shards at one moment. features/shard-backups/ explains the steps. */
+/**
+ * Takes a consistent snapshot across all shards, by briefly holding writes in all of them.
+ * features/shard-backups/README.md explains the protocol.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SlotRanges } from '../../statemachine/api/slots.js';
 import { type BackupSource, Interrupted } from '../backup/backup-source.js';
@@ -20,25 +23,25 @@ export interface FixedShard {
 export interface Moment {
   /** Unix time in ms. */
   readonly atMs: number;
-  /** Upper bound of the time for which writes waited. */
+  /** An upper bound on how long writes were held. */
   readonly heldMs: number;
   /** In the order of their names. */
   readonly shards: readonly FixedShard[];
 }
 
 const triesMax = 5;
-/** From this attempt on the leaders produce the backups, because a follower may be too slow. */
+/** From this attempt on, leaders produce the backups, in case a follower is too slow. */
 const leadersFromTry = 4;
-/** The pause before the next attempt grows by this time, so that elections can end. */
+/** The delay before a retry grows by this much each time, so that elections can finish. */
 const retryMs = 500;
-/** Maximum time in which all shards must have finished their snapshots. */
+/** How long to wait for snapshots that the shards are already writing. */
 const preparingMsMax = 15 * 60_000;
 /** Interval at which nodes are told that their backups are still needed. */
 const keepEveryMs = 30_000;
 
 /**
- * Passes the states of all shards to `use`. Begins again if a hold is broken, and also if a node is
- * lost during `use` and `canRepeat` is true.
+ * Passes the states of all shards to `use`. Starts over if a shard's hold on writes ends early. It
+ * also starts over if a node fails during `use`, provided that `canRepeat` is true.
  */
 export async function readShards(
   nodes: NodeFinder,
@@ -53,7 +56,7 @@ export async function readShards(
     if (failure === null) return;
     if (tries === triesMax) throw new CommandError(`${failure.message}; nothing was written`);
     say(`${failure.message}; trying again`);
-    // Chance separates two commands that have each paused some of the shards.
+    // The jitter separates two concurrent commands that have each paused some of the shards.
     await sleep(tries * retryMs * (1 + Math.random()));
   }
 
@@ -61,7 +64,7 @@ export async function readShards(
     const close = () => {
       for (const link of links) link.close();
     };
-    // An interrupted read fails, so that incomplete files are deleted.
+    // On Ctrl-C, close the connections. That makes `use` fail, which deletes incomplete files.
     const stopListening = onInterrupt(() => {
       isCancelled = true;
       close();
@@ -70,7 +73,7 @@ export async function readShards(
     try {
       await prepare(links, say);
       const moment = await fixMoment(links);
-      // The next read of that shard reports a failure.
+      // Errors can be ignored here, because the next read from that shard will report them.
       const keep = () => void Promise.allSettled(links.map((link) => link.askProducer('KEEP')));
       keeping = setInterval(keep, keepEveryMs);
       await use(moment);
@@ -111,7 +114,7 @@ async function openLinks(shards: readonly ListedShard[], login: Login, tries: nu
   throw failed.reason;
 }
 
-/** Waits until each shard can begin a snapshot at once. */
+/** Waits until every shard is ready to start a snapshot immediately. */
 async function prepare(links: readonly ShardLink[], say: Operator['say']): Promise<void> {
   const sinceMs = performance.now();
   for (let reportedAtMs = sinceMs; ; await sleep(pollMs)) {

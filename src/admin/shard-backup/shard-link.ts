@@ -1,4 +1,7 @@
-/** The two connections to a shard with which its part of a backup of all shards is made. */
+/**
+ * The connections to one shard during a backup of all shards. One goes to the leader, which holds
+ * writes, and the other to the node that produces the backup.
+ */
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
 import { ErrorReply } from '../../net/resp-client.js';
 import { answerMs, type BackupSource, Interrupted, sourceOn } from '../backup/backup-source.js';
@@ -19,11 +22,11 @@ export interface ListedShard {
 export const olderRelease = 'runs a version that cannot back up all shards together: upgrade it';
 export const isUnknownStep = ({ message }: Error) => /unknown subcommand/i.test(message);
 
-/** A node answers within this time, unless it hangs. A pause may wait for a hand-over. */
+/** The timeout for one step. PAUSE may have to wait for a slot handover to finish. */
 const stepMs = 8000;
 
 export class ShardLink {
-  /** Delivers the backup once its state is fixed. */
+  /** Streams the backup, after the FIX step has opened its snapshot. */
   readonly source: BackupSource;
 
   private constructor(
@@ -69,7 +72,7 @@ export class ShardLink {
     return this.ask(this.producer, step, step === 'KEEP' ? answerMs : stepMs);
   }
 
-  /** Ends the pause, the hold and the backup in this shard. */
+  /** Closes both connections, which cancels this shard's pause, hold and backup. */
   close(): void {
     this.leader.close();
     this.producer.close();

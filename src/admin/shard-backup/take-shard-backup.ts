@@ -1,4 +1,4 @@
-/** Writes the backups of all shards at one moment, and their manifest. */
+/** Implements `shard backup`, which saves all shards as of one moment, along with a manifest. */
 import { writeChecked } from '../backup/take-backup.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { type Operator, type Output, sizeText } from '../operator.js';
@@ -7,7 +7,7 @@ import { type FixedShard, type Moment, readShards } from './read-shards.js';
 
 /** The directory that gets the files. */
 export interface OutputDirectory {
-  /** Runs `write` while no other command can, and only if the directory is still empty. */
+  /** Locks the directory, checks that it is still empty, and runs `write`. */
   whileClaimed<Result>(write: () => Promise<Result>): Promise<Result>;
   output(file: string): Output;
   remove(file: string): Promise<void>;
@@ -67,7 +67,7 @@ async function writeAll(
   }
 }
 
-/** Some file systems do not distinguish upper and lower case, as the names of shards do. */
+/** Adds the ID if two names differ only in case, which some file systems can't distinguish. */
 function fileOf({ name, id }: FixedShard, all: readonly FixedShard[]): string {
   const alike = all.filter((other) => other.name.toLowerCase() === name.toLowerCase());
   return alike.length > 1 ? `${name}-${id}.backup` : `${name}.backup`;

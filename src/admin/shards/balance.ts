@@ -1,4 +1,8 @@
-/** Plans which slots go where. A shard either gives or takes, so no key moves twice. */
+/**
+ * Plans which slots to migrate, in order to balance the shards or to empty one. Each shard gets a
+ * target load, and slots move greedily from shards above their targets to shards below them. No
+ * shard both gives and receives, so no key moves twice.
+ */
 import { type SlotRanges, unite } from '../../statemachine/api/slots.js';
 import { eachSlot } from './slot-lists.js';
 
@@ -19,9 +23,9 @@ export interface PlannedMove {
   readonly bytes: number;
 }
 
-/** Each slot counts as this much larger, so shards with few keys get equal numbers of slots. */
+/** Added to each slot's size, so that nearly empty shards get equal numbers of slots. */
 const emptySlotBytes = 64;
-/** A shard that differs from its goal by at most this part of it is balanced. */
+/** A shard counts as balanced if it is within this fraction of its target load. */
 const tolerance = 0.02;
 
 const sum = (numbers: readonly number[]) => numbers.reduce((all, each) => all + each, 0);
@@ -48,13 +52,16 @@ class Account {
   }
 }
 
-/** A shard that evicts is full with any number of slots, so its size does not show its load. */
+/**
+ * If any shard is evicting, we balance by slot count. Such a shard is full however many slots it
+ * has, so its size doesn't reflect its load.
+ */
 function accountsOf(shards: readonly MeasuredShard[]): Account[] {
   const countsSlots = shards.some(({ isEvicting }) => isEvicting);
   return shards.map((shard) => new Account(shard, countsSlots));
 }
 
-/** Returns the moves after which all shards have an equal load. */
+/** Returns the migrations that bring every shard close to its target load. */
 export function planBalance(shards: readonly MeasuredShard[]): PlannedMove[] {
   const accounts = accountsOf(shards);
   const largestSlot = ({ slots, weightOf }: Account) => Math.max(0, ...slots.map(weightOf));
@@ -83,8 +90,8 @@ export function planEmptying(shards: readonly MeasuredShard[], name: string): Pl
 }
 
 /**
- * Divides the total in proportion to maxmemory, or equally if a shard has no limit. No goal is less
- * than what its shard must keep.
+ * Sets the target loads, dividing the total in proportion to maxmemory, or equally if any shard has
+ * no limit. No shard's target is less than `kept`, the load that it can't give away.
  */
 function setGoals(accounts: readonly Account[], total: number, kept: (of: Account) => number) {
   const hasLimits = accounts.every(({ shard }) => shard.maxmemory > 0);
@@ -98,7 +105,7 @@ function setGoals(accounts: readonly Account[], total: number, kept: (of: Accoun
   setGoals(others, total - full.goal, kept);
 }
 
-/** Takes neighbouring slots, and skips only those that are too large to bring both closer. */
+/** Transfers adjacent slots, skipping any that are too large to improve both shards' balance. */
 function give(giver: Account, taker: Account): number[] {
   const given = new Set<number>();
   for (const slot of giver.slots) {

@@ -1,4 +1,7 @@
-/** Adds up the replies of TGCACHE SHARD-CHECK, which have all that each node has seen so far. */
+/**
+ * Combines the replies to TGCACHE SHARD-CHECK into one report. The replies are cumulative: each
+ * contains everything that the nodes have observed so far.
+ */
 
 export interface Finding {
   readonly kind: string;
@@ -26,19 +29,19 @@ export interface CheckReport {
   readonly commands: number;
   /** The most frequent ones come first. */
   readonly findings: readonly Finding[];
-  /** The clients that have used keys, and have asked for the slot map. */
+  /** The clients that have used keys and also fetched the slot map, so they support shards. */
   readonly clusterClients: readonly string[];
-  /** The members that were not watched from the beginning to the end. */
+  /** The members that weren't observed for the whole check. */
   readonly missedNodes: readonly string[];
-  /** True if a node has seen more kinds of findings or clients than it keeps. */
+  /** True if a node had to drop some findings or clients because it reached its limit. */
   readonly isCut: boolean;
 }
 
-/** These commands keep working, but answer for one shard. */
+/** True for commands that still work with shards, but only cover the shard that receives them. */
 export const isRemark = ({ kind }: Finding) => kind === 'one-shard';
 
 export class CheckTally {
-  /** The newest findings of each run. A node that restarts begins another one. */
+  /** The latest findings per run of the check on a node. A restarted node starts a new run. */
   private readonly runs = new Map<string, NodeFindings>();
   private first: CheckReply | null = null;
   private last: CheckReply = { nodes: {}, findings: [] };

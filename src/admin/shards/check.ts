@@ -1,4 +1,4 @@
-/** Watches a running cluster for what would stop working with shards. */
+/** Implements `shard check`, which watches live traffic for anything that sharding would break. */
 import { randomBytes } from 'node:crypto';
 import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
@@ -6,10 +6,10 @@ import type { Operator } from '../operator.js';
 import { type CheckReport, CheckTally } from './check-report.js';
 import { order } from './shards.js';
 
-/** Interval at which the check is renewed. A node that dies loses what it has seen since. */
+/** How often to renew the check and collect results. A node that dies loses any newer findings. */
 const renewMs = 2000;
 
-/** Ctrl-C ends the check early, and the result then covers the time until then. */
+/** Ctrl-C stops the check early, and returns the results so far. */
 export async function checkForShards(
   nodes: NodeFinder,
   seconds: number,

@@ -1,4 +1,7 @@
-/** Gives all shards the functions and settings of one. It uses only the commands of Redis. */
+/**
+ * Implements `shard equalize`, which copies one shard's function libraries and settings to the
+ * others. It makes the changes with standard Redis commands.
+ */
 
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
@@ -17,7 +20,7 @@ import {
   troubleOf,
 } from './shards.js';
 
-/** What one shard needs to become equal. */
+/** The changes that one shard needs in order to match. */
 export interface Adjustment {
   readonly shard: string;
   readonly settings: readonly {
@@ -41,7 +44,7 @@ const answerMs = 30_000;
 const fixedSetting = 'databases';
 const comparedSettings = [...commonSettings, 'command-memory-limit', 'command-work-limit'];
 
-/** Changes nothing unless `approve`, which gets what differs, resolves to true. */
+/** Passes the planned changes to `approve`, and only applies them if it resolves to true. */
 export async function equalize(
   nodes: NodeFinder,
   from: string,
@@ -107,7 +110,7 @@ async function setupOf(ask: Ask): Promise<Setup> {
   return { settings, libraries: new Map(libraries) };
 }
 
-/** Returns the strings of a reply in which names and values alternate, one character a byte. */
+/** Converts a reply of alternating names and values to a map, with one character per byte. */
 function textsIn(reply: Reply): Texts {
   const texts = (reply as Reply[]).map((item) =>
     Buffer.isBuffer(item) ? item.toString('latin1') : '',
@@ -116,7 +119,7 @@ function textsIn(reply: Reply): Texts {
 }
 
 function adjustmentOf(shard: string, found: Setup, wanted: Setup): Adjustment {
-  // Releases before 0.8.0 do not have all of them.
+  // Releases before 0.8.0 lack some of these settings.
   const settings = comparedSettings
     .filter((name) => found.settings.has(name) && wanted.settings.has(name))
     .map((name) => ({ name, from: found.settings.get(name)!, to: wanted.settings.get(name)! }))
@@ -138,7 +141,7 @@ export function adjustmentLines({ shard, settings, libraries }: Adjustment): str
   ];
 }
 
-/** Returns remarks on what differs. Shards may differ on purpose, so this is no failure. */
+/** Describes how the shards differ. This isn't an error, because it may be intentional. */
 export function differenceLines(status: ShardsReport): string[] {
   const { differentLibraries: libraries = [], differentSettings: settings = [] } = status;
   const lines = Object.entries({ 'function libraries': libraries, settings })

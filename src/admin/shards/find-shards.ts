@@ -1,4 +1,7 @@
-/** Finds the clusters that take part in a repair. It changes nothing. */
+/**
+ * Discovers the running shards for `shard repair`, and the clusters that are to replace missing
+ * ones. It doesn't change anything.
+ */
 import { formatHostPort } from '../../net/host-port.js';
 import { type NodeFinder, parseConnect } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
@@ -16,19 +19,19 @@ import {
 
 interface Place {
   readonly nodes: NodeFinder;
-  /** How the operator has named it, possibly with a login. Otherwise empty. */
+  /** The address that the operator gave, which may include a login. Empty if we discovered it. */
   readonly servers: string;
 }
 
-/** An empty or older cluster that is to take the place of the shard `id`. */
+/** An empty or outdated cluster that will take the place of the shard `id`. */
 export interface Returning extends Place, NameReport {
   readonly id: string;
-  /** A shard that knows that one. */
+  /** A running shard that knows the missing one, and can invite its replacement. */
   readonly inviter: ShardRow;
 }
 
 export interface FoundShards {
-  /** Each as it describes itself, because a restored one knows only the past of the others. */
+  /** Each shard's own report, because a restored shard's view of the others is out of date. */
   readonly running: readonly ShardRow[];
   readonly returning: readonly Returning[];
 }
@@ -58,7 +61,7 @@ export async function findShards(
     const outsider = returning.has(id) ? null : await outsiderAt(nodes, shard);
     if (outsider?.isUnassigned && outsider.name === name)
       returning.set(id, { ...outsider, id, inviter });
-    // A restored shard may still know one that was removed long ago.
+    // A restored shard may still list a shard that was removed long ago, so don't insist on it.
     if (returning.has(id) || inviter.report?.isRestored !== false) continue;
     const first = outsider === null ? 'start it' : `start its nodes with shard-name ${name}`;
     throw new CommandError(
@@ -69,7 +72,7 @@ export async function findShards(
   return { running, returning: [...returning.values()] };
 }
 
-/** Asks these clusters, and all shards that answer them. */
+/** Queries these clusters, and then recursively every shard that they can reach. */
 async function visit(places: Place[]) {
   const statuses = new Map<string, ShardsReport>();
   const outsiders: (Place & NameReport)[] = [];
@@ -93,10 +96,10 @@ async function visit(places: Place[]) {
   return { statuses: [...statuses.values()], outsiders };
 }
 
-/** Returns the cluster that runs at the addresses of this shard without being one, or null. */
+/** Returns the non-shard cluster that is running at this shard's addresses, or null. */
 async function outsiderAt(login: NodeFinder, shard: ShardRow) {
   const { addresses } = nodesOfShards(login, shard).find();
-  // The error lists what each node has answered to the other shard.
+  // The shard's error lists each node's reply to the shard that tried to contact it.
   const found = addresses.filter((_, nth) =>
     shard.error?.includes(`${shard.nodes[nth]!.address}: ${noShard}`),
   );

@@ -1,11 +1,14 @@
-/** Checks before the first move whether all fit. A source could check only its own. */
+/**
+ * Checks that all planned migrations fit in their targets' memory before any of them starts. The
+ * source shards can't do this, because each only knows about its own migrations.
+ */
 import { CommandError } from '../command-error.js';
 import { sizeText } from '../operator.js';
 import type { MeasuredShard, PlannedMove } from './balance.js';
 import { eachSlot } from './slot-lists.js';
 
 export interface SizedShard extends MeasuredShard {
-  /** The part of each slot that may not be evicted. */
+  /** The number of bytes in each slot that can't be evicted. */
   readonly protectedBytes: readonly number[];
   readonly freeBytes: number;
 }

@@ -1,4 +1,4 @@
-/** Makes clusters shards, and removes them. Each command can be repeated after an interruption. */
+/** Implements `shard enable`, `add` and `remove`. Each can be repeated after an interruption. */
 import { type NodeFinder, parseConnect } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
 import type { Operator } from '../operator.js';
@@ -19,7 +19,7 @@ import { sharingOrder } from './sharing.js';
 
 export const shardName = (nth: number) => `s${nth}`;
 
-/** Returns the name of the shard, which is by default the `shard-name` of the node. */
+/** Makes the cluster a shard, and returns its name, which defaults to the node's `shard-name`. */
 export async function enableShards(
   nodes: NodeFinder,
   wanted?: string,
@@ -41,7 +41,10 @@ export async function enableShards(
   return name;
 }
 
-/** `servers` has the form of --connect. Returns the name of the shard when all others know it. */
+/**
+ * Adds the cluster at `servers`, in the format of --connect, as a shard. Returns its name once all
+ * other shards know about it.
+ */
 export async function addShard(nodes: NodeFinder, servers: string, name?: string): Promise<string> {
   const added = nodesAt(nodes, parseConnect(servers));
   const before = await shardStatus(nodes);
@@ -77,7 +80,7 @@ function freeName({ shards }: ShardsReport): string {
   return shardName(nth);
 }
 
-/** Resolves when the shard is empty and no other one needs it, so that its nodes can stop. */
+/** Resolves when the shard is empty and no other shard depends on it, so its nodes can stop. */
 export async function removeShard(
   nodes: NodeFinder,
   name: string,

@@ -1,4 +1,7 @@
-/** Orders moves of slots, and watches them. Their sources finish them without this process. */
+/**
+ * Starts slot migrations and reports their progress. The source shards do the work, so a migration
+ * continues even if this process exits.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   countSlots,
@@ -45,7 +48,7 @@ export function progressText(move: MoveRow): string {
   return `${moveText(move)}: ${done}${message && `; ${message}`}`;
 }
 
-/** Moves the slots from wherever they are. If they are on their way already, it only watches. */
+/** Migrates slots from their current owners. If that's already under way, it only watches. */
 export async function moveSlots(
   nodes: NodeFinder,
   slots: SlotRanges,
@@ -65,7 +68,8 @@ export async function moveSlots(
   const involved = status.shards.filter(({ name }) =>
     moves.some(({ from }) => name === from || name === to),
   );
-  // Keys that are on their way would count twice. Their sources have checked that they fit.
+  // Skip the check if migrations are running, because their keys would be counted twice. Their
+  // sources have already checked that they fit.
   if (runningMoves(involved).length === 0 && shardNamed(status, to).report!.maxmemory > 0) {
     const measured = await Promise.all(involved.map((shard) => measure(nodes, shard)));
     for (const line of checkFit(measured, moves, mayEvict)) say(line);
@@ -81,7 +85,7 @@ export async function planMoves(
   say: Say,
   mayEvict = false,
 ) {
-  // An earlier run may have been interrupted.
+  // First wait for any migrations that an interrupted run has left behind.
   const { shards } = await watch(nodes, say, (status) => runningMoves(status.shards)).then(() =>
     statusWhen(nodes, (status) => troubleOf(status.shards)),
   );
@@ -106,7 +110,7 @@ async function measure(nodes: NodeFinder, shard: ShardRow): Promise<SizedShard> 
   };
 }
 
-/** Resolves when all slots have arrived. Throws CommandError if a move ends before that. */
+/** Resolves when all slots have arrived. Throws CommandError if a migration stops short. */
 export async function runMoves(
   nodes: NodeFinder,
   moves: readonly Wanted[],
@@ -166,7 +170,7 @@ async function begin(nodes: NodeFinder, move: Wanted, mayEvict: boolean): Promis
     if (mayEvict && isUnknownOrder(error as Error)) {
       throw new CommandError(`shard ${move.from} does not support --evict: upgrade it first`);
     }
-    // The repetition of an order whose answer was lost is refused.
+    // If the first reply was lost, the retry is refused even though the migration has started.
     if ((await unplanned()).slots.length === 0) return;
     if (!(error instanceof CommandError)) throw error;
     const text = `cannot move ${moveText(move)}: ${error.message}`;
@@ -174,7 +178,10 @@ async function begin(nodes: NodeFinder, move: Wanted, mayEvict: boolean): Promis
   }
 }
 
-/** Reports what `open` returns, which is moves or why they are unknown, until there are none. */
+/**
+ * Polls and prints progress until `open` returns no migrations. `open` returns the migrations that
+ * are still running, or a message if their state is unknown.
+ */
 async function watch(
   nodes: NodeFinder,
   say: Say,
@@ -196,7 +203,7 @@ async function watch(
   }
 }
 
-/** Ends all moves, and returns how they have ended. Slots that have arrived stay there. */
+/** Cancels all migrations, and returns their outcomes. Slots that have already moved stay moved. */
 export async function cancelMoves(nodes: NodeFinder): Promise<MoveRow[]> {
   const { shards } = await shardStatus(nodes);
   const names = runningMoves(shards).map(({ name }) => name);

@@ -1,11 +1,11 @@
-/** Tells commands that work on one cluster whether that is only one of several shards. */
+/** Detects whether a cluster is a shard, for commands that only work on one cluster at a time. */
 import { parseInfo } from '../client/info.js';
 import { askAny } from '../client/leader-client.js';
 import type { NodeFinder } from '../client/nodes.js';
 
 /**
- * Returns the name of the shard, or null for an ordinary cluster. It is also null if no node
- * answers, which the command itself then finds and explains.
+ * Returns the shard's name, or null for an unsharded cluster. It also returns null if no node
+ * responds, and leaves it to the calling command to report that.
  */
 export async function shardNameAt(nodes: NodeFinder): Promise<string | null> {
   const info = await askAny(nodes.find(), ['INFO', 'cluster']);

@@ -1,4 +1,4 @@
-/** Talks to clusters that are no shards yet, and so have users of their own. */
+/** Talks to "outsiders": clusters that aren't shards yet, and so still have their own users. */
 import { urlsIn } from '../client/login.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { isUserRefused } from '../client/refusals.js';
@@ -9,7 +9,10 @@ export const isShardAlready = ({ message }: Error) => message === 'this cluster 
 
 export const isLoginRefused = ({ cause }: Error) => cause instanceof Error && isUserRefused(cause);
 
-/** Tries the login in `servers`, which has the form of --connect, then that of the shards. */
+/**
+ * Sends a TGCACHE SHARD command to an outsider. It tries the login in `servers`, which has the
+ * format of --connect, then the shards' login, and finally no password.
+ */
 export async function outsiderOrder(
   nodes: NodeFinder,
   servers: string,
@@ -42,7 +45,7 @@ export interface NameReport {
   readonly keys: number;
 }
 
-/** Older releases have no such setting. */
+/** Parses the reply to TGCACHE SHARD NAME, with defaults for releases that don't support it. */
 export function nameIn(reply: Promise<string>): Promise<NameReport> {
   return reply.then(JSON.parse, (error) => {
     if (!isUnknownOrder(error)) throw error;

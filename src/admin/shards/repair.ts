@@ -1,4 +1,7 @@
-/** Gives each slot one owner again, after shards were restored, emptied or lost. */
+/**
+ * Implements `shard repair`, which gives every slot exactly one owner again after shards have been
+ * restored, emptied or lost.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatHostPort } from '../../net/host-port.js';
 import { type SlotRanges, subtract, unite } from '../../statemachine/api/slots.js';
@@ -33,19 +36,21 @@ export interface RepairOrder {
 export interface Repaired {
   readonly id: string;
   readonly name: string;
-  /** The slots that it has got without their keys, and those whose keys it deletes. */
+  /**
+   * The slots that the shard received without their keys. It deletes the keys in `droppedSlots`.
+   */
   emptySlots: SlotRanges;
   droppedSlots: SlotRanges;
   /** The slots whose restored keys it keeps, because their newer owner has lost them. */
   keptSlots: SlotRanges;
-  /** Set if the shards share their users, and only backups still have them. */
+  /** Set if the shards share their users, and those had to be taken from a backup. */
   readonly hasOldUsers?: true;
 }
 
-/** The bits of a fencing token below its epoch (client/locks/locks.ts). */
+/** A fencing token's low bits hold a log index, and the rest its epoch (client/locks/locks.ts). */
 const indexBits = 49n;
 
-/** Calls `onResult` with what has changed or would change, also if the repair then fails. */
+/** Calls `onResult` with the changes, or the planned changes, even if the repair then fails. */
 export async function repairShards(
   nodes: NodeFinder,
   { lost, via, token, dryRun }: RepairOrder,
@@ -55,7 +60,7 @@ export async function repairShards(
   const options = [...lost.flatMap((name) => ['LOST', name]), ...epochOption(token)];
   const named = via.flatMap((list) => list.split(','));
   const found = await findShards(nodes, named, lost).catch(async (error: Error) => {
-    // A restored shard at a new address has the passwords of its backup.
+    // A restored shard at a new address still has its backup's passwords, so update them first.
     if (!isLoginRefused(error) || !(await sendUsers(nodes, named))) throw error;
     onUsersSent();
     return findShards(nodes, named, lost);
@@ -70,7 +75,8 @@ export async function repairShards(
     await rejoin(nodes, cluster);
     all.push(askedShard(await shardStatus(cluster.nodes)));
   }
-  // The heir has the lowest id. If it goes first, no other shard sends clients to a lost one.
+  // The shard with the lowest ID inherits a lost shard's slots. Repair it first, so that no other
+  // shard redirects clients to the lost one.
   const shards = all.filter(takesPart).sort((one, other) => (one.id < other.id ? -1 : 1));
   const words = [...options, ...viaOptions(nodes, all)];
   const users = plan?.some(({ hasOldUsers }) => hasOldUsers) ? { hasOldUsers: true as const } : {};
@@ -135,8 +141,8 @@ function viaOptions(nodes: NodeFinder, shards: readonly ShardRow[]): string[] {
 }
 
 /**
- * Lets each cluster make its checks before any of them writes. Returns null if all run a release
- * that cannot plan.
+ * Does a dry run on every cluster before any of them changes anything. Returns the plan, or null if
+ * all shards run a release that doesn't support dry runs.
  */
 async function checkedPlan(
   nodes: NodeFinder,
@@ -166,7 +172,7 @@ async function rejoin(
     inviter.report?.isRestored || inviter.isRemoved ? ['INVITE', 'REPAIR'] : ['INVITE'];
   const invitation = await shardOrder(nodesOfShards(login, inviter), ...invite);
   await outsiderOrder(nodes, servers, 'REJOIN', id, invitation, ...options).catch((error) => {
-    // An order whose answer was lost is sent again.
+    // If the first reply was lost, the retry finds that the cluster has already rejoined.
     if (!isShardAlready(error)) throw error;
   });
 }

@@ -8,7 +8,7 @@ import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
 import { slotsText } from './slot-lists.js';
 
-/** These types have what the commands need of the reply to TGCACHE SHARD STATUS. */
+/** This and the next two types describe the parts of TGCACHE SHARD STATUS's reply that we use. */
 export interface MoveRow {
   readonly name: string;
   readonly from: string;
@@ -37,7 +37,7 @@ export interface ShardRow {
     readonly usedBytes: number;
     readonly maxmemory: number;
     readonly isRestored: boolean;
-    /** Older releases leave these out. */
+    /** Older releases omit the optional fields. */
     readonly freeBytes?: number | null;
     readonly indexBytes?: number;
     readonly isEvicting?: boolean;
@@ -52,7 +52,7 @@ export interface ShardRow {
 
 export interface ShardsReport {
   readonly self: string;
-  /** Older releases leave these out. */
+  /** Older releases omit the optional fields in this type. */
   readonly sharesUsers?: boolean;
   readonly orderingShard?: string | null;
   readonly blockedUsers?: readonly string[];
@@ -60,14 +60,13 @@ export interface ShardsReport {
   readonly unservedSlots: SlotRanges;
   readonly contestedSlots?: SlotRanges;
   readonly differentUsers: readonly string[];
-  /** Older releases leave these out. */
   readonly differentLibraries?: readonly string[];
   readonly differentSettings?: readonly string[];
 }
 
-/** Some commands read the names of all keys, or wait for shards that do not answer. */
+/** Some commands scan all key names, or wait for unresponsive shards. */
 const extraTimeMs = 120_000;
-/** Maximum time for an election, and for news to reach all shards. */
+/** How long to wait for an election, and for a change to reach all shards. */
 export const settleMs = 15_000;
 export const pollMs = 100;
 
@@ -86,7 +85,7 @@ export async function shardStatus(nodes: NodeFinder): Promise<ShardsReport> {
   return JSON.parse(await shardOrder(nodes, 'STATUS'));
 }
 
-/** Returns the status once `missing` returns null. After some time its text becomes the error. */
+/** Polls the status until `missing` returns null. On timeout, throws the text that it returned. */
 export async function statusWhen(
   nodes: NodeFinder,
   missing: (status: ShardsReport) => string | null,
@@ -113,7 +112,7 @@ export function troubleOf(shards: readonly ShardRow[]): string | null {
   );
 }
 
-/** Moves name their shards, so none is planned until one of the two has renamed itself. */
+/** Migrations identify shards by name, so none can be planned while two shards share a name. */
 function sameNameIn(shards: readonly ShardRow[]): string | null {
   const members = shards.filter(({ isRemoved }) => !isRemoved);
   const twice = members.find(({ id, name }) =>
@@ -137,7 +136,7 @@ export function problemsIn({
   ].filter((problem) => typeof problem === 'string');
 }
 
-/** Returns a remark for each shard that would serve all slots after the loss of its disks. */
+/** Returns a warning for each shard with nodes that lack the `shard-name` setting. */
 export function missingNames(shards: readonly ShardRow[]): string[] {
   return shards
     .filter(({ report, isRemoved }) => !isRemoved && report?.unnamedNodes?.length)
@@ -149,7 +148,7 @@ export function missingNames(shards: readonly ShardRow[]): string[] {
     );
 }
 
-/** Returns a warning if the shard with this name has no `maxmemory`, which it does not copy. */
+/** Returns a warning if this shard has no `maxmemory`, which isn't copied from other shards. */
 export function missingLimit(shards: readonly ShardRow[], name: string): string[] {
   if (shards.find((shard) => shard.name === name)?.report?.maxmemory !== 0) return [];
   return [
@@ -161,11 +160,11 @@ export function missingLimit(shards: readonly ShardRow[], name: string): string[
 /** Returns true if a node of an older release has refused a subcommand of TGCACHE SHARD. */
 export const isUnknownOrder = ({ message }: Error) => message.startsWith('syntax error');
 
-/** The beginning of the error of a cluster that has no state of a shard. */
+/** The start of the error that a cluster returns if it isn't a shard. */
 export const noShard = 'this cluster is no shard';
 export const isNoShard = ({ message }: Error) => message.startsWith(noShard);
 
-/** Returns other addresses with the same login. */
+/** Returns a NodeFinder for other addresses, with the same login. */
 export function nodesAt(nodes: NodeFinder, addresses: readonly HostPort[]): NodeFinder {
   const found = { ...nodes.find(), addresses };
   return { find: () => found, isGuess: false };

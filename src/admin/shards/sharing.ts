@@ -1,4 +1,7 @@
-/** Lets shards share their users, tokens and settings, and works around one that is down. */
+/**
+ * The commands that make shards share their users, tokens and settings, and that manage the shared
+ * state while a shard is down.
+ */
 import { formatHostPort } from '../../net/host-port.js';
 import { type NodeFinder, parseConnect } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
@@ -23,10 +26,10 @@ export interface SharingPlan {
   }[];
 }
 
-/** The shards that have not confirmed an order. */
+/** The shards that haven't confirmed a change. */
 export type Missing = readonly { readonly name: string; readonly reason: string }[];
 
-/** What a repair says if no shard has survived. */
+/** The warning that a repair prints if no shard has survived. */
 export const oldUsersText =
   'No shard survived, so users, tokens and settings come from the newest backup. If you ' +
   'revoked any access since then, revoke it again';
@@ -43,7 +46,7 @@ async function nodesOfNamed(nodes: NodeFinder, name: string): Promise<NodeFinder
   return nodesOfShards(nodes, shardNamed(await shardStatus(nodes), name));
 }
 
-/** Says what would change, and then gives all shards the users of the shard `from`. */
+/** Prints the planned changes, and then gives all shards the users of the shard `from`. */
 export async function shareUsers(
   nodes: NodeFinder,
   from: string,
@@ -68,7 +71,10 @@ export async function appointShard(nodes: NodeFinder, name: string): Promise<Mis
   return JSON.parse(await sharingOrder(await nodesOfNamed(nodes, name), 'APPOINT')).missing;
 }
 
-/** `isAlone` is set if the shard is restored or removed, and so has asked no other. */
+/**
+ * Blocks or unblocks a user. `isAlone` is set if the shard is restored or removed, and so didn't
+ * contact the others.
+ */
 export async function changeBlock(
   nodes: NodeFinder,
   order: 'BLOCK' | 'UNBLOCK',
@@ -77,11 +83,11 @@ export async function changeBlock(
   return JSON.parse(await sharingOrder(nodes, order, user));
 }
 
-/** Gives restored shards at these addresses the present logins. Returns true if one has them. */
+/** Sends the current users to restored shards at these addresses. Returns true if any accepted. */
 export async function sendUsers(nodes: NodeFinder, via: readonly string[]): Promise<boolean> {
   let isSent = false;
   for (const address of via.flatMap((servers) => parseConnect(servers))) {
-    // The caller reports its own error, as it does for shards that do not share.
+    // Ignore errors, as from shards that don't share users. The caller reports its original one.
     const reply = await shardOrder(nodes, 'SYNC', formatHostPort(address)).catch(() => null);
     isSent ||= reply !== null;
   }

@@ -1,4 +1,4 @@
-/** Slots as operators type and read them: 0-999,2000. */
+/** Parses and formats slot lists as operators write them, such as `0-999,2000`. */
 import {
   HASH_SLOTS,
   type SlotRange,
