@@ -33,7 +33,7 @@ export function momentOf({ nums }: Header): Moment {
   return { logMs, wallMs: logMs + nums[Num.wallAhead]! };
 }
 
-/** Writes a deadline (deadline.ts). */
+/** Encodes a deadline that is in the format of records/deadline.ts. */
 export function writeDeadline(
   bytes: Uint8Array,
   at: number,
@@ -53,7 +53,7 @@ export function writeTime(bytes: Uint8Array, at: number, isWall: boolean, timeMs
   for (let byte = 0; byte < 4; byte++) bytes[at + 2 + byte] = low >>> (24 - 8 * byte);
 }
 
-/** Returns the deadline in the form of deadline.ts. */
+/** Decodes a deadline into the format of records/deadline.ts. */
 export function readDeadline(bytes: Uint8Array, at: number, { logMs, wallMs }: Moment): number {
   const time = timeAt(bytes, at);
   return isWallAt(bytes, at) ? byWall(time - (wallMs - logMs)) : time;

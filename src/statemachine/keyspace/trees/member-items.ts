@@ -161,10 +161,7 @@ export class MemberItems extends Collection {
     return !this.isPlain;
   }
 
-  /**
-   * Returns the items of a small hash as they would be in a sorted one, in that order, without
-   * their values.
-   */
+  /** Returns a small hash's fields in the format and order of a large hash, without values. */
   sortedFields(): Uint8Array[] {
     const { tree, nodes } = this;
     const fields: Uint8Array[] = [];

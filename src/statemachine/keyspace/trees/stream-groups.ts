@@ -130,14 +130,14 @@ export interface ShownPending extends Pick<Pending, 'consumer' | 'deliveredMs'> 
 
 /** Selects pending entries. */
 export interface PendingFilter {
-  /** The number of their consumer, or 0 for all consumers. */
+  /** The consumer's number, or 0 for all consumers. */
   readonly consumer: number;
-  /** They were last delivered at this time or before. */
+  /** Only selects entries that were last delivered at or before this time. */
   readonly untilMs: number;
 }
 
 export interface PendingItems {
-  /** Position of the ID in each item (readPending). */
+  /** The offset of the ID in each item. `from` and `count` give the items' range in the tree. */
   readonly idAt: number;
   readonly from: number;
   readonly count: number;
@@ -403,7 +403,7 @@ export class StreamGroups {
     return readPending(nodes.bytes, nodes.start + from);
   }
 
-  /** Returns at most `most` pending entries from this ID on. */
+  /** Returns up to `most` pending entries with IDs of at least `first`. */
   pendingFrom(group: Group, first: StreamId, most: number): Pending[] {
     const from = this.beginPart(group, Part.pending);
     const read = (bytes: Uint8Array, start: number) => readPending(bytes, start + from);
@@ -459,7 +459,7 @@ export class StreamGroups {
     return found;
   }
 
-  /** Returns the IDs of at most `most` pending entries of a consumer, from this one on. */
+  /** Returns up to `most` of a consumer's pending IDs, starting at `first`. */
   idsOf(group: Group, consumer: number, first = 0n, most = Number.POSITIVE_INFINITY): StreamId[] {
     const from = writeLength(this.item, this.beginPart(group, Part.byConsumer), consumer);
     const read = (bytes: Uint8Array, start: number) => readId(bytes, start + from);
@@ -629,7 +629,9 @@ export class StreamGroups {
 
   // Items
 
-  /** Begins a key in the buffer. `nameBytes` is the length of a name that follows. */
+  /**
+   * Starts a key in `item`, and reserves space for a name of `nameBytes`. Returns the key's end.
+   */
   private begin(mark: number, nameBytes = 0): number {
     const most = PENDING_BYTES_MAX + 2 * nameBytes + 2 + GROUP_BYTES;
     if (most > this.item.length) this.item = new Uint8Array(2 * most);
@@ -644,8 +646,8 @@ export class StreamGroups {
   }
 
   /**
-   * Writes a name in an order-preserving, prefix-free encoding: each zero byte is escaped as `00
-   * ff`, and the name ends with `00 00`. Returns the end offset.
+   * Writes a name in an order-preserving, prefix-free encoding: each zero byte is escaped as
+   * `00 ff`, and the name ends with `00 00`. Returns the end offset.
    */
   private setName(from: number, name: Uint8Array): number {
     const { item } = this;
@@ -699,7 +701,7 @@ export class StreamGroups {
     const { tree, item } = this;
     tree.seek(item, 0, keyEnd);
     const from = tree.rank();
-    // No key continues with this byte.
+    // No key has 0xff here, so this sorts after every item with the prefix.
     item[keyEnd] = 0xff;
     tree.seek(item, 0, keyEnd + 1);
     tree.removeRange(from, tree.rank() - from, drop);
@@ -721,7 +723,7 @@ function nameIn(bytes: Uint8Array, from: number): { name: Uint8Array; end: numbe
   return { name: Uint8Array.from(name), end: at + 2 };
 }
 
-/** Reads a pending entry from its ID on. */
+/** Decodes a pending entry whose ID is at `idAt`. */
 function readPending(bytes: Uint8Array, idAt: number): Pending {
   const consumerAt = idEnd(bytes, idAt);
   const timeAt = consumerAt + lengthBytes(bytes[consumerAt]!);

@@ -156,7 +156,7 @@ export class StreamProducers {
     if (count > most) this.remove(this.messageOf(producer, from));
   }
 
-  /** Removes some of the messages before this ID. */
+  /** Removes a few of the messages whose IDs are below `oldest`. */
   sweep(oldest: StreamId): void {
     const [first] = this.messages(0n, 1);
     if (first === undefined || first.id >= oldest) return;
@@ -196,7 +196,7 @@ export class StreamProducers {
     return { producer, id: readId(bytes, idAt), name: nameAt(bytes, idEnd(bytes, idAt))[0] };
   }
 
-  /** Returns at most `most` messages from this ID on, up to `last`, in the order of their IDs. */
+  /** Returns up to `most` messages with IDs from `first` to `last`, in order. */
   messages(first: StreamId, most = Number.POSITIVE_INFINITY, last?: StreamId): Message[] {
     const { tree } = this;
     const key = keyOf(Part.byAge, first);
@@ -213,7 +213,7 @@ export class StreamProducers {
     return found;
   }
 
-  /** Returns how many producers and messages there are from this ID on. */
+  /** Counts the messages with IDs of at least `first`, and their producers. */
   countsFrom(first: StreamId): { readonly producers: number; readonly messages: number } {
     const count = (part: number) => this.rankOf(keyOf(part + 1)) - this.rankOf(keyOf(part, first));
     return { producers: count(Part.producer), messages: count(Part.byAge) };

@@ -168,7 +168,7 @@ export class TreeChanges implements NodeKeeper {
     return kept;
   }
 
-  /** Inserts the items of a leaf that the copy lacks. Long ones may be left for later. */
+  /** Inserts a leaf's missing items. If `splices` fills up, some may be left for later. */
   private fill(update: Update, leaf: number, has: boolean[]): void {
     const { nodes, unchanged } = this;
     const { splices } = update;
