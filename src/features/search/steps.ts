@@ -6,7 +6,7 @@ export type Steps<Result = void> = Generator<undefined, Result, undefined>;
 
 export type Order<Item> = (one: Item, other: Item) => number;
 
-/** Number of items that a step handles if each takes well below a microsecond. */
+/** The number of items per step, for work that takes well under a microsecond per item. */
 export const BATCH = 1024;
 
 /** Returns true for the last item of each batch. */

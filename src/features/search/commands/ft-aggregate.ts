@@ -70,7 +70,7 @@ class Pipeline implements Prepared<Table> {
   /** The names of the columns after the last GROUPBY, or null before the first one. */
   private grouped: string[] | null = null;
   private readonly stages: Stage[] = [];
-  /** The order and the range of the last stage, if it has them. SORTBY and LIMIT share a stage. */
+  /** The last stage's sort keys and range, if it has any. SORTBY and LIMIT share a stage. */
   private arranged: { keys: SortKey[]; offset: number; limit: number | null } | null = null;
   /** The number of rows that entered the last stage, before its LIMIT was applied. */
   private total = 0;

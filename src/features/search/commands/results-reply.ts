@@ -26,7 +26,7 @@ export interface Results {
 /** The fixed cost of each step in writing the reply, in addition to the bytes that it writes. */
 const TEXT_COST_BYTES = 64;
 
-/** Returns a number with the 12 digits that Redis shows. */
+/** Formats a number as Redis does, rounding non-integers to 12 significant digits. */
 export function numberText(number: number): string {
   if (Number.isNaN(number)) return 'nan';
   if (!Number.isFinite(number)) return number < 0 ? '-inf' : 'inf';

@@ -108,7 +108,7 @@ export abstract class Field<Values = unknown> {
     if (whole === undefined) return null;
     const text = this.sortsInLowerCase ? lowerCase(whole) : whole;
     if (text.length <= SORTED_BYTES_MAX) return text;
-    // A slice would keep the whole text in memory.
+    // Copy the prefix, because V8's sliced string would keep the whole text in memory.
     return Buffer.from(text.slice(0, SORTED_BYTES_MAX), 'latin1').toString('latin1');
   }
 

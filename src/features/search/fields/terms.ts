@@ -8,7 +8,7 @@ import { NO_TERM } from '../store/dictionary.js';
 import { RowSet } from '../store/row-set.js';
 import { AnyOf, type Condition, type Estimate, type IndexView } from './condition.js';
 
-/** Returns true if it is faster to read the terms of these rows than this number of postings. */
+/** Returns true if reading these rows' terms is faster than reading this many postings. */
 export function isFewRows({ rows }: IndexView, among: RowSet, postings: number): boolean {
   return among.size * (32 + (2 * rows.postings.size) / rows.count) < postings;
 }

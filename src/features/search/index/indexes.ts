@@ -137,7 +137,7 @@ export class Indexes implements KeyListener {
     for (const [name, text] of wanted) this.define(name, text);
   }
 
-  /** Call it periodically. */
+  /** Times out searches, expires cursors and updates the reserved memory. Call it periodically. */
   check(): void {
     for (const { queue } of this.searched) queue.endLate(this.parts.clock.monotonicMs());
     if (this.busy.size > 0) this.schedule();

@@ -83,7 +83,7 @@ export class SearchIndex {
     return this.change !== null || this.records.markedCount > 0 || this.isWalking;
   }
 
-  /** True if no step can help before memory is free. */
+  /** True if the index can't make progress until memory is freed. */
   get isStalled(): boolean {
     return this.lacksMemory && this.change === null && this.records.markedCount === 0;
   }

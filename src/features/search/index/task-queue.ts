@@ -38,7 +38,7 @@ export class TaskQueue {
   /** Approximate memory of the commands of all tasks. */
   bytes = 0;
   private tasks: Task[] = [];
-  /** The task whose steps or whose estimate have begun. */
+  /** The task that is currently running or being estimated. */
   private running: Task | null = null;
   /**
    * When we started estimating costs, or null if we aren't. Tasks that arrive later are left out of

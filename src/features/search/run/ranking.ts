@@ -36,7 +36,7 @@ export class Ranking<Hit extends { readonly row: number }> {
     private readonly capacity: number,
   ) {}
 
-  /** True if it is time to call settle(), which raises the bar. */
+  /** True once enough offers have piled up that it is time to call settle(). */
   get isCrowded(): boolean {
     return this.offered.length > Math.max(128, this.capacity);
   }

@@ -13,7 +13,7 @@ export const reducerNames = ['COUNT', 'SUM', 'MIN', 'MAX', 'AVG'] as const;
 
 export interface Reducer {
   readonly name: (typeof reducerNames)[number];
-  /** COUNT does not use it. */
+  /** The input column, which COUNT ignores. */
   readonly column: number;
 }
 

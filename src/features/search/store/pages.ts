@@ -75,7 +75,7 @@ export class Meter {
   }
 }
 
-/** Only positions that were set may be read. */
+/** A paged array, usually with one number per row. Only read positions that have been set. */
 abstract class Column<Page extends NumberPage> {
   readonly pages: Page[] = [];
   protected capacity = 0;

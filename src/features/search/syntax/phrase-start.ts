@@ -61,7 +61,7 @@ export class PhraseStart {
     return true;
   }
 
-  /** Returns false only if the next word is neither the second one nor skipped. */
+  /** Returns true if the next word could be the phrase's second word or a skipped stop word. */
   private mayGoOn(bytes: Uint8Array, from: number, end: number): boolean {
     let word = '';
     for (let at = from; at < end; at++) {

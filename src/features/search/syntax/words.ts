@@ -78,7 +78,7 @@ export class Words {
     return this.at < this.text.length;
   }
 
-  /** Moves past the next occurrence of a word. May return false after `bytes` without one. */
+  /** Moves past the next occurrence of `word`. Returns false if there is none within `bytes`. */
   skipPast(word: string, bytes: number): boolean {
     const { text } = this;
     for (const end = Math.min(text.length, this.at + bytes); this.at < end; ) {
