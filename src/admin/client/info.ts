@@ -1,6 +1,5 @@
-/** Reads the replies to INFO. */
+/** Parses a reply to INFO into its fields. */
 
-/** Parses the fields of an INFO reply. */
 export function parseInfo(text: string): ReadonlyMap<string, string> {
   const fields = new Map<string, string>();
   for (const line of text.split('\r\n')) {

@@ -63,8 +63,8 @@ export interface ClusterOptions {
   /** Maximum time in ms without progress while waiting for a node. */
   readonly stillMsMax?: number;
   /**
-   * The user for requests to the nodes. The default is the default user with the password in their
-   * settings.
+   * The login for requests to the nodes. By default, we use the default user, with the password
+   * from the nodes' settings.
    */
   readonly login?: LoginOptions;
 }

@@ -41,7 +41,7 @@ export interface Repaired {
    */
   emptySlots: SlotRanges;
   droppedSlots: SlotRanges;
-  /** The slots whose restored keys it keeps, because their newer owner has lost them. */
+  /** The slots whose restored keys the shard keeps, because their later owner has lost them. */
   keptSlots: SlotRanges;
   /** Set if the shards share their users, and those had to be taken from a backup. */
   readonly hasOldUsers?: true;
