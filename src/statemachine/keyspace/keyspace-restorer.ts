@@ -1,7 +1,7 @@
 /**
- * Builds a keyspace from the chunks of a snapshot, independently of the one in use. The result is
- * exactly the state on which the view was opened: the same further calls on both give the same
- * bytes.
+ * Builds a new keyspace from a snapshot's chunks, without touching the one in use. The result is
+ * exactly the state that the snapshot was taken from, so applying the same entries to both gives
+ * the same bytes.
  */
 import { TgError } from '../../errors.js';
 import { Keyspace } from './keyspace.js';
@@ -36,8 +36,8 @@ const signedNums: readonly number[] = [
 ];
 
 /**
- * `load` is for chunks that are known not to be damaged. `check` needs hardly any memory, because
- * its result has no keys.
+ * `load` skips the checksums, for chunks that are known to be intact. `check` only validates the
+ * chunks. It needs hardly any memory, because it returns an empty keyspace.
  */
 export type RestoreMode = 'check-and-load' | 'load' | 'check';
 
@@ -46,7 +46,7 @@ export class KeyspaceRestorer {
   private parts: Iterator<Part, void, void> | null = null;
   /** The length of each page of records that is packed, otherwise 0. */
   private packed: Int32Array = new Int32Array(0);
-  /** The timers of the slots below this one are counted. */
+  /** The timers of the records below this number have already been counted. */
   private countedSlots = 0;
   private version = 0;
 
@@ -81,7 +81,7 @@ export class KeyspaceRestorer {
     return new Keyspace(this.state);
   }
 
-  /** Counts the timers in the pages of records that are new. Call it when all pages are whole. */
+  /** Counts the timers in newly loaded record pages. Only call it when no page is half loaded. */
   private countTimers({ records, timers, header }: KeyspaceState): void {
     const end = Math.min(records.region.pageCount * PAGE_SLOTS, header.ints[Int.slotLimit]!);
     for (let slot = this.countedSlots; slot < end; slot++) {
@@ -110,7 +110,7 @@ export class KeyspaceRestorer {
     if (words[0] !== kind || words[1] !== page || words[2] !== start) throw corrupt('order');
     const payload = words.subarray(CHUNK_HEADER_BYTES / 4);
     if (payload.length * 4 !== end - start) throw corrupt('length of a chunk');
-    // The descriptions of the pages say which chunks must follow.
+    // Even a check loads the page metadata, because it determines which chunks must follow.
     if (this.mode === 'check' && kind > Kind.ownMeta) return;
     const region = state.regions[kind]!;
     if (start === 0) {

@@ -1,7 +1,8 @@
 /**
- * The interface of the keyspace for commands. Keys and values are bytes in arrays that the keyspace
- * owns. A slot is the dense integer handle of an entry and stays the same as long as the key
- * exists. A position (buffer, start, length) is only valid until the next change.
+ * The interfaces through which commands use the keyspace. Keys and values are bytes in arrays that
+ * the keyspace owns. A key is identified by its record number, a small integer that stays the same
+ * as long as the key exists. A position (buffer, start, length) is only valid until the next
+ * change.
  */
 
 import type { Args } from '../../resp/args.js';
@@ -37,7 +38,7 @@ export interface KeyspaceView {
   /** Limit for usedBytes; 0 means no limit. */
   readonly maxmemory: number;
   /**
-   * Returns the slot of a live key, or ABSENT. Changes nothing, not even recency. The default
+   * Returns a live key's record, or ABSENT. Changes nothing, not even recency. The default
    * database is 0.
    */
   find(bytes: Uint8Array, start: number, end: number, database?: number): number;
@@ -58,7 +59,7 @@ export interface KeyspaceView {
   deadline(slot: number): number;
   /** How far the wall clock is ahead of the log's time, in ms. */
   readonly wallAheadMs: number;
-  /** The log's time by the wall clock, in Unix ms: that of the newest entry. */
+  /** The wall-clock time of the newest entry, in Unix ms. */
   readonly unixMs: number;
   /** Bytes that the key counts towards maxmemory (docs/operate/eviction.md). */
   charge(slot: number): number;
@@ -68,9 +69,9 @@ export interface KeyspaceView {
   isEdited(slot: number): boolean;
   /** Changes with every modification of the key; for WATCH. */
   version(slot: number): number;
-  /** All slots are below this. SCAN and KEYS visit 0..slotLimit-1 and check isLive. */
+  /** All record numbers are below this. SCAN and KEYS visit each of them, and check isLive(). */
   readonly slotLimit: number;
-  /** Returns true if the slot holds a key that has not expired. */
+  /** Returns true if the record holds a key that has not expired. */
   isLive(slot: number): boolean;
   isLiveIn(slot: number, database: number): boolean;
   databaseOf(slot: number): number;
@@ -82,37 +83,37 @@ export interface KeyspaceView {
 
 /** What streamed replies need to continue reading the present state. */
 export interface StreamedView extends KeyspaceView {
-  /** True once a snapshot replaces the keys. Reading a key then throws, but the counters stay. */
+  /** True once a snapshot has replaced this keyspace. Only its counters can still be read. */
   readonly isReleased: boolean;
   readonly stats: Readonly<KeyspaceStats>;
   /** The hash slots that this cluster serves. */
   readonly slots: ServedSlots;
   /** Length of a string, or what the items of a tree count towards maxmemory. */
   valueSize(slot: number): number;
-  /** Opens the tree that is the value of the slot. */
+  /** Opens the tree that is the key's value. */
   openTree(slot: number, collection: Collection): void;
   /**
-   * Returns the object with which all commands open values of this class. It has one value at a
-   * time.
+   * Returns the shared object that commands use to open values of this class. It can only have one
+   * value open at a time.
    */
   collection<Opened extends Collection>(type: CollectionClass<Opened>): Opened;
   /**
-   * Keeps `count` present items of an open tree readable, from the current one on, or back if
-   * `isReversed` is true. Call close() on the result.
+   * Keeps `count` items of an open tree readable as they are now, starting at the current item and
+   * going backward if `isReversed` is true. Call close() on the result.
    */
   holdTree(tree: ItemTree, count: number, isReversed?: boolean): HeldTree;
   /** Number of modifications modulo 2^32, which is also the newest version(). */
   readonly changes: number;
-  /** Returns true if the slot has the same key and version as when `changes` was `validAt`. */
+  /** Returns true if the record has the same key and version as when `changes` was `validAt`. */
   isUnchanged(slot: number, validAt: number): boolean;
-  /** Returns true if certainly nothing has written or invalidated the key after this entry. */
+  /** Returns true if the key has definitely not been written or invalidated since entry `index`. */
   isUnchangedSince(index: number, key: ByteRange, database: number): boolean;
   /** Limit for the number of keys; 0 means no limit. */
   readonly maxkeys: number;
   readonly policy: PolicyName;
   readonly capacity: Capacity;
   readonly savepoints: Pick<Savepoints, 'spareBytes'>;
-  /** What the running command may still take. */
+  /** The work and memory that the running command may still use. */
   readonly budget: Budget;
   /** Returns true if a limit is set, and the policy has a key that it may evict. */
   canEvict(): boolean;
@@ -124,12 +125,12 @@ export interface StreamedView extends KeyspaceView {
   hashOf(args: Args, index: number, database: number): number;
   /** The names of keys that are never evicted. */
   readonly names: ProtectedNames;
-  /** Keys that are never evicted, whatever the policy is: number, and sum of their charges. */
+  /** The number of keys that no policy may evict, and their total charge. */
   readonly protectedKeys: number;
   readonly protectedBytes: number;
   /** Returns why the key is never evicted (Protection in record-table.ts), or Protection.none. */
   protection(slot: number): number;
-  /** Returns the first slot in this range that may have a key of the database, or `end`. */
+  /** Returns the first record in this range that may have a key of the database, or `end`. */
   nextSlotIn(database: number, from: number, end: number): number;
   /** Keeps the present value readable. Call release() on the result. */
   holdValue(slot: number): HeldValue;
@@ -147,11 +148,11 @@ export interface MutableTrees {
    */
   saveTree(slot: number, collection: Collection): void;
   /**
-   * Changes a copy of a handle so that it can be the value of another key, with the same items.
-   * Later changes of one value do not affect the other.
+   * Prepares a copy of a handle to be stored under another key. The two values share their items
+   * copy-on-write, so later changes to one don't affect the other.
    */
   shareTree(handle: Uint8Array): void;
-  /** Removes the tree of a handle that no key has. */
+  /** Frees the tree of a handle that isn't stored under any key. */
   dropTree(handle: Uint8Array): void;
   /** Removes a part that was cut from a tree. */
   readonly dropNodes: DropNodes;
@@ -159,13 +160,13 @@ export interface MutableTrees {
   keepPace(): void;
 }
 
-/** Changes of what is never evicted. */
+/** Protects keys from eviction. */
 export interface KeyProtection {
-  /** Never evicts keys of this name any more, because clients have waited for them. */
+  /** Protects all keys with this name from now on, because a client has blocked on it. */
   protectWaitedFor(name: Uint8Array): void;
-  /** Does the same for a single key, as long as it exists. */
+  /** Protects a single key in the same way, for as long as it exists. */
   protectKey(slot: number): void;
-  /** Does not evict a key as long as it has a TTL of its own. */
+  /** Protects a key for as long as it has a TTL that a client set. */
   protectUntilDue(slot: number): void;
   /** Applies a new value of `keep-prefixes`. */
   protectPrefixes(text: string): void;
@@ -178,7 +179,7 @@ export interface UndoableChanges {
   readonly savepoints: Savepoints;
 }
 
-/** Refuses older guarded fills without a change of a key. */
+/** Invalidates keys without changing them, so that guarded fills that began earlier are refused. */
 export interface Invalidations {
   /** Records the removal of a key that does not exist. */
   invalidate(bytes: Uint8Array, start: number, end: number, database: number): void;
@@ -194,7 +195,7 @@ export interface MutableKeyspace extends KeyspaceView {
   /**
    * Inserts or overwrites a key. Frees space first, but never evicts this key. The bytes must not
    * be in the keyspace's own arrays. `dueMs` is a deadline, or 0 for no TTL. Counts as a touch.
-   * Returns the slot. By default the value is a string in database 0.
+   * Returns the record. By default the value is a string in database 0.
    */
   put(key: ByteRange, value: ByteRange, dueMs: number, database?: number, type?: number): number;
   /**
@@ -203,9 +204,9 @@ export interface MutableKeyspace extends KeyspaceView {
    */
   replaceValue(slot: number, value: Uint8Array, start: number, end: number): void;
   /**
-   * Makes the value `length` bytes long, keeps what fits and fills the rest with zeros. The caller
-   * then writes the bytes between `from` and `to` in valueBuffer(slot), by default all. Counts as a
-   * modification and a touch (APPEND, SETRANGE).
+   * Makes the value `length` bytes long, keeping what fits and filling the rest with zeros. The
+   * caller then writes the bytes between `from` and `to` (by default, all) in valueBuffer(). Counts
+   * as a modification and a touch (APPEND, SETRANGE).
    */
   resizeValue(slot: number, length: number, from?: number, to?: number): void;
   /** Marks a value that was just put as edited, because it is a copy of an edited one. */
@@ -229,7 +230,7 @@ export interface MutableKeyspace extends KeyspaceView {
   flush(): void;
 }
 
-/** What lets a write count as exactly one use of each of its keys. */
+/** Makes a write count as exactly one use of each of its keys. */
 export interface UseCounting {
   /** Until endCommand(), only the first change of a key counts as a touch. Returns `changes`. */
   beginCommand(): number;
@@ -237,9 +238,9 @@ export interface UseCounting {
   /** Records the use of a key by a write that has left it unchanged. */
   touchUnchanged(slot: number): void;
   readonly changes: number;
-  /** Returns true if the slot has the same key and version as when `changes` was `validAt`. */
+  /** Returns true if the record has the same key and version as when `changes` was `validAt`. */
   isUnchanged(slot: number, validAt: number): boolean;
-  /** Returns the uses that a key has under a new name, with the renaming as one more. */
+  /** Returns the use count that a renamed key keeps. The rename itself counts as a use. */
   usesToCarry(slot: number): number;
   addCarriedUses(slot: number, uses: number): void;
 }

@@ -1,8 +1,8 @@
 /**
- * Keeps the keyspace within its limits. It removes expired keys (rule 1 of eviction/README.md),
- * evicts keys when a write needs space (rule 4), frees flushed keys, and adopts keys after a change
- * of policy. Each call does a bounded amount of work and leaves the rest to later calls, equally on
- * every replica.
+ * Keeps the keyspace within its limits. It removes expired keys (rule 1 in eviction/README.md),
+ * evicts keys when a write needs space (rule 4), frees flushed keys and deleted values, and
+ * requeues keys after a policy change. Each call does a bounded amount of work, which is the same
+ * on every replica, and leaves the rest to later calls.
  */
 import { agreedLimits } from '../../agreed-limits.js';
 import { Level } from '../../levels.js';
@@ -21,11 +21,11 @@ import { isLimited } from './state/capacity.js';
 import type { Entries } from './state/entries.js';
 import { CHARGE_OVERHEAD_BYTES, type KeyspaceState } from './state/keyspace-state.js';
 
-/** Maximum number of keys moved in the wheel to find an expired key instead of a victim. */
+/** Before each eviction, move at most this many keys in the wheel to look for an expired one. */
 const CASCADE_PER_VICTIM = 64;
 /** Maximum number of expired members that are removed instead of a victim. */
 const EXPIRED_PER_VICTIM = 16;
-/** Number of own keys of writes that one call may pass over, unless it may evict even more. */
+/** How many spared keys (rule 7) one make() may skip, or its eviction limit if that is higher. */
 const POSTPONED_PER_CALL = 1024;
 
 /** The result of one step of eviction. */
@@ -45,9 +45,7 @@ export class SpaceReclaimer {
     this.ints = state.header.ints;
   }
 
-  /**
-   * Does the work of one log entry of this length. Call it after the time has been set.
-   */
+  /** Does the background work for a log entry of this size. Call it after setting the time. */
   advance(entryBytes: number): void {
     this.forgetNew();
     if (this.ints[WALL_SHIFT_AT] !== 0) this.shiftDeadlines();
@@ -63,7 +61,7 @@ export class SpaceReclaimer {
     if (!this.areEvictionsOwed) this.state.ownKeys.releaseAll();
   }
 
-  /** Protects the keys of the write that begins until the limits hold again (rule 7). */
+  /** Protects the keys of the write that is starting, until the limits are met again (rule 7). */
   beginWrite(named: NamedSlots): void {
     const { header, level, ownKeys } = this.state;
     if (level < Level.evictionSparesOwnKeys || !isLimited(header)) return;
@@ -72,8 +70,9 @@ export class SpaceReclaimer {
   }
 
   /**
-   * True if eviction finds only protected keys while a limit is exceeded by more than a seventh.
-   * It takes many calls to prove that there is no other key, and each write meanwhile adds memory.
+   * True if eviction keeps finding only spared keys, while a limit is exceeded by more than a
+   * seventh. Proving that there is no other key takes many calls, and meanwhile each write adds
+   * memory.
    */
   private get isFallingBehind(): boolean {
     const { header } = this.state;
@@ -83,10 +82,10 @@ export class SpaceReclaimer {
   }
 
   /**
-   * Call after each write. A client may replace large values faster than advance() frees them, so a
-   * write that allocated much also removes so many expired and evicted keys, and frees twice as
-   * much memory of deleted values. Then memory does not grow while anything waits to be freed, and
-   * no live key is evicted in its place.
+   * Call after each write. A client can replace large values faster than advance() frees them. So a
+   * write that allocated a lot also expires and evicts keys in proportion, and frees twice as many
+   * bytes of deleted values as it allocated. That way, memory doesn't grow while anything is
+   * waiting to be freed, and no live key is evicted instead.
    */
   keepPace(): void {
     const { blocks, level } = this.state;
@@ -95,21 +94,21 @@ export class SpaceReclaimer {
     this.expire(Math.ceil(blocks.newBytes / CHARGE_OVERHEAD_BYTES));
     // A small block also needs a record, which may be several times as large.
     this.freeFlushed(4 * blocks.newBytes + 2 * blocks.newLongBytes);
-    // No key counts less than its overhead.
+    // Every key is charged at least the overhead, so this many evictions cover the allocation.
     if (this.shortage(0, 0) !== null) {
       this.make(0, 0, ABSENT, Math.ceil(allocated / CHARGE_OVERHEAD_BYTES));
     }
     this.free(0);
   }
 
-  /** Frees deleted values: this many bytes, and twice as many as were allocated. */
+  /** Frees `least` bytes of deleted values, plus twice as many as were recently allocated. */
   private free(least: number): void {
     const { blocks, lazyFree } = this.state;
     lazyFree.freeBytes(least + 2 * (blocks.newBytes + blocks.newLongBytes));
     this.forgetNew();
   }
 
-  /** Searches for flushed keys and frees them, until the work is worth this many bytes. */
+  /** Finds and frees flushed keys, within a budget that measures the work in bytes. */
   private freeFlushed(bytes: number): void {
     const { flushed, records } = this.state;
     if (flushed.isEmpty) return;
@@ -159,7 +158,8 @@ export class SpaceReclaimer {
   }
 
   /**
-   * Evicts at most `most` keys, until `bytes` and `keys` more fit or no other key may be evicted.
+   * Makes space for `bytes` more bytes and `keys` more keys, by removing at most `most` keys. It
+   * stops early if nothing else may be evicted.
    */
   make(
     bytes: number,
@@ -216,7 +216,7 @@ export class SpaceReclaimer {
       return 0;
     }
     this.nums[Num.expiredMembers] = this.nums[Num.expiredMembers]! + removed;
-    // The new version discards the reads that are not logged yet, so it counts in their place.
+    // A new version discards the key's unlogged touches, so this counts as a use in their place.
     if (this.state.level >= Level.usesOfAllWrites) this.policy.touched(slot);
     this.entries.saveTree(slot, expiring);
     this.entries.reportEvent(slot, 'h', 'hexpired');
@@ -261,7 +261,7 @@ export class SpaceReclaimer {
     return Step.removed;
   }
 
-  /** Passes over an own key of a write. If there are no other keys, the limits come first. */
+  /** Skips a key that a write is sparing (rule 7). If no other key is left, the limits win. */
   private postpone(slot: number): number {
     const { probation, main, heap, ownKeys } = this.state;
     const inRow = ++this.nums[Num.postponedInRow]!;
@@ -298,7 +298,7 @@ export class SpaceReclaimer {
     if (!wheel.owed(nowMs)) wheel.catchUp(nowMs);
   }
 
-  /** Moves the deadlines by the wall clock after the wall clock was corrected. */
+  /** Shifts the next batch of wall-clock deadlines after a correction of the wall clock. */
   private shiftDeadlines(): void {
     const { ints } = this;
     const { records } = this.state;
@@ -315,7 +315,7 @@ export class SpaceReclaimer {
       }
       if (!records.isDueByWall(slot)) continue;
       const due = byWall(records.dueMs(slot) - this.nums[Num.wallShift]!);
-      // From here on the slot counts as moved.
+      // Mark this record as done first, so that setDue() doesn't adjust for a pending shift.
       ints[WALL_SHIFT_AT] = slot + 2;
       this.entries.setDue(slot, records.isDueImposed(slot) ? imposed(due) : due);
       this.policy.dueChanged(slot, true);

@@ -1,7 +1,7 @@
 /**
- * Empties sparse pages of the slab. A block does not know who refers to it, so a pass marks the
- * pages as evacuated, visits all keys and their trees to move what it finds there, and then
- * releases the pages that are empty.
+ * Empties sparse slab pages so that they can be released. Blocks don't point back to their owners,
+ * so a pass has three phases: it marks the sparse pages as evacuated, visits every key and tree to
+ * move their blocks out of those pages, and releases the pages that are then empty.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Int, Num } from '../memory/header.js';
@@ -15,12 +15,13 @@ import { type Budget, Steps } from './steps.js';
 /** A pass begins when the holes have grown by this share of the blocks in use. */
 const holeShare = 1 / 32;
 /**
- * After this number of passes in a row that left at least half of their pages in use, the blocks
- * there are taken as fixed. One such pass may have missed blocks, because writes moved them
- * meanwhile. Half is no success: the released page may be the one that the pass before has opened.
+ * After this many consecutive passes that left at least half of their pages in use, the remaining
+ * blocks are considered immovable. One such pass isn't enough, because it may have missed blocks
+ * that writes moved in the meantime. Releasing exactly half doesn't count as success, because the
+ * released page may be the one that the previous pass opened.
  */
 const futilePassesMax = 2;
-/** Fixed blocks are tried again when the keys count less than this share of what they did. */
+/** Immovable blocks are retried once the total charge drops below this fraction of what it was. */
 const retryShare = 7 / 8;
 
 export class BlockCompaction {
@@ -51,7 +52,7 @@ export class BlockCompaction {
     return this.state.blocks.holeBytes - settled > this.worthwhileBytes;
   }
 
-  /** Call for each entry. Holes that were filled count when they appear again. */
+  /** Call for each entry, so that accepted holes that get filled count as new if they reappear. */
   followShrinking(): void {
     const { nums } = this;
     nums[Num.settledHoleBytes] = Math.min(nums[Num.settledHoleBytes]!, this.state.blocks.holeBytes);
@@ -90,7 +91,7 @@ export class BlockCompaction {
     if (slot >= end) nums[Num.closingPage] = 1;
   }
 
-  /** Returns false if a part of the key's tree is left. */
+  /** Moves a key's blocks. Returns false if the steps ran out before its tree was finished. */
   private moveBlocksOf(slot: number): boolean {
     const { records, blocks } = this.state;
     const { mover, nums } = this;

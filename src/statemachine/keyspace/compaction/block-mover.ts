@@ -16,9 +16,9 @@ export class BlockMover {
   }
 
   /**
-   * Returns true if a block with this number of references is to be moved. Each reference to a
-   * shared block gets a copy of its own. So it only moves if the copies would fit into its page
-   * even if all blocks there were shared like this; otherwise compaction could multiply the data.
+   * Returns true if a block with this many references should be moved. Moving a shared block gives
+   * each reference its own copy, which could multiply the data. So it only moves if the copies
+   * would fit in one page even if every block in its page had as many references.
    */
   mustMove(address: number, references: number): boolean {
     const { blocks } = this;
@@ -31,7 +31,7 @@ export class BlockMover {
     return references * blocks.meta(page, PageMeta.used) <= fitting;
   }
 
-  /** Half of the reserve stays for what cannot be refused, such as the list of deleted values. */
+  /** Half of the reserved pages are left for work that can't be refused, such as lazy freeing. */
   private get pagesLeft(): number {
     return (
       agreedLimits.slabPagesMax - Math.ceil(agreedLimits.reservedPages / 2) - this.blocks.openPages
@@ -62,9 +62,9 @@ export class BlockMover {
   }
 
   /**
-   * Moves what is below the node, from its item number `from` on, until the budget is used up, but
-   * for at least one item. Returns the number of the next item, or null if none is left. A node may
-   * be changed although it is shared, as it has the same items afterwards.
+   * Moves the blocks below a node, starting at item number `from`, until the budget runs out. It
+   * always handles at least one item. Returns the item to resume at, or null when it is done. Even
+   * a shared node may be changed in place, because its items stay the same.
    */
   moveBelow(node: number, from: number): number | null {
     const { nodes, budget } = this;

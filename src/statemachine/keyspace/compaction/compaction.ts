@@ -1,6 +1,7 @@
 /**
- * Lets the memory of the keyspace follow its contents (README.md). Each entry does a bounded part
- * of the work, which depends only on the state and the entry, so all replicas do the same.
+ * Shrinks the keyspace's memory after its contents have shrunk (README.md). Each entry does a
+ * bounded part of the work. That part only depends on the state and the entry, so all replicas do
+ * the same.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Level } from '../../../levels.js';
@@ -28,9 +29,9 @@ export class Compaction {
   }
 
   /**
-   * Does the work of one entry, and returns its steps. The work follows the time since the entry
-   * before, so that it takes a fixed share of it, and the length of the entry, so that it keeps up
-   * with writes.
+   * Does one entry's share of the work, and returns the number of steps taken. The share grows with
+   * the time since the previous entry, so that compaction gets a fixed fraction of the time, and
+   * with the entry's size, so that it keeps up with writes.
    */
   advance(passedMs: number, entryBytes: number): number {
     if (this.state.level < Level.compaction) return 0;
@@ -38,7 +39,7 @@ export class Compaction {
     this.records.followShrinking();
     if (!this.isOwed) return 0;
     const { nums } = this.state.header;
-    // Freeing flushed keys takes that share for now, and moving them would be wasted work.
+    // Freeing flushed keys gets that time instead, since moving them would be wasted work.
     const ownMs = this.state.flushed.isEmpty ? passedMs : 0;
     const earned =
       agreedLimits.compactionStepsPerEntry +
@@ -47,7 +48,7 @@ export class Compaction {
     const steps = Math.min(nums[Num.compactionSteps]! + earned, agreedLimits.compactionStepsMax);
     this.budget.left = steps;
     this.work();
-    // Debts are kept, but no savings: the next entry is not to take longer for them.
+    // Overspent steps carry over, but unused ones don't, as they would slow down the next entry.
     nums[Num.compactionSteps] = Math.min(0, this.budget.left);
     return steps - this.budget.left;
   }

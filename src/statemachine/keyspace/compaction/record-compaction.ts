@@ -1,6 +1,6 @@
 /**
- * Shrinks the table of records. A pass empties the list of free slots and then visits each page: a
- * sparse one is packed, and the free slots of the others are listed again.
+ * Shrinks the record table. A pass clears the free list, and then visits each page. It packs the
+ * sparse pages, and adds the other pages' free records back to the list.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Int, Num } from '../memory/header.js';
@@ -25,7 +25,7 @@ export class RecordCompaction {
     this.ints = state.header.ints;
   }
 
-  /** Number of records without a key. Those of timers are among them. */
+  /** The number of stored records without a key, including timers. */
   private get keyless(): number {
     return this.ints[Int.slotLimit]! - this.nums[Num.omittedRecords]! - this.ints[Int.size]!;
   }
@@ -40,7 +40,7 @@ export class RecordCompaction {
     return this.keyless - nums[Num.settledRecords]! > least;
   }
 
-  /** Call for each entry. Free records that were used again count when they are freed again. */
+  /** Call for each entry, so that free records that get reused count as new when freed again. */
   followShrinking(): void {
     const { nums } = this;
     if (nums[Num.packingPage] !== 0) return;

@@ -1,4 +1,4 @@
-/** Chooses the pages of the slab whose blocks are to move to other pages. */
+/** Chooses which slab pages compaction should empty. */
 import { SIZE_CLASSES } from '../memory/header.js';
 import { classBytes } from '../memory/size-classes.js';
 import { type BlockStore, PageMeta } from '../memory/slab.js';
@@ -9,10 +9,10 @@ export interface SparsePages {
   gainBytes: number;
 }
 
-/** A page and its number of used blocks are sorted as one number. */
+/** Pages are sorted by a single number: used blocks * PAGE_RANGE + page. */
 const PAGE_RANGE = 2 ** 16;
 
-/** Returns the emptiest pages of each size class, as many as the holes of the others can take. */
+/** Returns each size class's emptiest pages, as many as fit into the other pages' holes. */
 export function sparsePages(blocks: BlockStore): SparsePages {
   const chosen: SparsePages = { pages: [], gainBytes: 0 };
   for (let sizeClass = 0; sizeClass < SIZE_CLASSES; sizeClass++) addOf(blocks, sizeClass, chosen);

@@ -3,9 +3,9 @@
  * open snapshot view needs, because the work of an entry must be the same on all nodes.
  */
 export const Steps = {
-  /** Inspecting a slot, a page or an item. */
+  /** Inspecting a record, a page or an item. */
   inspect: 1,
-  /** Reading a node, a handle or a bucket, which is seldom in the processor's cache. */
+  /** Reading a node, a handle or a bucket, which is usually a CPU cache miss. */
   read: 12,
   /** Moving a block, in addition to its bytes. */
   move: 64,

@@ -13,10 +13,7 @@ import { type EvictionPolicy, nearerLimit, type Previewed } from './eviction.js'
 import { evictableCapacity } from './tlru-rules.js';
 
 export interface NextKey extends Previewed {
-  /**
-   * Number of further keys between the previous one and this one that would stay and are not
-   * listed.
-   */
+  /** Number of unlisted keys between the previous listed key and this one that would also stay. */
   readonly alsoStay: number;
 }
 
@@ -34,7 +31,7 @@ export type QueueName = keyof typeof Queue;
 
 /** Maximum number of consecutive staying keys that are listed. Further ones are only counted. */
 const stayingMax = 3;
-/** Repeated steps by this share of the slots give an evenly distributed sample. */
+/** Stepping through the records by the golden ratio gives an evenly distributed sample. */
 const goldenShare = 0.618_033_988_749_895;
 
 export class EvictionPreview {
@@ -49,8 +46,8 @@ export class EvictionPreview {
   }
 
   /**
-   * True if the duel found that keys are used in a loop larger than the memory. Then some new keys
-   * count as proven, so that a part of the loop stays.
+   * True if clients appear to loop over more keys than fit (rule 6 in README.md). Some new keys
+   * then go to the main queue without a use, so that part of the loop stays cached.
    */
   get seesLoop(): boolean {
     return this.state.duel.seesLoop;
@@ -117,7 +114,9 @@ export class EvictionPreview {
     };
   }
 
-  /** Returns statistics by number of the queue. A small keyspace is inspected completely. */
+  /**
+   * Samples the keys, and returns statistics indexed by Queue. A small keyspace is read in full.
+   */
   private sample(): readonly { bytes: number; readonly uses: number[] }[] {
     const { state } = this;
     const { records } = state;

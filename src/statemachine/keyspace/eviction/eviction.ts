@@ -7,9 +7,9 @@
 import { type Header, Num } from '../memory/header.js';
 
 /**
- * The limit that requires an eviction: a setting, or a capacity (keyspace/state/capacity.ts). The
- * share of probation is measured in the unit of the setting, and for a capacity in the present
- * keys.
+ * The limit that forces an eviction: `maxmemory`, `maxkeys` or a capacity
+ * (keyspace/state/capacity.ts). Probation's share is measured against that setting, or for a
+ * capacity, against the current number of keys.
  */
 export type Shortage = 'bytes' | 'keys' | 'capacity';
 
@@ -29,12 +29,13 @@ export function nearerLimit({ nums }: Header, usedBytes: number, keys: number): 
   return maxmemory > 0 && usedBytes * maxkeys >= keys * maxmemory ? 'bytes' : 'keys';
 }
 
-/** Number of keys in a row that TLRU postpones within their queues. */
+/** How many keys in a row TLRU postpones within their own queue, before using the main queue. */
 export const POSTPONED_IN_PLACE = 16;
 
 /**
- * Returns after how many postponements in a row every policy has offered each of its keys. TLRU
- * needs one round to empty probation, and four of the main queue for a key with three uses.
+ * Returns how many consecutive postponements guarantee that any policy has offered all its keys.
+ * TLRU needs one round to empty probation, and four rounds of the main queue for a key with three
+ * uses.
  */
 export function postponementsMax(keys: number): number {
   return POSTPONED_IN_PLACE + 5 * keys;
@@ -45,11 +46,11 @@ export type EvictionCause =
   | 'unproven'
   /** The uses of the key do not pay for another round in the main queue. */
   | 'unpaid'
-  /** They do, but one eviction has already granted the maximum number of rounds. */
+  /** The key has enough uses to stay, but this eviction has already spared as many as it may. */
   | 'rounds-given'
   /**
-   * `tlru-due`: no other key expires earlier. Or no key expires, and this one was not used for the
-   * longest time.
+   * Under `tlru-due`, the key expires first. If no key has a TTL, the cause is 'idle-longest': it
+   * is the least recently used.
    */
   | 'ends-first'
   | 'idle-longest'
@@ -77,7 +78,7 @@ export interface Previewed {
 
 /** Learns from reads that miss evicted keys (rule 8 of README.md). It knows keys by their hash. */
 export interface MissObserver {
-  /** Returns true if missed() would have an effect. The local filter of misses uses it. */
+  /** Returns true if missed() would have an effect, so that a node only reports such misses. */
   wantsMiss(hash: number): boolean;
   missed(hash: number): void;
   /** A client has loaded the key again, but was not allowed to store it. */
@@ -95,7 +96,7 @@ export interface EvictionPolicy {
   dueChanged(slot: number, had: boolean): void;
   /** Called before a key is removed because it expired or was deleted. */
   leaving(slot: number): void;
-  /** Moves a key that another policy queued to the queue of this one. */
+  /** Moves a key from where the previous policy queued it to where this policy wants it. */
   adopt(slot: number): void;
   /**
    * Returns the key to evict next, never `protectedSlot`, or ABSENT if there is none. May reorder
@@ -103,23 +104,20 @@ export interface EvictionPolicy {
    */
   victim(protectedSlot: number, shortage: Shortage): number;
   /**
-   * The slot that victim() returned must stay for now (own-keys.ts), so other keys go before it.
-   * `inRow` counts these calls since the last eviction; see postponementsMax().
+   * Moves the key that victim() returned behind the others, because it must stay for now
+   * (own-keys.ts). `inRow` counts these calls since the last eviction; see postponementsMax().
    */
   postpone(slot: number, inRow: number): void;
   /**
-   * Lists the keys that victim() would consider, assuming that nothing is read and each evicted key
-   * is replaced by a new one of the same size. Changes nothing. Ends when only keys would follow
-   * that do not exist yet.
+   * Lists the keys that victim() would consider, without changing anything. It assumes that nothing
+   * is read, and that each evicted key is replaced by a new one of the same size. The list ends
+   * when the next key would be one of those new ones.
    */
   preview(): Iterable<Previewed>;
-  /** Called before the slot that victim() returned is evicted. */
+  /** Called before the record that victim() returned is evicted. */
   evicting(slot: number): void;
   /** Returns true if any key could be evicted. */
   canEvict(): boolean;
-  /**
-   * Returns true if recording a use would have an effect on the key. The local filter of touches
-   * uses it.
-   */
+  /** Returns true if a use would affect the key, so that a node only reports such touches. */
   wantsTouch(slot: number): boolean;
 }

@@ -1,7 +1,7 @@
 /**
- * The policies `allkeys-lru` and `volatile-lru`, as a mode of the queues of TLRU. The main queue is
- * in the order of the last use. Probation holds only the newest hundredth of the capacity, so that
- * uses of other keys cannot push a new key to the end.
+ * The `allkeys-lru` and `volatile-lru` policies, built on TLRU's queues. The main queue is ordered
+ * by last use. Probation only holds the newest 1% of the capacity, so that uses of other keys can't
+ * push a new key to the tail.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Int, Num } from '../memory/header.js';
@@ -46,7 +46,7 @@ export class LruPolicy extends TlruPolicy {
   }
 
   override touched(slot: number): void {
-    // The uses do not decide here, but OBJECT FREQ shows them, and a later policy may need them.
+    // LRU ignores use counts, but OBJECT FREQ shows them, and a later policy may need them.
     super.touched(slot);
     const { records, main, probation } = this.state;
     const queue = records.queue(slot);
@@ -63,7 +63,7 @@ export class LruPolicy extends TlruPolicy {
       const oldest = state.main.oldest(protectedSlot);
       const slot = oldest === ABSENT ? state.probation.oldest(protectedSlot) : oldest;
       if (slot === ABSENT || !this.isPersistent(slot)) return slot;
-      // A policy for all keys queued this one, and the sweep has not reached it yet.
+      // An earlier allkeys policy queued this key, and the sweep hasn't reached it yet.
       state.setAside(slot);
     }
     return ABSENT;

@@ -1,8 +1,8 @@
 /**
- * The names of keys that are never evicted: those under the shared setting `keep-prefixes`, and
- * those that clients have waited for. The latter are part of the state and outlive their keys, as a
- * queue without jobs is no key. A name counts in all databases. Waiting doesn't protect names that
- * match the shared setting `evictable-queues`.
+ * Decides which key names are protected from eviction: those under the `keep-prefixes` setting, and
+ * those that clients have blocked on. The latter are part of the replicated state, and outlive
+ * their keys, because an empty queue has no key. A name applies to all databases. Blocking doesn't
+ * protect names that match the `evictable-queues` setting.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { globMatchesRange } from '../../bytes/glob.js';
@@ -11,7 +11,7 @@ import { decodePrefix, startsWith } from '../../bytes/prefixes.js';
 import { hashBytes } from '../records/key-hash.js';
 
 export class ProtectedNames {
-  /** The value of `keep-prefixes`: texts for decodePrefix(), separated by spaces. */
+  /** The value of `keep-prefixes`: space-separated prefixes, encoded for decodePrefix(). */
   text = '';
   prefixes: readonly Uint8Array[] = [];
   /** The value of `evictable-queues`, in the same format. */
@@ -19,7 +19,7 @@ export class ProtectedNames {
   private patterns: readonly Uint8Array[] = [];
   /** The names that clients have waited for, with their hashes. The last one is the newest. */
   private readonly waitedFor = new Map<string, number>();
-  /** Number of these names by hash, so that other keys need no text. */
+  /** Counts those names by hash, so that most other keys are ruled out without making a string. */
   private readonly hashes = new Map<number, number>();
 
   /** Number of prefixes and names. */
@@ -69,12 +69,12 @@ export class ProtectedNames {
     return this.waitedFor.has(name);
   }
 
-  /** All names that clients have waited for, from the oldest on. */
+  /** All names that clients have waited for, oldest first. */
   get allWaitedFor(): readonly string[] {
     return [...this.waitedFor.keys()];
   }
 
-  /** `hash` is that of hashBytes(). */
+  /** `hash` must come from hashBytes(), without a database's seed. */
   isWaitedFor(
     bytes: Uint8Array,
     start: number,
@@ -86,9 +86,10 @@ export class ProtectedNames {
   }
 
   /**
-   * Makes the name the newest one. When there are too many, the oldest one is forgotten, but its
-   * present keys stay as they are. So do those of a name that is too long. Returns false if the
-   * name was known, or is that of an evictable queue.
+   * Remembers a name as the newest one. If there are too many, the oldest is forgotten, although
+   * its existing keys stay protected. A name that is too long isn't remembered, so only its
+   * existing keys are protected. Returns false if the name was already known, or is an evictable
+   * queue.
    */
   addWaitedFor(name: Uint8Array): boolean {
     if (this.isEvictableQueue(name, 0, name.length)) return false;

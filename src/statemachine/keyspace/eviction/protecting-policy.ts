@@ -43,12 +43,12 @@ export class ProtectingPolicy implements EvictionPolicy {
     if (!this.isProtected(slot)) this.policy.leaving(slot);
   }
 
-  /** Also called when the reason to keep the key may have changed. */
+  /** Also called when the key's reason for protection may have changed. */
   adopt(slot: number): void {
     const { state } = this;
     let before = state.records.protection(slot);
     if (before === Protection.waitedFor) {
-      // What clients have waited for is kept as long as it exists, unless a setting releases it.
+      // A key that clients have blocked on stays protected, unless `evictable-queues` releases it.
       if (!this.isEvictableQueue(slot)) return;
       // The record only holds one reason, so a string may also have been written with NOEVICT.
       if (!isTree(state.records.typeOf(slot))) {
@@ -102,7 +102,7 @@ export class ProtectingPolicy implements EvictionPolicy {
     return !this.isProtected(slot) && this.policy.wantsTouch(slot);
   }
 
-  /** True while keys may be in other queues than they should, after a setting has changed. */
+  /** True during the sweep after a setting has changed, when keys may be in the wrong queue. */
   private get isSweeping(): boolean {
     return this.state.header.ints[Int.sweepAt]! >= 0;
   }

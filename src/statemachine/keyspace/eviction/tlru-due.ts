@@ -1,7 +1,7 @@
 /**
- * The policy `tlru-due`, which follows the strict order: it evicts the key that expires first, and
- * among equal ones the key whose last use is the longest ago. Keys without a due time come last, in
- * the order of their use. Keys that are postponed wait in the queue of probation.
+ * The `tlru-due` policy evicts the key that expires first, and breaks ties by least recent use.
+ * Keys without a due time come last, in LRU order. It has no probation, and uses that queue to park
+ * postponed keys, which a write isn't allowed to evict yet (rule 7 in README.md).
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -73,7 +73,7 @@ export class DuePolicy implements EvictionPolicy {
     );
   }
 
-  /** Puts back keys that are no longer protected, beginning with those that were first in order. */
+  /** Requeues the postponed keys that may be evicted again, in the order they were postponed. */
   private requeuePostponed(): void {
     const { probation, ownKeys } = this.state;
     for (let step = 0; step < agreedLimits.evictionStepsMax; step++) {
@@ -106,9 +106,7 @@ export class DuePolicy implements EvictionPolicy {
     return this.state.header.ints[Int.size]! > 0;
   }
 
-  /**
-   * For keys with a due time the use only decides between equal ones, which is not worth logging.
-   */
+  /** For a key with a due time, a use only breaks ties, which isn't worth logging. */
   wantsTouch(slot: number): boolean {
     return !this.state.records.hasDue(slot);
   }

@@ -1,6 +1,7 @@
 /**
- * Predicts what TLRU would do next. It goes through both queues from their ends by the same rules
- * as TlruPolicy.victim, and keeps the changes that this would cause outside of the state.
+ * Predicts which keys TLRU would evict next. It walks both queues from their tails by the same
+ * rules as TlruPolicy.victim, but tracks the resulting changes in its own fields, so that the state
+ * isn't modified.
  */
 import { Int, Num } from '../memory/header.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
@@ -37,7 +38,7 @@ export class TlruPreview {
   private probationCount: number;
   private readonly probation: Iterator<number, undefined>;
   private readonly main: Iterator<number, undefined>;
-  /** The next slot of each queue, or undefined if all have been considered. */
+  /** The next record of each queue, or undefined if all have been considered. */
   private mainSlot: number | undefined;
   private probationSlot: number | undefined;
   private spentSteps: number;

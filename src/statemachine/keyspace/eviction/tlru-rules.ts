@@ -1,6 +1,6 @@
 /**
- * The numbers in rules 3 and 4 of README.md, for the policy and for its preview. They use
- * integers only.
+ * The arithmetic behind rules 3 and 4 in README.md, shared by the policy and its preview so that
+ * they agree. It only uses integers. A *step* examines the oldest key of one queue.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Level } from '../../../levels.js';
@@ -38,7 +38,7 @@ export function usesInMain(state: KeyspaceState, uses: number, usesForSize: numb
   return isAdaptive(state) ? Math.max(usesForSize, uses - PROVEN_USE) : usesForSize;
 }
 
-/** Returns the limit without what cannot be evicted, in bytes or in keys as the shortage is. */
+/** Returns the limit minus the keys that can't be evicted, in the shortage's unit. */
 export function evictableCapacity({ header }: KeyspaceState, shortage: Shortage): number {
   const { nums, ints } = header;
   if (shortage === 'bytes') {
@@ -54,14 +54,20 @@ export function isNew(writtenAfter: number, capacity: number): boolean {
 }
 
 /**
- * The phases of the search for a victim. First probation may grow to its share (rule 8). That ends
- * after a few keys of the main queue, so that it takes the place of dead keys and not of those in
- * use. Without steps left, the search tries the queue that would not be next.
+ * The phases of the search for a victim:
+ *
+ * - 'growing' lets probation keep its adaptive share (rule 8). It ends after a few steps in the
+ *   main queue, so that probation displaces dead keys rather than keys in use.
+ * - 'usual' only allows probation its minimum share.
+ * - 'other-queue' starts when the steps run out, and tries the queue that 'usual' wouldn't.
  */
 export type Search = 'growing' | 'usual' | 'other-queue';
 const GROWING_STEPS_MAX = 2;
 
-/** A key that enters the main queue pays for the steps that another one needs to leave it. */
+/**
+ * Counts the steps that end the 'growing' phase. A step in probation may add a key to the main
+ * queue, so it earns the four steps that it can take to evict another key from there.
+ */
 export function stepsInMainAfter(steps: number, isFromProbation: boolean): number {
   return isFromProbation ? steps - (USE_MAX + 1) : steps + 1;
 }
@@ -72,9 +78,8 @@ export function searchPhase(stepsInMain: number, isOutOfSteps: boolean): Search 
 }
 
 /**
- * Rule 4: returns true if the oldest key on probation is checked next, and not that of the main
- * queue. `held` is what probation holds and `oldest` what that key counts, in the unit of the
- * shortage.
+ * Rule 4: returns true if the next step checks probation rather than the main queue. `held` is
+ * probation's size and `oldest` is its oldest key's size, both in the shortage's unit.
  */
 export function isProbationNext(
   state: KeyspaceState,
@@ -91,18 +96,21 @@ export function isProbationNext(
   return search === 'other-queue' ? !isOverShare : isOverShare;
 }
 
-/** Rule 4: returns how many keys an eviction may spare, if `spent` of the saved steps are used. */
+/**
+ * Rule 4: returns how many keys an eviction may spare. Steps that earlier evictions didn't need
+ * form a reserve, of which `spent` are used up.
+ */
 export function stepsAllowed(state: KeyspaceState, spent: number): number {
   const saved = isAdaptive(state) ? agreedLimits.savedEvictionStepsMax - spent : 0;
   return agreedLimits.evictionStepsMax + saved;
 }
 
-/** Rule 4: returns the step at which an eviction takes a key, however it was used. */
+/** Rule 4: returns the step at which an eviction takes the next key, regardless of its uses. */
 export function lastStep(state: KeyspaceState, allowed: number): number {
   return allowed + (isAdaptive(state) ? agreedLimits.otherQueueSteps : 0);
 }
 
-/** Returns how many of the saved steps are used after an eviction that has taken `steps`. */
+/** Returns how much of the reserve is used up after an eviction that took `steps`. */
 export function spentAfter(spent: number, steps: number): number {
   const owed = spent + steps - agreedLimits.evictionStepsMax;
   return Math.max(0, Math.min(owed, agreedLimits.savedEvictionStepsMax));

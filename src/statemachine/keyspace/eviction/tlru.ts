@@ -1,8 +1,9 @@
 /**
- * TLRU, which is rules 2 to 6 and 8 of README.md. New keys begin in a queue on probation, and
- * those that prove useful move to the main queue. Ghosts remember removed keys, and a duel detects
- * loops. Under `allkeys-tlru` all keys are in the queues, under `volatile-tlru` only those with a
- * due time. It uses integers only.
+ * The TLRU policy, which implements rules 2 to 6 and 8 in README.md. New keys start in the
+ * probation queue, and those that prove useful move to the main queue. Ghost entries remember
+ * removed keys (orders/ghosts.ts), and two samples of the keys detect loops
+ * (orders/thrash-duel.ts). `allkeys-tlru` queues all keys, and `volatile-tlru` only those with a
+ * due time. It only uses integers.
  */
 import { Int, Num } from '../memory/header.js';
 import { Ghost } from '../orders/ghosts.js';
@@ -135,7 +136,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
       slot = fromProbation ? probation : main;
       if (slot === ABSENT || step >= last) break;
       stepsInMain = stepsInMainAfter(stepsInMain, fromProbation);
-      // A policy for all keys may have queued this one, if the sweep has not reached it yet.
+      // An earlier allkeys policy may have queued this key, if the sweep hasn't reached it yet.
       if (this.isPersistent(slot)) state.setAside(slot);
       else if (!(fromProbation ? this.promote(slot) : this.spare(slot))) break;
     }
@@ -188,7 +189,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
   }
 
   fillRefused(hash: number): void {
-    // The next fill still finds a ghost, and misses of a hot one do not count.
+    // Make the ghost hot: the next fill still finds it, but further misses don't count as losses.
     if (this.takeGhost(hash) !== Ghost.none) this.state.ghosts.add(hash, true);
   }
 
@@ -220,8 +221,8 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
   }
 
   /**
-   * Gives the key another round for some of its uses and returns true, or returns false if it must
-   * be evicted.
+   * Charges the key some uses for another round in the main queue. Returns false if it has too few,
+   * and must be evicted.
    */
   private spare(slot: number): boolean {
     const { state } = this;

@@ -1,7 +1,10 @@
 /**
- * The scalars and the small tables of fixed size of the keyspace, in two arrays. All state is
- * either here or in a region, so a snapshot needs no list of fields. Numbers that may exceed 32
- * bits are in `nums`, the others in `ints`. The positions are part of the snapshot format.
+ * The keyspace's header: all its counters, list heads and small fixed-size tables, in two typed
+ * arrays. All other state is in regions (paged-region.ts), so a snapshot can copy both without a
+ * list of fields. Numbers that may exceed 32 bits are in `nums`, and the others are in `ints`.
+ * `Num` and `Int` give their positions, which are part of the snapshot format.
+ *
+ * Many fields store a number plus 1, so that 0 can mean "none".
  */
 
 export const Num = {
@@ -16,79 +19,79 @@ export const Num = {
    * How far the wall clock is ahead of the log's time, in ms. This and wallShift may be negative.
    */
   wallAhead: 7,
-  /** By how much the last correction increased wallAhead, in ms. */
+  /** How much the last correction of the wall clock added to wallAhead, in ms. */
   wallShift: 8,
   /** The address of the newest entry in trees/lazy-free-list.ts + 1, or 0 if there is none. */
   lazyFreeHead: 9,
   /** Number of expired fields of hashes that were removed. */
   expiredMembers: 10,
-  /** What the trees in that list count, in KiB. */
+  /** The total charge of the trees in the lazy-free list, in KiB. */
   unfreedKiB: 11,
-  /**
-   * Keys that are never evicted (keyspace/eviction/protecting-policy.ts): number, and sum of their
-   * charges.
-   */
+  /** The number of protected keys (eviction/protecting-policy.ts), and their total charge. */
   protectedKeys: 12,
   protectedBytes: 13,
-  /** Evicted keys that had no TTL of their own, after clients had waited for a queue. */
+  /** Number of keys without their own TTL evicted since a client first blocked on a queue. */
   evictedWithoutTtl: 14,
-  /** Evicted keys that were under no linked prefix. Like the one before, it counts from level 6. */
+  /** Number of evicted keys outside linked prefixes. Both of these counts start at level 6. */
   evictedUnlinked: 15,
   /** Number of slab pages that have memory. */
   openPages: 16,
-  /** Total size of the blocks that are in use, and of those in open pages that ever were. */
+  /** The size of the blocks in use, and of all blocks in open pages that have ever been used. */
   liveBytes: 17,
   reachedBytes: 18,
-  /** Number of free slots that have no record, because their pages are packed. */
+  /** Number of free records that take no memory, because their pages are packed. */
   omittedRecords: 19,
-  /** Work that compaction may still do (compaction/). It is negative after a large piece. */
+  /** Compaction's balance of steps (compaction/). It is negative after an entry overspends. */
   compactionSteps: 20,
-  /** Next slot whose blocks are moved + 1, or 0 if none is; and the next item of its tree. */
+  /** Where compaction resumes moving blocks: the record + 1 (or 0), and the item in its tree. */
   movingSlot: 21,
   movingItem: 22,
-  /** Next page whose evacuation ends + 1, or 0 if none does. */
+  /** Where compaction resumes releasing evacuated pages: the page + 1, or 0 in other phases. */
   closingPage: 23,
   /** Number of evacuated pages that became empty in this pass, minus those that did not. */
   passScore: 24,
   /** Number of passes in a row that emptied at most half of their pages. */
   futilePasses: 25,
-  /** Size of the holes that are not worth a pass, and usedBytes when that was found. */
+  /** The size of the holes that compaction has accepted, and usedBytes when it did so. */
   settledHoleBytes: 26,
   settledUsedBytes: 27,
-  /** Next page of records to inspect + 1, or 0 if none is. */
+  /** The next record page that compaction inspects + 1, or 0 if no pass is running. */
   packingPage: 28,
-  /** Number of records without a key that the last pass left, or the present one has so far. */
+  /** Number of keyless records that the last pass left, or that the running one has so far. */
   settledRecords: 29,
-  /** Keys with a later version than this are not evicted (keyspace/orders/own-keys.ts). */
+  /** Keys with a later version are spared, so a write can't evict them (orders/own-keys.ts). */
   ownAfter: 30,
   /** The newest version before the last write. */
   lastWriteAfter: 31,
-  /** Number of versions that lose this protection next, or 0 if no key has it. */
+  /** How many versions lose that protection next, or 0 if no key is being spared. */
   ownReleaseStep: 32,
-  /** Number of such keys that eviction has passed over since it last found another one. */
+  /** How many spared keys eviction has skipped in a row. */
   postponedInRow: 33,
-  /** Keys that a volatile policy cannot evict, as they have no TTL: number, and sum of charges. */
+  /** The number and total charge of the keys that a volatile policy skips for lack of a TTL. */
   persistentKeys: 34,
   persistentBytes: 35,
   /** By how many millionths of the capacity probation has grown (orders/probation-share.ts). */
   probationGrowth: 36,
-  /** New keys in the present period of that share, and those of them that had been evicted. */
+  /** New keys in probation-share.ts's current period, and how many had been evicted before. */
   periodInserts: 37,
   periodReturns: 38,
-  /** Evicted keys that reads have missed, and such keys that were stored again after all. */
+  /** Evicted keys that reads missed in that period, and missed keys that were stored again. */
   periodMisses: 39,
   periodLateReturns: 40,
-  /** How many of the saved steps of eviction are used up. */
+  /** How much of eviction's reserve of steps is used up (eviction/tlru-rules.ts). */
   spentEvictionSteps: 41,
-  /** The newest version before this creation period and the last (orders/creation-period.ts). */
+  /**
+   * The newest version when the current creation period began, and when the previous one did
+   * (orders/creation-period.ts).
+   */
   creationAfter: 42,
   lastCreationAfter: 43,
   /** When this period began, and how many keys were created in it. */
   creationBeganMs: 44,
   creationKeys: 45,
-  /** The next slot to search for flushed keys (state/flushed-keys.ts). */
+  /** The next record to search for flushed keys (state/flushed-keys.ts). */
   flushedAt: 46,
-  /** What those keys still add to the other totals, in the order of Measure (databases.ts). */
+  /** What the flushed keys still add to the other totals, in Measure's order (databases.ts). */
   flushedKeys: 47,
   flushedKeysWithTtl: 48,
   flushedTimedValues: 49,
@@ -104,20 +107,20 @@ export const Num = {
   databaseGenerations: 197,
   /** Total size of the separate buffers that are in use. */
   longBytes: 213,
-  /** What the data may take at the smallest voter, or 0; and what that node has beyond it. */
+  /** The memory for data on the smallest voter (0 if unknown), and that node's spare memory. */
   memoryCapacity: 214,
   memoryHeadroom: 215,
 } as const;
 
-/** A snapshot has only these first numbers. The others are counted, or come from the settings. */
+/** How many of `nums` a snapshot stores. The rest are recomputed, or come from the settings. */
 export const NUM_COUNT = 213;
-/** At level 11 a snapshot has only these first numbers. */
+/** How many of `nums` a snapshot stores at level 11. */
 export const SHARE_NUM_COUNT = 42;
-/** At levels 7 to 10 a snapshot has only these first numbers. The others are zero. */
+/** How many of `nums` a snapshot stores at levels 7 to 10. The rest are zero. */
 export const OWN_KEYS_NUM_COUNT = 34;
-/** At level 6 a snapshot has only these first numbers. The others are zero. */
+/** How many of `nums` a snapshot stores at level 6. The rest are zero. */
 export const COMPACTED_NUM_COUNT = 30;
-/** Below level 6 a snapshot has only these first numbers. The others are zero or are counted. */
+/** How many of `nums` a snapshot stores below level 6. The rest are zero or recomputed. */
 export const EARLY_NUM_COUNT = 16;
 
 export const Int = {
@@ -127,10 +130,10 @@ export const Int = {
   /** Number of modifications, modulo 2^32. */
   changes: 3,
   slotLimit: 4,
-  /** First slot in the list of free slots (last in, first out) + 1, or 0 if there is none. */
+  /** The top of the stack of free records + 1, or 0 if it is empty. */
   freeSlot: 5,
   bucketCount: 6,
-  /** Head and tail of the queues are slots, or -1 if the queue is empty. */
+  /** The heads and tails of the eviction queues are record numbers, or -1 for an empty queue. */
   probationHead: 7,
   probationTail: 8,
   probationCount: 9,
@@ -147,32 +150,36 @@ export const Int = {
   duelB: 20,
   duelInserts: 21,
   thrashInserts: 22,
-  /** Next slot to adopt after a change of policy, or -1 if none is left. */
+  /** The next record to requeue after a policy change (the "sweep"), or -1 if none is left. */
   sweepAt: 23,
   wheelLow: 24,
   wheelHigh: 25,
-  /** Bucket whose keys are being moved to lower levels, or -1 if there is none. */
+  /** The timing wheel bucket whose keys are being moved to lower levels, or -1. */
   cascading: 26,
   slabPages: 27,
-  /** Page number + 1, or 0 if there is none. */
+  /** The first free slab page + 1, or 0 if there is none. */
   freeSlabPage: 28,
   largeLimit: 29,
-  /** Number of the large buffer + 1, or 0 if there is none. */
+  /** The first unused number for a separate buffer + 1, or 0 if there is none. */
   freeLarge: 30,
 } as const;
 
-/** Next slot whose deadline a correction of the wall clock moves, + 1; 0 if none is left. */
+/**
+ * The position in `ints` of the next record + 1 whose deadline must be shifted after a correction
+ * of the wall clock. The value is 0 once all are done. The following constants that name a table
+ * are positions in `ints` too.
+ */
 export const WALL_SHIFT_AT = 63;
 export const WHEEL_LEVELS = 9;
 export const WHEEL_SLOTS = 64;
 export const SIZE_CLASSES = 104;
 
-/** Number of keys in the databases with internal numbers 1 to 15, and of their keys with a TTL. */
+/** The key counts of the databases with internal numbers 1 to 15, and their counts of TTLs. */
 export const DATABASE_SIZES = 31;
 export const DATABASE_TTLS = 46;
-/** Two words with eight entries of four bits each: internal number xor database. */
+/** Two words that map the 16 databases, with 4 bits each: internal number XOR database number. */
 export const DATABASE_MAP = 61;
-/** First key of each bucket of the wheel, as slot + 1. */
+/** The first record + 1 in each bucket of the timing wheel. */
 export const WHEEL_HEADS = 64;
 /** Two words per level, with a bit for each bucket that has keys. */
 export const WHEEL_MASKS = WHEEL_HEADS + WHEEL_LEVELS * WHEEL_SLOTS;
@@ -184,8 +191,8 @@ export interface Header {
   readonly nums: Float64Array;
   readonly ints: Int32Array;
   /**
-   * Number of values with a timer (member-timers.ts) by internal number of the database. Snapshots
-   * do not contain it, so it is counted while they are loaded.
+   * The number of values with a timer (member-timers.ts), by internal database number. Snapshots
+   * don't store it, so it is recounted during a restore.
    */
   readonly timed: Int32Array;
   /** The memory of all three arrays, so that a savepoint needs only one copy. */

@@ -1,8 +1,8 @@
-/** Keeps the newest 32-bit numbers of a sequence. Its memory grows up to the capacity. */
+/** A ring buffer that keeps the newest 32-bit integers. It grows on demand up to its capacity. */
 export class IntRing {
   length = 0;
   private ints = new Int32Array(0);
-  /** The place after the newest number. */
+  /** The index at which the next number is written. */
   private end = 0;
 
   constructor(private readonly capacity: number) {}
@@ -23,7 +23,7 @@ export class IntRing {
     this.end = 0;
   }
 
-  /** Returns the number after which `age` others were added. */
+  /** Returns a number by its age, where 0 is the newest. */
   at(age: number): number {
     const at = this.end - 1 - age;
     return this.ints[at < 0 ? at + this.capacity : at]!;
@@ -37,7 +37,7 @@ export class IntRing {
     return count > end && ints.includes(value, end - count);
   }
 
-  /** Returns a copy of all numbers, from the oldest on. */
+  /** Returns a copy of all numbers, oldest first. */
   copy(): Int32Array {
     const { ints, end, length } = this;
     const all = new Int32Array(length);

@@ -1,17 +1,18 @@
 /**
- * Provides memory for pages with a length of their own, such as long values. The first ones, and
- * very long ones, are separate buffers, which are never reused: a reader may keep them. But the
- * allocator does not return the gaps between such buffers to the system. So further ones are pages
- * of pools (page-memory.ts), with four sizes per doubling. This is no part of the state.
+ * Allocates variable-length pages, such as those that hold large values. The first few, and very
+ * large ones, get separate buffers. Those are never reused, so a reader may hold on to them.
+ * However, the allocator doesn't return the gaps between such buffers to the system, so further
+ * pages come from pools (page-memory.ts), with four sizes per doubling. All of this is local to the
+ * node, and isn't part of the replicated state.
  */
 import { machineLimits } from '../../limits.js';
 import { PageMemory } from './page-memory.js';
 
-/** Shorter pages are few, or hardly matter. */
+/** Smaller pages aren't pooled, because they are rare or waste little memory. */
 const POOLED_BYTES_MIN = 32 * 1024;
 
 export class LongMemory {
-  /** The pools by the size of their pages, and by their arenas. */
+  /** The pools by page size. `owners` finds the pool that a buffer belongs to. */
   readonly pools = new Map<number, PageMemory>();
   private readonly owners = new WeakMap<ArrayBufferLike, PageMemory>();
   /** Total size of the separate buffers that are in use. */
@@ -48,7 +49,7 @@ export class LongMemory {
     return this.owners.has(buffer);
   }
 
-  /** Releases what take() has returned, or the beginning of it. */
+  /** Releases memory that take() returned. `bytes` may be just a prefix of it. */
   give(bytes: Uint8Array): void {
     const pool = this.owners.get(bytes.buffer);
     if (pool === undefined) this.aloneBytes -= bytes.buffer.byteLength;

@@ -1,16 +1,17 @@
 /**
- * Provides memory for the pages of a region. The first pages are separate buffers, so that a small
- * keyspace stays small. Later pages share large buffers (arenas), which the allocator maps
- * separately: memory that is not used yet costs nothing, short-lived allocations leave no holes
- * between the pages, and an arena goes back to the system when it is collected.
+ * Allocates a region's fixed-size pages. The first pages are separate buffers, so that a small
+ * keyspace stays small. Later pages share large buffers (arenas), each of which the allocator maps
+ * separately. That way, untouched memory costs nothing, short-lived allocations can't leave holes
+ * between the pages, and an arena goes back to the system when it is garbage collected.
  *
- * Released pages are reused. If many stay unused, the region moves the other pages out of their
- * arenas (PagedRegion.returnMemory). All of this is local to the node and no part of the state.
+ * Released pages are reused. If many stay unused, the region empties an arena by moving its
+ * remaining pages (PagedRegion.returnMemory). All of this is local to the node, and isn't part of
+ * the replicated state.
  */
 import { machineLimits } from '../../limits.js';
 import { prefault } from './prefaulted-memory.js';
 
-/** Unused pages stay as long as they are at most this share of the used ones. */
+/** Unused pages are kept as long as they amount to at most this fraction of the used ones. */
 const spareShare = 1 / 64;
 
 /**
@@ -24,15 +25,15 @@ export type MemorySize = 'usedBytes' | 'allocatedBytes' | 'untouchedBytes';
 interface Arena {
   readonly buffer: ArrayBuffer;
   readonly pagesMax: number;
-  /** Number of pages that were ever taken. The system has provided no memory for the others. */
+  /** Number of pages that have ever been taken. The rest aren't backed by physical memory yet. */
   reached: number;
   /** Released pages. */
   readonly free: Uint8Array[];
 }
 
 /**
- * Returns the page without the zeros at its end. Many pages are hardly used, and the system
- * provides no memory for a part that is only read.
+ * Returns the page without its trailing zeros. Many pages are barely used, and copying or clearing
+ * only this part keeps the system from backing the rest with physical memory.
  */
 function writtenPart(page: Uint8Array): Uint8Array {
   const words = new Int32Array(page.buffer, page.byteOffset, page.length >>> 2);
@@ -43,7 +44,7 @@ function writtenPart(page: Uint8Array): Uint8Array {
 
 export class PageMemory {
   private readonly pagesPerArena: number;
-  /** Number of separate buffers, and those of them that were released. */
+  /** The number of separate buffers. `spare` holds the ones that have been released. */
   private alone = 0;
   private readonly spare: Uint8Array[] = [];
   private readonly arenas = new Map<ArrayBufferLike, Arena>();
@@ -75,7 +76,7 @@ export class PageMemory {
     return this.allocated * this.pageBytes;
   }
 
-  /** The part of the arenas for which the system has provided no memory. */
+  /** The size of the parts of the arenas that aren't backed by physical memory yet. */
   get untouchedBytes(): number {
     return (this.arenas.size * this.pagesPerArena + this.alone - this.allocated) * this.pageBytes;
   }
@@ -144,9 +145,10 @@ export class PageMemory {
   }
 
   /**
-   * Releases a page that take() returned, or the beginning of one in an arena. It is reused, so no
-   * reference may be kept. Separate buffers stay for ever: a later one would be at the end of the
-   * allocator's heap, and keep all free memory before it from going back to the system.
+   * Releases a page that take() returned. For a page in an arena, a prefix of it is enough. The
+   * page will be reused, so the caller must not keep a reference. Separate buffers are never freed:
+   * a replacement would land at the end of the allocator's heap, and keep all free memory below it
+   * from going back to the system.
    */
   give(page: Uint8Array): void {
     this.taken--;
@@ -165,8 +167,9 @@ export class PageMemory {
   }
 
   /**
-   * Leaves one surplus arena to the garbage collector and returns null, or returns it if its pages
-   * must be moved and released first. Call it only if there is a surplus.
+   * Picks an arena to give up. If it is empty, this leaves it to the garbage collector and returns
+   * null. Otherwise, it returns the arena, whose pages the caller must move first. Only call it if
+   * `hasSurplus` is true.
    */
   returnArena(): ArrayBuffer | null {
     const arena = this.leaving ?? this.chooseLeaving();

@@ -1,10 +1,12 @@
 /**
- * Memory in pages, with the copy-on-write that keeps snapshot views consistent.
+ * A region is a list of memory pages that holds one of the keyspace's structures, such as the
+ * records or the slab. Regions are copy-on-write, so that a snapshot can be read while writes
+ * continue.
  *
- * All state is in regions. A page is divided into granules. Call guard() before changing bytes: if
- * a view is open and still needs a granule, the granule is copied, once per view. So a view always
- * reads the bytes from the time when it was opened. Without views, guard() only tests
- * `views.active`. Pages are never copied to grow.
+ * Each page is divided into granules, which are the unit of copying. Call guard() before changing
+ * any bytes. If an open snapshot view still needs the granule, it gets a copy, so a view always
+ * reads the bytes as they were when it was opened. Without views or savepoints, guard() only tests
+ * `views.active`. A region grows by adding pages, never by copying them.
  */
 import { assert } from '../../../errors.js';
 import { machineLimits } from '../../limits.js';
@@ -20,7 +22,7 @@ const NO_VIEW = new DataView(NO_BYTES.buffer);
 
 /** What regions need from an open view. */
 export interface GranuleKeeper {
-  /** Number of the view. A granule saved in this epoch or later needs no copy for it. */
+  /** The view's sequence number. A granule saved in this epoch or later needs no copy for it. */
   readonly epoch: number;
   /**
    * Returns false if the view has already read this granule, or if the region is newer than the
@@ -31,11 +33,13 @@ export interface GranuleKeeper {
 }
 
 /**
- * Copies of granules, many in one buffer. Views need thousands of copies within a moment, which
- * would strain the allocator as separate buffers. The size of the buffers doubles up to that of the
- * arenas (page-memory.ts), so that they do not fragment the memory. Resizing a buffer returns its
- * memory without a garbage collection, which an idle node rarely runs. As resizing overwrites the
- * memory with zeros first, a buffer is never larger than needed.
+ * Packs many granule copies into each buffer. Views can need thousands of copies at once, which
+ * would strain the allocator as separate buffers. The buffers double in size up to the size of an
+ * arena (page-memory.ts), so that they don't fragment memory.
+ *
+ * They are resizable, because shrinking a buffer frees its memory without a garbage collection,
+ * which an idle node rarely runs. Shrinking zeroes the memory first, so a buffer is only grown as
+ * far as needed.
  */
 class Copies {
   readonly buffers: ArrayBuffer[] = [];
@@ -67,7 +71,7 @@ class Copies {
   }
 }
 
-/** The open views of one keyspace. They are local to the node and no part of the state. */
+/** Tracks a keyspace's open snapshot views. They are local to the node, and not replicated. */
 export class OpenViews {
   /** True if regions must report changes: a view is open, or changes may be undone. */
   active = false;
@@ -88,7 +92,7 @@ export class OpenViews {
   /** Buffers of closed views, whose memory giveBack() frees. */
   private readonly unused: ArrayBuffer[] = [];
 
-  /** The present size of the buffers with copies. */
+  /** The current size of the buffers that hold copies. */
   get cowBytesInUse(): number {
     const buffers = [...this.copies.values()].flatMap((copies) => copies.buffers);
     return [...buffers, ...this.unused].reduce((sum, { byteLength }) => sum + byteLength, 0);
@@ -121,7 +125,7 @@ export class OpenViews {
     return this.canUndo || this.isViewed(epoch);
   }
 
-  /** Records that a state of this epoch and size is flushed. */
+  /** Accounts for a flushed state's memory, if an open view still reads that state. */
   flushed(epoch: number, bytes: number): void {
     if (this.isViewed(epoch)) this.flushedBytes += bytes;
   }
@@ -130,7 +134,7 @@ export class OpenViews {
     return this.views.some((view) => view.epoch > epoch);
   }
 
-  /** Says whether changes may be undone (undo-log.ts). */
+  /** Sets whether a savepoint is open, so that changes must be recorded (undo-log.ts). */
   undoable(canUndo: boolean): void {
     this.canUndo = canUndo;
     this.active = canUndo || this.count > 0;
@@ -182,7 +186,7 @@ export interface RegionOptions {
   readonly unitBytes?: number;
   /** Maximum number of pages that have a buffer of their own (page-memory.ts). */
   readonly pagesAlone?: number;
-  /** The same for pages with a length of their own, as their total size (long-memory.ts). */
+  /** The maximum total size of variable-length pages with their own buffers (long-memory.ts). */
   readonly longAloneBytes?: () => number;
 }
 
@@ -190,12 +194,12 @@ export class PagedRegion {
   readonly bytes: Uint8Array[] = [];
   readonly words: Int32Array[] = [];
   readonly shorts: Uint16Array[] = [];
-  /** For words at any offset. */
+  /** Views of the pages for reading and writing words at unaligned offsets. */
   readonly unaligned: DataView[] = [];
   /** The epoch in which each granule of each page was last saved or created. */
   private readonly epochs: Int32Array[] = [];
   memory: PageMemory;
-  /** Memory for pages with a length of their own, and what is prepared of it. */
+  /** Allocates variable-length pages. `ready` holds the ones that were prepared in advance. */
   private readonly long: LongMemory;
   readonly ready: PrefaultedMemory;
   /** Number of pages that are longer than the normal page size. */
@@ -225,7 +229,7 @@ export class PagedRegion {
     return [this.memory, ...this.long.pools.values()];
   }
 
-  /** Returns the sum of one of the sizes that PageMemory knows, for all memory of this region. */
+  /** Returns one of PageMemory's size statistics, summed over all of this region's memory. */
   total(size: MemorySize): number {
     let sum = this.memory[size] + (size === 'untouchedBytes' ? 0 : this.long.aloneBytes);
     for (const pool of this.long.pools.values()) sum += pool[size];
@@ -298,7 +302,7 @@ export class PagedRegion {
     this.epochs[page] = NO_WORDS;
   }
 
-  /** Allows that the memory of a page is reused. */
+  /** Makes a page's memory available for reuse. */
   release(bytes: Uint8Array): void {
     if (bytes.length === this.pageBytes) this.memory.give(bytes);
     else this.long.give(bytes);
@@ -308,13 +312,13 @@ export class PagedRegion {
     return { bytes: this.bytes[page]!, epochs: this.epochs[page]! };
   }
 
-  /** Gives the page the memory that it had before. Its present memory was never read by a view. */
+  /** Gives the page back its earlier memory, for an undo. No view has read its current memory. */
   restorePage(page: number, { bytes, epochs }: PageState): void {
     this.forgetMemory(page);
     this.epochs[page] = epochs;
     this.setBytes(page, bytes);
     if (bytes.length > this.pageBytes) this.longPages++;
-    // A streamed reply may have taken over the memory of a long value.
+    // A streamed reply may have taken over the memory of a large value.
     if (bytes.length > 0 && this.mayLend(page)) this.replace(page);
   }
 
@@ -326,7 +330,7 @@ export class PagedRegion {
     }
   }
 
-  /** Reuses the memory of a region that nothing reads any more. This one has no pages yet. */
+  /** Reuses the memory of a region that nothing reads any more. This region must still be empty. */
   takeOver({ bytes, memory }: PagedRegion): void {
     for (const page of bytes.splice(0)) if (page.length === this.pageBytes) memory.give(page);
     this.memory = memory;
@@ -339,9 +343,9 @@ export class PagedRegion {
   }
 
   /**
-   * Moves one page out of an arena that is to be returned to the system, or lets go of that arena
-   * once it is empty. This changes nothing of the state. Returns false if there is nothing to do.
-   * Do not call it while a command runs.
+   * Does one step toward returning an arena to the system: it moves one page out, or drops the
+   * arena once it is empty. The replicated state doesn't change. Returns false if there is nothing
+   * to do. Don't call it while a command is running.
    */
   returnMemory(): boolean {
     for (const pool of this.pools) {
@@ -364,9 +368,10 @@ export class PagedRegion {
   }
 
   /**
-   * Call before bytes start..end of a page change. If much of a long page changes, the views or the
-   * undo log may keep its memory, and the page gets new memory. So read `bytes` and `words` after
-   * this call. With `writesAll` the caller then writes each of these bytes.
+   * Call before changing bytes start..end of a page. If most of a variable-length page changes, the
+   * views or the undo log may keep its memory, and the page gets new memory. So only read `bytes`
+   * and `words` after this call. Pass `writesAll` if you will overwrite the entire range, so that
+   * it needn't be copied to the new memory.
    */
   guard(page: number, start: number, end: number, writesAll = false): void {
     if (!this.views.active || end <= start) return;
@@ -374,7 +379,7 @@ export class PagedRegion {
     this.guardPart(page, start, end);
   }
 
-  /** Does the same for a range that isn't empty and is only a small part of its page. */
+  /** A faster guard() for a range that isn't empty and is only a small part of its page. */
   guardPart(page: number, start: number, end: number): void {
     if (!this.views.active) return;
     this.undo.saveRange(page, start, end);
@@ -415,8 +420,8 @@ export class PagedRegion {
   }
 
   /**
-   * Copies the page to new memory, except for a part that is not used, and leaves the old memory to
-   * those to which it was lent.
+   * Moves the page to new memory, and leaves the old memory to the readers that borrowed it. The
+   * bytes from `unusedFrom` to `unusedEnd` aren't copied.
    */
   replace(page: number, unusedFrom = 0, unusedEnd = 0): void {
     this.long.give(this.bytes[page]!);
@@ -431,7 +436,7 @@ export class PagedRegion {
     this.setBytes(page, bytes);
   }
 
-  /** Call before one unit changes (undo-log.ts), which is in this granule. */
+  /** Call before changing one of the undo log's units (undo-log.ts), which lies in `granule`. */
   guardUnit(page: number, unit: number, granule: number): void {
     this.undo.save(page, unit);
     if (this.views.count > 0) this.guardGranule(page, granule);
@@ -480,8 +485,8 @@ export class PagedInts {
   }
 
   /**
-   * Releases the pages after element `count`, except for one, so that an array whose length varies
-   * a little keeps them. Elements after `count` have any content when the array grows again.
+   * Releases the pages after element `count`, but keeps one spare page in case the array grows
+   * again soon. When it does grow, the elements after `count` have arbitrary contents.
    */
   trim(count: number): void {
     const { region } = this;

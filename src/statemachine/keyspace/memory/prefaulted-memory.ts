@@ -1,8 +1,8 @@
 /**
- * Memory for long values that is prepared before it is needed. The first access to new memory costs
- * far more than writing to it. A value of hundreds of megabytes written at once would block all
- * nodes for seconds, at the same time. So the memory for the next entry is prepared in small steps,
- * and the event loop runs in between. This is local to the node and no part of the state.
+ * Prefaults the memory for large values before it is needed. The page faults on first access cost
+ * far more than the write itself, so storing a value of hundreds of megabytes would block all nodes
+ * for seconds, at the same time. Instead, the next entry's memory is touched in small steps, and
+ * the event loop runs in between. This is local to the node, and isn't replicated.
  */
 import { machineLimits } from '../../limits.js';
 

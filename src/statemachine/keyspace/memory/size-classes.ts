@@ -1,6 +1,7 @@
 /**
- * Block sizes: multiples of 8 bytes up to 128, then eight classes per doubling up to 256 KiB. A
- * block is at most an eighth, or 7 bytes, larger than requested.
+ * The slab's block sizes (size classes): multiples of 8 bytes up to 128, and then eight classes per
+ * doubling up to 256 KiB, such as 144, 160 ... 256, 288. Rounding up to a class wastes at most 7
+ * bytes or an eighth of the requested size.
  */
 import { assert } from '../../../errors.js';
 import { SIZE_CLASSES } from './header.js';

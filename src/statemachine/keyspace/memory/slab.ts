@@ -1,7 +1,8 @@
 /**
- * Stores keys and values: in blocks of a size class within pages of 1 MiB, or in separate buffers
- * if they are longer. An entry has one block, with its key followed by its value. Which block is
- * used, and the content of free blocks, depends only on the order of calls, so replicas agree.
+ * A slab allocator for keys and values. Each 1 MiB page is divided into blocks of one size class
+ * (size-classes.ts), and anything too large for a block gets a separate buffer, which the code
+ * calls `large` or `own`. A key and its value share one block, with the key first. The choice of
+ * block and the contents of free blocks only depend on the order of calls, so replicas agree.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -52,8 +53,8 @@ export class BlockStore {
   /** Number of blocks in a full page, by size class. */
   readonly pageBlocks = new Int32Array(SIZE_CLASSES);
   /**
-   * Total size of the shared blocks, and of the separate buffers, that were allocated since the
-   * user of these numbers last set them to 0. They are not part of the state.
+   * The bytes allocated in slab pages, and in separate buffers, since the space reclaimer last
+   * reset these counters. They aren't part of the replicated state.
    */
   newBytes = 0;
   newLongBytes = 0;
@@ -61,7 +62,7 @@ export class BlockStore {
   freedBytes = 0;
   /** A write that needs more open pages is interrupted (within-capacity.ts). */
   pagesAllowed = Number.POSITIVE_INFINITY;
-  /** The same for the bytes of further separate buffers. */
+  /** Likewise, a write is interrupted if it allocates more than this in separate buffers. */
   longBytesAllowed = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -94,7 +95,7 @@ export class BlockStore {
     return this.nums[Num.reachedBytes]! - this.nums[Num.liveBytes]!;
   }
 
-  /** Counts pages and blocks from the descriptions of the pages, for a restored state. */
+  /** Recomputes the header's page and byte totals from the page metadata, after a restore. */
   recount(): void {
     const { nums } = this;
     for (const at of [Num.openPages, Num.liveBytes, Num.reachedBytes]) nums[at] = 0;
@@ -146,7 +147,7 @@ export class BlockStore {
     return classBytes(this.meta(address >>> PAGE_SHIFT, PageMeta.sizeClass) - 1);
   }
 
-  /** Call before bytes from..to of the block change. `writesAll` is that of PagedRegion.guard(). */
+  /** Call before changing bytes from..to of the block. For `writesAll`, see PagedRegion.guard(). */
   guard(address: number, large: boolean, from: number, to: number, writesAll = false): void {
     if (large) {
       this.own.guard(address, from, to, writesAll);
@@ -156,7 +157,7 @@ export class BlockStore {
     if (to > from) this.pages.guardPart(address >>> PAGE_SHIFT, start + from, start + to);
   }
 
-  /** Returns true if copy() of a block of this page needs no further page. */
+  /** Returns true if copy() can copy one of this page's blocks without opening a new page. */
   hasFreeBlockLike(page: number): boolean {
     return this.ints[CLASS_PAGES + this.meta(page, PageMeta.sizeClass) - 1] !== 0;
   }
@@ -179,7 +180,7 @@ export class BlockStore {
     return pages;
   }
 
-  /** Allocates no more blocks in a page that has free ones, until endEvacuation(). */
+  /** Stops allocating from a page until endEvacuation(). The page must have free blocks. */
   evacuate(page: number): void {
     this.unlink(page, this.meta(page, PageMeta.sizeClass) - 1);
     this.setMeta(page, PageMeta.isEvacuated, 1);
@@ -199,7 +200,7 @@ export class BlockStore {
     return isEmpty;
   }
 
-  /** Returns a word of the description of a page (PageMeta). */
+  /** Returns one word of a page's metadata (PageMeta). */
   meta(page: number, word: number): number {
     return this.pageMeta.get(page * PAGE_META_WORDS + word);
   }

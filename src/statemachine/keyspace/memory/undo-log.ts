@@ -1,28 +1,31 @@
 /**
- * Keeps what a script or a transaction changes, so that all of it can be undone. Regions report
- * each change before they make it. The first change of a unit, such as a record, copies it here.
- * Views copy granules, which are far longer, but a script pays for this even if it changes a single
- * key.
+ * Records what a script or transaction overwrites, so that it can be rolled back. Regions report
+ * each change before they make it, and the first change to a unit, such as a record, copies that
+ * unit here. Units are much smaller than the granules that snapshot views copy, because every
+ * script pays for these copies, even if it only changes one key.
  *
- * Savepoints nest, and only the innermost one records. If its changes are kept, it passes to the
- * one around it what that would have recorded itself.
+ * Savepoints nest, and only the innermost one records. If its changes are kept, it hands the
+ * enclosing savepoint the copies that it would have made itself.
  */
 import type { Header } from './header.js';
 
 /**
- * Consecutive units are copied together, as a run. The words before it have its region and first
- * unit, and its page and number of units. A run ends where a word of marks ends.
+ * Consecutive units are copied together as a run, which follows a two-word head:
+ *
+ *   first unit << KIND_BITS | region kind,  page << COUNT_BITS | number of units
+ *
+ * A run never crosses a multiple of 32 units, which is one word of the bitmap in `marks`.
  */
 const HEAD_WORDS = 2;
 const KIND_BITS = 4;
 const COUNT_BITS = 6;
-/** A loop copies up to this many words faster than a view of them can be made. */
+/** Up to this many words, a loop is faster than creating a subarray to copy from. */
 const LOOP_WORDS = 48;
 const FIRST_WORDS = 16 * 1024;
 const PIECE_WORDS = 256 * 1024;
-/** Longer marks belong to large values, which they must not outlast. */
+/** Larger bitmaps belong to large values, and aren't reused so that they don't outlive them. */
 const REUSED_MARK_WORDS = 1024;
-/** Marks a page whose present memory did not exist at the savepoint. */
+/** Replaces the bitmap of a page whose current memory didn't exist at the savepoint. */
 const NEW = new Int32Array(0);
 const NONE: ReadonlyMap<number, PageState> = new Map();
 
@@ -40,16 +43,16 @@ export interface UndoableRegion {
   readonly bytes: readonly Uint8Array[];
   readonly words: readonly Int32Array[];
   stateOf(page: number): PageState;
-  /** Gives the page the memory that it had before. */
+  /** Gives the page back the memory that it had at the savepoint. */
   restorePage(page: number, state: PageState): void;
   /** Removes all pages from number `count` on. */
   cutTo(count: number): void;
-  /** Allows that the memory of a page is reused. */
+  /** Makes a page's memory available for reuse. */
   release(bytes: Uint8Array): void;
 }
 
 export class UndoLog {
-  /** The savepoints by their depth, also those that have ended, because they are used again. */
+  /** The savepoints by depth. Those that have ended stay in the list for reuse. */
   private readonly savepoints: Savepoint[] = [];
   private depth = 0;
 
@@ -77,7 +80,7 @@ export class UndoLog {
   }
 }
 
-/** Copies of units, in pieces of memory. The first piece serves all scripts. */
+/** Stores a savepoint's copies in a list of buffers (pieces). The first one is always reused. */
 class Savepoint {
   private readonly regions: readonly SavedRegion[];
   private readonly first = new Int32Array(FIRST_WORDS);
@@ -118,14 +121,14 @@ class Savepoint {
     this.clear();
   }
 
-  /** Copies a run of `length` words, which begin at `start` of the source. */
+  /** Appends a run of `length` words from `source`. `name` and `place` are its two head words. */
   add(name: number, place: number, source: Int32Array, start: number, length: number): void {
     if (this.used + HEAD_WORDS + length > this.piece.length) this.nextPiece();
     const { piece } = this;
     let to = this.used;
     piece[to++] = name;
     piece[to++] = place;
-    // The last unit of a long value may be shorter.
+    // The last unit of a large value may be shorter.
     const end = Math.min(start + length, source.length);
     if (length > LOOP_WORDS) piece.set(source.subarray(start, end), to);
     else for (let from = start; from < end; from++) piece[to++] = source[from]!;
@@ -138,7 +141,10 @@ class Savepoint {
     this.used = 0;
   }
 
-  /** Writes all copies back if `restores` is true, or else passes them on. Then forgets them. */
+  /**
+   * Writes the copies back if `restores` is true, and otherwise hands them to the enclosing
+   * savepoint. Either way, it clears their marks.
+   */
   private visit(restores: boolean): void {
     for (const { words, end } of this.full) this.visitPiece(words, end, restores);
     this.visitPiece(this.piece, this.used, restores);
@@ -200,8 +206,8 @@ export class RegionUndo {
   }
 
   /**
-   * Call before the page gets other memory. Returns true if its present memory is kept, which must
-   * then neither be written nor reused.
+   * Call before replacing or dropping a page's memory. Returns true if the savepoint keeps the
+   * current memory, which must then be neither written nor reused.
    */
   keepPage(page: number): boolean {
     return this.saved?.keepPage(page, this.region.stateOf(page)) ?? false;
@@ -216,7 +222,7 @@ class SavedRegion {
   private readonly marks: (Int32Array | undefined)[] = [];
   /** Number of pages at the savepoint. */
   private pageCount = 0;
-  /** The memory of pages that have other memory now, or none. */
+  /** The original memory of the pages that have been replaced or dropped since the savepoint. */
   private kept: Map<number, PageState> | null = null;
 
   constructor(
@@ -273,7 +279,7 @@ class SavedRegion {
     this.region.undo.keptBytes += bytes;
   }
 
-  /** Gives the marks of a page this word. They grow on demand, as pages change their lengths. */
+  /** Grows a page's bitmap to include `word`. It has no fixed size, as pages vary in length. */
   private widen(page: number, word: number): Int32Array {
     const marks = new Int32Array(1 << (32 - Math.clz32(word)));
     marks.set(this.marks[page] ?? NEW);
@@ -281,7 +287,7 @@ class SavedRegion {
     return marks;
   }
 
-  /** Returns false if this memory of the page is not needed, because it is newer. */
+  /** Keeps a page's memory for undo. Returns false if that memory is newer than the savepoint. */
   keepPage(page: number, state: PageState): boolean {
     if (page >= this.pageCount || this.marks[page] === NEW) return false;
     this.kept ??= new Map();

@@ -1,7 +1,7 @@
 /**
- * Slots ordered by due time, then by last use, for the policy `tlru-due`. It is a heap with four
- * children per node in a paged array. The record contains the position in the heap, so any slot can
- * be removed.
+ * Orders keys by due time, and then by last use, for the `tlru-due` and `volatile-ttl` policies. It
+ * is a 4-ary min-heap in a paged array. Each record stores its position in the heap, so any key can
+ * be removed without a search.
  */
 import { type Header, Int } from '../memory/header.js';
 import type { PagedInts } from '../memory/paged-region.js';
@@ -24,7 +24,7 @@ export class DueHeap {
     return this.ints[Int.heapSize]!;
   }
 
-  /** Returns the first slot in order that is not `protectedSlot`, or ABSENT. */
+  /** Returns the first record in order that is not `protectedSlot`, or ABSENT. */
   first(protectedSlot: number): number {
     if (this.count === 0) return ABSENT;
     const top = this.heap.get(0);
@@ -33,10 +33,9 @@ export class DueHeap {
     return child === ABSENT ? ABSENT : this.heap.get(child);
   }
 
-  /** Returns all slots in order. The heap must not change meanwhile. */
+  /** Returns all records in order. The heap must not change meanwhile. */
   *inOrder(): Generator<number> {
-    // Positions that were not returned yet although their parents were. The next slot is among
-    // them.
+    // The frontier: positions whose parents have been returned. The next record is among them.
     const open = this.count === 0 ? [] : [0];
     while (open.length > 0) {
       let next = 0;
@@ -73,7 +72,7 @@ export class DueHeap {
     this.sink(this.records.get(moved, Field.queuePrevious), moved);
   }
 
-  /** Records a use: the slot moves after all others with the same due time. */
+  /** Registers a use, which moves the key behind all others with the same due time. */
   touch(slot: number): void {
     this.stampUse(slot);
     this.sink(this.records.get(slot, Field.queuePrevious), slot);

@@ -1,10 +1,15 @@
 /**
- * Rule 5 of TLRU: remembers removed keys, which are called ghosts. The table has sets of four
- * 32-bit words. Each word holds a 16-bit fingerprint, whose lowest bit means "hot", and the time of
- * removal in ticks, which count evictions. A ghost is valid for as many evictions as 1.35 times the
- * number of keys. The table starts empty and grows by one set at a time. A new set is a copy of the
- * one from which it is split, because a fingerprint does not tell to which of the two a ghost
- * belongs. A ghost that a read has missed has the inverse of its fingerprint.
+ * Remembers recently removed keys as ghost entries, so that TLRU recognizes a key that comes back
+ * (rule 5 in ../eviction/README.md). The table is set-associative, with four 32-bit words per set:
+ *
+ *   15-bit fingerprint | "hot" bit | 16-bit time of removal
+ *
+ * Time is measured in ticks, which advance with evictions. A ghost is valid for 1.35 evictions per
+ * key in the cache. Once a read has missed the key, its fingerprint is inverted.
+ *
+ * The table starts empty, and grows one set at a time by linear hashing. A new set is a copy of the
+ * one that it was split from, because a fingerprint doesn't tell which of the two a ghost belongs
+ * in.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -18,7 +23,10 @@ const SETS_MIN = 64;
 const GROWTH_STEPS = 8;
 const HOT = 1;
 
-/** A cold ghost was evicted, and so was a missed one. A hot one expired or was deleted. */
+/**
+ * A `cold` ghost's key was evicted, and the ghost becomes `missed` when a read looks for that key.
+ * A `hot` ghost's key was useful, but expired or was deleted.
+ */
 export const Ghost = { none: 0, cold: 1, hot: 2, missed: 3 } as const;
 
 export class GhostTable {
@@ -106,8 +114,8 @@ export class GhostTable {
   }
 
   /**
-   * There are 4096 ticks per as many evictions as there are keys, so 16 bits are enough for many
-   * rounds.
+   * Evicting as many keys as the cache holds takes about 4,096 ticks, so 16 bits last for many such
+   * turnovers.
    */
   private evictionsPerTick(): number {
     return Math.max(1, this.ints[Int.size]! >>> 12);
@@ -129,8 +137,8 @@ export class GhostTable {
   }
 
   /**
-   * Returns the word with the same fingerprint, otherwise a free or outdated one, otherwise the
-   * oldest.
+   * Chooses the word for a new ghost: one with the same fingerprint, or else a free or outdated
+   * one, or else the oldest.
    */
   private wayFor(set: number, print: number): number {
     let best = set;
@@ -147,7 +155,7 @@ export class GhostTable {
     return best;
   }
 
-  /** Number of sets that hold 1.6 ghosts per key. */
+  /** The number of sets needed for 1.6 ghosts per key. */
   private get wantedSets(): number {
     return SETS_MIN + Math.floor((this.ints[Int.size]! * 2) / 5);
   }
@@ -195,7 +203,7 @@ export class GhostTable {
   }
 }
 
-/** Returns 15 bits above the bit for "hot", which are never all zero. */
+/** Returns a nonzero 15-bit fingerprint, shifted left to leave space for the "hot" bit. */
 function fingerprint(mixed: number): number {
   return (mixed >>> 17) << 1 || 2;
 }

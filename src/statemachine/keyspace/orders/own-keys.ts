@@ -1,12 +1,12 @@
 /**
- * The keys that eviction passes over because it makes space for them (rule 7 of README.md). Each
- * change gives a key the next version, so one number in the header describes all keys that were
- * written since the limits last held, however many they are.
+ * Keeps a write from evicting the very keys that it needs space for (rule 7 in
+ * ../eviction/README.md). Every change gives its key the next version number. So a single version
+ * in the header identifies all keys written since the limits were last met, however many there are.
  */
 import { type Header, Int, Num } from '../memory/header.js';
 import { Field, type RecordTable } from '../records/record-table.js';
 
-/** The keys in the arguments of the running write, which it may not have changed yet. */
+/** The keys in the running write's arguments, including those that it hasn't changed yet. */
 export interface NamedSlots {
   has(slot: number): boolean;
 }
@@ -25,7 +25,7 @@ export class OwnKeys {
     this.ints = header.ints;
   }
 
-  /** If evictions are still owed, the keys of earlier writes stay protected too. */
+  /** Protects a write's keys. If evictions are still pending, earlier writes stay protected too. */
   beginWrite(named: NamedSlots, areEvictionsOwed: boolean): void {
     const { nums } = this;
     const changes = this.ints[Int.changes]! >>> 0;
@@ -40,15 +40,15 @@ export class OwnKeys {
   has(slot: number): boolean {
     const { nums } = this;
     if (nums[Num.ownReleaseStep] === 0) return false;
-    // Counting back from the present is also right after the counter has wrapped at 2^32.
+    // Counting back from the present also works after the counter has wrapped at 2^32.
     const changes = this.ints[Int.changes]!;
     const age = (changes - this.records.get(slot, Field.version)) >>> 0;
     return age < (changes - nums[Num.ownAfter]!) >>> 0 || this.named?.has(slot) === true;
   }
 
   /**
-   * Call when no other key can be evicted. Releases the oldest changes, twice as many each time,
-   * and those of the last write only if no others are left.
+   * Call when no other key can be evicted. It ends the protection of the oldest changes, twice as
+   * many on each call. The latest write's changes are only released when no others are left.
    */
   releaseOldest(): void {
     const { nums } = this;

@@ -1,7 +1,8 @@
 /**
- * Rule 8 of TLRU (../eviction/README.md): the share of the capacity that probation may hold. It
- * grows when reads miss evicted keys that no client stores again, such as sessions and results,
- * and shrinks slowly otherwise. It uses integers only.
+ * Adapts the share of the capacity that probation may hold (rule 8 in ../eviction/README.md). The
+ * share grows when keys are lost, meaning that reads miss evicted keys that no client stores again,
+ * such as sessions and job results. Otherwise, it slowly shrinks. It is adjusted at the end of each
+ * period, which lasts for a fraction of a turnover. All state is kept in integers.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { type Header, Int, Num } from '../memory/header.js';
@@ -12,7 +13,7 @@ export const SHARE_MIN = 100_000;
 const GROWTH_MAX = 600_000;
 const { probationPeriods, probationKeysPerLoss, probationLoadsPerFailure } = agreedLimits;
 const SHRINKING = agreedLimits.probationShrinking / probationPeriods;
-/** Number of further misses that are ignored, as a fingerprint can match by chance. */
+/** This many misses per period are ignored, because a fingerprint can match by chance. */
 const CHANCE_MISSES_MAX = 2;
 
 export class ProbationShare {
@@ -33,7 +34,7 @@ export class ProbationShare {
     this.nums[Num.periodMisses]! += 1;
   }
 
-  /** Call when an evicted key was loaded again. If its miss has counted, that is taken back. */
+  /** Call when an evicted key is stored again. If its miss was counted, this cancels it. */
   countReturn(hasMissCounted: boolean): void {
     this.nums[Num.periodReturns]! += 1;
     if (hasMissCounted) this.nums[Num.periodLateReturns]! += 1;
@@ -51,10 +52,11 @@ export class ProbationShare {
     const balance = nums[Num.periodMisses]! - nums[Num.periodLateReturns]!;
     const ignored =
       CHANCE_MISSES_MAX + Math.floor(nums[Num.periodReturns]! / probationLoadsPerFailure);
-    // Slow loads make the balance negative in a later period, which undoes the growth.
+    // A key that is reloaded in a later period makes that balance negative, undoing the growth.
     const lost = Math.sign(balance) * Math.max(0, Math.abs(balance) - ignored);
     const before = nums[Num.probationGrowth]!;
-    // Growth beyond the maximum is remembered for a while, so that they undo no more than theirs.
+    // Growth beyond the maximum is remembered for a while, so that late reloads only undo the
+    // growth that their own misses caused.
     const fading = Math.floor(Math.max(0, before - GROWTH_MAX) / probationPeriods);
     const change = Math.trunc((lost * probationKeysPerLoss * WHOLE) / keys) - SHRINKING - fading;
     nums[Num.probationGrowth] = Math.max(0, before + change);

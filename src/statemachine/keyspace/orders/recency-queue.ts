@@ -1,6 +1,7 @@
 /**
- * A doubly linked list of slots through the records, with the newest at the head and the next
- * victim at the tail. The record contains its queue, so it can be removed without a search.
+ * An eviction queue: a doubly linked list through the records, with the newest key at the head and
+ * the next victim at the tail. Each record stores its links and which queue it is in, so a key can
+ * be removed without a search.
  */
 import { Int } from '../memory/header.js';
 import { ABSENT, Field, Queue, type RecordTable } from '../records/record-table.js';
@@ -25,14 +26,14 @@ export class RecencyQueue {
     return this.ints[this.countAt]!;
   }
 
-  /** Returns the oldest slot that is not `protectedSlot`, or ABSENT. */
+  /** Returns the oldest record that is not `protectedSlot`, or ABSENT. */
   oldest(protectedSlot: number): number {
     const tail = this.ints[this.tailAt]!;
     if (tail !== protectedSlot || tail === ABSENT) return tail;
     return this.records.get(tail, Field.queuePrevious);
   }
 
-  /** Returns all slots from the oldest on. The queue must not change meanwhile. */
+  /** Returns all records, oldest first. The queue must not change during the iteration. */
   *oldestFirst(): Generator<number, undefined> {
     let slot = this.ints[this.tailAt]!;
     for (; slot !== ABSENT; slot = this.records.get(slot, Field.queuePrevious)) yield slot;

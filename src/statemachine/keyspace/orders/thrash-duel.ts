@@ -1,7 +1,9 @@
 /**
- * Rule 6 of TLRU: detects whether keys are used in a loop that is larger than the memory. Two
- * samples of the keys are always inserted in the same way: group A normally, group B in thrash
- * mode. All other keys use the way of the sample with fewer inserts of new keys.
+ * Detects when clients loop over more keys than fit in memory (rule 6 in ../eviction/README.md),
+ * using set dueling. Two samples of the keys, each 1/64 of the hashes, are always inserted the same
+ * way: group A normally, and group B in thrash mode, which favors a few new keys so that part of a
+ * loop stays cached. Each insert means that the key was missing, so if group A has clearly more
+ * inserts than group B, all other keys use thrash mode too.
  */
 import { type Header, Int } from '../memory/header.js';
 
@@ -9,7 +11,7 @@ const GROUP_A = 0;
 const GROUP_B = 1;
 const WEIGHT = 16;
 const HALVE_EVERY = 1024;
-/** In thrash mode one of this many new keys gets to the main queue without a use. */
+/** In thrash mode, one in this many new keys reaches the main queue without being used. */
 const LUCKY_EVERY = 32;
 
 export class ThrashDuel {

@@ -1,7 +1,8 @@
 /**
- * Maps the databases of SELECT to internal numbers. A record holds the internal number of its key's
- * database, so SWAPDB only swaps two entries of the map. Keys are counted for every internal number
- * except 0, whose count is the rest.
+ * Maps the database numbers that clients pass to SELECT to internal numbers. Records store the
+ * internal number, so SWAPDB only has to swap two entries in the map. This class also keeps the
+ * counts per database. Internal number 0 has no counters of its own: its counts are the totals
+ * minus all other databases.
  */
 import {
   DATABASE_MAP,
@@ -40,13 +41,13 @@ export class Databases {
     this.ints = header.ints;
   }
 
-  /** Returns the internal number, which records hold. The map is zero where nothing was swapped. */
+  /** Returns the number that records store. The map is XORed, so all zeros means no swaps. */
   internal(database: number): number {
     const word = this.ints[DATABASE_MAP + (database >>> 3)]!;
     return ((word >>> ((database & (PLACES_PER_WORD - 1)) * PLACE_BITS)) & PLACE_MASK) ^ database;
   }
 
-  /** Returns the database as clients name it. */
+  /** Returns the number by which clients know this database. */
   external(internal: number): number {
     if (this.internal(internal) === internal) return internal;
     for (let database = 0; database < DATABASES_MAX; database++) {

@@ -1,12 +1,14 @@
 /**
- * The time at which a key expires, as one number: ms of the log's time. Clients give either a TTL
- * or a time of the wall clock (EXAT, EXPIREAT ...). When the wall clock turns out to have been
- * wrong (Keyspace.correctWall), a TTL keeps its length, but deadlines by the wall clock move. These
- * are marked by being half a millisecond lower. Compared with whole numbers, they behave as without
- * the half.
+ * A deadline is the time at which a key expires, in milliseconds of the log's time. Its fraction
+ * holds two flags, so that one number carries everything:
  *
- * A deadline is *imposed* if no client asked for one, and `default-ttl` or `max-ttl` gave it to the
- * key. It is marked by being a quarter of a millisecond lower, and ends when the key becomes kept.
+ *   1000      from a TTL, as with EXPIRE
+ *    999.5    from a wall-clock time, as with EXPIREAT
+ *    999.75   imposed by `default-ttl` or `max-ttl`, because the client gave no deadline
+ *
+ * All three expire at 1000, because the log's time is a whole number. When the wall clock turns out
+ * to have been wrong (Keyspace.correctWall), wall-clock deadlines move, while TTLs keep their
+ * length. An imposed deadline is removed when its key becomes protected.
  */
 import { Level } from '../../../levels.js';
 
@@ -24,7 +26,7 @@ export function deadlineAtWall(
   return byWall(Math.max(-wallMsMax, wallMs) - wallAheadMs);
 }
 
-/** Marks a deadline in whole ms as one by the wall clock. */
+/** Marks a deadline in whole ms as a wall-clock deadline. */
 export function byWall(dueMs: number): number {
   return dueMs - 0.5;
 }

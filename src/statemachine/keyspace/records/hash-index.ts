@@ -1,7 +1,8 @@
 /**
- * Finds the slot of a key by linear hashing. Each bucket is a chain through the records. Whenever
- * there are more keys than buckets, one bucket is added, so there is never a long rehash.
- * Compaction removes buckets in the same way. A bucket holds slot + 1.
+ * The hash table that finds a key's record. It uses linear hashing: whenever there are more keys
+ * than buckets, a single bucket is split, so there is never a long rehash. Compaction merges
+ * buckets in the same way. Each bucket is a linked list through the records, and stores its first
+ * record's number + 1.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { equalBytes } from '../../bytes/byte-ranges.js';
@@ -30,7 +31,8 @@ export class HashIndex {
   }
 
   /**
-   * Returns the slot of a key, expired or not, or ABSENT. `internal` is the number of its database.
+   * Returns a key's record, even if the key has expired, or ABSENT. `internal` is the database's
+   * internal number.
    */
   find(hash: number, bytes: Uint8Array, start: number, end: number, internal: number): number {
     const { records } = this;

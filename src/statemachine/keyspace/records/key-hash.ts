@@ -1,11 +1,11 @@
 /**
- * The hash of a key, and linear hashing. The hash is part of the replicated state (its top bits
- * choose the groups of the thrash duel), so it never changes. Keys that are chosen to collide only
- * make chains longer.
+ * The hash function for keys, and the bucket arithmetic of linear hashing. The function can never
+ * change, because hashes are part of the replicated state. For example, their top bits pick the
+ * samples in orders/thrash-duel.ts. Keys that are chosen to collide only make chains longer.
  */
 import { viewOf } from '../../bytes/byte-ranges.js';
 
-/** From this length on, a key is read through a view, which takes half the time. */
+/** Keys of at least this length are read through a DataView, which takes half the time. */
 const VIEWED_BYTES_MIN = 1024;
 
 function finish(mixed: number): number {
@@ -52,7 +52,7 @@ export function hashKey(bytes: Uint8Array, start: number, end: number, seed: num
   return seed === 0 ? hash : hash ^ Math.imul(seed, 0x9e3779b1);
 }
 
-/** Returns what hashBytes() returns for a key, from its hash with this seed. */
+/** Removes the seed from a result of hashKey(), which leaves the result of hashBytes(). */
 export function hashOfName(hash: number, seed: number): number {
   return hash ^ Math.imul(seed, 0x9e3779b1);
 }

@@ -1,27 +1,28 @@
 /**
- * Receives the changes of keys while an entry is applied, equally on every node. It may read the
- * keyspace but must not change it. Byte ranges are valid during the call only.
+ * The interface through which other code observes changes to keys while an entry is applied. The
+ * calls are the same on every node. A listener may read the keyspace, but must not change it. Byte
+ * ranges are only valid during the call.
  */
 import type { Args } from '../../../resp/args.js';
 
 export type Removal = 'deleted' | 'expired' | 'evicted';
 
 /**
- * Classes of notify-keyspace-events in Redis: generic, string, list, set, hash, sorted set, stream,
- * types of modules, expired, evicted, new key, key miss. The order is that of the letters below.
+ * The event classes of Redis's notify-keyspace-events. In order, the letters stand for generic,
+ * string, list, set, hash, sorted set, stream, module type, expired, evicted, new key and key miss.
  */
 export type EventClass = 'g' | '$' | 'l' | 's' | 'h' | 'z' | 't' | 'd' | 'x' | 'e' | 'n' | 'm';
 
 /** Receives the names of changed fields and members. */
 export interface MemberListener {
   changed(bytes: Uint8Array, start: number, end: number): void;
-  /** The command changes too many members to name them. */
+  /** The command changes too many members to list them. */
   manyChanged(): void;
 }
 
 export interface CommandName {
   readonly name: string;
-  /** The name of the command of which this is a subcommand. */
+  /** The parent command's name, if this is a subcommand. */
   readonly container?: string;
 }
 
@@ -31,7 +32,7 @@ export type DatabaseEvent = 'flushall' | 'flushdb' | 'swapdb';
 export interface KeyListener {
   /** The key was created, or its value or due time changed. */
   changed?(bytes: Uint8Array, start: number, end: number): void;
-  /** The key in this slot was created, changed, moved or removed. */
+  /** The key in this record was created, changed, moved or removed. */
   slotChanged?(slot: number): void;
   /** The key was removed. `valueBytes` is the length that its value had. */
   removed?(bytes: Uint8Array, start: number, end: number, why: Removal, valueBytes: number): void;
@@ -52,22 +53,22 @@ export interface KeyListener {
   invalidated?(bytes: Uint8Array, start: number, end: number, database: number): void;
   /** A fence has invalidated the absent keys under this prefix. No event follows. */
   fenced?(prefix: Uint8Array): void;
-  /** Names the fields of a hash that the event just reported is about. */
+  /** Lists the hash fields that the preceding event affected. */
   fieldEvent?(name: string, key: Uint8Array, database: number, fields: readonly Uint8Array[]): void;
   /** A command has changed a consumer group, perhaps without an event. */
   regrouped?(bytes: Uint8Array, start: number, end: number, database: number): void;
-  /** A command of the log looked for a key that does not exist. It may have been evicted. */
+  /** A logged command looked up a key that doesn't exist, perhaps because it was evicted. */
   lacked?(bytes: Uint8Array, start: number, end: number, database: number): void;
   /**
-   * Receives the members that a command changes in a value with many. The event of the key follows,
-   * or regrouped().
+   * Receives the members that a command changes in a collection. The key's event, or regrouped(),
+   * follows.
    */
   readonly members?: MemberListener;
   /** A write has ended, also within a script or a transaction. No value is open now. */
   applied?(command: CommandName, args: Args): void;
   /**
-   * The changes since the last call belong together: those of one command with its complete reply,
-   * or those of an entry that came from expiry, eviction or an entry without commands.
+   * Ends a group of changes that belong together. They come either from one command, whose reply is
+   * now complete, or from an entry's other work, such as expiry and eviction.
    */
   settled(): void;
   /**
@@ -77,21 +78,21 @@ export interface KeyListener {
   undoable?(depth: number): void;
   /** All changes since the last call of undoable() with this depth were undone. */
   undone?(depth: number): void;
-  /** All keys were removed or replaced, or only those of `database`. They aren't named. */
+  /** All keys, or only those in `database`, were removed or replaced, without a call per key. */
   flushed?(database?: number): void;
   /**
-   * An event of a whole database, reported after those of its keys. `other` is the second one of
-   * SWAPDB.
+   * An event for a whole database, reported after its keys' events. `other` is SWAPDB's second
+   * database.
    */
   databases?(event: DatabaseEvent, database: number, other: number): void;
   /**
-   * A shard has stopped or begun to serve hash slots, whose keys go and come without events. Both
-   * arrays have a byte for each hash slot, which is 1 for these.
+   * This shard has stopped or started serving some hash slots, so their keys disappear or appear
+   * without events. Both arrays have one byte per hash slot, which is 1 for the affected ones.
    */
   servedSlotsChanged?(left: Uint8Array, arrived: Uint8Array): void;
   /** The key is never evicted from now on, although it has not changed. */
   becameProtected?(bytes: Uint8Array, start: number, end: number): void;
-  /** A node was found with wrong data, so the readers of changes must start again. */
+  /** A node was found to have wrong data, so consumers of these changes must start over. */
   distrusted?(): void;
   /** The whole state was replaced by a snapshot. Called after flushed(). */
   replaced?(): void;

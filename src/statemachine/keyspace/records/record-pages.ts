@@ -1,9 +1,13 @@
 /**
- * The two layouts of a page of records. A plain page has a record for each of its slots. A packed
- * page is shorter, and has only those that were in use when it was packed:
+ * The layout of a packed record page, which lets the table shrink without renumbering records. A
+ * plain page is an array of records. A packed page is shorter, because it only stores the records
+ * that were in use when it was packed:
  *
- * a bit for each slot | for each word of bits, the number of bits set before it | an empty record,
- * which stands for all missing ones | the records in the order of their slots
+ *   bitmap | ranks | one empty record | the stored records, in order
+ *
+ * The bitmap has a bit per record number. For each of its words, the ranks give the number of bits
+ * set in earlier words, so finding a record takes one population count. All missing records read as
+ * the empty one.
  */
 import { onesIn } from '../../bytes/word-scans.js';
 
@@ -26,7 +30,7 @@ export function recordsIn(packed: Int32Array): number {
   return packed.length / RECORD_WORDS - FIRST_UNIT;
 }
 
-/** Returns the position, counted in records, for the slot with this number within the page. */
+/** Returns where a packed page stores its record number `inPage`, in units of one record. */
 export function packedUnit(packed: Int32Array, inPage: number): number {
   const bits = packed[inPage >>> 5]!;
   const bit = 1 << (inPage & 31);
@@ -34,7 +38,7 @@ export function packedUnit(packed: Int32Array, inPage: number): number {
   return FIRST_UNIT + packed[BIT_WORDS + (inPage >>> 5)]! + onesIn(bits & ~-bit);
 }
 
-/** Returns the numbers, within the page, of the slots that have a record. */
+/** Returns the numbers, relative to the page, of the records that a packed page stores. */
 export function slotsIn(packed: Int32Array): number[] {
   const slots: number[] = [];
   for (let word = 0; word < BIT_WORDS; word++) {
@@ -45,7 +49,7 @@ export function slotsIn(packed: Int32Array): number[] {
   return slots;
 }
 
-/** Writes what precedes the records into a new packed page, which is filled with zeros. */
+/** Writes the bitmap and ranks of a new packed page, which must be filled with zeros. */
 export function writeHead(packed: Int32Array, slots: readonly number[]): void {
   for (const slot of slots) packed[(slot & (PAGE_SLOTS - 1)) >>> 5]! |= 1 << (slot & 31);
   for (let word = 0, before = 0; word < BIT_WORDS; word++) {

@@ -1,12 +1,15 @@
 /**
- * One record of 48 bytes per key, in pages. A slot is the number of a record. Free slots are reused
- * last in, first out, so all replicas choose the same ones. Use page() and at() to read, and
- * forWrite() and at() to write, which copies the record for open views if necessary. Each call of
- * get() finds the record again, so the paths of GET and SET read all their fields after one at().
+ * The table of records. Each key has a 48-byte record with its hash, the address of its bytes, its
+ * deadline, its version, and its links in the index, the eviction queues and the timing wheel. Free
+ * records are reused last in, first out, so all replicas choose the same ones.
  *
- * A key keeps its slot, because scans and their cursors depend on that. So the table shrinks by
- * packing sparse pages (record-pages.ts). The free slots of a packed page are not in the list of
- * free slots; the page is unpacked when that list is empty.
+ * Use page() and at() to read a record, and forWrite() and at() to write it, which first copies it
+ * for open views if necessary. get() locates the record on every call, so the hot paths of GET and
+ * SET call at() once and then read all their fields.
+ *
+ * A key keeps its record number for life, because scans and their cursors depend on that. So the
+ * table shrinks by packing sparse pages (record-pages.ts). A packed page's free records aren't in
+ * the free list, and the page is unpacked when that list runs out.
  */
 import { type Header, Int, Num } from '../memory/header.js';
 import type { OpenViews, PagedRegion } from '../memory/paged-region.js';
@@ -22,17 +25,15 @@ import {
   writeHead,
 } from './record-pages.js';
 
-/** Stands for a slot where there is none. */
+/** The record number that means "no record". */
 export const ABSENT = -1;
 
 /** The words of a record. They are part of the snapshot format. */
 export const Field = {
   hash: 0,
-  /**
-   * Next slot in the chain of the index or in the list of free slots, as slot + 1; 0 at the end.
-   */
+  /** The next record + 1 in the index bucket or the free list, or 0 at the end. */
   next: 1,
-  /** In a timer: the slot of its key. */
+  /** The address of the block with the key and value. A timer stores its key's record here. */
   address: 2,
   valueLength: 3,
   /**
@@ -40,18 +41,18 @@ export const Field = {
    */
   key: 4,
   /**
-   * Next record towards the head of the queue. In the due heap: the position. For a key that is
-   * never evicted: PROTECTED or PERSISTENT.
+   * The next record toward the queue's head. A key in the due heap stores its heap position here,
+   * and a key that can't be evicted stores PROTECTED or PERSISTENT.
    */
   queuePrevious: 5,
   /**
-   * Next record towards the tail of the queue. In the due heap: the use count at the last use. For
-   * a key that is never evicted: the reason (Protection).
+   * The next record toward the queue's tail. A key in the due heap stores the sequence number of
+   * its last use here, and a protected key stores the reason (Protection).
    */
   queueNext: 6,
   /**
-   * Previous slot in the wheel, or -1 - bucket for the first key of a bucket. For a far due time,
-   * this and wheelNext hold the time instead.
+   * The previous record in the wheel's bucket, or -1 - bucket for the first one. If the due time is
+   * far (after DUE_MAX_MS), this field and wheelNext hold that time instead.
    */
   wheelPrevious: 7,
   wheelNext: 8,
@@ -62,12 +63,12 @@ export const Field = {
   version: 11,
 } as const;
 
-/** The structure of the eviction policy that holds a record. */
+/** Which of the eviction policy's structures a record is in. */
 export const Queue = { none: 0, probation: 1, main: 2, heap: 3 } as const;
 
 /** The value of Field.queuePrevious for a key that is never evicted, which is in no queue. */
 const PROTECTED = -2;
-/** Its value for a key that a volatile policy leaves out of the queues, as it has no TTL. */
+/** The value of Field.queuePrevious for a key that a volatile policy skips for lack of a TTL. */
 const PERSISTENT = -3;
 
 /** Why a key is never evicted (keyspace/eviction/protecting-policy.ts). */
@@ -81,8 +82,9 @@ export const RECORD_PAGE_BYTES = RECORD_BYTES * PAGE_SLOTS;
 export const RECORD_GRANULE_BYTES = RECORD_BYTES << GRANULE_SHIFT;
 
 /**
- * While compaction builds the list of free slots, a page is searched for them instead of adding
- * this number of slots. Most pages may be full, so not each new key can search one.
+ * While compaction is rebuilding the free list, allocation searches another page for free records
+ * once per this many appended records. Most pages may be full, so searching one for every new key
+ * would be too slow.
  */
 const SLOTS_PER_SEARCH = 64;
 
@@ -105,7 +107,7 @@ const HELD_FLAG = 1 << 25;
 /** Position of the four bits with the code of the value's type. */
 const TYPE_SHIFT = 26;
 const TYPE_MASK = 15 << TYPE_SHIFT;
-/** Set if the due time is by the wall clock (deadline.ts). */
+/** Set if the due time is a wall-clock deadline (deadline.ts). */
 const BY_WALL_FLAG = 1 << 30;
 /** Set if the value was changed in place since it was written as a whole. */
 const EDITED_FLAG = 1 << 31;
@@ -138,7 +140,7 @@ export function typeIn(flags: number): number {
 /** Returns Field.dueLow without its flag. */
 const lowBits = (word: number) => (word < IMPOSED_FLAG ? word : word - IMPOSED_FLAG);
 
-/** Returns the position of the slot's record in its page, counted in records. */
+/** Returns where the page stores this record, in units of one record. */
 function unitIn(words: Int32Array, slot: number): number {
   return words.length === PAGE_WORDS ? slot & PAGE_MASK : packedUnit(words, slot & PAGE_MASK);
 }
@@ -193,7 +195,7 @@ export class RecordTable {
     words[unitIn(words, slot) * RECORD_WORDS + field] = value;
   }
 
-  /** Returns a slot whose record is zero except for the flag that it is in use. */
+  /** Allocates a record, which is all zeros except for the flag that marks it as holding a key. */
   allocate(): number {
     const { ints } = this;
     if (ints[Int.freeSlot] === 0 && this.hasUnlisted) this.listMore();
@@ -237,8 +239,8 @@ export class RecordTable {
   }
 
   /**
-   * Number of pages whose free slots are in the list, unless they are packed. Compaction builds the
-   * list again, page by page.
+   * Number of leading pages whose free records are in the free list, unless the page is packed.
+   * Compaction rebuilds the list page by page.
    */
   private get listedPages(): number {
     const next = this.nums[Num.packingPage]!;
@@ -249,7 +251,7 @@ export class RecordTable {
     return this.nums[Num.omittedRecords] !== 0 || this.nums[Num.packingPage] !== 0;
   }
 
-  /** Lets compaction continue after this page, which is packed or listed now. */
+  /** Advances compaction past this page, which is now either packed or in the free list. */
   passPage(page: number): void {
     this.nums[Num.packingPage] = page + 1 === this.words.length ? 0 : page + 2;
   }
@@ -258,17 +260,17 @@ export class RecordTable {
     return this.words[page]!.length !== PAGE_WORDS;
   }
 
-  /** Returns the number of slots of a page, which is only smaller for the last one. */
+  /** Returns how many record numbers a page covers. Only the last page can have fewer. */
   private slotCount(page: number): number {
     return Math.min(PAGE_SLOTS, this.ints[Int.slotLimit]! - page * PAGE_SLOTS);
   }
 
-  /** Returns the number of records of a page, whether they are used or not. */
+  /** Returns how many records a page stores, whether or not they are in use. */
   recordCount(page: number): number {
     return this.isPacked(page) ? recordsIn(this.words[page]!) : this.slotCount(page);
   }
 
-  /** Returns the slots of a page that have a key or a timer, in ascending order. */
+  /** Returns the records of a page that have a key or a timer, in ascending order. */
   usedSlots(page: number): number[] {
     const used: number[] = [];
     const end = page * PAGE_SLOTS + this.slotCount(page);
@@ -280,7 +282,7 @@ export class RecordTable {
     return this.hasFlag(slot, HELD_FLAG) || this.hasDue(slot);
   }
 
-  /** Leaves only the records of these slots in a page whose free slots are not in the list. */
+  /** Packs a page down to the `used` records. Its free records must not be in the free list. */
   pack(page: number, used: readonly number[]): void {
     this.nums[Num.omittedRecords]! += this.recordCount(page) - used.length;
     const before = this.region.exchangePage(page, packedBytes(used.length));
@@ -288,7 +290,7 @@ export class RecordTable {
     copyRecords(before, this.words[page]!, used);
   }
 
-  /** Lists the free slots of another page, or makes sure that a slot can be added to the last. */
+  /** Refills the free list from another page, or makes sure that a record can be appended. */
   private listMore(): void {
     const { listedPages, words } = this;
     let page = 0;
@@ -309,7 +311,7 @@ export class RecordTable {
     copyRecords(before, this.words[page]!, slotsIn(before));
   }
 
-  /** Adds the free slots of a page that is not packed to the list, so that the lowest is first. */
+  /** Adds an unpacked page's free records to the free list, with the lowest number first. */
   listFreeSlots(page: number): void {
     const { ints } = this;
     const first = page * PAGE_SLOTS;
@@ -392,8 +394,8 @@ export class RecordTable {
   }
 
   /**
-   * Returns true if the due time is after DUE_MAX_MS. Then dueMs() is only near it, and the key is
-   * not in the wheel.
+   * Returns true if the due time is after DUE_MAX_MS. Such a key isn't in the wheel, and dueMs()
+   * only returns a time close to DUE_MAX_MS. Use farDueMs() for the real one.
    */
   isDueFar(slot: number): boolean {
     return this.get(slot, Field.dueLow) < 0;

@@ -1,12 +1,15 @@
 /**
- * A hierarchical timing wheel over 50-bit milliseconds, with nine levels of 64 buckets. The buckets
- * of the lowest level cover one millisecond each. The level of a key is that of the highest six
- * bits in which its due time differs from the wheel's position. When the time of a bucket comes,
- * the position moves to the start of the bucket, and its keys move to lower levels one by one. So
- * the work of a call is bounded, whatever the number of keys that are due together.
+ * Finds the keys that are due to expire, with a hierarchical timing wheel. It covers 50-bit times
+ * in milliseconds, with nine levels of 64 buckets. A bucket spans 1 ms at the lowest level, 64 ms
+ * at the next, and so on. Reading times as base-64 numbers, a key's level is the highest digit in
+ * which its due time differs from the wheel's position.
  *
- * Invariant: position <= now, and each bucket, except the one that is cascading, is at or after the
- * position.
+ * When a bucket's time comes, the position moves to the start of the bucket, and its keys move to
+ * lower levels one by one (cascading). So each call does bounded work, no matter how many keys are
+ * due together.
+ *
+ * Invariant: position <= now, and every bucket starts at or after the position, except the one that
+ * is cascading.
  */
 import {
   type Header,
@@ -54,9 +57,9 @@ export class TimingWheel {
   }
 
   /**
-   * Returns a key that is due at or before nowMs and leaves it in the wheel, or returns ABSENT.
-   * Moves at most `stepsMax` keys to lower levels. stepsTaken has their number, and owed() tells
-   * whether work is left.
+   * Returns a key that is due at or before nowMs, without removing it, or ABSENT. It moves at most
+   * `stepsMax` keys to lower levels. Afterward, `stepsTaken` is the number that it moved, and
+   * owed() tells whether work is left.
    */
   nextDue(nowMs: number, stepsMax: number): number {
     this.stepsTaken = 0;

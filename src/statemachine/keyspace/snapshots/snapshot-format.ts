@@ -1,8 +1,11 @@
 /**
- * The bytes of a snapshot, from which the digest is computed too. A snapshot is a sequence of
- * chunks. Each begins with 16 bytes: kind, page, start in the page, and checksum of the rest; all
- * numbers are little endian. The first chunk contains the header. The header and the descriptions
- * of pages determine which chunks follow, so writer and reader use the same plan.
+ * The format of a keyspace snapshot, whose bytes are also the input to the state's digest. A
+ * snapshot is a sequence of chunks, each of which starts with four little-endian 32-bit words:
+ *
+ *   region kind | page | offset in the page | checksum of the payload
+ *
+ * The first chunk holds the keyspace's header. The header and the page metadata determine which
+ * chunks follow, so the writer and the reader both get that list from snapshotParts().
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -26,12 +29,14 @@ import { Kind, META_PAGE_BYTES, TABLE_PAGE_BYTES } from '../state/keyspace-state
 /** The letters "TGKS". */
 export const SNAPSHOT_MAGIC = 0x534b4754;
 /**
- * The versions of the format. The second one, which clusters use from `Level.snapshotRegions` on,
- * ends the header with a word that has a bit for each region (Kind) of the snapshot.
- * The third one has the numbers of compaction in the header, and after that word one for each page
- * of records: its length if it is packed, otherwise 0. The fourth one adds the numbers that
- * protect the keys of a write from its evictions, and the fifth those of the share of probation.
- * The sixth adds the creation period, the charges per database, and the counts of flushed keys.
+ * The versions of the format. versionAt() picks one by the cluster's level.
+ *
+ * - Version 2 ends the header with a word that has a bit for each region (Kind) in the snapshot.
+ * - Version 3 adds compaction's fields to the header. After the region bits, it also has a word
+ *   per record page, which is the page's length if it is packed, and otherwise 0.
+ * - Version 4 adds the fields that keep a write from evicting its own keys.
+ * - Version 5 adds the fields for probation's share.
+ * - Version 6 adds the creation period, the charges per database, and the counts of flushed keys.
  */
 export const Version = {
   first: 1,
@@ -64,7 +69,7 @@ export const ALL_REGIONS = Object.values(Kind).reduce<number>(
   0,
 );
 export const CHUNK_HEADER_BYTES = 16;
-/** Length of magic number, version, and the lengths of the two arrays that follow. */
+/** The size of the header's first four words: magic number, version, and the two array lengths. */
 export const HEADER_PREFIX_BYTES = 16;
 /** Maximum size in units of 8 bytes: key and value of 512 MiB each, and some spare capacity. */
 const OWN_UNITS_MAX = (1024 + 2) * 1024 * 128;
@@ -77,7 +82,7 @@ export interface Part {
   readonly end: number;
 }
 
-/** Reads a word from the descriptions of pages at the time of the snapshot. */
+/** Reads a word of page metadata, as it was when the snapshot was taken. */
 export type MetaReader = (kind: number, word: number) => number;
 
 export function corrupt(what: string): TgError {
@@ -85,8 +90,8 @@ export function corrupt(what: string): TgError {
 }
 
 /**
- * Returns all parts after the header, in order. `packed` has the lengths of the packed pages of
- * records. Throws CORRUPT if the descriptions are invalid.
+ * Returns all parts after the header, in order. `packed` holds the lengths of the packed record
+ * pages. Throws CORRUPT if the page metadata is invalid.
  */
 export function* snapshotParts(
   header: Header,
@@ -144,8 +149,8 @@ export function ownBytes(meta: MetaReader, page: number): number {
 }
 
 /**
- * Detects damaged bytes. It computes two independent sums, because each step has to wait for the
- * previous one of its sum.
+ * Detects damaged bytes. Even and odd words go into independent sums, so that the CPU can compute
+ * both in parallel.
  */
 export function checksum(words: Int32Array): number {
   let even = 0x2545f491;

@@ -1,7 +1,8 @@
 /**
- * Reads the keyspace, as it was when the view was opened, as the chunks of a snapshot. Opening a
- * view copies little more than the header. The regions pass granules to it before they change
- * (paged-region.ts), and it releases them once they have been read.
+ * A point-in-time view of the keyspace, which produces the chunks of a snapshot while writes
+ * continue. Opening one copies little more than the header. After that, the regions hand it a copy
+ * of each granule before they change it (paged-region.ts), and the view drops those copies once it
+ * has read them.
  */
 
 import { type Header, INT_COUNT, Int, newHeader } from '../memory/header.js';
@@ -87,7 +88,7 @@ export class SnapshotView implements GranuleKeeper {
 
   needs(region: PagedRegion, page: number, granule: number): boolean {
     if (this.regions[region.kind] !== region) return false;
-    // The descriptions of pages are needed until the end.
+    // The page metadata is needed until the end.
     if (region.kind <= Kind.ownMeta) return true;
     if (region.kind === Kind.slab && granule * region.granuleBytes >= this.usedEnd(page)) {
       return false;
@@ -169,7 +170,7 @@ export class SnapshotView implements GranuleKeeper {
 
   private letPassedGo(next: Part): void {
     const { kind, page } = this.passed;
-    // The descriptions of pages are needed until the end.
+    // The page metadata is needed until the end.
     if (kind > Kind.ownMeta && (kind !== next.kind || page !== next.page)) {
       this.kept[kind]!.delete(page);
     }

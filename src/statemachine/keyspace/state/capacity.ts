@@ -1,8 +1,9 @@
 /**
- * The capacities of the keyspace, which follow from the widths of addresses and slots. They act
- * like `maxmemory` and `maxkeys`, well before a width is used up. What lies between is the reserve
- * for pages that are partly used, and for writes that were accepted already (within-capacity.ts).
- * The memory of the smallest voter is one more capacity, which the leader logs (node/memory).
+ * Keeps the keyspace within what its fixed-width addresses and record numbers can represent. These
+ * capacities act like `maxmemory` and `maxkeys`, and take effect well before a number would
+ * overflow. The margin is a reserve for partly used pages, and for writes that have already been
+ * accepted (within-capacity.ts). The smallest voter's memory is one more capacity, which the leader
+ * logs (node/memory).
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { capacityText, noFreePage } from '../../bytes/capacity-error.js';
@@ -14,13 +15,13 @@ import type { LazyFreeList } from '../trees/lazy-free-list.js';
 export const memoryCapacitySetting = 'memory-capacity';
 export const memoryHeadroomSetting = 'memory-headroom';
 
-/** What a key takes beside its block: its record, and its share of the index and the ghosts. */
+/** A key's memory in addition to its block: its record, and its share of the index and ghosts. */
 const KEY_TABLE_BYTES = 62;
 /** Separate buffers are rounded up to four sizes per doubling, which adds this on average. */
 const LONG_ROUNDING = 9 / 8;
-/** A large value is in memory this many times while it is stored, or loaded from the log. */
+/** The number of copies of a large value in memory while it is stored or loaded from the log. */
 const VALUE_COPIES = 6;
-/** The share of the headroom for writes that were accepted already, and for gaps. */
+/** The fraction of the headroom that already accepted writes and gaps between blocks may use. */
 const OVERDRAFT_SHARE = 1 / 4;
 
 export const memoryFullText = capacityText(
@@ -36,8 +37,8 @@ export function valueTooLargeText(bytesMax: number): string {
 }
 
 /**
- * Maximum size of the nodes that the change of one member allocates: each of its two items may be
- * below shared nodes, which are copied.
+ * The most that changing one member can allocate in tree nodes. A member may have two items, and
+ * each may lie below shared nodes that have to be copied.
  */
 export const MEMBER_CHANGE_BYTES = 64 * 1024;
 
@@ -53,7 +54,7 @@ export function isLimited({ nums }: Header): boolean {
   return nums[Num.maxmemory]! > 0 || nums[Num.maxkeys]! > 0;
 }
 
-/** Returns the limits that each write needs. A small object is several times as fast to read. */
+/** Copies the limits that every write checks, as a small object is several times faster to read. */
 function limitsOfWrites() {
   const { slabPagesMax, reservedPages, removalPages, blockBytesMax, chargedBytesMax } =
     agreedLimits;
@@ -95,7 +96,10 @@ export class Capacity {
     return this.limits.slabPagesMax - this.limits.reservedPages - this.blocks.openPages;
   }
 
-  /** Returns true if there is a page for each of these blocks, and `lastRefusal` is null. */
+  /**
+   * Returns true if `count` blocks fit even if each needs a new page, and the key count and total
+   * charge are below their limits. `lastRefusal` is then null.
+   */
   hasRoomForBlocks(count: number): boolean {
     const { ints, nums } = this.header;
     const { keysMax, chargedBytesMax } = this.limits;
@@ -106,28 +110,28 @@ export class Capacity {
     );
   }
 
-  /** Number of expired members for whose removal the pages are certainly enough. */
+  /** How many expired members can be removed without any risk of running out of pages. */
   get removableMembers(): number {
     return Math.max(0, this.pagesToRemove) * (SLAB_PAGE_BYTES / MEMBER_CHANGE_BYTES);
   }
 
   /**
-   * Returns true if the blocks take more than `bytes`. Those of deleted values do not count, or one
-   * key after the other would be evicted until they are freed.
+   * Returns true if the blocks take more than `bytes`. Deleted values don't count. Otherwise, keys
+   * would keep being evicted until those values were freed.
    */
   private holdsMoreThan(bytes: number): boolean {
     const { liveBytes } = this.blocks;
     return liveBytes > bytes && liveBytes - this.lazyFree.bytes - this.flushedBytes > bytes;
   }
 
-  /** What the data may take; infinite unless the leader has logged it. */
+  /** The memory limit for the data, which is infinite until the leader has logged one. */
   get memoryBytesMax(): number {
     return this.header.nums[Num.memoryCapacity] || Number.POSITIVE_INFINITY;
   }
 
   /**
-   * The memory of the data, equal on all nodes. It leaves out gaps and deleted values, which the
-   * next entries free, and which evicting a key would only increase.
+   * The data's memory, which is the same on all nodes. It excludes gaps and deleted values, because
+   * the next entries free those, and evicting a key would only add to them.
    */
   get memoryBytes(): number {
     return this.unfreedMemoryBytes - this.lazyFree.bytes - this.flushedBytes;
@@ -149,7 +153,7 @@ export class Capacity {
     return Math.max(0, Math.floor(this.memoryBytesMax - this.memoryBytes));
   }
 
-  /** What is free if gaps and deleted values count as used. It may be negative. */
+  /** The free memory if gaps and deleted values count as used. It may be negative. */
   get untouchedMemoryBytes(): number {
     return this.memoryBytesMax - this.unfreedMemoryBytes - this.blocks.holeBytes;
   }
@@ -158,12 +162,12 @@ export class Capacity {
     return this.memoryBytes > this.memoryBytesMax;
   }
 
-  /** What the data may take beyond its capacity, until keys are evicted or writes are refused. */
+  /** How far the data may exceed its capacity until eviction or refusals catch up. */
   get overdraftBytes(): number {
     return this.header.nums[Num.memoryHeadroom]! * OVERDRAFT_SHARE;
   }
 
-  /** True if the data, with its gaps and deleted values, has used that up too. */
+  /** True if the data, including gaps and deleted values, has also used up the overdraft. */
   get isOverdrawn(): boolean {
     const bytes = this.unfreedMemoryBytes + this.blocks.holeBytes - this.flushedBytes;
     return bytes > this.memoryBytesMax + this.overdraftBytes;
@@ -188,7 +192,7 @@ export class Capacity {
     return keys > keysMax || this.holdsMoreThan(blockBytesMax) || this.isMemoryFull;
   }
 
-  /** True from three quarters of a capacity on. */
+  /** True if at least three quarters of any capacity are in use. */
   get isNear(): boolean {
     const keys = countedKeys(this.header);
     if (this.memoryBytes * 4 >= this.memoryBytesMax * 3) return true;
@@ -204,7 +208,10 @@ export class Capacity {
     return this.holdsMoreThan(this.limits.blockBytesMax) ? capacityText(blocksLimitText()) : null;
   }
 
-  /** The error for every write that adds data, once a number has used up its reserve, or null. */
+  /**
+   * The error for any write that adds data, once the key count or the total charge has used up its
+   * reserve. Null until then.
+   */
   get lastRefusal(): string | null {
     const { ints, nums } = this.header;
     if (ints[Int.size]! >= this.limits.keysMax + this.limits.reservedKeys) {
@@ -214,7 +221,10 @@ export class Capacity {
     return capacityText(`used_memory is at most ${agreedLimits.chargedBytesMax}, also with copies`);
   }
 
-  /** The error with which a leader protects members below `Level.nodeCapacities`, or null. */
+  /**
+   * The error with which the leader refuses writes before logging them, or null. It is needed below
+   * `Level.nodeCapacities`, where members don't check the capacities when they apply a write.
+   */
   get earlyRefusal(): string | null {
     return this.pagesToGrow > 0 ? this.lastRefusal : noFreePage;
   }

@@ -1,7 +1,8 @@
 /**
- * Creates, changes and removes entries. Record, bytes, index, wheel and charge are changed
- * together, so that they always agree. This class knows nothing of limits or the order of eviction,
- * except that it takes a removed key out of its queue.
+ * Creates, changes and removes entries, which here means keys with their values. It updates the
+ * record, the block, the index, the timing wheel and the charge together, so that they always
+ * agree. It knows nothing about limits or eviction order, except that it takes a removed key out of
+ * its queue.
  */
 
 import { FAR_DUE_MAX_MS } from '../../../agreed-limits.js';
@@ -212,8 +213,8 @@ export class Entries {
   }
 
   /**
-   * Returns true if `default-ttl` and `max-ttl` do not apply to the key. A copy expires when the
-   * key in its home does, whether it is kept here or not.
+   * Returns true if the key's protection exempts it from `default-ttl` and `max-ttl`. A key that is
+   * copied from another cluster is never exempt, because it must expire when the original does.
    */
   isExempt(slot: number): boolean {
     const kept = this.records.protection(slot);
@@ -222,7 +223,7 @@ export class Entries {
     return !this.shared.isCopy(this.buffer(slot), start, start + this.records.keyLength(slot));
   }
 
-  /** Call when a key may have become kept. It then loses an imposed deadline, unless expired. */
+  /** Call when a key may have become protected. Removes its imposed deadline, unless it passed. */
   exempt(slot: number): void {
     const { records, header } = this.state;
     if (!records.isDueImposed(slot) || !this.isExempt(slot)) return;
@@ -257,7 +258,7 @@ export class Entries {
     return more > 0;
   }
 
-  /** Sets when the first member of the slot's tree expires; 0 means that none does. */
+  /** Sets when the first member of the key's tree expires, or 0 if no member has a deadline. */
   setMemberDue(slot: number, dueMs: number): void {
     const { timers } = this.state;
     const timer = timers.of(slot);

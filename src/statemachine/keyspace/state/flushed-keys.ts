@@ -1,10 +1,10 @@
 /**
- * The keys that FLUSHDB ASYNC has removed, until the space reclaimer frees them.
+ * Tracks the keys that FLUSHDB ASYNC has removed, until the space reclaimer frees them.
  *
- * A flush visits no key. It gives the database a new hash seed, so lookups no longer match the old
- * records, and a record is flushed exactly if its hash doesn't fit the present seed. Flushed keys
- * stay in all structures and totals. This class counts their share, which limits and replies
- * subtract, so nothing may change such a key's charge, TTL or protection.
+ * The flush doesn't visit any key. It gives the database a new hash seed, so lookups no longer
+ * match the old records. A record is therefore flushed if and only if its hash doesn't match the
+ * current seed. Flushed keys stay in all structures and totals. This class counts their share,
+ * which limits and replies subtract, so nothing may change such a key's charge, TTL or protection.
  */
 import { type Header, Num } from '../memory/header.js';
 import type { BlockStore } from '../memory/slab.js';
@@ -42,7 +42,7 @@ export class FlushedKeys {
     return this.nums[positionOf(Measure.keys, internal)] !== 0;
   }
 
-  /** Returns true if the slot holds a flushed key. */
+  /** Returns true if the record holds a flushed key. */
   has(slot: number): boolean {
     if (this.isEmpty) return false;
     const { records, databases } = this.state;
@@ -51,7 +51,7 @@ export class FlushedKeys {
     return !this.hasSeed(slot, databases.seed(internal));
   }
 
-  /** Returns true if the slot's key was stored while its database had this seed. */
+  /** Returns true if the record's key was stored while its database had this seed. */
   hasSeed(slot: number, seed: number): boolean {
     const { records, blocks } = this.state;
     const address = records.get(slot, Field.address);
@@ -72,7 +72,7 @@ export class FlushedKeys {
 
   /** Flushes all keys of a database. */
   addAll(internal: number): void {
-    // A running search continues and wraps around, so repeated flushes can't starve any slot.
+    // A running search continues and wraps around, so repeated flushes can't starve any record.
     if (this.isEmpty) this.nums[Num.flushedAt] = 0;
     for (const measure of measures)
       this.count(measure, internal, this.remaining(measure, internal));

@@ -1,8 +1,9 @@
 /**
- * Reads for several keys what the index will read to find them, and to add those that do not exist.
- * Each step is done for all keys before the next one, so the processor waits for memory once per
- * step instead of once per step and key. The loops that read do nothing else, because a processor
- * looks ahead by only a few hundred instructions.
+ * Hides memory latency when several keys are looked up together (group prefetching). It loads into
+ * the CPU cache what the index will read to find the keys, or to add the missing ones. Each step
+ * runs for all keys before the next one starts, so their cache misses overlap, and the CPU waits
+ * once per step instead of once per step and key. The loops that read do nothing else, because a
+ * CPU only looks a few hundred instructions ahead.
  */
 import type { Args } from '../../../resp/args.js';
 import { type Header, Int } from '../memory/header.js';
@@ -33,7 +34,7 @@ const noBytes = new Uint8Array(0);
 
 export class KeyPrefetcher {
   private readonly ints: Int32Array;
-  /** The keys that are still sought: their hashes, and the next slots of their chains. */
+  /** The keys that haven't been found yet: their hashes, and the next records in their chains. */
   private readonly hashes = new Int32Array(AHEAD_MAX);
   private readonly slots = new Int32Array(AHEAD_MAX);
   private sought = 0;
@@ -42,7 +43,7 @@ export class KeyPrefetcher {
   private readonly firsts = new Int32Array(AHEAD_MAX);
   private readonly lasts = new Int32Array(AHEAD_MAX);
   private found = 0;
-  /** For each value that is a tree: its key among the found ones, its handle and its root. */
+  /** For each tree value: its key's index among those found, its handle's offset and its root. */
   private readonly owners = new Int32Array(AHEAD_MAX);
   private readonly handles = new Int32Array(AHEAD_MAX);
   private readonly roots = new Int32Array(AHEAD_MAX);
@@ -63,7 +64,7 @@ export class KeyPrefetcher {
   /** `seed` is the hash seed of the keys' database. */
   prefetch(keys: Args, seed: number): void {
     const count = Math.min(keys.count, AHEAD_MAX);
-    // A single key has no other one with which it could share a wait.
+    // A single key has no other cache misses to overlap with.
     if (count < 2) return;
     this.found = 0;
     this.trees = 0;

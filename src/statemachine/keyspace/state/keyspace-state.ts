@@ -1,8 +1,8 @@
 /**
- * All state of a keyspace: the header, the regions, and the structures that work on them. The
- * structures have no state of their own, so header and regions are the whole snapshot, and a new
- * state is an empty keyspace. Only `late`, the streamed replies that still read, is local to the
- * node.
+ * Holds all of a keyspace's state: the header, the regions, and the structures that operate on
+ * them. The structures have no state of their own, so the header and regions are the whole
+ * snapshot, and flushing just creates a new KeyspaceState. The exception is `late`, which tracks
+ * the streamed replies that are still reading, and is local to the node.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -66,13 +66,13 @@ export const Kind = {
 
 const KiB = 1024;
 /**
- * Size of the unit that is copied on its first change while a view is open. Keys that are written
- * together may be anywhere, so each may cost several copies, and memory that is new to the process
- * is the largest cost. With 64 KiB a thousand keys took 30 ms, and 16 KiB were no better where new
- * pages were slow.
+ * The size of the unit that is copied on its first change while a view is open. Keys that are
+ * written together may be scattered, so each may cause several copies, and faulting in the memory
+ * for those is the largest cost. With 64 KiB, writing a thousand keys takes 30 ms, and 16 KiB is no
+ * better on machines with slow page faults.
  */
 export const GRANULE_BYTES = 4 * KiB;
-/** The same for long values, which are written as a whole. */
+/** The granule size for large values, which are written as a whole. */
 const OWN_GRANULE_BYTES = 16 * KiB;
 export const META_PAGE_BYTES = 128 * KiB;
 export const TABLE_PAGE_BYTES = 256 * KiB;
@@ -100,7 +100,7 @@ export function newKeyspaceState(views: OpenViews): KeyspaceState {
 export class KeyspaceState {
   /** The level of the cluster (levels.ts), which is stored in the settings. */
   level = firstLevel;
-  /** No timer of members was postponed beyond this time. Snapshots do not contain it. */
+  /** The latest time to which a member timer has been postponed. Snapshots don't store it. */
   postponedToMs = 0;
   /** The regions by Kind. The header has no region, so its element is null. */
   readonly regions: readonly (PagedRegion | null)[];
@@ -122,14 +122,14 @@ export class KeyspaceState {
   readonly nodes: Nodes;
   readonly lazyFree: LazyFreeList;
   readonly capacity: Capacity;
-  /** The results of collection(). */
+  /** The objects that collection() has created, one per class. */
   private readonly collections: { type: CollectionClass<Collection>; opened: Collection }[] = [];
-  /** Opens trees whose members expire, while a command may use one of the others. */
+  /** Opens trees to expire their members. It is separate, as a command may be using the others. */
   readonly expiring: HashItems;
   readonly timers = new MemberTimers(this);
   readonly late = new StreamedReads(this);
   private undo: UndoLog | null = null;
-  /** Views up to this epoch are those of earlier states. */
+  /** The view epoch when this state was created. Views up to that epoch read earlier states. */
   readonly epoch: number;
 
   constructor(
@@ -187,7 +187,7 @@ export class KeyspaceState {
     this.expiring = new HashItems(this.nodes, header);
   }
 
-  /** Notes that timers of members may be late, and returns the time to which they are postponed. */
+  /** Notes that member timers may now fire late, and returns the time to postpone them to. */
   postponeTimers(): number {
     this.postponedToMs = Math.ceil(this.header.nums[Num.nowMs]!) + agreedLimits.expiryRetryMs;
     return this.postponedToMs;
@@ -210,7 +210,7 @@ export class KeyspaceState {
     return opened;
   }
 
-  /** Keeps what may be undone. It is created at the first savepoint. */
+  /** The undo log, which is created at the first savepoint. */
   get undoLog(): UndoLog {
     this.undo ??= new UndoLog(
       this.regions.flatMap((region) => region ?? []),
@@ -250,8 +250,8 @@ export class KeyspaceState {
   }
 
   /**
-   * Frees a tree that no key has any more, which counted `charge`. If it has several nodes, they
-   * are freed later.
+   * Frees a tree that no key refers to any more. `charge` is what it counted toward maxmemory. A
+   * tree with several nodes is freed lazily.
    */
   dropTree(root: number, charge: number): void {
     const { nodes, lazyFree } = this;
@@ -259,7 +259,7 @@ export class KeyspaceState {
     else lazyFree.add(root, this.level >= Level.pacedReclaiming ? charge : null);
   }
 
-  /** Returns where the value of the slot begins. */
+  /** Returns the buffer and offset at which the key's value begins. */
   valueAt(slot: number): { readonly bytes: Uint8Array; readonly start: number } {
     const { records, blocks } = this;
     const words = records.page(slot);
@@ -271,7 +271,7 @@ export class KeyspaceState {
   }
 
   /**
-   * Returns by how many ms the last correction of the wall clock still has to move the slot's
+   * Returns the shift in ms that the last wall clock correction has yet to apply to this record's
    * deadline.
    */
   owedShiftMs(slot: number): number {
@@ -291,7 +291,7 @@ export class KeyspaceState {
     return keys === 0 ? 0 : Math.floor(bytes / keys);
   }
 
-  /** Takes the key out of its queue and never evicts it, for this reason (Protection). */
+  /** Takes the key out of its queue, and protects it from eviction for `reason` (Protection). */
   protect(slot: number, reason: number): void {
     this.detach(slot);
     this.records.setProtection(slot, reason);
@@ -327,7 +327,7 @@ export class KeyspaceState {
     nums[Num.probationBytes] = nums[Num.probationBytes]! + this.chargeOf(slot);
   }
 
-  /** Takes the key out of its queue or heap, or from those that are never evicted. */
+  /** Takes the key out of its queue or heap, or clears its protected or persistent mark. */
   detach(slot: number): void {
     switch (this.records.queue(slot)) {
       case Queue.none:

@@ -1,8 +1,9 @@
 /**
- * Timers for values whose members expire before their key, such as fields of hashes
- * (trees/hash-items.ts). A value has one for the member that expires first. It is a record
- * without a key, which is in the timing wheel among those of keys. So the due time of a key has
- * nothing to do with those of its members. The number of the timer follows the handle of the tree.
+ * Timers for values whose members can expire before their key does, such as hash fields
+ * (trees/hash-items.ts). Each such value has one timer, for the member that expires first. A timer
+ * is a record without a key, which sits in the same timing wheel as the keys, so a key's own due
+ * time is independent of its members'. The timer's record number is stored right after the tree's
+ * handle.
  */
 
 import type { Header } from '../memory/header.js';
@@ -22,7 +23,7 @@ interface TimedState {
   readonly header: Header;
   readonly records: RecordTable;
   readonly wheel: TimingWheel;
-  /** Returns where the value of the slot begins. */
+  /** Returns the buffer and offset at which the key's value begins. */
   valueAt(slot: number): { readonly bytes: Uint8Array; readonly start: number };
 }
 
@@ -36,7 +37,7 @@ export class MemberTimers {
     return wordAt(bytes, start + HANDLE_BYTES);
   }
 
-  /** Returns true if the slot has a key with a timer. It reads only the record of that key. */
+  /** Returns true if the record holds a key with a timer, without reading the key's value. */
   has(slot: number): boolean {
     const { records } = this.state;
     if (!records.isHeld(slot) || !isTree(records.typeOf(slot))) return false;

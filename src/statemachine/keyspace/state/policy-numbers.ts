@@ -1,4 +1,4 @@
-/** The eviction policies by their names, and the numbers by which the state knows them. */
+/** The names of the eviction policies, and the numbers under which the header stores them. */
 
 /** The values of maxmemory-policy, as in Redis. The numbers are part of the snapshot format. */
 export const policyNumbers = {

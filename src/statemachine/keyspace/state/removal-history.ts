@@ -1,9 +1,11 @@
 /**
- * Remembers enough of the newest entries to tell whether a key was written or invalidated after one
- * of them. A write leaves its version in the key, so it costs nothing here. A removal leaves the
- * hash of the key, and a fence its prefix. Whatever is forgotten or ambiguous counts as a change.
+ * Tells whether a key has been written or invalidated since a recent log entry, so that a guarded
+ * fill with a stale value can be refused. A write leaves a new version in the key's record, so it
+ * needs nothing here. A removal leaves the key's hash, and a fence, which invalidates all keys
+ * under a prefix, leaves that prefix. The history is bounded, and anything forgotten or ambiguous
+ * counts as a change.
  *
- * While an entry is applied, things are only appended, so undoing a script cuts them off.
+ * Applying an entry only appends to the history, so undoing a script just truncates it.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Budget } from '../../bytes/budget.js';
@@ -26,7 +28,7 @@ const allKeys = new Uint8Array(0);
 const hashesPerStep = 64;
 
 export class RemovalHistory {
-  /** The newest entry that has ended. */
+  /** The index of the newest log entry that has been applied completely. */
   index = 0;
   /** For each entry: the newest version of a key at its end, and the number of removals so far. */
   readonly versions: IntRing;
@@ -34,7 +36,10 @@ export class RemovalHistory {
   /** The hashes of the keys that these entries have removed. */
   readonly removals: IntRing;
   readonly fences: Fence[] = [];
-  /** The hashes of the current entry. One more than `removals` holds stands for any number. */
+  /**
+   * The hashes of the keys that the current entry has removed. The list stops growing at one more
+   * than `removals` can hold, which marks an overflow.
+   */
   private readonly pending: number[] = [];
   private readonly savepoints: (readonly [pending: number, fences: number])[] = [];
 
@@ -44,7 +49,7 @@ export class RemovalHistory {
     this.removals = new IntRing(limits.historyRemovalsMax);
   }
 
-  /** False until an entry has ended at the level of guarded fills. */
+  /** False until an entry has been applied at a cluster level that supports guarded fills. */
   get hasBegun(): boolean {
     return this.versions.length > 0;
   }
@@ -64,7 +69,7 @@ export class RemovalHistory {
     this.fences.push({ index: this.index + 1, prefix: kept });
   }
 
-  /** `version` is the newest version of a key. */
+  /** Call after each entry. `version` is the newest version that any key has received. */
   endEntry(index: number, version: number): void {
     const { pending, fences, versions, removalCounts } = this;
     const before = this.hasBegun ? removalCounts.at(0) : 0;
@@ -77,7 +82,7 @@ export class RemovalHistory {
     removalCounts.push(count);
     this.index = index;
     const surplus = fences.length - this.limits.historyFencesMax;
-    // The oldest fence that stays covers those that are forgotten.
+    // The oldest remaining fence is widened to all keys, to cover the fences that are dropped.
     if (surplus > 0)
       fences.splice(0, surplus + 1, { index: fences[surplus]!.index, prefix: allKeys });
   }
@@ -90,8 +95,8 @@ export class RemovalHistory {
   }
 
   /**
-   * Returns the newest version at the end of the entry `index`, if the key was certainly neither
-   * removed nor fenced since then. Returns null otherwise.
+   * Returns the newest key version as of the end of entry `index`, provided that the key has
+   * definitely not been removed or fenced since. Otherwise, returns null.
    */
   versionIfValid(
     index: number,

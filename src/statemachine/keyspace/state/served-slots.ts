@@ -1,6 +1,7 @@
 /**
- * Which hash slots a shard serves. This is derived from its state (parts/shards/). Keys of other
- * shards are here while they arrive, and until they are deleted. No reader or listener sees them.
+ * Tracks which hash slots this shard serves, as derived from its state (parts/shards/). During a
+ * slot migration, a shard also holds foreign keys: those that are still arriving, and those that
+ * have left but aren't deleted yet. They are hidden from readers and listeners.
  */
 import { slotOf } from '../../bytes/hash-slot.js';
 
@@ -8,7 +9,7 @@ import { slotOf } from '../../bytes/hash-slot.js';
 export const SlotUse = { served: 0, paused: 1, foreign: 2 } as const;
 
 export interface SlotUses {
-  /** Has a SlotUse for each slot. */
+  /** One SlotUse per hash slot. */
   readonly uses: Uint8Array;
   readonly hasForeignKeys: boolean;
   /** True while slots are being moved from or to this shard. */
@@ -16,7 +17,8 @@ export interface SlotUses {
   /** Returns the error for a slot that is not served, which is usually MOVED. */
   refusalFor(slot: number): string;
   /**
-   * Returns what follows the index in a position: `@SHARD@EPOCH`, or nothing for the only shard.
+   * Returns the suffix of a log position for this hash slot, as in `INDEX@SHARD@EPOCH`. It is empty
+   * if there is only one shard.
    */
   positionSuffix(slot: number): string;
 }

@@ -1,6 +1,7 @@
 /**
- * The prefixes of keys that other clusters have too. Expiry and eviction treat these keys
- * differently. Whoever sets the prefixes also stores them.
+ * The key prefixes that this cluster shares with linked clusters. Expiry and eviction treat those
+ * keys differently. The prefixes aren't in the keyspace's snapshot, so the code that sets them must
+ * also store them.
  */
 import { startsWith } from '../../bytes/prefixes.js';
 

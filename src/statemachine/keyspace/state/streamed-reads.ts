@@ -1,9 +1,11 @@
 /**
- * Lets streamed replies read the keyspace after their command has finished (StreamedReply). They
- * see the state of that moment: Entries reports each change here before it makes it, and what a
- * reply still needs is copied. This is local to the node and no part of the replicated state. A
- * walk keeps a flushed state in memory. Single values are copied out of it, because otherwise one
- * slow client would hold the memory of all keys.
+ * Lets a streamed reply (StreamedReply) keep reading the keyspace after its command has finished,
+ * and still see the state as of that command. `Entries` reports each change here before making it,
+ * and whatever a reply still needs is copied first. This is local to the node, and isn't
+ * replicated.
+ *
+ * After a flush, a walk over the keys keeps the old state in memory. Single values are copied out
+ * instead, so that one slow client reading a value can't pin the memory of all keys.
  */
 
 import type { CopyWatcher } from '../../../resp/reply-sink.js';
@@ -47,7 +49,7 @@ export class StreamedReads {
 
   constructor(private readonly state: ReadState) {}
 
-  /** Returns the present value of the slot. Call release() on it. */
+  /** Holds the key's current value for a reader. Call release() on the result. */
   value(slot: number): HeldValue {
     let held = this.values.get(slot);
     if (held === undefined) {
@@ -65,8 +67,8 @@ export class StreamedReads {
   }
 
   /**
-   * Returns a reader of `count` present items of a tree, from the current one on, or back if
-   * `isReversed` is true. Call close() on it.
+   * Returns a reader for `count` items as they are now, starting at the tree's current item and
+   * going backward if `isReversed` is true. Call close() on the result.
    */
   tree(tree: ItemTree, count: number, isReversed: boolean): HeldTree {
     const onClose = (closed: HeldTree) => {
@@ -79,7 +81,7 @@ export class StreamedReads {
     return held;
   }
 
-  /** Calls `keeper` before any block of a tree changes. Returns a function that ends that. */
+  /** Calls `keeper` before any tree block changes. Returns a function that unsubscribes it. */
   watchTrees(keeper: NodeKeeper): () => void {
     this.keepers.add(keeper);
     this.state.nodes.keeper = this.treeKeeper;
@@ -105,13 +107,13 @@ export class StreamedReads {
     this.active = this.values.size > 0 || this.walks.size > 0;
   }
 
-  /** Returns true if the value of the slot is being read. */
+  /** Returns true if the key's value is being read. */
   holds(slot: number): boolean {
     return this.values.has(slot);
   }
 
   /**
-   * Call before the value of the slot changes. Returns true if the readers keep its buffer, which
+   * Call before the key's value changes. Returns true if the readers keep its buffer, which
    * must then not be written.
    */
   valueChanges(slot: number): boolean {
@@ -125,12 +127,12 @@ export class StreamedReads {
     this.copies.clear();
   }
 
-  /** Call when the slot gets a new key. */
+  /** Call when the record gets a new key. */
   keyComes(slot: number): void {
     for (const walk of this.walks) walk.skip(slot);
   }
 
-  /** Call before the key of the slot is removed or moved to another database. */
+  /** Call before the record's key is removed or moved to another database. */
   keyGoes(slot: number): void {
     for (const walk of this.walks) walk.visitNow(slot);
   }
@@ -143,7 +145,7 @@ export class HeldValue {
   readonly length: number;
   /** Number of replies that read it. */
   uses = 0;
-  /** The reply of the running transaction, if that has the value. */
+  /** Notified of a copy if the running transaction's reply includes this value. */
   watcher: CopyWatcher | null = null;
   private copy: Uint8Array | null = null;
   /** Null once the value has been copied. */
@@ -197,8 +199,8 @@ export class HeldValue {
 }
 
 /**
- * Visits each key of one moment once: in the order of slots, or earlier if the key is about to be
- * removed.
+ * Visits each key that existed when the walk began, exactly once. Keys come in record order, except
+ * that a key is visited early if it is about to be removed.
  */
 export class KeyWalk {
   private next = 0;
@@ -206,7 +208,7 @@ export class KeyWalk {
   private readonly nowMs: number;
   /** The database's hash seed when the walk began, or null if it had no flushed keys then. */
   private readonly seed: number | null;
-  /** Has a bit for each slot to skip: its key was visited early, or is newer than this walk. */
+  /** Has a bit for each record to skip: its key was visited early, or is newer than this walk. */
   private done: Uint8Array | null = null;
 
   constructor(
@@ -214,8 +216,8 @@ export class KeyWalk {
     private readonly internal: number,
     private readonly visit: VisitKey,
     /**
-     * False if changes are not reported, because too many other walks are open. Then this one must
-     * end before the next change.
+     * False if too many other walks are open for this one to be notified of changes. It must then
+     * finish before the next change.
      */
     readonly isNotified: boolean,
     readonly close: () => void,
@@ -225,7 +227,7 @@ export class KeyWalk {
     this.seed = state.flushed.hasAnyIn(internal) ? state.databases.seed(internal) : null;
   }
 
-  /** Visits the next slots. Returns true when all are done. */
+  /** Visits the next records. Returns true when all are done. */
   step(slots: number): boolean {
     const last = Math.min(this.next + slots, this.end);
     while (this.next < last) {
