@@ -1,8 +1,12 @@
 /**
- * Compiles Lua 5.1 to JavaScript. The result only contains generated names, numbers, quoted strings
- * and calls of the operations in machine.ts. No text of the script becomes a name, so a script can
- * only access Lua values. Each loop and each function counts steps. The README of this folder
- * explains the frames in which the values are.
+ * Compiles Lua 5.1 to JavaScript, with a recursive descent parser that emits code directly. The
+ * output only contains generated names, numbers, quoted strings and calls to the operations in
+ * machine.ts. No text from the script becomes an identifier, so a script can only access Lua
+ * values. Every loop iteration and function call counts steps. The generated code uses these names:
+ *
+ *   V  the Machine          F  the call's frame (README.md)   U  the captured variables
+ *   E  the globals table    A  the values of `...`            R  the call's stack space
+ *   K  a temporary for a result or a condition
  */
 import { Lexer, SyntaxFault, type Token } from './lexer.js';
 import { FunctionScope, type Local, type Variable } from './scope.js';
@@ -11,9 +15,9 @@ import { stackUseOf } from './stack-use.js';
 /** Generated JavaScript for an expression, with what is known about its value. */
 interface Code {
   js: string;
-  /** The same without storing the value in the frame, for a use after which nothing else runs. */
+  /** The code without the store into the frame, for when nothing runs before the value is used. */
   readonly bare: string;
-  /** The name in error texts, such as "local 'x'". */
+  /** How error messages refer to the expression, such as "local 'x'". */
   readonly name: string;
   /** True for a call or `...`, which may have no value or several. */
   isMany: boolean;
@@ -45,7 +49,7 @@ type Target =
       readonly name: string;
     };
 
-/** A position at which an error may occur, for its text. */
+/** A place in the source where an error can occur, with the details for the error message. */
 export interface Site {
   readonly line: number;
   /** The names of the operands. It is empty if they have none. */
@@ -57,24 +61,24 @@ export interface Site {
 /** Maximum depth of nested statements and expressions. */
 const levelsMax = 200;
 const depthMax = 150;
-/** Maximum stack space for parsing a function, and the part that is always free in V8. */
+/** The most stack that V8 may need to parse a function, and how much it always has free. */
 const parserBytesMax = 470_000;
 const freeParserBytesMax = 100_000;
 /** Stack space of the parser for each enclosing statement. */
 const blockBytes = 800;
-/** The steps and the stack space of an operation include a list of up to this many values. */
+/** Lists of up to this many values are covered by an operation's fixed cost in steps and stack. */
 export const shortListMax = 32;
 /**
- * Steps count neither assignments and constants nor the conditions of loops. So this many tokens of
- * code count as work where they run.
+ * Assignments, constants and loop conditions don't count as steps. So any stretch of at least this
+ * many tokens is charged to the work budget when it runs.
  */
 const chargedTokensMin = 256;
 const tokensPerStep = 16;
 /** Number of registers that the next call of a function overwrites in any case. */
 const callRegisters = 3;
-/** Maximum number of slots that are emptied one by one. */
+/** Up to this many frame slots are cleared by assignments. Larger ranges use fill(). */
 const clearedInPlaceMax = 12;
-/** The globals whose fields never change, and so need not be held. */
+/** The globals whose fields never change, so their values needn't be stored in the frame. */
 const libraries: ReadonlySet<string> = new Set(
   'redis server string table math bit cjson cmsgpack struct'
     .split(' ')
@@ -134,7 +138,7 @@ export interface Compiled {
 }
 
 export interface CompilerOptions {
-  /** The number of the first position for error texts. */
+  /** The number that the chunk's first Site gets. */
   readonly firstSite: number;
   /** True if coroutine.yield() can pause the functions of this chunk. */
   readonly canPause: boolean;
@@ -142,15 +146,15 @@ export interface CompilerOptions {
   readonly hasArg: boolean;
   /** True if wide and deep statements are bounded and counted (see Machine). */
   readonly isBounded: boolean;
-  /** True if functions report what LibraryMemory must know. */
+  /** True for a function library, whose code must report changes to LibraryMemory. */
   readonly isLibrary: boolean;
-  /** Stack space for the parser of V8. A script that compiles a chunk has used some already. */
+  /** The stack space left for V8's parser. It is smaller if a running script compiles the chunk. */
   readonly parserBytesLeft: number;
 }
 
 /** @throws SyntaxFault */
 export function compileChunk(source: string, options: CompilerOptions): Compiled {
-  // Whether a variable needs a cell shows only after its first uses.
+  // Whether a variable needs a Cell is only known after its uses, so that takes a second pass.
   const compiler = new Compiler(source, options, []);
   const compiled = compiler.compile();
   const cells = compiler.locals.map(({ isCaptured, isAssigned }) => isCaptured && isAssigned);
@@ -166,7 +170,7 @@ class Compiler {
   private readonly sites: Site[] = [];
   private readonly operands = new Map<string, readonly string[]>();
   readonly locals: Local[] = [];
-  /** For each function, one that creates it from the variables that it captures. */
+  /** The code of each function's maker, which creates the closure from its captured variables. */
   private readonly makers: string[] = [];
   private level = 0;
   /** Number of tokens that have not been charged. */
@@ -263,7 +267,7 @@ class Compiler {
     return local;
   }
 
-  /** Makes the value of new code stay in the frame until the end of the statement. */
+  /** Stores the expression's value in the frame, so that it is counted until the statement ends. */
   private held(code: Code): Code {
     code.js = `${this.scope.takeSlot()}=${code.bare}`;
     return code;
@@ -282,7 +286,10 @@ class Compiler {
     return registers;
   }
 
-  /** Frees the slots from `from` on. Returns code that drops all that `js` has left behind. */
+  /**
+   * Frees the frame slots from `from` on. Returns code that overwrites them and the registers that
+   * `js` used, so that V8 doesn't keep their values alive.
+   */
   private clearing(js: string, from: number): string {
     const { top } = this.scope;
     this.scope.top = from;
@@ -313,14 +320,14 @@ class Compiler {
     return this.options.isBounded && this.scope.parserBytes > freeParserBytesMax;
   }
 
-  /** Returns code for a function that creates the current one from what it captures. */
+  /** Emits the current function's maker, and returns an expression that refers to it. */
   private maker(js: string): string {
     const name = `M${this.makers.length}`;
     this.makers.push(`function ${name}(U){return ${js}}`);
     return this.isDeep ? `deep(${name},${this.scope.parserBytes - freeParserBytesMax})` : name;
   }
 
-  /** `first` has the values of the first slots of the frame. */
+  /** Wraps a body in a function with its prologue. `first` initializes the first frame slots. */
   private functionAround(parameters: readonly string[], first: readonly string[], body: string) {
     const { scope, options } = this;
     // A function that calls no other one cannot be paused.
@@ -401,7 +408,7 @@ class Compiler {
     return js;
   }
 
-  /** Returns code that counts the tokens after the first `before` as work, if they are many. */
+  /** Returns code that charges the tokens read since `before` as work, if there are enough. */
   private charging(before: number, separator: string): string {
     const tokens = this.tokens - before;
     if (tokens < chargedTokensMin || !this.options.isBounded) return '';
@@ -446,7 +453,7 @@ class Compiler {
     return this.cleared(this.expressionStatement(), top);
   }
 
-  /** The slots from `from` on are free after the condition. */
+  /** Compiles a condition, and then frees the frame slots from `from` on. */
   private condition(from = this.scope.top): string {
     const before = this.tokens;
     const test = testOf(this.expression());
@@ -454,7 +461,7 @@ class Compiler {
     return this.charging(before, ',') + (clearing === '' ? test : `K=${test},${clearing},K`);
   }
 
-  /** The branches follow each other, because V8 parses a chain of `else if` recursively. */
+  /** Emits consecutive `if`s in a labeled block, because V8 parses `else if` chains recursively. */
   private ifStatement(line: number): string {
     const label = `B${this.level}`;
     const branches: string[] = [];
@@ -592,7 +599,7 @@ class Compiler {
     return this.cleared(js, top);
   }
 
-  /** Evaluates all values and passes their places to `use`. */
+  /** Evaluates all values, and passes `use` the code that reads each of the first `wanted`. */
   private spread(
     wanted: number,
     values: readonly Code[],
@@ -626,7 +633,7 @@ class Compiler {
     const code = this.suffixed();
     // Only a call may have several values here.
     if (code.isMany) {
-      // A call gets its position after those of its arguments.
+      // A call's Site is added after its arguments' sites, so it is the last one.
       this.sites.at(-1)!.isStatement = true;
       return `${code.bare};`;
     }
@@ -867,7 +874,7 @@ class Compiler {
     const given = this.callArguments();
     const held = this.scope.takeTemporary();
     const object = `${held}=${single(code)}`;
-    // A call that can pause is a sequence. With the object as its first part, chains nest less.
+    // A call that can pause is a comma expression. Putting the object first reduces nesting.
     const [before, table] = this.options.canPause ? [`${object},`, held] : ['', object];
     const found = `index(${table},${JSON.stringify(method)},`;
     const js = `${found}${this.site(line, [code.name])})`;
@@ -956,7 +963,7 @@ class Compiler {
     const behind = items.slice(list.length);
     const isPlain = list.length === 0 || behind.every(({ isNamed }) => isNamed);
     if (isPlain) {
-      // Only the last element gives all its values. Lower levels replay without this rule.
+      // Only the last element expands to several values. Older cluster levels lack this rule.
       if (list.length > 0 && behind.length > 0 && this.options.isBounded) {
         list.push(plain(single(list.pop()!)));
       }
@@ -985,7 +992,7 @@ function firstOf(js: string): string {
   return js === 'A' ? 'A[0]' : `first(${js})`;
 }
 
-/** Does the same for a value that is stored in a variable at once. */
+/** Like single(), but skips the frame, for a value that goes straight into a variable. */
 function lastUse({ bare, isMany }: Code): string {
   return isMany ? firstOf(bare) : bare;
 }

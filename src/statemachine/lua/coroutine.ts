@@ -1,6 +1,6 @@
 /**
- * A function that can pause and return values, and that continues when it is called with new
- * values.
+ * A Lua coroutine. The compiler turns functions that may yield into JavaScript generators, and this
+ * class drives the outermost one, and keeps the paused frames reachable for memory counts.
  */
 import { sizes } from './sizes.js';
 import type { Frame, Held, Holder, LuaFunction, Paused, Results, Value } from './value.js';
@@ -14,9 +14,9 @@ export class Coroutine implements Holder {
   status: Status = 'suspended';
   /** Stack space of the functions that are paused. */
   heldBytes = 0;
-  /** The last count of memory that has found it (reachable.ts). */
+  /** The number of the last memory count that visited this coroutine (reachable.ts). */
   mark = 0;
-  /** The frame below those of its functions: that of the caller, itself and its arguments. */
+  /** The frame below the coroutine's own: the resumer's frame, this object and its arguments. */
   private readonly base: Frame = [undefined, this, undefined];
   /** The frame of the function that is paused. */
   private top: Frame | undefined;
@@ -36,7 +36,7 @@ export class Coroutine implements Holder {
     return sizes.routine + this.heldBytes;
   }
 
-  /** Runs until the function yields or ends. `status` tells which of both happened. */
+  /** Runs until the function yields or returns. Afterward, `status` tells which happened. */
   resume(given: readonly Value[], stack: { frame: Frame }): Results {
     const { main, base } = this;
     const { frame } = stack;
@@ -66,7 +66,7 @@ export class Coroutine implements Holder {
   }
 }
 
-/** Returns true if the function may pause, so that its results are not known yet. */
+/** Returns true if a call returned a generator, which must be run to get its results. */
 export function isPaused(given: Results | Paused): given is Paused {
   return typeof given === 'object' && (given as Partial<Paused>).next !== undefined;
 }

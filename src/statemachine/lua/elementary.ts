@@ -1,7 +1,7 @@
 /**
- * Logarithms, powers and trigonometric functions. They are computed with far more digits than a
- * double has, and then rounded. The last digit of the functions in JavaScript differs between
- * versions, but all nodes must get the same result.
+ * Deterministic logarithms, powers and trigonometric functions. The last digit of JavaScript's Math
+ * functions differs between versions, but all nodes must get the same result. So these are computed
+ * in BigInt fixed-point arithmetic, with far more digits than a double has, and then rounded.
  */
 import { fractionOf, scaledBy } from './numbers.js';
 
@@ -29,7 +29,7 @@ function rounded(value: bigint, power: number): number {
   return scaledBy(Number((kept << 1n) | rest), power + spare - 1);
 }
 
-/** Returns x - x^3/3 + x^5/5 ..., or the sum of all terms if `sign` is 1. */
+/** Returns atan(x) = x - x^3/3 + x^5/5 ..., or atanh(x), which adds all terms, if `sign` is 1. */
 function oddSeries(x: bigint, bits: bigint, sign: 1n | -1n): bigint {
   const square = (x * x) >> bits;
   let power = x;
@@ -253,7 +253,7 @@ export function atan(value: number): number {
   return atan2(value, 1);
 }
 
-/** Returns the third side of a right triangle with hypotenuse 1, with sufficient precision. */
+/** Returns sqrt(1 - value^2) as a fixed-point number. */
 function otherSide(value: number): bigint {
   const side = fixed(value, usual);
   return root(one * one - side * side);

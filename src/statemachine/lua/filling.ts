@@ -1,4 +1,7 @@
-/** Builds the table of a table constructor whose result depends on the order of the elements. */
+/**
+ * Evaluates a table constructor whose result depends on the order of its elements, such as `{'a',
+ * [1] = 'b'}`. It stores them in the same order as Lua does.
+ */
 
 import type { Budget } from '../bytes/budget.js';
 import { sizes } from './sizes.js';
@@ -13,7 +16,7 @@ interface Storing {
   putRaw(table: Table, key: Value, value: Value, site: number): void;
 }
 
-/** Lua writes the elements without keys in groups of this size, after the keys between them. */
+/** Lua stores positional elements in batches of this size, after the keyed ones among them. */
 const listedAtOnce = 50;
 
 export class Filling implements Holder {

@@ -7,7 +7,7 @@ export interface Token {
   readonly kind: TokenKind;
   /** The name, keyword or symbol, or the content of a string. */
   readonly text: string;
-  /** The same for a keyword or a symbol, and otherwise empty. */
+  /** The text if the token is a keyword or symbol, and otherwise empty. */
   readonly mark: string;
   readonly value: number;
   readonly line: number;
@@ -41,7 +41,7 @@ const keywords = constantsOf(
 const longSymbols = constantsOf(['...', '..', '==', '~=', '<=', '>=']);
 const blanks = /[ \t\v\f\r]+/y;
 const nameParts = /[A-Za-z0-9_]*/y;
-/** A zero byte counts as one of the chars that Lua searches, because it uses strchr() of C. */
+/** A zero byte matches like an exponent or sign, because Lua tests for those with strchr(). */
 const numberParts = /(?:\d|\.(?=\d))[\d.]*(?:[eE\0][+\-\0]?)?\w*/y;
 const longStart = /\[(=*)\[/y;
 const escapes: Readonly<Record<string, string>> = {
@@ -54,7 +54,7 @@ const escapes: Readonly<Record<string, string>> = {
   v: '\v',
 };
 
-/** A zero byte cannot be displayed. */
+/** Returns a symbol as error messages show it. A zero byte isn't shown at all. */
 function shown(symbol: string): string {
   if (symbol === '\0') return '';
   return symbol < ' ' || symbol === '\x7f' ? `char(${symbol.charCodeAt(0)})` : symbol;
@@ -84,7 +84,7 @@ export class Lexer {
   private line = 1;
 
   constructor(private readonly source: string) {
-    // Skip a first line for a shell or for Redis.
+    // Skip a shebang line, such as `#!lua`.
     if (source.startsWith('#')) this.at = this.endOfLine();
   }
 

@@ -1,7 +1,7 @@
 /**
- * The tables and variables that a library of functions created while it was loaded. Its functions
- * may change them. These changes are undone after each call, so no call depends on earlier ones,
- * which a node that started from a snapshot has not executed.
+ * Tracks the tables and variables that a function library (FUNCTION LOAD) created while loading.
+ * Its functions may change them, but those changes are undone after each call. Otherwise, a call
+ * could depend on earlier ones, which a node that started from a snapshot has never run.
  */
 import type { Table } from './table.js';
 import type { Cell } from './value.js';
@@ -20,7 +20,9 @@ export class LibraryMemory {
     if (!this.isLoaded) this.tables.add(table);
   }
 
-  /** Called when a script creates a function of a library that has a state of its own. */
+  /**
+   * Called when a script creates a stateful iterator, like string.gmatch's, which can't be reset.
+   */
   createdIterator(): void {
     if (!this.isLoaded) this.isIntact = false;
   }
@@ -29,15 +31,15 @@ export class LibraryMemory {
     return this.tables.has(table);
   }
 
-  /** From now on changes are recorded. */
+  /** Ends the loading phase. From now on, changes are recorded. */
   loaded(): void {
     this.isLoaded = true;
     for (const table of this.tables) table.isFixed = true;
   }
 
   /**
-   * Called before a change of a table that is marked as fixed. Returns false if it does not belong
-   * to the library.
+   * Called before a fixed table changes. Saves a copy for restore(), and makes the table writable.
+   * Returns false if it doesn't belong to the library.
    */
   releases(table: Table): boolean {
     if (!this.owns(table)) return false;
@@ -51,7 +53,7 @@ export class LibraryMemory {
     return true;
   }
 
-  /** Called before a function assigns to a variable of another one that contains it. */
+  /** Called before a function assigns to an upvalue. Saves its old value for restore(). */
   assigning(cell: Cell): void {
     if (!this.isLoaded || !cell.isFixed) return;
     const { value } = cell;

@@ -1,7 +1,7 @@
 /**
- * The runtime of compiled scripts, with the operations of Lua and the limits for scripts. Limits
- * are counted in steps and bytes that depend on the script alone, so every node ends a script at
- * the same position.
+ * The runtime for compiled scripts, which implements Lua's operations and enforces the limits.
+ * Those are counted in steps and bytes that only depend on the script, so every node stops a script
+ * at the same point.
  */
 
 import { Budget, comparedBytesPerStep, copiedBytesPerStep } from '../bytes/budget.js';
@@ -48,7 +48,7 @@ interface Place extends Omit<Site, 'isStatement'> {
 
 /** V8 has a stack of 984 KB, and less in some environments. */
 export const stackBytes = 400_000;
-/** Stack space between an operation and its metamethod. */
+/** Stack space for the runtime's own calls between an operation and its metamethod. */
 const metamethodBytes = 1000;
 /** Maximum length of one string. */
 const stringBytesMax = 512 * 1024 * 1024 - 1024;
@@ -56,20 +56,20 @@ const bytesPerStep = 64;
 /** Steps of a concatenation, relative to the time of other operations. */
 const concatenationSteps = 20;
 export const elementarySteps = 500;
-/** Steps for creating a table. It considers that tables in use cost more than short-lived ones. */
+/** Steps for creating a table, allowing for long-lived tables costing more than temporary ones. */
 const tableSteps = 3;
 /** Steps for creating a function that can pause, which needs two functions in JavaScript. */
 const pausableSteps = 10;
 /** Maximum length of a chain of __index or __newindex tables. */
 const metaMax = 100;
-/** The step of an operation includes a comparison of strings up to this length. */
+/** Comparing strings up to this length is included in the operation's single step. */
 const shortComparisonMax = 1024;
 /** Maximum number of values in a list of results. */
 const valuesMax = 1_000_000;
 const copiedValuesPerStep = 2;
-/** Stack space for each argument that is passed to one more function of JavaScript. */
+/** Stack space per argument, each time that arguments are passed on to a JavaScript function. */
 const passedBytes = 8;
-/** Maximum numbers of elements and of other keys in a table, below those of an array and a Map. */
+/** A table's maximum number of elements and other keys, below V8's limits for arrays and Maps. */
 const elementsMax = 2 ** 26;
 const fieldsMax = 2 ** 24 - 1;
 
@@ -79,7 +79,7 @@ export class Machine {
   steps = 0;
   /** Stack space that is left. */
   stackLeft = stackBytes;
-  /** The position of the current call in the script. */
+  /** The number of the current call's Site (compiler.ts), or -1 if there is none. */
   site = -1;
   /** The table with the methods of strings. */
   strings: Table | null = null;
@@ -95,17 +95,20 @@ export class Machine {
   bytesLeft = 0;
   /** The frame of the running function. Whatever catches an error must restore it. */
   frame: Frame = [];
-  /** The memory that stays until the end of the script, whatever it can reach. */
+  /** Memory that counts until the script ends, whether or not it is still reachable. */
   private keptBytes = 0;
   /** Number of times that the memory was counted. */
   private counts = 0;
-  /** True after a count in this script, which has left no spare memory for the values of places. */
+  /**
+   * True once this script's memory has been counted. A count only includes the values that are
+   * there, so from then on, overwriting a table entry with a non-immediate value is charged too.
+   */
   private isCounted = false;
   private stepsMax = 0;
-  /** Number of steps that were available so far. */
+  /** Total number of steps that the script has been granted so far. */
   private stepsGiven = 0;
   private readonly places: Place[] = [];
-  /** Site.isStatement of each place. Calls ask for it, and places are scattered in memory. */
+  /** Site.isStatement for each place. Calls read it, and `places` is scattered in memory. */
   private readonly areStatements: boolean[] = [];
   private readonly operations: Operations = operationsOf(this);
 
@@ -139,12 +142,12 @@ export class Machine {
     this.keptBytes += bytes;
   }
 
-  /** Makes a value reachable until `frame` is restored, as it is when a library function ends. */
+  /** Counts a value as reachable until `frame` is restored, as when a library function returns. */
   hold(held: Held): void {
     this.frame = [this.frame, held];
   }
 
-  /** Does the same for all that is allocated from now on, such as the parts of a result. */
+  /** Like hold(), for everything that is allocated from now on, such as the parts of a result. */
   holdAllocations(): Allocations {
     const allocations = new Allocations(this.budget);
     this.hold(allocations);
@@ -190,18 +193,18 @@ export class Machine {
     return this.listed(values);
   }
 
-  /** Returns results that become arguments, if they fit on the stack. */
+  /** Returns a call's results for use as arguments, after checking that they fit on the stack. */
   spread(results: Results, site: number): readonly Value[] {
     this.site = site;
     const values = all(results);
     if (values.length <= shortListMax || !this.isBounded) return values;
     this.budget.work(values.length / copiedValuesPerStep);
-    // A function counts its arguments only when they are on the stack already.
+    // The callee's own check would be too late, because its arguments are on the stack by then.
     if (2 * passedBytes * values.length > this.stackLeft) this.end();
     return values;
   }
 
-  /** Does the same as takeRoom(), for a function that passes its arguments to another one. */
+  /** Reserves stack space like takeRoom(), for a function that forwards its arguments. */
   passingOn({ length }: readonly Value[]): void {
     if (length > shortListMax && this.isBounded) this.takeRoom(passedBytes * length);
   }
@@ -212,8 +215,8 @@ export class Machine {
   }
 
   /**
-   * Counts steps that have a limit of their own, and allows the script `more` steps, but never more
-   * than at its start.
+   * Records the steps of a Redis command, which have a separate limit (scripts/call-costs.ts). It
+   * also grants the script `more` steps, but never leaves it with more than it started with.
    */
   tookBeside(steps: number, more: number): void {
     const given = Math.min(more, this.stepsMax - this.steps);
@@ -226,7 +229,7 @@ export class Machine {
     return this.places.length;
   }
 
-  /** Forgets the newest positions, whose scripts do not exist any more. */
+  /** Drops all but the first `count` positions, because the later ones' chunks no longer exist. */
   keepPlaces(count: number): void {
     if (this.places.length === count) return;
     this.places.length = count;
@@ -234,7 +237,7 @@ export class Machine {
   }
 
   /**
-   * `isLibrary` is true if the functions of the chunk are called several times (LibraryMemory).
+   * Compiles a chunk. `isLibrary` is true for a function library (see LibraryMemory).
    * @throws SyntaxFault
    */
   compile(
@@ -293,7 +296,7 @@ export class Machine {
     if (this.steps < 0) this.end();
   }
 
-  /** Call before creating a string of this length. `size` is the memory that it counts. */
+  /** Call before creating a string of `bytes` characters. `size` is the memory to charge for it. */
   making(bytes: number, size = sizeOfString(bytes)): void {
     this.worked(bytes);
     this.bytesLeft -= bytes;
@@ -319,7 +322,7 @@ export class Machine {
     return numberOf(value);
   }
 
-  /** Does the same as Table.nextPlace(), and counts the work for the removed keys on the way. */
+  /** Like Table.nextPlace(), but charges for the removed keys that it skips. */
   nextPlace(table: Table, from: number): number {
     const place = table.nextPlace(from);
     if (place === from) return place;
@@ -392,8 +395,8 @@ export class Machine {
   }
 
   /**
-   * Returns the results for callers that cannot wait: libraries, metamethods, and chunks that do
-   * not use coroutines.
+   * Runs a call to completion for a caller that can't pause: a library function, a metamethod, or a
+   * chunk that doesn't use coroutines. Yielding is an error there.
    */
   unpaused(given: Paused | Results): Results {
     if (!isPaused(given)) return given;
@@ -547,10 +550,10 @@ export class Machine {
     return isTrue(first(this.answer(method, a, b)));
   }
 
-  /** Concatenates from the end on, as Lua does. The order only matters for metamethods. */
+  /** Concatenates from right to left, as Lua does. The order only matters for metamethods. */
   concatenate(values: readonly Value[], site: number): Value {
     let text = values.at(-1);
-    // The parts of a chain are linked, and only its result is ever copied.
+    // V8 links the parts instead of copying them, so only the final length is charged.
     let counted = 0;
     for (let at = values.length - 2; at >= 0; at--) {
       const before = values[at];
@@ -562,7 +565,7 @@ export class Machine {
         const size = sizeOfString(length);
         const { counts } = this;
         this.making(length, size - counted);
-        // No frame has the end of the chain, so a count of the memory has missed it.
+        // The partial result isn't in any frame, so a memory count has just missed it.
         if (this.counts !== counts) this.budget.allocate(counted);
         if (size > 0) counted = length;
         text = left + right;
@@ -595,7 +598,7 @@ export class Machine {
   }
 }
 
-/** All that has been allocated since this object was created. */
+/** Stands in for everything allocated since its creation, so that memory counts include it. */
 class Allocations implements Holder {
   private readonly bytesBefore: number;
 
@@ -608,7 +611,7 @@ class Allocations implements Holder {
   }
 }
 
-/** Returns the values for the next iteration, or null at the end. */
+/** A generic for loop's iterator. next() returns the next values, or null at the end. */
 interface Walk extends Holder {
   next(): readonly Value[] | null;
 }
@@ -662,7 +665,7 @@ export function isTrue(value: Value): boolean {
   return value !== undefined && value !== false;
 }
 
-/** Returns a number, also for a string that contains one, otherwise null. */
+/** Converts a number or a numeric string to a number. Returns null for anything else. */
 export function numberOf(value: Value): number | null {
   if (typeof value === 'number') return value;
   return typeof value === 'string' ? numberOfText(value) : null;
@@ -678,7 +681,7 @@ function modulo(a: number, b: number): number {
   return a - Math.floor(a / b) * b;
 }
 
-/** Creates a function from what it captures, which is null for the function of a chunk. */
+/** Creates a closure from its captured variables, which are null for a chunk's main function. */
 type Maker = (captured: readonly Held[] | null) => LuaFunction;
 
 /** Checks the stack space wherever V8 may have to parse a deeply nested function. */
@@ -739,7 +742,7 @@ function callsOf(V: Machine): Operations {
   };
 }
 
-/** Each operation is written out, because V8 optimizes all closures of one function together. */
+/** The operations don't share a factory, as V8 optimizes all closures of a function together. */
 function arithmeticOf(V: Machine): Operations {
   const power = (a: number, b: number) => {
     if (!isQuickPower(a, b)) V.took(elementarySteps);

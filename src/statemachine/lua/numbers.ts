@@ -1,11 +1,9 @@
-/** Formats and parses numbers as C does, equally on every machine. */
+/** Formats and parses numbers like C's printf() and strtod(), identically on every machine. */
 import { textOfInteger } from '../bytes/numbers.js';
 
 const view = new DataView(new ArrayBuffer(8));
 
-/**
- * The digits of a positive number. They are rounded exactly, and ties to the even digit, as in C.
- */
+/** The digits of a positive number, rounded exactly, with ties to even as in C. */
 interface Decimal {
   readonly digits: string;
   /** Position of the decimal point; 1 is after the first digit. */

@@ -1,4 +1,7 @@
-/** The patterns of Lua, with classes, sets, captures, %b and %f. Strings have one char per byte. */
+/**
+ * A backtracking matcher for Lua patterns, with classes, sets, captures, %b and %f. It counts steps
+ * as it goes, so a slow pattern hits the script's limit. Strings have one char per byte.
+ */
 import type { Machine } from './machine.js';
 import type { Value } from './value.js';
 

@@ -1,4 +1,7 @@
-/** Counts the memory that a script can still reach. The README of this folder explains how. */
+/**
+ * Measures the memory that a script can still reach, by tracing from its frames like a garbage
+ * collector's mark phase. README.md explains when that happens.
+ */
 import { copiedBytesPerStep } from '../bytes/budget.js';
 import { Coroutine } from './coroutine.js';
 import type { LibraryMemory } from './library-memory.js';
@@ -9,27 +12,27 @@ import { Cell, type Held, type Holder, type LuaFunction, type Value } from './va
 const objectSteps = 4;
 const lookupSteps = 2;
 const stringSteps = 12;
-/** V8 hashes only the length of longer strings, and so compares all that have the same one. */
+/** V8 hashes longer strings by length alone, so all strings of one length collide in a Map. */
 const hashedLengthMax = 16_383;
 const collisionBytesPerStep = 1024;
 /**
- * A string counts once if it is remembered, and otherwise in each place. Beyond the first number,
- * only long ones are worth that memory. The second is half of what a Map holds.
+ * A string is counted once if it is remembered, and otherwise once per reference. After `short`
+ * strings, only long ones are worth remembering. `long` is half of a Map's capacity.
  */
 const rememberedMax = { short: 2 ** 16, long: 2 ** 23 };
 const longStringMin = 256;
 
 /**
- * Makes a string take just the memory of its characters, for all that refer to it. In V8 it may be
- * a view of a far longer one, a chain of parts, or one of many copies. Once it has been used as the
- * name of a property, it points to the one flat string with its contents.
+ * Makes V8 store a string as a single flat copy. Otherwise, it might be a slice of a far longer
+ * string, a chain of concatenated parts, or one of many duplicates. Using it as a property name
+ * makes it point to the one interned string with those contents.
  */
 export function intern(text: string): string {
   Object.prototype.propertyIsEnumerable.call(sizes, text);
   return text;
 }
 
-/** Returns true if the value takes no memory beside its place. */
+/** Returns true if V8 stores the value inline, without a heap allocation. */
 export function isImmediate(value: Value): boolean {
   if (typeof value === 'number') return value === (value | 0);
   return value === undefined || typeof value === 'boolean';
@@ -43,7 +46,7 @@ export class Reachable {
   /** Number of different strings of each length above `hashedLengthMax`. */
   private readonly collisions = new Map<number, number>();
 
-  /** `mark` must differ from those of earlier counts. The count ends early above a limit. */
+  /** `mark` must be unique to this count. The count stops early once it exceeds either limit. */
   constructor(
     private readonly mark: number,
     private readonly library: LibraryMemory | null,
@@ -102,7 +105,9 @@ export class Reachable {
     if (this.strings.size < most) this.strings.set(text, text);
   }
 
-  /** Counts the value of an element, and returns it or an equal one that has been counted. */
+  /**
+   * Counts a list element. Returns it, or an equal string to store instead so that it is shared.
+   */
   private addElement(value: Value): Value {
     if (typeof value !== 'string' || sizeOfString(value.length) > 0) {
       if (!isImmediate(value)) this.bytes += sizes.slot;
@@ -134,7 +139,7 @@ export class Reachable {
   }
 
   private visitTable(table: Table): void {
-    // What a library has created while it was loaded counts in each call from the start.
+    // What a library created while loading is already charged at the start of each call.
     if (table.isFixed && this.library?.owns(table) === true) return;
     this.bytes += table.ownBytes;
     // The other fixed tables hold nothing of the script, except for KEYS and ARGV.

@@ -1,4 +1,7 @@
-/** Finds the variable for a name while a function is compiled, and lays out its frame. */
+/**
+ * The compiler's state for one Lua function. It resolves names to locals, upvalues or globals, lays
+ * out the function's frame, and estimates the steps and stack space of a call.
+ */
 
 /** The limits of Lua. */
 const localsMax = 200;
@@ -11,7 +14,7 @@ const registerBytes = 8;
 const bareFrameBytes = 160;
 
 export interface Local {
-  /** Its place in the frame of its function. */
+  /** The code for its slot in the function's frame, such as `F[3]`. */
   readonly slot: string;
   /** True if the slot holds a Cell. Closures get a copy of any other variable. */
   readonly hasCell: boolean;
@@ -21,7 +24,7 @@ export interface Local {
 
 export interface Variable {
   readonly local: Local;
-  /** The place in which the current function finds the value or the cell. */
+  /** The code with which the current function reads the value or Cell, such as `F[3]` or `U[0]`. */
   readonly js: string;
   readonly isUpvalue: boolean;
 }
@@ -34,7 +37,7 @@ export class FunctionScope {
   usesVarargs = false;
   private active = 0;
   private mostActive = 0;
-  /** The variables that the function captures, as the outer function finds them. */
+  /** The variables that the function captures, as the enclosing function refers to them. */
   readonly upvalues: Variable[] = [];
   /** The first free slot of the frame. Slot 0 holds the frame of the caller. */
   top = 1;
@@ -43,9 +46,9 @@ export class FunctionScope {
   variablesEnd = 1;
   /** Number of loops around the current statement. */
   loops = 0;
-  /** The variables of JavaScript with which numeric loops count. */
+  /** The names of the JavaScript variables that numeric for loops use. */
   readonly counters = new Set<string>();
-  /** The most that one statement needs (stack-use.ts). */
+  /** The most registers and parser stack that any one statement needs (stack-use.ts). */
   registers = 0;
   parserBytes = 0;
   /** Number of table constructors around the current expression. */
@@ -101,7 +104,7 @@ export class FunctionScope {
     return `F[${this.top++}]`;
   }
 
-  /** Does the same for a value that is needed twice, which counts as stack space. */
+  /** Like takeSlot(), for a value that is used twice. It also counts as stack space. */
   takeTemporary(): string {
     this.temporaries = Math.max(this.temporaries, this.constructors + 1);
     return this.takeSlot();

@@ -1,7 +1,7 @@
 /**
- * What the values of Lua count towards the memory of a script, in bytes (bytes/budget.ts). These
- * are about their sizes in V8. A number or a short string stays in memory only if something holds
- * it, so the size of each place includes one of them, and those that are not stored are free.
+ * How many bytes each Lua value counts toward a script's memory (bytes/budget.ts), which is roughly
+ * its size in V8. A number or short string only stays in memory while something refers to it. So
+ * creating one is free, and each place that can store a value includes the size of one.
  */
 import { Lexer, SyntaxFault } from './lexer.js';
 
@@ -11,16 +11,18 @@ export const sizes = {
   place: 48,
   /** A place without its value. */
   slot: 16,
-  /** The spare places that V8 reserves when a short list first grows. */
+  /** The spare capacity that V8 reserves when a short list first grows. */
   shortList: 128,
   /** A field that is added later, with its part of the index. */
   field: 144,
-  /** A string beside its characters, or the link between two that were concatenated. */
+  /**
+   * A string's overhead apart from its characters, or the node that joins two concatenated ones.
+   */
   string: 32,
   function: 128,
   /** A coroutine, a function that can pause, or one that a library creates. */
   routine: 512,
-  /** The peak for one token, and for one byte of a source, while it is compiled. */
+  /** The peak memory during compilation, per token and per byte of source. */
   token: 600,
   sourceByte: 16,
 } as const;

@@ -1,15 +1,18 @@
-/** Estimates from generated JavaScript how much of the stack V8 needs to parse it and to run it. */
+/**
+ * Estimates how much stack V8 needs to parse and run a generated statement, by scanning its
+ * brackets, commas and assignments. That gives the same figure on every node, unlike V8's real use.
+ */
 
 export interface StackUse {
   /** An upper limit for the registers in which the interpreter keeps intermediate values. */
   readonly registers: number;
-  /** The stack space of the parser, which V8 may call at any call of a function. */
+  /** Stack space for V8's parser, which is lazy, and may therefore run at any call. */
   readonly parserBytes: number;
 }
 
 const bracketBytes = 700;
 const assignmentBytes = 250;
-/** A call needs its function, and an element or an assignment its array and the index. */
+/** Registers for a call's function, or for the array and index of an access or assignment. */
 const operandRegisters = 2;
 const yieldRegisters = 8;
 

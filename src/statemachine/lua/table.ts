@@ -1,19 +1,19 @@
 /**
- * A Lua table. The values for the keys 1 to n are in an array, all others are kept in the order of
- * their insertion. So iteration has the same order on every node, which Lua does not guarantee.
+ * A Lua table. The values for keys 1 to n are in an array, and all other keys are kept in insertion
+ * order. So iteration has the same order on every node, which Lua itself doesn't guarantee.
  */
 
 import { sizes } from './sizes.js';
 import type { Value } from './value.js';
 
 const deletedPlacesMax = 8;
-/** Up to this number of keys are searched one by one, because a Map takes 200 bytes and more. */
+/** Up to this many keys are searched linearly, because a Map takes at least 200 bytes. */
 const searchedKeysMax = 8;
 
 export class Table {
   /**
-   * Each other key, followed by its value. A removed key keeps its place until new keys need the
-   * space, so that an iteration can continue after it.
+   * The keys outside the list, each followed by its value. A removed key keeps its position until
+   * new keys need the space, so that an iteration can continue after it.
    */
   private pairs: Value[] | null = null;
   /** The position of each key in `pairs`, or null if there are few. */
@@ -22,9 +22,9 @@ export class Table {
   meta: Table | null = null;
   /** Set for the tables of libraries, which scripts must not change. */
   isFixed = false;
-  /** The last count of memory that has found it (reachable.ts). */
+  /** The number of the last memory count that visited this table (reachable.ts). */
   mark = 0;
-  /** True once an element or a field was added, for which V8 reserves spare places. */
+  /** True once an element or field has been added, which makes V8 reserve spare capacity. */
   private hasGrown = false;
 
   /** `list` has the values for the keys 1, 2, ... It may have gaps. */
@@ -57,12 +57,12 @@ export class Table {
     return this.pairs !== null;
   }
 
-  /** Number of places that an iteration passes, with those of removed keys. */
+  /** Number of positions that an iteration goes through, including those of removed keys. */
   get placeCount(): number {
     return this.list.length + (this.pairs?.length ?? 0) / 2;
   }
 
-  /** The memory of the table, without the values of its list, objects and long strings. */
+  /** The table's own memory, excluding its list's values, and any objects and long strings. */
   get ownBytes(): number {
     const { length } = this.list;
     const fields = this.placeCount - length;
@@ -72,8 +72,8 @@ export class Table {
   }
 
   /**
-   * Lets a new table use this array of names and values, which has no spare places. Returns false
-   * if they must be set one by one.
+   * Lets a new table take over this array of alternating names and values, which avoids spare
+   * capacity. Returns false if they must be set one by one instead.
    */
   adopt(pairs: Value[]): boolean {
     if (pairs.length > 2 * searchedKeysMax) return false;
@@ -120,12 +120,12 @@ export class Table {
     return this.setOther(key, value);
   }
 
-  /** Does the same for an element of a table constructor, in which nil also takes an index. */
+  /** Like set(), for a table constructor's positional element, where even nil takes an index. */
   setListed(place: number, value: Value): number {
     return place === this.list.length + 1 ? this.append(value) : this.set(place, value);
   }
 
-  /** Does the same for the next element of the list. */
+  /** Appends to the list. Returns the bytes by which the table has grown. */
   append(value: Value): number {
     const length = this.list.push(value);
     this.hasGrown = true;

@@ -20,7 +20,7 @@ export interface LuaFunction {
   isNative?: true;
   /** All that the function keeps alive. */
   held?: readonly Held[];
-  /** The last count of memory that has found it (reachable.ts). */
+  /** The number of the last memory count that visited this function (reachable.ts). */
   mark?: number;
 }
 
@@ -28,7 +28,7 @@ export interface LuaFunction {
 export class Cell {
   mark = 0;
 
-  /** `isFixed` is true if LibraryMemory must know of the next assignment. */
+  /** `isFixed` is true if the next assignment must be reported to LibraryMemory. */
   constructor(
     public value: Value,
     public isFixed: boolean,
@@ -97,7 +97,7 @@ export class LuaError {
   constructor(readonly value: Value) {}
 }
 
-/** Scripts can catch it as in Redis, but there the stack is larger. */
+/** Scripts can catch this error, as they can in Redis, although Redis's stack is larger. */
 export class StackOverflow extends LuaError {}
 
 /** The error for a string that is too long, or for too many strings. Scripts can catch it. */

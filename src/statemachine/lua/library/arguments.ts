@@ -1,4 +1,4 @@
-/** The arguments of a library function, with the checks of Lua. */
+/** Reads a library function's arguments, with the same checks and error messages as Lua. */
 import { type Machine, textOf } from '../machine.js';
 import { Table } from '../table.js';
 import { type LuaError, type LuaFunction, typeName, type Value } from '../value.js';
@@ -51,7 +51,7 @@ export class Arguments {
   }
 
   /**
-   * Converts to an int of C: a number of up to 64 bits loses its upper bits, any other becomes 0.
+   * Converts like a cast to a C int: 64-bit numbers lose their upper bits, larger ones become 0.
    */
   int32(at: number, otherwise?: number): number {
     const value = this.integer(at, otherwise);

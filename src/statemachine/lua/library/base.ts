@@ -1,4 +1,4 @@
-/** The functions of Lua that do not belong to a library. */
+/** Lua's global functions, such as pcall(), pairs(), tostring() and load(). */
 import { SyntaxFault } from '../lexer.js';
 import { type Machine, textOf } from '../machine.js';
 import { sizeOfSource, sizeOfString, sizes } from '../sizes.js';
@@ -17,7 +17,10 @@ import {
 import { Arguments } from './arguments.js';
 import type { Functions } from './library.js';
 
-/** Numbers tables and functions in the order in which the script asks for their names. */
+/**
+ * Makes up the addresses that tostring() shows for tables and functions. They are numbered in the
+ * order in which the script asks for them, so they are the same on every node.
+ */
 export class Names {
   private known = new WeakMap<object, string>();
   private count = 0;
@@ -46,7 +49,7 @@ function select(given: Arguments): Results {
 const loadSteps = 5000;
 /** Stack space for compiling a chunk with the maximum number of nested levels. */
 const loadBytes = 200_000;
-/** The parser of V8 has that space too, and most of what a node reserves beyond `stackBytes`. */
+/** V8's parser can use that space too, plus most of the node's stack beyond `stackBytes`. */
 const parserBytesMin = loadBytes + 150_000;
 /** Steps for throwing and catching an error. */
 const caughtSteps = 200;
@@ -104,7 +107,7 @@ function setMeta(given: Arguments): Results {
   return table;
 }
 
-/** Runs a function and returns an error as a value. It does not catch the end of the script. */
+/** Runs a function like pcall(). It doesn't catch ScriptEnd, so limits still stop the script. */
 export function guarded(
   machine: Machine,
   run: () => Results,
@@ -126,7 +129,7 @@ export function guarded(
   }
 }
 
-/** Returns the name of a chunk as in error texts of Lua, cut to the size of its buffer in C. */
+/** Returns a chunk's name as Lua's error messages show it, truncated to Lua's buffer size. */
 function chunkName(given: string, bytes: number): string {
   if (given.startsWith('=')) return given.slice(1, bytes);
   if (given.startsWith('@')) {
@@ -236,8 +239,8 @@ function loadText(machine: Machine, globals: Table, source: string, name: string
 }
 
 /**
- * Compiles a source that a function returns in parts, until it returns nil. As for the compiler, an
- * error in that function is returned as a second result.
+ * Implements load(), which compiles the pieces that a function returns until it returns nil. An
+ * error in that function is returned as the second result, like a syntax error.
  */
 function load(given: Arguments, globals: Table): Results {
   const { machine } = given;

@@ -31,7 +31,7 @@ export function wholeOf(value: number): bigint {
   return Math.abs(value) < wholeMax ? BigInt(Math.trunc(value)) : -(2n ** 63n);
 }
 
-/** Does the same for unsigned integers. */
+/** Like wholeOf(), but converts to an unsigned 64-bit integer. */
 export function wholeUnsignedOf(value: number): bigint {
   if (!(value >= wholeMax)) return wholeOf(value);
   return value < 2 * wholeMax ? BigInt(Math.trunc(value)) : 0n;

@@ -21,7 +21,7 @@ export interface Environment {
   begin(seed: number): void;
 }
 
-/** `hasArrayMarks` is that of jsonLibrary(). */
+/** Creates the globals. For `hasArrayMarks`, see jsonLibrary(). */
 export function environmentOf(machine: Machine, hasArrayMarks = true): Environment {
   const globals = new Table();
   const generator = new RandomGenerator();

@@ -8,7 +8,7 @@ import { GrowingText } from './growing-text.js';
 
 const item = /%([-+ #0]*)(\d*)(?:\.(\d*))?([\s\S])?/g;
 const repeatable = '-+ #0';
-/** Lua does not format longer strings, but inserts them unchanged. */
+/** Without a precision, Lua inserts strings of at least this length unchanged. */
 const wholeTextMin = 100;
 
 interface Shape {
@@ -33,7 +33,7 @@ function signOf(isNegative: boolean, flags: string): string {
 }
 
 const words = 2n ** 64n;
-/** A number that is not an int in C counts as 0. */
+/** Returns the byte for %c. A number that doesn't fit in a C int counts as 0. */
 function charCode(value: number): number {
   return value === (value | 0) ? value & 255 : 0;
 }

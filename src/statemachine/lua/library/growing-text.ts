@@ -1,4 +1,7 @@
-/** Checks the memory of a text while its parts are made, which may be far more than its sources. */
+/**
+ * Checks the memory limit while a string is being built from parts, because the result may be far
+ * larger than its inputs, as with cjson.encode() on a table that repeats one long string.
+ */
 
 import { comparedBytesPerStep } from '../../bytes/budget.js';
 import { mapPieces } from '../../bytes/latin1.js';
@@ -19,7 +22,7 @@ export class GrowingText {
     return part;
   }
 
-  /** Does the same for a text that `change` may make longer. */
+  /** Like add(), for the result of `change`, which may be longer than `text`. */
   addChanged(text: string, change: (piece: string) => string): string {
     this.machine.budget.work(text.length / comparedBytesPerStep);
     return mapPieces(text, (piece) => this.add(change(piece)));

@@ -90,7 +90,7 @@ export class JsonReader {
     return this.machine.fault(`Expected ${wanted} but found ${this.kind} ${where}`);
   }
 
-  /** Marks the last token as invalid. The reason is stored instead of its name. */
+  /** Marks the last token as invalid. The reason replaces its kind in the error message. */
   private wrong(what: string, at = this.at): void {
     this.kind = what;
     this.start = at;
@@ -208,9 +208,7 @@ export class JsonReader {
     return 0x10000 + ((first & 0x3ff) << 10) + (second & 0x3ff);
   }
 
-  /**
-   * Returns the value that begins with the last token. `depth` is that of a table beginning there.
-   */
+  /** Parses the value that starts at the last token. `depth` is its nesting depth. */
   private value(depth: number): Value {
     const { machine, kind } = this;
     machine.took(valueSteps);

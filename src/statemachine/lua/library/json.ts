@@ -105,7 +105,8 @@ class Encoder {
     if (depth * levelBytes > this.machine.stackLeft) throw this.machine.overflow();
     this.machine.budget.work(table.placeCount);
     this.growing.add('{}');
-    // The lookup of a mark may call a function, which may remove this table from the outer one.
+    // Looking up the array mark may run a metamethod, which could remove this table from its
+    // parent.
     this.open[depth - 1] = table;
     const isMarked = this.isMarked(table, depth);
     const length = isMarked ? table.length : this.lengthOfList(table);

@@ -1,4 +1,6 @@
-/** Converts functions of a library, which are written in TypeScript, to Lua values. */
+/**
+ * Wraps library functions written in TypeScript as Lua functions that count their steps and stack.
+ */
 import type { Machine } from '../machine.js';
 import { Table } from '../table.js';
 import { native, type Results, type Value } from '../value.js';
@@ -24,7 +26,7 @@ export function define(machine: Machine, into: Table, functions: Functions): voi
       machine.takeRoom(callBytes + argumentBytes * values.length);
       const results = run(new Arguments(machine, values));
       machine.stackLeft = stackLeft;
-      // Storing a new object in an old one is slow, and few functions change the frame.
+      // Skip the store if possible: V8's write barrier is slow, and few functions change the frame.
       if (machine.frame !== frame) machine.frame = frame;
       if (!Array.isArray(results)) return results;
       if (results.length > resultsMax) throw machine.overflow(' (too many results)');

@@ -1,4 +1,7 @@
-/** The library `math`. It has the random numbers of Redis, which begin equally in each script. */
+/**
+ * The `math` library. It uses Redis's random number generator, which is reseeded for each script so
+ * that all nodes get the same numbers.
+ */
 import {
   acos,
   asin,
@@ -86,7 +89,7 @@ export function mathFunctions(generator: RandomGenerator): Functions {
     const b = given.number(2);
     return compute(given.number(1), b);
   };
-  // The functions of JavaScript cannot be used, because they return NaN if any argument is NaN.
+  // Math.max() and Math.min() won't do, because they return NaN if any argument is NaN.
   const first = (isBefore: (a: number, b: number) => boolean) => (given: Arguments) => {
     given.number(1);
     const numbers = given.values.map((_, at) => given.number(at + 1));

@@ -17,7 +17,7 @@ interface Item {
   readonly littleEndian: boolean;
 }
 
-/** Returns the items of a format in order. Call `placed` with the length of each one. */
+/** Parses a format string into items, one per call of next(). */
 class Format {
   private at = 0;
   private littleEndian = true;
