@@ -1,7 +1,8 @@
 /**
- * Counts the work of the commands that a script sends, apart from the steps of its own code. One
- * command takes as long as hundreds of operations of Lua, and its work depends on the command. So
- * an endless loop ends within seconds, and a script that scans millions of keys reaches its end.
+ * Counts the work of the commands that a script calls, separately from the steps of its Lua code.
+ * One command can take as long as hundreds of Lua operations, depending on the command. With two
+ * limits, an endless loop is stopped within seconds, but a script that scans millions of keys can
+ * still finish.
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
@@ -19,8 +20,8 @@ const slowSteps = 240;
 const valueSteps = 4;
 const givenBytesPerStep = 64;
 /**
- * For each call and each value that it returns, the code of the script may take further steps. A
- * pattern for each key takes about 25.
+ * Each call, and each value that it returns, earns the script's Lua code this many more steps. For
+ * comparison, matching a pattern against a key takes about 25.
  */
 const codeSteps = 40;
 const scans = new Set(['scan', 'hscan', 'sscan', 'zscan']);

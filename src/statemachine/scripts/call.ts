@@ -1,4 +1,6 @@
-/** Finds, checks and executes a command that a script sends. */
+/**
+ * Looks up, checks and executes a command that a script calls with redis.call() or redis.pcall().
+ */
 
 import { firstLevel, Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
@@ -28,7 +30,9 @@ export interface ScriptRun extends ScriptCall {
   /** True if the script may continue when memory is full. */
   readonly allowsFull: boolean;
   readonly effects: Effects;
-  /** Takes the messages of the script if its transaction may still be undone. Otherwise null. */
+  /**
+   * Collects the script's published messages if its transaction may still be undone, or is null.
+   */
   readonly outbox: ScriptMessage[] | null;
 }
 
@@ -43,7 +47,7 @@ interface Effects {
 
 export type FindCommand = (name: string) => KeyspaceSpec | null;
 
-/** Commands of Redis for connections or the server, which scripts must not send. */
+/** Redis's connection and server commands, which scripts must not call. */
 const neverAllowed: ReadonlySet<string> = new Set(
   (
     'acl asking auth bgrewriteaof bgsave client cluster command config debug discard eval ' +
@@ -55,12 +59,12 @@ const neverAllowed: ReadonlySet<string> = new Set(
   ).split(' '),
 );
 
-/** Scripts may send these from `Level.blockingCommands` on. They do not wait there (Redis 7.2). */
+/** Scripts may call these since `Level.blockingCommands`. As in Redis 7.2, they never block. */
 const laterAllowed: ReadonlySet<string> = new Set(
   'blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin'.split(' '),
 );
 
-/** Maximum number of names of commands that are remembered. */
+/** Maximum number of cached command lookups. */
 const knownMax = 1000;
 /** Approximate memory of a published message in addition to its texts. */
 const messageBytes = 200;
@@ -103,7 +107,7 @@ const simple: Readonly<Record<string, Simple>> = {
   spublish: publish('shard'),
 };
 
-/** The numbers of arguments of those that have a fixed one, with the name. */
+/** The arities of the `simple` commands that have a fixed one, including the command's name. */
 const simpleArities: ReadonlyMap<string, number> = new Map(
   Object.entries({ echo: 2, time: 1, select: 2, publish: 3, spublish: 3 }),
 );
@@ -178,7 +182,7 @@ export class ScriptCommands {
       return isRefused && this.find(name) !== null ? this.lookUp(words) : null;
     }
     const command = this.lookUp(words);
-    // A script can write the same name in very many ways.
+    // The cache is bounded, because a script can spell one name in many mixes of case.
     if (command !== null && fullName(command.spec) === name && this.known.size < knownMax)
       this.known.set(intern(word), command);
     return command;
@@ -226,7 +230,7 @@ function publish(kind: ScriptMessage['kind']): Simple {
   return ({ effects, writes, args }, words, reply) => {
     if (words.length !== 3) return wrongCount;
     if (writes === null) return writesNothing;
-    // The strings of the script may be views of far longer ones.
+    // Copy the strings, because they may be slices that keep far longer ones alive.
     const copy = args.of(words);
     effects.messages.push({ kind, channel: copy.text(1), payload: copy.text(2) });
     effects.heldBytes += messageBytes + words[1]!.length + words[2]!.length;
@@ -261,14 +265,14 @@ export function callOther(
   if (command !== null) return callCommand(run, command, words, reply);
   const why =
     commands.level >= Level.reasonsForMissingCommands ? whyLacking(name, commands.level) : null;
-  // The server has commands of search, so they are not unknown.
+  // The search commands exist outside scripts, so they are "not allowed" rather than unknown.
   const isOfServer = commands.level >= Level.searchIndexes && name.startsWith('ft.');
   if (why !== null) return `${isOfServer ? notAllowed : unknown}: ${why}`;
   // XREAD has this error until all members know streams.
   return isForbidden(name, commands.level) || name === 'xread' ? notAllowed : unknown;
 }
 
-/** Does the same for a command of the keyspace. */
+/** Executes a keyspace command, and writes its reply. Returns an error text if it didn't run. */
 export function callCommand(
   run: ScriptRun,
   { spec, isAllowed, needsMemory }: ScriptCommand,

@@ -1,7 +1,7 @@
 /**
- * A Lua machine with everything that scripts can use. The changes that a script makes to it are
- * undone before the next one. Otherwise a node that starts from a snapshot, which does not contain
- * them, would get other results.
+ * Runs scripts on a Lua machine that has all the libraries and globals they can use. Whatever a
+ * script changes in that machine is reset before the next one. Otherwise, a node that started from
+ * a snapshot, which doesn't contain those changes, would get different results.
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
@@ -95,7 +95,7 @@ export class Engine {
     for (const table of [...this.environment.fixed, this.redis.table]) table.isFixed = true;
   }
 
-  /** Gives the table with `call` and the other functions its names among these globals. */
+  /** Exposes the API table as the global `redis`, and at newer levels also as `server`. */
   nameApi(globals: Table, api: Table): void {
     globals.set('redis', api);
     if (this.level >= Level.serverAliasInScripts) globals.set('server', api);
@@ -148,7 +148,7 @@ export class Engine {
     const database = running?.context.database ?? 0;
     let replyBytes = 0;
     const { frame } = machine;
-    // A transaction borrows for all its replies together.
+    // Inside a transaction, it is the transaction that borrows spare memory, for all its replies.
     const borrows = this.level >= Level.realCosts && budget.isCommandAlone;
     const spareBytes = borrows ? this.borrowedBytes : noBytes;
     // While a library is loaded, LibraryMemory keeps all its tables.
@@ -176,7 +176,7 @@ export class Engine {
       if (running !== null && running.writes !== null) budget.tallyScript(machine.stepsTaken);
       budget.endScript(machine.stepsTaken);
       budget.replied(replyBytes);
-      // Nothing that the script compiled itself is left.
+      // Chunks that the script compiled with load() are gone, so drop their source positions.
       machine.keepPlaces(places);
       if (this.level >= Level.isolatedScripts) machine.hasCoroutines = false;
       // SELECT only applies until the end of the script.
@@ -184,7 +184,7 @@ export class Engine {
     }
   }
 
-  /** Call first in a run. The command keeps the arguments, whatever the script does with them. */
+  /** Call first in a run. It charges for the arguments, which stay in memory throughout. */
   countArguments({ keys, values, bytes }: Given): void {
     this.budget.allocate(bytes);
     this.machine.hold([keys, values]);
@@ -197,7 +197,7 @@ export class Engine {
     this.globals.set('ARGV', given === null ? undefined : listOf(given.values));
   }
 
-  /** Empties KEYS and ARGV, unless later functions can see them. */
+  /** Empties KEYS and ARGV, except at old levels, where later functions can still see them. */
   releaseArguments(): void {
     if (this.level >= Level.isolatedScripts) this.setArguments({ keys: [], values: [], bytes: 0 });
   }
@@ -209,8 +209,9 @@ export class Engine {
   }
 
   /**
-   * Handles an exception that no script should cause. If it is a bug, all nodes have it and must
-   * not stop. But this node alone may have it, so the reply does not say that nothing was changed.
+   * Handles an exception that no script should be able to cause. If it is a deterministic bug, all
+   * nodes hit it, and they must not all exit. But it may also affect only this node, so the reply
+   * doesn't promise that nothing was changed.
    */
   private fail(error: unknown, name: string, running: ScriptRun | null): Failure {
     const isOfCommand = error instanceof CommandFault;
@@ -259,12 +260,12 @@ export class Engine {
   }
 }
 
-/** Deletes what this engine has compiled. */
+/** Removes this engine's entries from a cache of compiled code. */
 export function forget<Key>(engine: Engine, compiled: Map<Key, { readonly engine: Engine }>): void {
   for (const [key, { engine: owner }] of compiled) if (owner === engine) compiled.delete(key);
 }
 
-/** The source of a compiled function differs between nodes, so it must not be part of a text. */
+/** Formats a key for an error. A function's JavaScript source differs between nodes, so hide it. */
 function nameOf(key: Value): string {
   return typeof key === 'function' ? 'function' : String(key);
 }

@@ -13,7 +13,7 @@ export type ScriptFlag = (typeof scriptFlags)[number];
 const ignoredFlags = ['allow-key-locking'];
 
 export interface FirstLine {
-  /** Null if the script has no such line. Then each command is checked separately. */
+  /** Null if the script has no shebang line, in which case each command is checked separately. */
   readonly flags: readonly ScriptFlag[] | null;
   /** The source with an empty first line instead, so that the line numbers stay the same. */
   readonly body: string;

@@ -1,4 +1,4 @@
-/** The functions of all libraries by their names. FCALL ignores case. */
+/** Finds a library's function by name, for FCALL. Names are case-insensitive. */
 import type { ScriptFlag } from './first-line.js';
 import type { Library } from './script-store.js';
 

@@ -1,7 +1,8 @@
 /**
- * Libraries of functions (FUNCTION, FCALL). The log contains their source. A library has no state
- * outside of the keyspace, which nodes that start from a snapshot would not have: each call finds
- * it as it was after loading (LibraryMemory), and costs the steps of loading too.
+ * Loads and runs function libraries (FUNCTION, FCALL). The log contains their source. A library
+ * can't keep state outside the keyspace, because nodes that start from a snapshot wouldn't have it.
+ * So each call finds the library as it was right after loading (LibraryMemory), and is also charged
+ * for the loading, whether or not this node had to repeat it.
  */
 
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -92,7 +93,7 @@ export class Functions {
     const loading = new Table();
     engine.nameApi(loading, forLoading);
     engine.guard(loading);
-    // Names have other values while the library is loaded than while one of its functions runs.
+    // Globals resolve to a minimal API during loading, and to the full one while a function runs.
     const globals = new Table();
     globals.meta = new Table();
     const { index } = machine;
@@ -132,8 +133,8 @@ export class Functions {
   }
 
   /**
-   * Compiles a library for FUNCTION LOAD without storing it. Returns an error text if it is invalid
-   * or contains a function of another library in `others`.
+   * Compiles a library for FUNCTION LOAD without storing it. Returns an error text if it is
+   * invalid, or if another library in `others` already has one of its function names.
    */
   read(source: string, others = this.index): ReadLibrary | string {
     const named = nameIn(source);
@@ -172,7 +173,9 @@ export class Functions {
     this.store.flushLibraries();
   }
 
-  /** Called when the meaning of scripts changes. */
+  /**
+   * Drops all compiled libraries, after the cluster's level changed or a transaction was undone.
+   */
   forgetAll(): void {
     this.known = null;
     this.compiled.clear();
@@ -204,7 +207,7 @@ export class Functions {
       const { callback } = functions.get(name)!;
       return first(machine.call(callback, listOf(given.keys), listOf(given.values)));
     });
-    // The result may be a table of the library.
+    // Reply before restoring the library's memory, because the result may be one of its tables.
     engine.reply(value, reply);
     machine.library = null;
     memory.restore();
@@ -216,7 +219,9 @@ export class Functions {
     return this.budget.withoutLimits(() => this.load(library, known));
   }
 
-  /** Runs a library, which it compiles if necessary. Returns an error text if it is invalid. */
+  /**
+   * Runs a library's top level, compiling it if necessary. Returns an error text if it is invalid.
+   */
   private load(library: Library, known?: Compiled): ReadLibrary | string {
     const engine = known?.engine ?? this.engineNow();
     const { machine } = engine;
@@ -266,7 +271,7 @@ export class Functions {
   }
 }
 
-/** Releases a loaded library if it cannot be restored for the next call, or takes much memory. */
+/** Unloads a library if it can't be reset for the next call, or takes too much memory to keep. */
 function releaseChanged(compiled: Compiled): void {
   const { memory, cost } = compiled.loaded!;
   if (memory.isIntact && cost.memoryBytes <= machineLimits.loadedLibraryBytesMax) return;

@@ -1,18 +1,19 @@
 /**
- * The effects of scripts outside of the state. Each node is notified while it applies a script.
- * Nothing is returned to the script, so that the state stays equal on all nodes.
+ * The interface through which scripts reach the node that runs them: permission checks, MONITOR,
+ * published messages and logging. Each node is notified as it applies a script. The notifications
+ * return nothing to the script, so the state stays the same on all nodes.
  */
 import type { Args } from '../../resp/args.js';
 import type { SpecBase } from '../specs/command-spec.js';
 
-/** The ACL permissions of a script. Null is used instead of this for all permissions. */
+/** A script's ACL permissions. An unrestricted user has null instead. */
 export interface Rights {
   /**
    * Returns null if the command is allowed, otherwise the reason, which continues the text "The
    * user executing the script". `name` is the result of fullName().
    */
   refusal(name: string, args: Args): string | null;
-  /** Checks the same for a script that only asks, so that nothing is logged as denied. */
+  /** The same check for redis.acl_check_cmd(), which doesn't log anything as denied. */
   allows(name: string, args: Args): boolean;
 }
 
@@ -31,9 +32,9 @@ export interface ScriptCall {
 
 export interface ScriptHost {
   /**
-   * Returns the permissions from the additional last argument of users with restricted permissions.
-   * `isApplied` is true if all nodes execute the script, false if only this node does. `level` is
-   * that of the cluster.
+   * Parses the permissions that a restricted user's script carries in an extra last argument.
+   * `isApplied` is true if all nodes execute the script, and false if only this node does. `level`
+   * is the cluster's level.
    */
   rightsOf(stored: string, isApplied: boolean, level: number): Rights;
   /** True if commands are observed, as by MONITOR, so that called() must be called. */

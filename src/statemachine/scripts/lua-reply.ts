@@ -55,7 +55,7 @@ export class LuaSink implements ReplySink {
   values = 0;
   /** What the value counts towards the memory of the script. */
   memoryBytes = 0;
-  /** The work that the command has counted by itself. */
+  /** The work that the command has reported through worked(). */
   private workSteps = 0;
   /** The innermost aggregate that is not complete yet. */
   private open: Open | null = null;
@@ -95,8 +95,9 @@ export class LuaSink implements ReplySink {
   }
 
   /**
-   * Further strings are then dropped. A command that names a large value thousands of times would
-   * otherwise take all memory of every node before the script ends.
+   * True once the reply exceeds a limit, after which further strings are dropped. Otherwise, a
+   * command that names a large value thousands of times could exhaust every node's memory before
+   * the script is stopped.
    */
   private get isTooLong(): boolean {
     return this.steps > this.stepsMax || !this.budget.fits(this.memoryBytes);
@@ -233,7 +234,7 @@ export class LuaSink implements ReplySink {
     this.put(tableWith('verbatim_string', string));
   }
 
-  /** Long values and lists of keys arrive as encoded bulk strings, split at any position. */
+  /** Large values and lists of keys arrive as RESP bulk strings, split at arbitrary positions. */
   raw(bytes: Uint8Array): void {
     // The pieces are copied once more when a string is complete.
     const pendingBytes = 2 * (this.encoded.length + bytes.length);

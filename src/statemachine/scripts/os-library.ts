@@ -1,6 +1,6 @@
 /**
- * The table `os`, in which Redis leaves only clock(). The time must be the same on every node, so
- * it is the time of the log, and continues with the steps of the script.
+ * The `os` library, of which Redis only keeps clock(). The result must be the same on every node,
+ * so it starts at the log's time, and advances with the script's steps.
  */
 import { libraryOf } from '../lua/library/library.js';
 import type { Machine } from '../lua/machine.js';

@@ -1,7 +1,7 @@
 /**
- * Recognizes scripts that cannot take long by their source, such as those of rate limiters and
- * locks: they contain no loop and no function, and each command that they run is named and quick.
- * Any other script may take long.
+ * Recognizes from their source the scripts that can't take long, such as typical rate limiters and
+ * locks. They contain no loops or functions, and only call quick commands whose names are string
+ * literals. Any other script is assumed to be potentially slow.
  */
 
 import { Lexer, type Token } from '../lua/lexer.js';
@@ -31,6 +31,6 @@ function namesQuick(bracket: Token, command: Token, find: FindCommand): boolean 
   if (bracket.text !== '(' || command.kind !== 'string') return false;
   const spec = find(command.text.toLowerCase());
   if (spec === null || !isQuickCommand(spec)) return false;
-  // The arguments are not known here.
+  // If a write's speed depends on its arguments, which aren't known here, assume that it is slow.
   return spec.kind === 'read' || spec.isQuick === undefined;
 }

@@ -1,4 +1,4 @@
-/** The table `redis` for scripts, and the changes that Redis makes to functions of Lua. */
+/** The `redis` table through which scripts call commands, and Redis's version of Lua's pcall(). */
 
 import { agreedLimits } from '../../agreed-limits.js';
 import { Level } from '../../levels.js';
@@ -33,7 +33,7 @@ import {
 import { CallCosts } from './call-costs.js';
 import { LuaSink, tableWith } from './lua-reply.js';
 
-/** The version of Redis that scripts see, before and from `Level.redisVersionInScripts` on. */
+/** The Redis version that scripts see, before and since `Level.redisVersionInScripts`. */
 const earlierVersion = { REDIS_VERSION: '7.2.4', REDIS_VERSION_NUM: 0x00070204 };
 const version = { REDIS_VERSION: '7.4.0', REDIS_VERSION_NUM: 0x00070400 };
 /** Stack space that a command may need. */
@@ -55,7 +55,7 @@ const logSteps = 500;
 /** LOG_MAX_LEN of Redis. */
 const logLengthMax = 1024;
 
-/** An error that scripts cannot catch. */
+/** Wraps an unexpected exception from a command. Scripts can't catch it. */
 export class CommandFault extends Error {}
 
 export interface RedisLibraryParts {
@@ -73,7 +73,7 @@ export class RedisLibrary {
   private readonly costs: CallCosts | null;
   /** One sink is enough, because the commands of a script are not nested. */
   private readonly sink: LuaSink;
-  /** The newest error of a command, until it is known whether the script replies with it. */
+  /** The last command error, held back until we know whether the script returns it as its reply. */
   private lastError: { readonly table: Table; readonly text: string } | null = null;
 
   constructor(private readonly parts: RedisLibraryParts) {
@@ -141,7 +141,7 @@ export class RedisLibrary {
     this.lastError = { table, text: table.get('err') as string };
   }
 
-  /** Errors of Redis are tables with the field `err`. */
+  /** Creates an error in Redis's form, which is a table with an `err` field. */
   failure(text: string): LuaError {
     return new LuaError(tableWith('err', `ERR ${text}`));
   }
@@ -227,7 +227,7 @@ export class RedisLibrary {
     return reply;
   }
 
-  /** An unexpected error in the keyspace ends the node, as it does without a script. */
+  /** Runs a command. Unexpected exceptions become a CommandFault, for the engine to handle. */
   private execute(
     running: ScriptRun,
     command: ScriptCommand | null,
@@ -332,8 +332,8 @@ function checkChanges({ writes }: ScriptRun): void {
 }
 
 /**
- * Adds the code ERR unless the text begins with a code. A single word is no code. As in C, the text
- * ends at a zero byte.
+ * Prefixes ERR unless the text starts with an error code, which is the first of several words. As
+ * in C, the text ends at a zero byte.
  */
 function withCode(given: string): string {
   const text = given.split('\0', 1)[0]!.replace(/^-/, '');
@@ -343,8 +343,7 @@ function withCode(given: string): string {
 }
 
 /**
- * Changes pcall() as Redis does: for an error of Redis it returns the text, for other tables the
- * field `err`.
+ * Wraps pcall() as Redis does, so that an error table is returned as the text in its `err` field.
  */
 export function plainErrors(pcall: Value): LuaFunction {
   return native((...given) => {

@@ -1,6 +1,7 @@
 /**
- * Measures the reply of a script before its changes are final. A table may contain another one many
- * times, so a few steps can build a result that no memory holds.
+ * Measures a script's reply before its changes become final, so that it can still be undone. A
+ * table may refer to another one many times, so a few steps can build a result whose reply wouldn't
+ * fit in memory.
  */
 import type { Budget } from '../bytes/budget.js';
 import type { Machine } from '../lua/machine.js';
@@ -39,8 +40,8 @@ class ReplyBudget {
 }
 
 /**
- * Returns the memory of the reply beyond `spareBytes`, which do not count.
- * @throws CapacityError if it does not fit.
+ * Returns the memory that the reply needs, minus what it could borrow from `spareBytes`.
+ * @throws CapacityError if it doesn't fit.
  */
 export function measureResult(value: Value, machine: Machine, spareBytes: () => number): number {
   machine.hold(value);

@@ -1,4 +1,4 @@
-/** Encodes the arguments of commands that scripts send. */
+/** Converts the Lua strings that a script passes to a command into the bytes that commands read. */
 import { Args } from '../../resp/args.js';
 
 /** The arguments of a script. */

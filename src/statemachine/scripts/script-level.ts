@@ -1,4 +1,4 @@
-/** Finds out from the source of a script whether it uses commands of newer releases. */
+/** Scans a script's source for the commands that it calls, to find the cluster level it needs. */
 import { firstLevel } from '../../levels.js';
 import type { FindCommand } from './call.js';
 

@@ -1,7 +1,8 @@
 /**
- * The scripts from the log by their SHA-1, and the libraries of functions. This is state and equal
- * on every node. The total size of scripts is limited. Those that EVAL has only cached are removed
- * first, because their clients send them again. They never displace one of SCRIPT LOAD.
+ * Stores the sources of scripts, by SHA-1, and of function libraries. They come from the log, and
+ * are part of the replicated state. The total size of the scripts is limited. Scripts that EVAL has
+ * merely cached are removed first, because their clients will send them again, and they never
+ * displace a script from SCRIPT LOAD.
  */
 import { agreedLimits } from '../../agreed-limits.js';
 
@@ -11,13 +12,13 @@ export interface Library {
 }
 
 /**
- * Scripts are stored as settings in a snapshot, whose names begin with this. The values are lines.
+ * Snapshots store scripts as settings with this prefix, and escape each source to a single line.
  */
 const scriptPrefix = 'script:';
 const cachedMark = ':cached';
 const libraryPrefix = 'function:';
 
-/** A source is in memory this many times while a snapshot is written, each with some objects. */
+/** A snapshot being written holds this many copies of each source, plus a fixed overhead. */
 const storedCopies = 8;
 const storedOverheadBytes = 2000;
 /** Cached scripts may take this share of the limit even if loaded ones take all of it. */
@@ -31,10 +32,10 @@ export class ScriptStore {
   private scripts = new Map<string, string>();
   private libraries = new Map<string, Library>();
   private scriptBytes = 0;
-  /** Those of the scripts that are only cached, in the same order, and their total length. */
+  /** The SHA-1s of the scripts that are only cached, oldest first, and their total length. */
   private cached = new Set<string>();
   private cachedBytes = 0;
-  /** What there was before the running transaction, if that may be undone. */
+  /** The state before the running transaction, if that may be undone. */
   private before: {
     readonly scripts: Map<string, string>;
     readonly libraries: Map<string, Library>;
@@ -51,7 +52,10 @@ export class ScriptStore {
     return this.scripts.get(sha) ?? null;
   }
 
-  /** `memoryBytes` is the memory of one command, in which a snapshot must encode all scripts. */
+  /**
+   * Stores a script. `memoryBytes` is the memory limit for one command, which must be enough to
+   * encode all scripts for a snapshot.
+   */
   add(sha: string, source: string, memoryBytes: number, isCached = false): void {
     const before = this.before?.scripts === this.scripts ? this.before : null;
     if (!this.scripts.has(sha)) {
@@ -96,7 +100,7 @@ export class ScriptStore {
     this.evict(newest, memoryBytes);
   }
 
-  /** Returns true if that has changed the libraries. */
+  /** Rolls back to beginUndoable(). Returns true if that changed the libraries. */
   undoChanges(): boolean {
     const { scripts, libraries, scriptBytes, cached, cachedBytes, added } = this.before!;
     const hadOtherLibraries = libraries !== this.libraries;
@@ -113,7 +117,7 @@ export class ScriptStore {
     return hadOtherLibraries;
   }
 
-  /** Returns the libraries for a change, which must not reach those before a transaction. */
+  /** Returns the libraries for writing. They are copied first if a transaction may be undone. */
   private ownLibraries(): Map<string, Library> {
     if (this.before?.libraries === this.libraries) this.libraries = new Map(this.libraries);
     return this.libraries;
@@ -145,7 +149,7 @@ export class ScriptStore {
     this.cachedBytes = 0;
   }
 
-  /** The sources, from the oldest on. */
+  /** The sources, oldest first. */
   get allScripts(): readonly string[] {
     return [...this.scripts.values()];
   }

@@ -1,6 +1,7 @@
 /**
- * Runs scripts and functions for commands. A script is either one command of the log, which every
- * node executes equally, or a read at one node.
+ * Compiles, caches and runs scripts and functions for commands such as EVAL and FCALL. A script
+ * either is a single logged command, which every node executes identically, or runs as a read on
+ * one node.
  */
 import { assert } from '../../errors.js';
 import { firstLevel, Level } from '../../levels.js';
@@ -39,13 +40,13 @@ export interface Script {
 
 const shaLength = 40;
 const chunkName = 'user_script';
-/** Number of machines among which the memory of compiled scripts is divided. */
+/** Compiled scripts are spread over this many engines, and evicted one engine at a time. */
 const enginesMax = 10;
 /** Arguments up to this size stay in their machine until its next script. */
 const keptArgumentBytes = 64 * 1024;
 /**
- * A node has three times the memory of a command beside its data. Up to this size, a command and
- * its garbage need nearly all of that.
+ * Apart from its data, a node has three times the memory limit for one command. With a limit up to
+ * this size, a command and its garbage need nearly all of that.
  */
 const tightCommandBytes = 64 * 1024 * 1024;
 
@@ -59,7 +60,7 @@ export class Scripts implements KnownScripts {
   /** Called with an unexpected exception that has ended a script. */
   onFault: ((error: unknown) => void) | null = null;
   isRunning = false;
-  /** The messages of ended scripts, while their transaction may be undone. */
+  /** Messages published by finished scripts, held back while their transaction may be undone. */
   private outbox: ScriptMessage[] | null = null;
   private readonly args = new ScriptArgs();
   /** The Lua machines, oldest first. */
@@ -68,8 +69,8 @@ export class Scripts implements KnownScripts {
   /** The same scripts by source. Computing the SHA-1 costs more than running a short script. */
   private readonly bySource = new Map<string, Script>();
   /**
-   * The last script of each length. Even converting the source to a string costs more than a short
-   * script.
+   * The last script of each length, so that its source can be compared as bytes. Even converting
+   * the source to a string costs more than running a short script.
    */
   private readonly byLength = new Map<number, Script>();
   /** The scripts by the first digits of their SHA-1, which saves converting that to a string. */
@@ -132,7 +133,7 @@ export class Scripts implements KnownScripts {
     this.args.reuse();
   }
 
-  /** A transaction begins that may be undone. It ends with one of the next two calls. */
+  /** Begins a transaction that may be undone. It ends with keepChanges() or undoChanges(). */
   beginUndoable(): void {
     this.store.beginUndoable();
     this.outbox = [];
@@ -231,7 +232,7 @@ export class Scripts implements KnownScripts {
     return line !== null && typeof line !== 'string' && saysNoWrites(line.flags);
   }
 
-  /** Returns the highest level that a command needs which the script or its library names. */
+  /** Returns the highest level needed by any command that the script or its library names. */
   levelOf(command: string, named: string): number {
     if (command === 'fcall') return this.levelOfLibrary(this.functions.find(named)?.library);
     const source = command === 'evalsha' ? this.store.find(named.toLowerCase()) : named;
@@ -254,7 +255,7 @@ export class Scripts implements KnownScripts {
     return (this.sentBefore(args, at) ?? this.bySource.get(args.text(at)))?.isQuick ?? false;
   }
 
-  /** Does the same for a script that is named by its SHA-1. */
+  /** Like isQuick(), for a script that is identified by its SHA-1. */
   isQuickSha(args: Args, at: number): boolean {
     return this.compiled.get(this.shaAt(args, at))?.isQuick ?? false;
   }

@@ -3,8 +3,8 @@ import type { Budget } from '../bytes/budget.js';
 import { sizeOfSource, sizes } from '../lua/sizes.js';
 
 /**
- * Returns the error, or null. It does not depend on whether this node has compiled the source
- * before. `read` is called only if the length alone does not decide.
+ * Returns an error if the source is too large, or null. The answer doesn't depend on whether this
+ * node has compiled it before. `read` is only called if the length alone isn't conclusive.
  */
 export function sourceRefusal(budget: Budget, length: number, read: () => string): string | null {
   if (length * (sizes.token + sizes.sourceByte) <= budget.bytesLeft) return null;
