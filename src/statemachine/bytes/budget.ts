@@ -1,7 +1,8 @@
 /**
- * The work and the temporary memory that one command or script may take. Both are counted from the
- * command and the state alone, so every node refuses the same ones. What is counted decides results
- * of logged commands, and so changes only with a new level.
+ * Limits the work and temporary memory of one command or script, so that it can't block every node
+ * at once. Both are counted from the command and the state alone, so all nodes refuse the same
+ * commands. The counts decide the results of logged commands, so changing them requires a new
+ * level.
  */
 
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -9,19 +10,21 @@ import { CapacityError } from './capacity-error.js';
 
 export const workLimitSetting = 'command-work-limit';
 export const memoryLimitSetting = 'command-memory-limit';
-/** What `command-memory-limit auto` stands for. The leader logs it (node/memory). */
+/**
+ * The setting with the value of `command-memory-limit auto`, which the leader logs (node/memory).
+ */
 export const plannedMemorySetting = 'memory-per-command';
 
 /** A step takes about 50 ns: one member is visited, or this many bytes are compared in a loop. */
 export const comparedBytesPerStep = 32;
-/** The same for bytes that the processor copies or compares in blocks. */
+/** The bytes per step when the CPU copies or compares them in bulk. */
 export const copiedBytesPerStep = 128;
 
 const unlimited = Number.POSITIVE_INFINITY;
 const reportedGarbageBytes = 4 * 1024 * 1024;
 /**
- * The memory of a script is counted again only if it wants this share more than the last count has
- * found. Otherwise a script at its limit would do little else.
+ * A script's memory is only recounted once it wants this fraction more than the last count found.
+ * Otherwise, a script near its limit would spend most of its time being counted.
  */
 const recountShare = 1 / 16;
 
@@ -31,15 +34,15 @@ type CountMemory = () => { readonly bytes: number; readonly steps: number };
 export class Budget {
   stepsMax = unlimited;
   bytesMax = unlimited;
-  /** True from `Level.realCosts` on. */
+  /** True since `Level.realCosts`. Below it, commands charge older, coarser estimates. */
   countsRealCost = false;
-  /** What the running script has counted. Both are 0 outside of scripts. */
+  /** The running script's work and memory so far. Both are 0 outside scripts. */
   private steps = 0;
   bytes = 0;
   /** All that the script has allocated, and what it could reach at the last count. */
   allocatedBytes = 0;
   private reachedBytes = 0;
-  /** Null if garbage counts, or if the script has reached its limit. */
+  /** Recounts the script's memory. Null if garbage counts too, or the script is at its limit. */
   private countMemory: CountMemory | null = null;
   private undoBytes = 0;
   private isInScript = false;
@@ -48,17 +51,17 @@ export class Budget {
   private isInTransaction = false;
   /** The work of the commands and scripts of the running transaction. */
   private transactionSteps = 0;
-  /** True if the transaction runs whole or not at all, as from `Level.transactionUndo` on. */
+  /** True if the transaction is all-or-nothing, as it is since `Level.transactionUndo`. */
   private isAtomic = false;
   /** Size of the counted replies of the running transaction, which are sent when it has ended. */
   private replyBytes = 0;
-  /** The same for the messages of its scripts. */
+  /** Size of the messages that its scripts have published, which also wait for its end. */
   private messageBytes = 0;
   /** The last error given to noteLimit(). A transaction resets it before each command. */
   limitError: string | null = null;
   /**
-   * Called when commands may have left some MiB of garbage, because no timer runs within an entry.
-   * `bytes` may be about to be allocated. The call has no effect on what is counted.
+   * Called after every few MiB of possible garbage, because no timer can run during an entry to
+   * check the memory. `bytes` may be about to be allocated. The call doesn't affect any count.
    */
   onGarbage: ((bytes: number) => void) | null = null;
   private garbageBytes = 0;
@@ -71,7 +74,9 @@ export class Budget {
     this.bytesMax = bytes || unlimited;
   }
 
-  /** For work that was accepted earlier, and that each node repeats at a time of its own. */
+  /**
+   * Lifts the limits for work that was accepted earlier, and that nodes repeat at different times.
+   */
   withoutLimits<T>(run: () => T): T {
     const { stepsMax, bytesMax, transactionSteps, undoBytes } = this;
     this.limit(0, 0);
@@ -101,9 +106,11 @@ export class Budget {
     return this.bytesMax - this.bytes - this.undoBytes - this.replyBytes - this.messageBytes;
   }
 
-  // Commands must not be interrupted, so none of their methods throws.
+  // Commands must not be interrupted, so the following methods for them never throw.
 
-  /** Returns true if this much memory is left, if necessary without the garbage of the script. */
+  /**
+   * Returns true if this much memory is left, if necessary after excluding the script's garbage.
+   */
   fits(bytes: number): boolean {
     return bytes <= this.bytesLeft || this.fitsAfterCount(bytes);
   }
@@ -124,7 +131,9 @@ export class Budget {
     return true;
   }
 
-  /** Returns fits() for a command that may continue after others have begun. */
+  /**
+   * Returns a version of fits() for a command that may continue after other commands have started.
+   */
   fitsLater(): (bytes: number) => boolean {
     const { bytesLeft, isInScript } = this;
     return (bytes) => (isInScript ? this.fits(bytes) : bytes <= bytesLeft);
@@ -139,22 +148,25 @@ export class Budget {
     return null;
   }
 
-  /** Does the same, but sends the error. Returns true if the command may run. */
+  /** Like refusal(), but replies with the error. Returns true if the command may run. */
   admits(steps: number, bytes: number, reply: Pick<ReplySink, 'error'>): boolean {
     const refusal = this.refusal(steps, bytes);
     if (refusal !== null) reply.error(refusal);
     return refusal === null;
   }
 
-  /** Counts work that the size of the data bounds. Scripts and transactions can repeat it. */
+  /**
+   * Counts work that is bounded by the size of the data. That never stops a single command, but it
+   * does stop scripts and transactions, which can repeat it.
+   */
   visited(steps: number): void {
     this.visitedByAll(steps);
     this.visitedForReply(steps);
   }
 
   /**
-   * Counts the work of a reply that may be streamed. Only an atomic transaction may count it,
-   * because in others only the node of the client does that work.
+   * Counts the work for a reply that may be streamed. A transaction only counts it if it is atomic,
+   * because otherwise only the client's node does that work.
    */
   visitedForReply(steps: number): void {
     if (this.isInScript) this.steps += Math.floor(steps);
@@ -162,7 +174,9 @@ export class Budget {
     this.noteGarbage(steps * comparedBytesPerStep);
   }
 
-  /** Says that all nodes have done these steps of visitedForReply(). */
+  /**
+   * Declares that every node did these steps of visitedForReply(), so any transaction counts them.
+   */
   visitedByAll(steps: number): void {
     if (!this.isAtomic) this.addToTransaction(steps);
   }
@@ -202,8 +216,8 @@ export class Budget {
   }
 
   /**
-   * Marks the error of a limit that Redis does not have, and returns it. Programs do not expect it
-   * between the commands of a transaction, so all of that is undone.
+   * Marks an error as coming from a limit that Redis doesn't have, and returns it. Applications
+   * don't expect such an error in the middle of a transaction, so the whole transaction is undone.
    */
   noteLimit(error: string): string {
     this.limitError = error;
@@ -220,7 +234,9 @@ export class Budget {
     this.messageBytes += bytes;
   }
 
-  /** Sets what an atomic transaction holds between two commands, beyond the memory for data. */
+  /**
+   * Sets the memory that an atomic transaction holds between commands, for replies and for undo.
+   */
   setHeld(replyBytes: number, undoBytes: number): void {
     this.noteGarbage(Math.max(0, replyBytes + undoBytes - this.replyBytes - this.undoBytes));
     this.replyBytes = replyBytes;
@@ -231,7 +247,7 @@ export class Budget {
     return this.transactionSteps > this.stepsMax;
   }
 
-  /** Counts work that every node does, and that a script counts in another way. */
+  /** Adds work that every node does to the transaction. A script's work is added when it ends. */
   addToTransaction(steps: number): void {
     if (this.isInTransaction && !this.isInScript) this.transactionSteps += Math.floor(steps);
   }
@@ -269,7 +285,7 @@ export class Budget {
     this.scriptTally = (this.scriptTally + luaSteps + this.steps + this.allocatedBytes) | 0;
   }
 
-  /** `luaSteps` are those of its code and its calls, which have limits of their own. */
+  /** `luaSteps` counts the script's code and command calls, which have their own limits. */
   endScript(luaSteps: number): void {
     this.isInScript = false;
     this.countMemory = null;
@@ -292,7 +308,7 @@ export class Budget {
     this.noteGarbage(bytes);
   }
 
-  /** Checks memory that is garbage after the current operation. */
+  /** Checks that temporary memory fits, without counting it beyond the current operation. */
   need(bytes: number): void {
     const { steps } = this;
     if (this.fits(bytes)) return;
@@ -311,17 +327,20 @@ export class Budget {
   }
 }
 
-/** Unlike other capacities, this interrupts a command only where it can still clean up. */
+/** Unlike other capacity errors, this only interrupts a command where it can still clean up. */
 export class AllowanceError extends CapacityError {}
 
-/** The budget of a result whose size shows only while it is collected, perhaps in later steps. */
+/**
+ * The budget for a result whose size only emerges as it is collected, possibly over several event
+ * loop iterations.
+ */
 export class Allowance {
   private bytes = 0;
   private readonly fitsInBudget: (bytes: number) => boolean;
   steps = 0;
   private readonly stepsMax: number;
 
-  /** Each member takes these steps, and this memory in addition to what take() is given. */
+  /** Each member costs `memberSteps`, and `memberBytes` on top of the bytes passed to take(). */
   constructor(
     readonly budget: Budget,
     private readonly memberSteps = 0,
@@ -331,7 +350,7 @@ export class Allowance {
     this.stepsMax = budget.stepsLeft;
   }
 
-  /** Returns true if this much memory is left beside the members. */
+  /** Returns true if this much memory is left in addition to the members collected so far. */
   fits(bytes: number): boolean {
     return this.fitsInBudget(this.bytes + bytes);
   }

@@ -4,7 +4,7 @@
  * most 64 bytes. Long ones, such as keys of a megabyte, are read four bytes at a time.
  */
 const LOOP_BYTES_MAX = 64;
-/** A comparison needs two views, and they save only part of its loop. */
+/** Comparisons switch later, because they need two views, and those only shorten the loop. */
 const COMPARED_BYTES_MAX = 128;
 
 const noBytes = new Uint8Array(0);

@@ -20,7 +20,7 @@ export function refusalIn(error: unknown): string {
   throw error;
 }
 
-/** Does one step of collecting the result of a read. If it becomes too large, replies with that. */
+/** Runs one step of collecting a read's result. If that hits a limit, it replies with the error. */
 export function collectStep(
   steps: Iterator<void, void>,
   reply: Pick<ReplySink, 'error'>,
@@ -33,7 +33,7 @@ export function collectStep(
   }
 }
 
-/** Does all steps at once. Returns false after the error reply. */
+/** Runs all steps. Returns false if it has replied with an error. */
 export function collectAll(steps: Iterator<void, void>, reply: Pick<ReplySink, 'error'>): boolean {
   for (;;) {
     const outcome = collectStep(steps, reply);

@@ -1,7 +1,7 @@
 /**
- * CRC-64 as in the RDB files of Redis: the Jones polynomial, reflected, with initial value zero. It
- * processes eight bytes per step. Single bytes would each depend on the one before, which would
- * take seconds for a long value.
+ * The CRC-64 of Redis's RDB files: the Jones polynomial, reflected, with an initial value of zero.
+ * It uses slicing-by-8, which processes eight bytes per step. Going byte by byte, each step would
+ * depend on the previous one, and a large value would take seconds.
  */
 
 const polynomialLow = 0xac4bc9b5;

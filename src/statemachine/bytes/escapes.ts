@@ -1,6 +1,6 @@
 /**
- * Escapes bytes for people and protocols that take only some characters. It works on bytes with a
- * table, because a key or value of several megabytes must not block the node.
+ * Escapes bytes for display, or for protocols that only allow certain characters. It uses a lookup
+ * table instead of strings, so that a key or value of several megabytes doesn't block the node.
  */
 
 /** Maximum length of the text for one byte. */

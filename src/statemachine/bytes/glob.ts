@@ -17,7 +17,10 @@ export function globMatches(pattern: Uint8Array, text: Uint8Array): boolean {
   return globMatchesRange(pattern, text, 0, text.length);
 }
 
-/** Each byte of the pattern that is tried again is taken from `work`. Without any, none matches. */
+/**
+ * Matches a range of `text`. Backtracking is charged to `work`, one unit per pattern byte that is
+ * retried, and the match fails if that runs out.
+ */
 export function globMatchesRange(
   pattern: Uint8Array,
   text: Uint8Array,
@@ -89,7 +92,7 @@ function matchClass(pattern: Uint8Array, from: number, byte: number): number {
 
 const patternBytesPerStep = 12;
 
-/** The pattern of one command, which matches nothing more once the work of that is used up. */
+/** A command's pattern, which stops matching once the command's work budget is used up. */
 export class LimitedGlob {
   left: number;
   private readonly given: number;

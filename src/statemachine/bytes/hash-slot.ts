@@ -30,7 +30,7 @@ const [OPEN, CLOSE] = [123, 125];
 
 const withByte = (crc: number, byte: number) => ((crc << 8) & 0xffff) ^ table[(crc >> 8) ^ byte]!;
 
-/** Reads a key without a brace only once, as moves do this for all keys. */
+/** Returns a key's hash slot. A key without a brace takes one pass, as migrations hash all keys. */
 export function slotOf(bytes: Uint8Array, start: number, end: number): number {
   let crc = 0;
   let at = start;
@@ -50,7 +50,7 @@ export function slotOfPrefix(prefix: string): number | null {
   return /^[^{]*\{[^}]+\}/.test(prefix) ? slotOf(latin1Bytes(prefix), 0, prefix.length) : null;
 }
 
-/** Returns the lowest number in braces that puts a key into this slot. */
+/** Returns the lowest numeric hash tag, such as `{42}`, that puts a key into this slot. */
 export function tagOfSlot(slot: number): string {
   for (let number = 0; ; number++) {
     const digits = latin1Bytes(String(number));

@@ -15,7 +15,7 @@ export function latin1Text(bytes: Uint8Array): string {
 
 const textPieceBytes = 4096;
 
-/** Changes a text piece by piece, because a replacement holds all of its matches in memory. */
+/** Transforms a text in pieces, because a regex replacement keeps all its matches in memory. */
 export function mapPieces(text: string, change: (piece: string) => string): string {
   if (text.length <= textPieceBytes) return change(text);
   let changed = '';

@@ -31,8 +31,8 @@ export const longDoubleMax: LongDouble = {
 };
 
 /**
- * Returns null if the text is not a valid float or is out of range, and 'infinite' for inf, which
- * is an error as a sum.
+ * Returns null if the text isn't a valid float or is out of range. For inf, it returns 'infinite',
+ * which parses, but is an error as the result of an addition.
  */
 export function parseLongDouble(bytes: Uint8Array): LongDouble | 'infinite' | null {
   if (bytes.length >= numeralBytesMax) return null;

@@ -1,6 +1,6 @@
 /**
- * MurmurHash64A, as HyperLogLogs and Bloom filters of Redis use it, and MurmurHash2. A number of 64
- * bits is two halves of 32 bits.
+ * MurmurHash64A, which Redis uses for HyperLogLogs and Bloom filters, and the 32-bit MurmurHash2.
+ * Each 64-bit number is represented as two 32-bit halves.
  */
 
 const multiplierHigh = 0xc6a4a793;
@@ -53,7 +53,7 @@ export class MurmurHash {
   }
 }
 
-/** Returns the hash of 32 bits of the bytes from start to end. */
+/** Returns the 32-bit MurmurHash2 of the bytes from start to end. */
 export function murmurHash32(bytes: Uint8Array, start: number, end: number, seed: number): number {
   const last = end - ((end - start) & 3);
   let hash = seed ^ (end - start);

@@ -1,6 +1,6 @@
 /**
- * 64-bit integers in the strict format of Redis (string2ll). They are numbers while these are
- * exact, otherwise BigInts.
+ * Parses, adds and formats 64-bit integers, with Redis's strict syntax (string2ll). They are
+ * numbers within JavaScript's safe range, and BigInts beyond it.
  */
 import { textOfBytes } from './latin1.js';
 

@@ -8,9 +8,11 @@ import { CapacityError, capacityText } from './capacity-error.js';
 
 const firstCount = 64;
 const firstBytes = 1024;
-/** Below `Level.realCosts`, each byte counts this many times. */
+/**
+ * Below `Level.realCosts`, each byte is charged this many times, to allow for growing the array.
+ */
 const growthCopies = 3;
-/** An array grows in place up to this size (widened()). Beyond it, it is in memory twice. */
+/** An array grows in place up to this size (widened()). Beyond it, growing needs a second copy. */
 const inPlaceBytesMax = 32 * 1024 * 1024;
 /** Approximate length of what a reply adds to each string. */
 const headerBytes = 8;

@@ -1,4 +1,4 @@
-/** Prefixes of keys, and how settings and messages write them. */
+/** Matches key prefixes, and encodes them as text for settings and messages. */
 import { equalBytes } from './byte-ranges.js';
 import { latin1Bytes } from './latin1.js';
 
@@ -6,8 +6,8 @@ import { latin1Bytes } from './latin1.js';
 const plain = /^[\w.:/@*~!-]$/;
 
 /**
- * Prefixes are written in settings and messages with `%` and two digits for all bytes except
- * letters, digits and some signs. So they contain no spaces, commas or line ends.
+ * Percent-encodes all bytes except letters, digits and some punctuation, so that the text has no
+ * spaces, commas or line breaks. For example, `a b:` becomes `a%20b:`.
  */
 export function encodePrefix(prefix: Uint8Array): string {
   let text = '';

@@ -1,4 +1,4 @@
-/** Scans of bitmaps that read whole words instead of single bytes. */
+/** Counts bits and skips runs of equal bytes in bitmaps, reading 32-bit words for speed. */
 
 /**
  * The loops are unrolled to read a block of this many words at a time. They add offsets with `|`,
@@ -113,7 +113,7 @@ export function skipBytes(bytes: Uint8Array, from: number, end: number, skipped:
   return at;
 }
 
-/** Returns the number of words before the first half of a block that has another word. */
+/** Returns how many leading words equal `skipped`, rounded down to half a block. */
 function skipBlocks(words: Int32Array, skipped: number): number {
   let at = 0;
   for (const { length } = words; at < length; at += blockWords / 2) {

@@ -1,8 +1,7 @@
 /**
- * XXH3 with no seed and the default secret, as specified by xxHash: with 64 bits for DIGEST of
- * Redis, and with 128 for IDMPAUTO.
- * Short inputs use 64-bit integers. For the stripes of long inputs, BigInts would block the node
- * for too long, so they use halves of 32 bits.
+ * The XXH3 hash from xxHash, with no seed and the default secret. Redis's DIGEST uses the 64-bit
+ * variant, and IDMPAUTO the 128-bit one. Short inputs are hashed with BigInts. Those would block
+ * the node for too long on large inputs, whose stripes therefore use 32-bit halves.
  */
 
 const secretHex =
