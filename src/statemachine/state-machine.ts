@@ -1,7 +1,8 @@
 /**
- * The replicated state. It applies entries in order and answers reads, and depends on nothing but
- * the log. For each entry call beginEntry, applyNext for each command, and endEntry. An unknown
- * entry or command throws, so that the node stops instead of diverging (requirement 33).
+ * The replicated state machine. It applies entries in order and answers reads, and depends on
+ * nothing but the log. For each entry, call beginEntry(), then applyNext() for each command, and
+ * then endEntry(). An unknown entry or command throws, so that the node stops instead of diverging
+ * (requirement 33).
  */
 
 import { agreedLimits } from '../agreed-limits.js';
@@ -81,12 +82,12 @@ export class StateMachine {
   appliedIndex: number;
   readonly scripts: Scripts;
   private readonly settings: SharedSettingsMap;
-  /** Each command asks for this, and a lookup in the settings would cost 3 % of a GET. */
+  /** Caches `settingsInitialised`. Every command checks it, and a lookup would cost 3% of a GET. */
   private hasPolicy = false;
   private readonly parts: Parts;
   readonly sessions: Sessions;
   readonly handedOut: HandedOut;
-  /** Only entries of the log may change it while a cluster uses this state. */
+  /** While a cluster uses this state, only log entries may change the links. */
   readonly links: LinkState;
   readonly shards: Shards;
   readonly indexes: IndexDefinitions;
@@ -132,7 +133,7 @@ export class StateMachine {
     this.preparation = new Preparation(keyspace, (database) => this.presentContext(database));
     this.namedKeys = new NamedKeys(keyspace, this.args);
     this.useLevel(levelIn(this.settings.get(levelSetting)));
-    // The state already is as this setting requires.
+    // A restored keyspace already reflects these settings, so set them without starting a sweep.
     keyspace.names.usePrefixes(this.protectedPrefixes);
     keyspace.names.usePatterns(this.evictableQueues);
     this.useSettings();
@@ -149,8 +150,8 @@ export class StateMachine {
   changingWrites = 0;
 
   /**
-   * Work done in addition to commands, which counts towards `applyCommandsPerIterationMax`. It
-   * only grows.
+   * A running total of the background work, such as expiry and compaction, measured in commands. It
+   * counts toward `applyCommandsPerIterationMax`.
    */
   get maintenanceWork(): number {
     const { expired, expiredMembers, evicted, cowBytesTotal, compactionSteps } =
@@ -179,7 +180,7 @@ export class StateMachine {
     this.localContext.misses = 0;
   }
 
-  /** Called with the slot of each key that a local read used. */
+  /** Called with the record of each key that a local read used. */
   set onTouch(run: ((slot: number) => void) | null) {
     this.localContext.onTouch = run;
   }
@@ -202,12 +203,12 @@ export class StateMachine {
     return this.keyspace.level;
   }
 
-  /** Increases with each change of shared settings and of shards, except for positions of links. */
+  /** Increases whenever shared settings, indexes or shards change, but not when a link advances. */
   get settingsVersion(): number {
     return this.settingsEntries + this.links.version + this.indexes.version + this.shards.version;
   }
 
-  /** The clusters in which keys are written. */
+  /** The home cluster of each linked prefix, which is where its keys are written. */
   get homes(): Homes {
     return this.links.homes;
   }
@@ -227,8 +228,8 @@ export class StateMachine {
   }
 
   /**
-   * Prepares memory for the long values of an entry, for a few ms per call. Before beginEntry, call
-   * it in separate event loop iterations until it returns true.
+   * Prefaults memory for an entry's large values, for a few ms per call. Before beginEntry(), call
+   * it once per event loop iteration until it returns true.
    */
   prepare(data: Uint8Array): boolean {
     this.command = null;
@@ -398,9 +399,9 @@ export class StateMachine {
   }
 
   /**
-   * Makes this the state of a new cluster, whose log begins after `index`. Clients of the old one
-   * may know later changes, which are lost: their sessions end, and versions of keys are not used
-   * again.
+   * Makes this the state of a new cluster, whose log begins after `index`. The old cluster's
+   * clients may have seen later changes that are now lost. So their sessions end, and key versions
+   * jump ahead so that none is reused.
    */
   beginLog(index: number): void {
     assert(index > this.appliedIndex, `a log from ${index} on after ${this.appliedIndex}`);
@@ -457,7 +458,8 @@ export class StateMachine {
     const before = this.level;
     if (level <= before) return;
     this.settings.set(levelSetting, String(level));
-    // An upgrade changes no running policy. But a new cluster logs its settings before its level.
+    // Clear the flags that would take effect now, so that an upgrade doesn't change the policy. A
+    // new cluster logs its settings before its level, so it keeps those it was formed with.
     const earlier = Math.max(before, Number(this.settings.get(formedSetting)));
     for (const flag of policyFlagsBetween(earlier, level)) this.settings.set(flag, '');
     this.settingsEntries++;

@@ -1,7 +1,4 @@
-/**
- * For code that decides before a write is logged whether it fits, and with which error it is
- * refused.
- */
+/** For code that decides, before a write is logged, whether it fits and which error it gets. */
 export { memoryLimitSetting, plannedMemorySetting, workLimitSetting } from '../bytes/budget.js';
 export { capacityText } from '../bytes/capacity-error.js';
 export {

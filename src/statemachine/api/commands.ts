@@ -1,4 +1,4 @@
-/** For code that finds the commands of the log, or builds transactions of them. */
+/** For code that looks up logged commands, or builds transactions from them. */
 export {
   keyspaceSpecs,
   keyspaceSubcommands,

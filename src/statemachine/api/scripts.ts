@@ -1,4 +1,4 @@
-/** For code that gives scripts their rights and takes their messages. */
+/** For code that checks scripts' permissions and delivers the messages that they publish. */
 
 export { stackBytes } from '../lua/machine.js';
 export {

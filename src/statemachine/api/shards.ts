@@ -1,4 +1,4 @@
-/** For shards: the owners of hash slots, their rules, and keys that move. */
+/** For sharding: who owns each hash slot, the rules for changing that, and migrating keys. */
 export { HASH_SLOTS, slotOf, slotOfPrefix } from '../bytes/hash-slot.js';
 export { SlotUse } from '../keyspace/state/served-slots.js';
 export { TreeChanges, type TreeCopy } from '../keyspace/trees/tree-changes.js';

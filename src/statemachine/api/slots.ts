@@ -1,4 +1,4 @@
-/** Hash slots and their ranges, for tools that need nothing else of the state machine. */
+/** Hash slots and their ranges, for tools that need nothing else from the state machine. */
 export { HASH_SLOTS, slotOf, tagOfSlot } from '../bytes/hash-slot.js';
 export {
   countSlots,

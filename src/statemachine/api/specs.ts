@@ -1,4 +1,4 @@
-/** For code that describes a command, or asks for its keys and its level. */
+/** For code that defines a command, or looks up its keys and the cluster level that it needs. */
 export {
   type AclCategory,
   fewArguments,

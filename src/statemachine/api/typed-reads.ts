@@ -1,4 +1,4 @@
-/** For commands outside of the log that read strings, streams, hashes or JSON documents. */
+/** For commands that read strings, streams, hashes or JSON without going through the log. */
 
 export { HashStrings, hashCode } from '../commands/hashes/hash-values.js';
 export { ByteBuffer } from '../commands/json/byte-buffer.js';

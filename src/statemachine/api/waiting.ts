@@ -1,4 +1,4 @@
-/** For code that serves clients which wait for elements. */
+/** For code that serves blocking commands, such as BLPOP. */
 export {
   attemptName,
   handOutSpec,

@@ -14,7 +14,7 @@ import { keyTexts } from '../specs/key-arguments.js';
 import { specByOpcode } from './logged-commands.js';
 
 export interface LoggedCommand {
-  /** The names of entries that hold no commands are in lower case. */
+  /** The command in upper case, or for an entry without commands, its kind in lower case. */
   readonly command: string;
   /** Null if the entry holds no commands. */
   readonly database: number | null;
@@ -26,7 +26,7 @@ export function shownName(spec: KeyspaceSpec): string {
   return fullName(spec).toUpperCase();
 }
 
-/** The commands of a transaction follow its EXEC. Those that scripts call are not in the log. */
+/** Lists a transaction's commands after its EXEC. Commands that scripts call aren't in the log. */
 export function listCommands(payload: Uint8Array): LoggedCommand[] {
   const reader = new PayloadReader();
   reader.open(payload);
@@ -54,7 +54,7 @@ function describeOther(reader: PayloadReader): LoggedCommand {
   const [name = 'unknown'] =
     Object.entries(PayloadKind).find(([, kind]) => kind === reader.kind) ?? [];
   const settings = reader.kind === PayloadKind.settings ? decodeSettings(reader.rest()) : [];
-  // What follows the colon may be the hash of a token.
+  // Drop the part after the colon, except in user names, because it may be a token's hash.
   const keys = settings.map(([setting]) => setting.replace(/^(?!user:)([^:]*):.*/s, '$1'));
   return { command: name.toLowerCase(), database: null, keys };
 }

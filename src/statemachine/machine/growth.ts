@@ -15,7 +15,7 @@ export function mayGrow(spec: SpecBase, args: Args): boolean {
   return hasQueued(args, (opcode) => specByOpcode(opcode).flags.includes('denyoom'));
 }
 
-/** Adds what Redis adds to `text`, one of the texts in apply-write.ts, for this command. */
+/** Returns an out-of-memory error from apply-write.ts, with the prefix that Redis adds for EXEC. */
 export function fullMemory({ name }: Partial<Pick<SpecBase, 'name'>>, text: string): string {
   return name === 'exec' ? `EXECABORT Transaction discarded because of: ${text}` : text;
 }

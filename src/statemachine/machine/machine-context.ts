@@ -29,8 +29,8 @@ function isBookkeeping(args: Args, index: number): boolean {
 }
 
 /**
- * The context of a local read. It records the use of keys and changes nothing. One object serves
- * all reads.
+ * The context for a local read. It reports which keys were used, but changes nothing. One object
+ * serves all reads.
  */
 export class LocalReadContext implements ReadContext {
   readonly isApplied = false;
@@ -83,9 +83,7 @@ export class LocalReadContext implements ReadContext {
   }
 }
 
-/**
- * The context of commands from the log. Uses of keys are recorded at once, equally on all nodes.
- */
+/** The context for logged commands. Key uses take effect immediately, and equally on all nodes. */
 export class LogApplyContext implements ApplyContext {
   readonly isApplied = true;
   database = 0;
@@ -182,7 +180,8 @@ export class LogApplyContext implements ApplyContext {
     const slot = this.keyspace.put(this.key, this.value, due, this.database, type);
     this.key.release();
     this.value.release();
-    // Whether a key is kept is known only when it exists. The keyspace refuses imposed deadlines.
+    // We only know whether a key is protected once it exists. If it is, restore the deadline that
+    // `max-ttl` shortened. The keyspace itself rejects imposed deadlines for such keys.
     const isShortened = dueMs !== 0 && due !== dueMs;
     if (isShortened && this.keyspace.isExempt(slot)) this.keyspace.setDue(slot, dueMs);
     return slot;

@@ -1,6 +1,6 @@
 /**
- * Finds the keys that a write with several keys names, so that it does not evict one of them before
- * it gets to it. They are looked up only if the write evicts anything.
+ * Finds the keys in a multi-key write's arguments, so that the write doesn't evict one of them
+ * before getting to it. They are only looked up if the write has to evict something.
  */
 import type { Args } from '../../resp/args.js';
 import { specByName } from '../commands/client-commands.js';

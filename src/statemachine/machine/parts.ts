@@ -1,4 +1,4 @@
-/** Lists the parts of the state beside the keys, and holds their states for one state machine. */
+/** Lists the parts of the state other than keys, and holds their states for one state machine. */
 
 import { assert } from '../../errors.js';
 import type { Args } from '../../resp/args.js';
@@ -12,7 +12,7 @@ import { shardsPart } from '../parts/shards/shards-part.js';
 import { waitedNamesPart } from '../parts/waited-names/waited-names-part.js';
 import type { DatabaseWatcher, KnownParts, WriteGuard, WriteSpec } from '../specs/command-spec.js';
 
-/** Snapshots have the parts in this order, so a new one comes last. */
+/** Snapshots store the parts in this order, so add a new one at the end. */
 export const allParts: readonly Part[] = [
   sessionsPart,
   handedOutPart,
@@ -26,7 +26,7 @@ export const allParts: readonly Part[] = [
 const marks = allParts.flatMap(({ stored }) => (stored ? [stored.name, stored.chunkKind] : []));
 assert(new Set(marks).size === marks.length, 'two parts have the same name or kind of chunks');
 
-/** Returns the state with which a part begins. */
+/** Returns a part's initial state, which is either empty or restored from a snapshot. */
 export type PartSource = (part: Part, host: PartHost) => object;
 
 export class Parts implements KnownParts {
@@ -97,7 +97,7 @@ export class Parts implements KnownParts {
   }
 }
 
-/** Passes to each part what a snapshot has of it. */
+/** Routes a snapshot's summaries and chunks to the parts that they belong to. */
 export class PartsRestorer {
   private readonly restorers = new Map(
     allParts.flatMap(({ stored }) => (stored ? [[stored.name, stored.restorer()] as const] : [])),
@@ -116,7 +116,7 @@ export class PartsRestorer {
     return [...this.restorers.values()].some((restorer) => restorer.take(chunk));
   }
 
-  /** Use it after the last chunk. */
+  /** Returns each part's restored state. Only use it after the last chunk. */
   readonly source: PartSource = (part, host) => {
     if (part.stored === undefined) return part.create(host);
     const { name } = part.stored;

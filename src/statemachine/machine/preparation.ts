@@ -1,7 +1,7 @@
 /**
- * Finds long values in the next entry before it is applied, so that their memory can be prepared
- * (prefaulted-memory.ts). The result is only an estimate: a command that needs more memory than was
- * found still works, but takes longer.
+ * Scans the next entry for large values before it is applied, so that their memory can be
+ * prefaulted (prefaulted-memory.ts). The result is only an estimate. A command that needs more
+ * memory than predicted still works, but takes longer.
  */
 
 import { Args } from '../../resp/args.js';
@@ -28,7 +28,7 @@ const treeCommands: ReadonlySet<KeyspaceSpec> = new Set(
 /** Space for the lengths and the hash in an item of a tree. */
 const itemHeadBytes = 64;
 
-/** Returns true if the command may produce a long value even with short arguments. */
+/** Returns true if the command may produce a large value even from short arguments. */
 function makesLong(opcode: number): boolean {
   const spec = specByOpcode(opcode);
   return spec === execSpec || mayExceedArguments(spec);
@@ -42,7 +42,7 @@ export class Preparation {
   private pagesWanted = 0;
   /**
    * The length needed for each key, by the key's hash. A thousand short commands may change one
-   * long value, and only the first of them moves it. Keys with the same hash only cost time.
+   * large value, but only the first of them moves it. A hash collision only costs time.
    */
   private readonly wanted = new Map<number, number>();
   private wantedBytes = 0;
@@ -107,9 +107,7 @@ export class Preparation {
     } else if (args.byteLength > BLOCK_BYTES_MAX) this.longArguments(spec, args, database);
   }
 
-  /**
-   * Finds the long arguments of a command. The value of a key is between this key and the next one.
-   */
+  /** Prepares for a command's large arguments. Each is taken as the value of the preceding key. */
   private longArguments(spec: KeyspaceSpec, args: Args, database: number): void {
     const { first, step } = spec.keys;
     if (first === 0) return;
@@ -122,8 +120,8 @@ export class Preparation {
         continue;
       }
       if (treeCommands.has(spec)) {
-        // Each long member has memory of its own, which may begin with the argument before it, as
-        // the value of a hash follows its field there.
+        // Each large member gets its own buffer. That may also hold the preceding argument, because
+        // a hash stores a field and its value together.
         const before = args.length(index - 1);
         this.wantBytes((before > BLOCK_BYTES_MAX ? 0 : before) + length + itemHeadBytes);
         continue;
@@ -148,7 +146,7 @@ export class Preparation {
     if (bytes > 0 && this.wantBytes(bytes)) this.wanted.set(hash, bytes);
   }
 
-  /** Returns false if that would be too much. */
+  /** Requests prefaulted memory. Returns false if the entry has already requested too much. */
   private wantBytes(bytes: number): boolean {
     const { maxmemory, ready, capacity } = this.keyspace;
     // The keyspace cannot hold more than this at once.
