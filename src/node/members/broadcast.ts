@@ -38,21 +38,21 @@ export class Broadcast implements MessageBroadcast {
   readonly exchange: SubscriberExchange;
   isCongested = false;
   dropped = 0;
-  /** The connected peers. Those of older releases can't report a backlog, and are left out. */
+  /** Each connected peer's backlog. Peers on older releases can't report one, and are left out. */
   private readonly backlogs = new Map<NodeId, MessageBacklog>();
   /** The number of dropped messages that haven't been logged yet, by peer. */
   private readonly unlogged = new Map<NodeId, number>();
   private warnedMs = Number.NEGATIVE_INFINITY;
   private confirmedMs = 0;
   private relieve = () => {};
-  /** The peers during this event loop iteration, or null until they are needed. */
+  /** The peer list, cached for this event loop iteration, or null until it is needed. */
   private peers: readonly NodeId[] | null = null;
 
   constructor(private readonly options: BroadcastOptions) {
     this.exchange = new SubscriberExchange(options);
   }
 
-  /** Also called for a new hello of a connected peer. */
+  /** Called when a peer connects, and again whenever it sends a new hello. */
   peerUp({ nodeId, level }: Pick<PeerHello, 'nodeId' | 'level'>): void {
     this.exchange.peerUp(nodeId);
     if (level < Level.messageBacklogReports || this.backlogs.has(nodeId)) return;
@@ -72,7 +72,7 @@ export class Broadcast implements MessageBroadcast {
     this.review();
   }
 
-  /** Call it regularly. */
+  /** Polls the peers' backlogs and logs dropped messages. Call it regularly. */
   tick(): void {
     this.exchange.tick();
     const nowMs = this.options.clock.monotonicMs();
@@ -100,7 +100,7 @@ export class Broadcast implements MessageBroadcast {
     return reached;
   }
 
-  /** Listing the peers takes longer than sending a short message to them. */
+  /** Caches the peer list, because building it takes longer than sending a short message. */
   private findPeers(): readonly NodeId[] {
     this.peers = this.options.peers();
     this.options.clock.endOfIteration(() => {
@@ -110,8 +110,10 @@ export class Broadcast implements MessageBroadcast {
   }
 
   /**
-   * A peer normally gets every message, because news of a subscription may be on its way. But
-   * nobody waits for messages without subscribers, so they must not displace the others.
+   * Returns whether a message can be skipped for a peer with no known subscribers to it. A peer
+   * normally gets every message, because notice of a new subscription may be on its way. But
+   * publishers never wait for messages without subscribers, so under a backlog those messages must
+   * not crowd out the others.
    */
   private maySkip(peer: NodeId, backlog: MessageBacklog | undefined, channel: string): boolean {
     return (

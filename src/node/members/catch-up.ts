@@ -1,8 +1,8 @@
 /**
- * Decides whether a learner may be promoted (dissertation 4.2.1). Replication is measured in
- * rounds: in each, the learner has to get everything that the leader's log contained at its start.
- * A learner has caught up when its newest round took no longer than an election timeout. As a voter
- * it would then delay commits no longer than that.
+ * Decides whether a learner may be promoted (section 4.2.1 of the Raft dissertation). Replication
+ * is measured in rounds. A round ends when the learner has every entry that was in the leader's log
+ * when the round began. The learner has caught up if its latest round took at most an election
+ * timeout, because as a voter it wouldn't delay commits for longer than that.
  */
 import type { LogIndex, PeerStatus } from '../../raft/types.js';
 

@@ -1,5 +1,6 @@
 /**
- * The nodes of the cluster as this node knows them, from the configuration and the hellos of peers.
+ * Combines the configuration with the peers' hellos into this node's view of the cluster: which
+ * nodes exist, where they are, and whether they are connected.
  */
 
 import type { ClusterNode, NodeAddress } from '../../group/group.js';
@@ -16,7 +17,7 @@ interface Known {
   /** The hello's client addresses, parsed on first use. */
   address?: NodeAddress;
   connected: boolean;
-  /** Unix time in ms, or null while the peer is connected. */
+  /** When the connection was lost, as Unix time in ms, or null while the peer is connected. */
   lostAt: number | null;
 }
 
@@ -42,7 +43,7 @@ export class ClusterView {
       known.connected = false;
       known.lostAt = nowMs;
     }
-    // Nothing is remembered of former members.
+    // Forget a disconnected node that isn't a member.
     if (!this.configuration.members.some((member) => member.id === id)) this.peers.delete(id);
   }
 
@@ -50,12 +51,16 @@ export class ClusterView {
     return id === this.config.id || (this.peers.get(id)?.connected ?? false);
   }
 
-  /** Returns the nodes with which this leader has contact; see configuration-changes.ts. */
+  /** Returns this leader and the connected peers that it has heard from recently. */
   reachable(core: RaftCore): ReadonlySet<NodeId> {
     return reachable(core, (peer) => this.isConnected(peer));
   }
 
-  /** See GroupReport. A node that is empty itself knows the members from its peers. */
+  /**
+   * Returns the voters that are running with a new data directory, if there are so many that the
+   * rest can't form a majority. Otherwise, the result is empty. If this node is empty itself, it
+   * uses a peer's configuration.
+   */
   emptiedMajority(): readonly NodeId[] {
     const peers = this.connectedPeers();
     const all = [this.configuration, ...peers.map(({ configuration }) => configuration)];
@@ -103,7 +108,7 @@ export class ClusterView {
     return id === this.config.id ? this.config.zone : (this.peers.get(id)?.hello.zone ?? null);
   }
 
-  /** Returns the last reported memory of a peer, even if it is disconnected. */
+  /** Returns a peer's last reported memory limit, even if the peer is disconnected. */
   memory(id: NodeId): MemoryLimit | null {
     return this.peers.get(id)?.hello.memory ?? null;
   }

@@ -1,4 +1,7 @@
-/** Configurations that result from changing one member, and the check that they keep a majority. */
+/**
+ * Computes the configuration that results from changing one member, and checks that it would still
+ * have a majority.
+ */
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, Member, NodeId } from '../../raft/types.js';
 
@@ -32,12 +35,12 @@ export function promoted(configuration: Configuration, id: NodeId): Configuratio
   };
 }
 
-/** Gives the vote of a lost member to a learner. The member is no longer part of the cluster. */
+/** Removes a lost member and gives its vote to a learner. */
 export function replaced(configuration: Configuration, lost: NodeId, spare: NodeId): Configuration {
   return promoted(without(configuration, lost), spare);
 }
 
-/** Accepts another data directory for a member. It has no vote until it has caught up. */
+/** Assigns a new data directory to a member, which becomes a learner until it has caught up. */
 export function rebound(
   configuration: Configuration,
   id: NodeId,
@@ -65,9 +68,7 @@ export function readdressed(
   return { ...configuration, members };
 }
 
-/**
- * Returns this leader and the connected nodes with which it had contact within an election timeout.
- */
+/** Returns this leader and the connected peers that it has heard from in an election timeout. */
 export function reachable(
   core: RaftCore,
   isConnected: (id: NodeId) => boolean,
@@ -77,8 +78,8 @@ export function reachable(
 }
 
 /**
- * Returns true if the reachable voters are a majority of the configuration, like the strict check
- * of etcd.
+ * Returns true if a majority of the voters is in `answering`, like etcd's strict reconfiguration
+ * check.
  */
 export function keepsQuorum({ voters }: Configuration, answering: ReadonlySet<NodeId>): boolean {
   return voters.filter((voter) => answering.has(voter)).length > voters.length / 2;

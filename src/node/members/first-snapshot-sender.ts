@@ -1,7 +1,7 @@
 /**
- * Sends the first snapshot of a restored cluster to the first members that are still empty. They
- * cannot vote without it, so this cannot be left to a leader. Each member that has the snapshot can
- * send it, because the node that made it may be lost.
+ * Sends a restored cluster's first snapshot to the initial members that are still empty. They can't
+ * vote without it, so this can't wait for a leader. Any member that has the snapshot may send it,
+ * because the node that created it may have been lost.
  */
 import type { Logger } from '../../log.js';
 import type { Clock, PeerHello, SnapshotStore } from '../../ports.js';
@@ -31,9 +31,9 @@ export class FirstSnapshotSender {
   constructor(private readonly options: FirstSnapshotSenderOptions) {}
 
   /**
-   * Returns the first members that may still lack the snapshot. The first election waits for them,
-   * so that the cluster survives the loss of a disk from its first write on. A member with another
-   * directory is not awaited, as only a leader can admit it.
+   * Returns the initial members that may still lack the snapshot. The first election waits for
+   * them, so that even the cluster's first write survives the loss of a disk. It doesn't wait for a
+   * member whose data directory has been replaced, because only a leader can admit that member.
    */
   awaited(): NodeId[] {
     const { id: self, meta, term } = this.options;
@@ -46,7 +46,7 @@ export class FirstSnapshotSender {
     return lacking.map(({ id }) => id);
   }
 
-  /** Call it regularly. */
+  /** Starts any transfers that are due. Call it regularly. */
   check(): void {
     const { clock, logger } = this.options;
     const awaited = this.awaited();

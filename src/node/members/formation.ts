@@ -1,12 +1,12 @@
 /**
- * Forms a new cluster from nodes with empty data directories. The first configuration is written
- * only when every member of --initial-cluster has shown an empty directory, and it names the
- * directory (incarnation) with which each member votes.
+ * Forms a new cluster from nodes with empty data directories. The first configuration is only
+ * written once every member in --initial-cluster has connected with an empty directory. It records
+ * the directory (incarnation) that each member votes with.
  *
- * A node that lost its directory finds that the others formed the cluster with another incarnation.
- * It has no vote and waits until it is added as a learner (requirement 8).
+ * A node that has lost its directory finds that the cluster was formed with a different
+ * incarnation. It can't vote, and waits to be added as a learner (requirement 8).
  *
- * If a first member has `restore-from`, the first configuration comes in a snapshot instead
+ * If an initial member has `restore-from`, the first configuration arrives in a snapshot instead
  * (restorer.ts).
  */
 import { createHash } from 'node:crypto';
@@ -30,23 +30,23 @@ export type FormationVerdict =
       readonly clusterId: string;
       readonly configuration: Configuration;
     }
-  /** All first members are empty, and the node `by` restores a backup for them. */
+  /** All initial members are empty, and the node `by` restores a backup for them. */
   | { readonly kind: 'restore'; readonly by: NodeId; readonly configuration: Configuration }
-  /** This peer is in a cluster. Stay empty until its first snapshot arrives or its leader calls. */
+  /** `peer` is in a cluster. Stay empty until its first snapshot arrives or its leader connects. */
   | { readonly kind: 'expect'; readonly peer: NodeId; readonly isFirstMember: boolean }
-  /** The others are already a cluster. Take its id and wait for its leader. */
+  /** The other nodes have already formed a cluster. Adopt its ID and wait for its leader. */
   | { readonly kind: 'adopt'; readonly clusterId: string };
 
 export function hasRestoreFrom({ settings }: NodeConfig): boolean {
   return settings.get('restore-from') !== '';
 }
 
-/** Derives the id of a restored cluster from its first snapshot. No later one gives this id. */
+/** Derives a restored cluster's ID from its first snapshot. Later snapshots yield other IDs. */
 export function restoredIdOf({ configuration, lastIncludedIndex }: SnapshotMeta): string {
   return idOf(`${clusterIdOf(configuration)}@${lastIncludedIndex}`);
 }
 
-/** Derives the id of a cluster from its first members, so that all of them get the same one. */
+/** Derives a cluster's ID from its initial members, so that they all compute the same ID. */
 export function clusterIdOf(configuration: Configuration): string {
   const members = [...configuration.members].sort((a, b) => (a.id < b.id ? -1 : 1));
   const text = members.map((m) => `${m.id}=${m.peerAddress}#${m.incarnation}`).join('\n');
@@ -80,8 +80,8 @@ export function firstWrite(configuration: Configuration): LogWrite {
 }
 
 /**
- * Returns the log message of a node that belongs to no cluster. `missing` are members without
- * contact so far.
+ * Returns the log message for a node that isn't in a cluster yet. `missing` lists the initial
+ * members that it hasn't heard from.
  */
 export function waitingNote(config: NodeConfig, missing: readonly NodeId[]): Note {
   const { initialCluster, join } = config;
@@ -110,7 +110,7 @@ export function expectingNote(peer: NodeId, isFirstMember: boolean): Note {
   return { level: 'warn', text };
 }
 
-/** Returns the command that adds this node to the cluster of the given client address. */
+/** Returns the command that adds this node to the cluster at `clientAddress`. */
 export function addCommand(config: NodeConfig, clientAddress: string): string {
   return `tgcache-node member add ${selfOf(config)} --connect ${clientAddress}`;
 }
@@ -140,8 +140,9 @@ export class Formation {
   }
 
   /**
-   * During a restore, a peer that is not connected may have got the data since its last hello. A
-   * later member with data is not forgotten, because it may have been stopped for a recovery.
+   * During a restore, forgets a disconnected peer's hello, because the peer may receive the data
+   * while it is out of contact. The exception is a peer that has data and isn't an initial member,
+   * because it may have been stopped for a recovery.
    */
   peerDown(id: NodeId): void {
     const isFirst = this.initial.some((member) => member.id === id);
@@ -169,12 +170,13 @@ export class Formation {
   }
 
   /**
-   * Handles a peer that already belongs to a cluster, and returns null for any other. This node is
-   * one of its first members, or a new node.
+   * Returns what to do about a peer that already belongs to a cluster, or null for any other peer.
+   * This node may be one of that cluster's initial members, or a new node.
    */
   private follow(peer: PeerHello): FormationVerdict | null {
     const { nodeId, clusterId, configuration } = peer;
-    // It is no longer empty, so a second restore would begin a cluster that it never joins.
+    // The peer is receiving a first snapshot, so it would never join the cluster that a second
+    // restore created.
     if (peer.isFilling) return { kind: 'expect', peer: nodeId, isFirstMember: true };
     if (clusterId === null) return null;
     const named = configuration?.members.find((member) => member.id === this.self.id);
@@ -182,7 +184,7 @@ export class Formation {
     if (isFirstMember && configuration !== null && clusterIdOf(configuration) === clusterId) {
       return { kind: 'bootstrap', clusterId, configuration };
     }
-    // No leader calls a node that is not a member.
+    // A leader never contacts a non-member, so such a node can't wait for that.
     const isOutside = this.initial.length === 0 || (configuration !== null && named === undefined);
     if (isOutside || !(this.mayRestore || isFirstMember)) return { kind: 'adopt', clusterId };
     // A node that only asks to join, such as a new spare, has no data to protect.

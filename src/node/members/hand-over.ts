@@ -1,7 +1,8 @@
 /**
- * Leadership transfer (dissertation 3.10) on SIGTERM (requirement 59), when an operator removes the
- * leader, and when it is sick. Only a connected voter can be the target. If there is none, nothing
- * is waited for.
+ * Transfers leadership (section 3.10 of the Raft dissertation), so that clients don't have to wait
+ * for an election timeout. This happens on SIGTERM (requirement 59), when an operator removes the
+ * leader, and when the leader is unhealthy. The target must be a connected voter. If there isn't
+ * one, the transfer is skipped.
  */
 
 import type { NodeStatus } from '../../group/node-status.js';
@@ -20,13 +21,13 @@ export interface HandOverOptions {
   readonly health: Pick<Health, 'rankOf'>;
   readonly group: { readonly status: Pick<NodeStatus, 'isStalled'> };
   /**
-   * Returns true if the node is connected and uses the data directory that the configuration names.
+   * Returns true if the node is connected with the data directory that the configuration records.
    */
   readonly reachable: (id: NodeId) => boolean;
   readonly withinMs: number;
 }
 
-/** Resolves when another node has taken over, when no node can, or after the maximum time. */
+/** Resolves when another node has taken over, when no node can, or on timeout. */
 export async function handOver(options: HandOverOptions): Promise<void> {
   const { driver, clock, operations, reachable, health, withinMs } = options;
   const { core } = driver;
@@ -35,7 +36,7 @@ export async function handOver(options: HandOverOptions): Promise<void> {
   const idleWithinMs = options.group.status.isStalled ? 0 : withinMs / 2;
   await whileHeld({ operations, clock, idleWithinMs }, async () => {
     await until(clock, withinMs, () => isOver(options));
-    // By then the new leader is known, so that clients can be redirected to it.
+    // Wait until the new leader is known, so that clients can be redirected to it.
     await until(clock, withinMs, () => driver.stopped || core.leader !== null);
   });
 }

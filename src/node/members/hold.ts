@@ -1,6 +1,7 @@
 /**
- * Pauses client operations during a transfer of leadership, so that none are lost with it. No new
- * operation is accepted, and accepted ones are answered before another node is asked to lead.
+ * Pauses client operations during a leadership transfer, so that it doesn't leave any with an
+ * unknown outcome. The node stops accepting operations, and answers the ones that it has accepted
+ * before it asks another node to lead.
  */
 import { assert } from '../../errors.js';
 import type { Clock } from '../../ports.js';
@@ -35,7 +36,7 @@ export class Holds implements Holdable {
     return this.options.isIdle();
   }
 
-  /** Duration of the current pause, or else of the last one. Null if there was none. */
+  /** The duration of the current or most recent pause, or null if there hasn't been one. */
   get heldMs(): number | null {
     return this.isActive ? this.options.clock.monotonicMs() - this.sinceMs : this.lastMs;
   }
@@ -60,13 +61,13 @@ export interface HoldOptions {
   readonly operations: Holdable;
   readonly clock: Clock;
   /**
-   * Time after which `action` starts although operations are unanswered, because a majority may be
-   * slow.
+   * How long to wait for unanswered operations before running `action` anyway. The wait is limited
+   * because the majority may be slow.
    */
   readonly idleWithinMs: number;
 }
 
-/** Runs `action` when no operation is in progress, and lets operations continue after it. */
+/** Pauses operations, waits for those in progress, runs `action`, and then resumes them. */
 export async function whileHeld<T>(options: HoldOptions, action: () => Promise<T>): Promise<T> {
   const { operations, clock, idleWithinMs } = options;
   operations.hold();

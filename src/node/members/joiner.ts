@@ -1,7 +1,7 @@
 /**
- * `start --join`: asks the given addresses for their cluster until this node is a member of it. The
- * answers name the members. This node then connects to them, and its hello asks the leader to add
- * it as a learner.
+ * Implements `start --join`. Until this node is a member, it polls the given addresses (the seeds)
+ * for their cluster's member list. It then connects to those members, and its hello asks the leader
+ * to add it as a learner.
  */
 import type { Logger } from '../../log.js';
 import type { Clock, PeerHello } from '../../ports.js';
@@ -30,7 +30,7 @@ export class Joiner {
 
   constructor(private readonly options: JoinerOptions) {}
 
-  /** True while this node asks to join. */
+  /** True while this node is asking to join. */
   get active(): boolean {
     return this.options.seeds.length > 0 && !this.ended;
   }
@@ -39,7 +39,7 @@ export class Joiner {
     if (this.active) void this.tryAll();
   }
 
-  /** Called when this node is a member or stops. */
+  /** Stops polling, because this node has become a member or is shutting down. */
   end(): void {
     this.ended = true;
     this.cancelWait();
@@ -87,7 +87,7 @@ export class Joiner {
     return `cannot join: ${idTaken(named, peerAddress)}`;
   }
 
-  /** Logs a text unless it repeats the previous one. */
+  /** Logs a message unless it repeats the previous one. */
   private say(text: string): void {
     if (text === this.lastText) return;
     this.lastText = text;
@@ -95,7 +95,7 @@ export class Joiner {
   }
 }
 
-/** Returns why a node with this id is refused. */
+/** Returns the error message for a node whose ID belongs to a member at another address. */
 export function idTaken(named: Pick<Member, 'id' | 'peerAddress'>, peerAddress: string): string {
   return (
     `${named.id} is already a member at ${named.peerAddress}, not ${peerAddress}: choose ` +

@@ -1,8 +1,8 @@
 /**
- * Keeps the leader in the zone that the setting `leader-zone` names, which is best the one with
- * most writers. Any node may lead when that zone is down. The leadership returns when a node of the
- * zone has been connected, healthy and up to date for a while, so a node that often restarts
- * changes nothing.
+ * Keeps the leader in the zone that the `leader-zone` setting specifies, ideally the zone with the
+ * most writers. Any node may lead while that zone is down. Leadership only moves back once a node
+ * there has been connected, healthy and up to date for a while, so a node that keeps restarting
+ * doesn't cause leader changes.
  */
 
 import type { ClusterNode, Group } from '../../group/group.js';
@@ -10,7 +10,7 @@ import type { Membership } from '../../group/membership.js';
 import type { Clock } from '../../ports.js';
 
 export interface LeaderZoneOptions {
-  /** Returns the wanted zone, or an empty text for any. */
+  /** Returns the preferred zone, or an empty string if there is no preference. */
   readonly wanted: () => string;
   readonly group: Pick<Group, 'isLeader' | 'nodes'>;
   readonly membership: Pick<Membership, 'transferLeadership'>;
@@ -18,21 +18,21 @@ export interface LeaderZoneOptions {
 }
 
 export const leaderZoneCheckMs = 2000;
-/** Time for which a node must have been fit to lead. */
+/** How long a node must have been fit to lead before leadership is transferred to it. */
 const steadyMs = 10_000;
-/** A node that lacks more entries is not up to date. */
+/** A node counts as up to date if it is at most this many entries behind. */
 const lagMax = 1000;
 
 const isHealthy = ({ health }: ClusterNode) =>
   !(health?.ailment || health?.isStuck || health?.isResting);
 
 export class LeaderZone {
-  /** Since when each node of the zone is fit to lead. */
+  /** When each node in the preferred zone became fit to lead. */
   private fitSince: ReadonlyMap<string, number> = new Map();
 
   constructor(private readonly options: LeaderZoneOptions) {}
 
-  /** Call it regularly, in intervals of `leaderZoneCheckMs`. */
+  /** Transfers leadership if a node in the zone is ready. Call it every `leaderZoneCheckMs`. */
   check(): void {
     const { wanted, group, membership, clock } = this.options;
     const zone = wanted();

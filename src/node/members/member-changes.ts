@@ -1,6 +1,6 @@
 /**
- * Membership changes that operators request, executed by the leader. Each is answered when it is
- * committed. A refused change did not and will not happen.
+ * Executes operators' membership changes on the leader. Each request is answered once its change is
+ * committed. A refused change hasn't happened and never will.
  */
 
 import { TgError } from '../../errors.js';
@@ -46,7 +46,7 @@ export interface MemberChangesOptions {
   readonly group: { readonly status: Pick<NodeStatus, 'isStalled'> };
   /** Returns the members that answer this leader and can store entries. */
   readonly storing: (core: RaftCore) => ReadonlySet<string>;
-  /** Logs an entry without effect. */
+  /** Appends an entry that has no effect to the log. */
   readonly pulse: () => void;
 }
 
@@ -57,9 +57,9 @@ interface Plan {
 
 /** Time after which an uncommitted change is reported as uncertain. */
 const commitMs = 5000;
-/** Time in which the future voters must store an entry before they are relied on. */
+/** How long the resulting voters get to store a test entry before a change (see probe()). */
 const probeMs = 2000;
-/** Longer than the leader continues a transfer before it cancels it. */
+/** How long to wait for a leadership transfer. The Raft core gives up on one sooner than this. */
 const transferMs = 5000;
 
 export class MemberChanges implements Membership {
@@ -264,8 +264,9 @@ export class MemberChanges implements Membership {
   }
 
   /**
-   * Returns the members that store a new entry, as soon as they are a majority of `wanted`. A node
-   * reports a hung disk only after seconds, and not before it has something to write.
+   * Appends a test entry, and returns the members that have stored it once they are a majority of
+   * `wanted`, or on timeout. Health reports aren't enough, because a node takes seconds to report a
+   * hung disk, and only notices it when it has something to write.
    */
   private async probe(core: RaftCore, wanted: Configuration): Promise<ReadonlySet<string>> {
     this.options.pulse();
@@ -300,9 +301,9 @@ export class MemberChanges implements Membership {
   }
 
   /**
-   * Returns an error if the wanted voters would have no majority that stores entries. The client
-   * may retry if the missing voters are connected and have only not answered this leader yet, as
-   * after a recent change of leader.
+   * Returns an error if too few of the voters in `wanted` can store entries to form a majority. The
+   * error is TRYAGAIN if enough of the missing voters are connected and just haven't answered this
+   * leader yet, as happens right after a leader change.
    */
   private quorumFault(core: RaftCore, wanted: Configuration, action: string): MemberOutcome | null {
     const { view } = this.options;

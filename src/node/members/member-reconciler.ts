@@ -1,10 +1,9 @@
 /**
- * Membership changes that the leader makes automatically, except replacements (spares.ts). It adds
- * nodes that ask to join and replaced members that return, updates
- * the addresses of members that moved, accepts a new data directory for a member that lost its own
- * (as a learner, requirement 8), and promotes learners that have caught up. There is one change at
- * a time, and each is decided from the newest configuration, so a new leader continues where the
- * old one stopped.
+ * Makes the membership changes that don't need an operator, except replacements (spares.ts). The
+ * leader adds nodes that ask to join and replaced members that return, updates the addresses of
+ * members that moved, accepts a new data directory for a member that lost its own (as a learner,
+ * requirement 8), and promotes learners that have caught up. It makes one change at a time and
+ * computes each from the newest configuration, so a new leader continues where the old one stopped.
  */
 import type { PeerHello } from '../../ports.js';
 import type { Message } from '../../raft/messages.js';
@@ -21,19 +20,20 @@ import {
 } from './configuration-changes.js';
 import type { MovedMembers } from './moved-members.js';
 
+/** The messages that are only valid if their sender still has its votes and its log. */
 const promises: ReadonlySet<Message['kind']> = new Set([
   'vote-response',
   'append-response',
   'heartbeat-response',
-  // What the leader knows of the log of the member says nothing about this node.
+  // The leader's record of this member's log describes the lost directory, not the new one.
   'lease-request',
 ]);
 
 export interface MemberReconcilerOptions {
   readonly self: NodeId;
   /**
-   * Returns the address that this node reports for itself, or null if the operator configured the
-   * known one.
+   * Returns the peer address that this node advertises, or null if the operator chose `known`, its
+   * address in the configuration.
    */
   readonly ownAddress: (known: string) => string | null;
   readonly moved: Pick<MovedMembers, 'hasMoved'>;
@@ -61,8 +61,8 @@ export class MemberReconciler {
   }
 
   /**
-   * Returns true if the peer uses the data directory that the configuration names, or if none is
-   * known.
+   * Returns false if the peer is connected with a different data directory than the one that the
+   * configuration records for it.
    */
   isMember(configuration: Configuration, id: NodeId): boolean {
     const member = memberOf(configuration, id);
@@ -71,9 +71,9 @@ export class MemberReconciler {
   }
 
   /**
-   * Returns the messages of a peer that are valid. A directory that the configuration does not name
-   * cannot promise anything, so its answers are dropped. But it may be the leader by a
-   * configuration that this node does not have yet and gets from that leader.
+   * Filters a peer's messages. If the peer's data directory isn't the one in the configuration, its
+   * votes and acknowledgements are dropped. Its other messages are kept, because it may be the
+   * leader under a newer configuration, which this node has yet to receive from it.
    */
   believed(
     configuration: Configuration,
@@ -84,14 +84,12 @@ export class MemberReconciler {
     return messages.filter(({ kind }) => !promises.has(kind));
   }
 
-  /** Returns true if the peer is connected and isMember() holds. */
+  /** Returns true if the peer is connected and passes isMember(). */
   isReachable(configuration: Configuration, id: NodeId): boolean {
     return this.peers.has(id) && this.isMember(configuration, id);
   }
 
-  /**
-   * Returns the data directory of a connected node of this cluster, or null if it is not connected.
-   */
+  /** Returns the node's incarnation, or null unless it is connected and belongs to this cluster. */
   incarnationOf(id: NodeId): string | null {
     const peer = this.peers.get(id);
     return peer !== undefined && this.isOfCluster(peer) ? peer.incarnation : null;
@@ -108,7 +106,7 @@ export class MemberReconciler {
     return this.peers.get(id)?.isSpare === true;
   }
 
-  /** Returns the result of the last check. */
+  /** Returns whether the learner had caught up at the last call to reconcile(). */
   isCaughtUp(learner: NodeId): boolean {
     return this.caughtUp.has(learner);
   }
@@ -134,7 +132,7 @@ export class MemberReconciler {
         return this.followed(configuration, member, peerAddress);
       }
       if (peer.joining && member.peerAddress !== peerAddress) return null;
-      // The progress of the lost directory says nothing about the new one.
+      // The new directory has to catch up from scratch.
       this.forget(id);
       return rebound(configuration, id, incarnation);
     }
@@ -153,6 +151,7 @@ export class MemberReconciler {
     return said === null ? null : this.followed(configuration, member, said);
   }
 
+  /** Returns a configuration with the member at its advertised address, `said`, if it has moved. */
   private followed(
     configuration: Configuration,
     member: Member,

@@ -1,14 +1,15 @@
 /**
- * Estimates how much of this node's published messages one peer has yet to deliver, by asking it.
- * The question travels behind the messages, so the answer also proves that they have arrived.
+ * Estimates how much of what this node has published is still waiting to be delivered by one peer,
+ * so that publishers can be slowed down. It polls the peer for the size of its queue. Each request
+ * travels behind the messages, so the response also confirms that they have arrived.
  */
 
 import type { Clock } from '../../ports.js';
 import { nodeLimits } from '../limits.js';
 
-/** The peer is asked whenever this much has been sent, so that a fast one never causes a wait. */
+/** Poll after sending this many bytes, so that a fast peer never makes publishers wait. */
 const askAfterBytes = nodeLimits.messageBacklogBytesMax / 8;
-/** Pause between questions to a peer whose backlog is full. */
+/** Delay between polls of a peer whose backlog is full. */
 const askAgainMs = 5;
 
 export interface MessageBacklogOptions {
@@ -20,7 +21,7 @@ export interface MessageBacklogOptions {
 }
 
 export class MessageBacklog {
-  /** False if the last question got no answer. */
+  /** False if the last poll got no response. */
   isResponsive = true;
   /** Number of messages for subscribers whose arrival hasn't been confirmed. */
   unconfirmedMessages = 0;
@@ -46,7 +47,7 @@ export class MessageBacklog {
     if (this.isUrgent) this.ask();
   }
 
-  /** Call it regularly. */
+  /** Polls the peer if anything is outstanding. Call it regularly. */
   tick(): void {
     if (this.unconfirmedMessages > 0 || this.queuedBytes > 0 || !this.isResponsive) this.ask();
   }

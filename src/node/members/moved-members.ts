@@ -1,13 +1,13 @@
 /**
- * Detects members that returned with their data directory under another address, as pods do. The
- * configuration still has the old address, and if enough members have moved, a node that starts
- * reaches none of them. So the leader asks at both addresses. It accepts the new one if the member
- * answers there and no longer at the old one. An address that only the member itself can use is
- * never accepted.
+ * Detects members that come back with their data directory at a new address, as Kubernetes pods do.
+ * The configuration still has the old address, so once enough members have moved, a node that
+ * starts can't reach any of them. The leader therefore probes both addresses, and accepts the new
+ * one if the member answers there and no longer at the old one. It never accepts an address that
+ * only the member itself can use, such as a wildcard.
  *
- * A member has not moved if the old address only fails for a short time. Behind a relay, a member
- * reports an address of its own, and a host name was chosen by the operator to be permanent. So
- * such an old address must be silent for longer.
+ * A brief outage of the old address isn't a move. A member behind a proxy always advertises a
+ * different address than the configured one, and an operator chooses a host name to be permanent.
+ * In those cases, the old address must stay silent for longer.
  */
 import { isIP } from 'node:net';
 import { isAnyHost, isLoopback, readHostPort } from '../../net/host-port.js';
@@ -20,19 +20,20 @@ export interface MovedMembersOptions {
   readonly clock: Clock;
 }
 
-/** Interval at which both addresses are asked again. */
+/** How often both addresses are probed. */
 const askAgainMs = 10_000;
 /**
- * Time for which the old address may be silent if it has reached the member before or is a host
- * name.
+ * How long the old address must stay silent if it has worked since the member advertised the new
+ * one, or if it is a host name and the new one isn't.
  */
 const outageMsMax = 600_000;
 
+/** One probe of a member's configured address (`before`) and its advertised address (`said`). */
 interface Question {
   readonly before: string;
   readonly said: string;
   readonly askedAtMs: number;
-  /** Until this time a silent old address proves nothing. */
+  /** The old address is kept until this time, even if it is silent. */
   keptUntilMs: number;
   moved: boolean;
 }
@@ -54,7 +55,7 @@ export class MovedMembers {
     const asked = this.questions.get(id);
     const same = asked !== undefined && asked.before === before && asked.said === said;
     if (same && now - asked.askedAtMs < askAgainMs) return asked.moved;
-    // Other machines cannot use an address of this one, even if the member still answers there.
+    // Other machines can't use a loopback address, even if the member still answers there.
     const isUseless = isLoopback(old) && !isLoopback(other);
     const lasts = isIP(old) === 0 && !isLoopback(old) && isIP(other) !== 0;
     const keptUntilMs = same ? asked.keptUntilMs : now + (lasts ? outageMsMax : 0);

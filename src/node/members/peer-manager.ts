@@ -1,6 +1,6 @@
 /**
- * Decides with which nodes this one keeps connections, what it reports to them, and which peers it
- * accepts. Follows the newest configuration that the node knows.
+ * Decides which nodes this node stays connected to, what its hello says, and which peers it
+ * accepts. These decisions follow the newest configuration that the node knows.
  */
 import { newestApplicationKind } from '../../codec/application.js';
 import { Level, type Release } from '../../levels.js';
@@ -17,7 +17,7 @@ import { idTaken, Joiner } from './joiner.js';
 
 type Peer = Pick<Member, 'id' | 'peerAddress'>;
 
-/** Interval at which silent addresses of --join are asked again. */
+/** How often to retry --join addresses that haven't answered. */
 const askSeedsMs = 2000;
 
 export interface PeerManagerOptions {
@@ -27,7 +27,7 @@ export interface PeerManagerOptions {
   readonly core: () => RaftCore | null;
   /** Returns true if this node is the leader and has recently had contact with this member. */
   readonly isAlive: (id: NodeId) => boolean;
-  /** Feature level of this build, and the one that the log has reached (levels.ts). */
+  /** This build's feature level, and the level that the log has reached (levels.ts). */
   readonly level: { readonly own: number; readonly logged: number };
   readonly oldestPeer: Release;
   readonly introduce: (address: string) => Promise<PeerHello>;
@@ -50,9 +50,9 @@ export class PeerManager {
    */
   private readonly given: Map<NodeId, string>;
   /**
-   * The newest configuration that a peer knows and this node does not. It has the current addresses
-   * of the members and so of the leader. Without it, a member that can reach only that peer would
-   * never get contact to the leader.
+   * The newest configuration that a peer has reported, if it was newer than this node's. It has the
+   * members' current addresses, including the leader's. Without it, a member that can only reach
+   * that peer would never find the leader.
    */
   private heard: Pick<PeerHello, 'configuration' | 'configurationIndex'> | null = null;
   private stopped = false;
@@ -71,8 +71,8 @@ export class PeerManager {
   }
 
   /**
-   * Starts connecting. --join asks to join a cluster only if the data directory contains no
-   * membership.
+   * Starts connecting. With --join, the node only asks to join if its data directory doesn't
+   * already belong to a member.
    */
   start(hasMembership: boolean): void {
     this.options.onPeers(this.peers());
@@ -87,8 +87,8 @@ export class PeerManager {
   }
 
   /**
-   * For a node that already belongs to a cluster, an address of --join only tells where a member
-   * is.
+   * Finds out which member is at a --join address. This node is already in a cluster, so the
+   * address only serves as another way to reach that member.
    */
   private async askSeed(seed: string): Promise<void> {
     const { introduce, clock, core, onPeers } = this.options;
@@ -102,7 +102,7 @@ export class PeerManager {
     }
   }
 
-  /** Called when the log of this node starts to run. */
+  /** Called when this node's Raft core starts. */
   started(core: RaftCore): void {
     const { configuration, configurationIndex: index } = core;
     if (configuration.members.length === 0) return;
@@ -120,8 +120,9 @@ export class PeerManager {
   }
 
   /**
-   * Ends the request to join as soon as the admission is committed, and then returns true. Applying
-   * the log up to it can take long, and the request would undo a removal in that time.
+   * Stops asking to join as soon as this node's admission is committed, and returns true at that
+   * point. Applying the log up to that entry can take a long time, and if an operator removed the
+   * node meanwhile, its request would add it back.
    */
   followAdmission({ configuration, configurationIndex, commitIndex }: RaftCore): boolean {
     if (!this.joiner.active || configurationIndex > commitIndex) return false;
@@ -139,8 +140,8 @@ export class PeerManager {
   }
 
   /**
-   * Warns if the members of --initial-cluster are a cluster without this node, for example after
-   * the restore of a backup. Only an operator can add it then.
+   * Warns if the members in --initial-cluster have formed a cluster without this node, for example
+   * by restoring a backup. Only an operator can add it then.
    */
   private adviseToJoin({ nodeId, configuration, clientAddress }: PeerHello): void {
     const { config, logger } = this.options;
@@ -168,8 +169,8 @@ export class PeerManager {
   }
 
   /**
-   * Returns the nodes to keep connections with. Without a configuration these are the ones that the
-   * operator named. This node may be among them.
+   * Returns the nodes to stay connected to, which may include this node. Until there is a
+   * configuration, they are the nodes that the operator specified.
    */
   peers(): PeerPlace[] {
     const { core, config } = this.options;
@@ -184,7 +185,8 @@ export class PeerManager {
     const { heard } = this;
     const isNews = heard !== null && heard.configurationIndex > this.configurationIndex;
     const newest = isNews ? heard.configuration : null;
-    // This node may have been replaced. The leader, which then makes it a spare, may be new to it.
+    // A spare may have replaced this node. The leader then makes it a spare in turn, but that
+    // leader may be missing from this node's own configuration.
     if (newest !== null && memberOf(newest, config.id) === undefined) {
       add(newest.members.filter(({ id }) => !known.has(id)));
     }
@@ -224,7 +226,7 @@ export class PeerManager {
     };
   }
 
-  /** Returns an error text that refuses the peer, or null. */
+  /** Returns the reason to refuse the peer's connection, or null to accept it. */
   refusal(peer: PeerHello): string | null {
     const { nodeId, clusterId, incarnation, peerAddress, joining } = peer;
     const own = this.options.identity().clusterId;
@@ -251,7 +253,8 @@ export class PeerManager {
     if (this.configuration === null) return null;
     const named = memberOf(this.configuration, nodeId);
     const { logged } = this.options.level;
-    // A member is accepted. It gets the entry that raised the level and then stops with advice.
+    // An outdated node is still accepted if it is a member. It receives the entry that raised the
+    // level, and then exits with advice to upgrade.
     if (named === undefined && peer.level < logged) {
       return `this cluster is at level ${logged}: start a newer version of tgcache on ${nodeId}`;
     }

@@ -1,7 +1,7 @@
 /**
- * Detects from the log or from hellos of peers that this node was removed from the cluster, so that
- * it stops and stays out (requirement 54). It waits for some time first, because a node that was
- * added again may see its earlier removal first, in its own log or from a peer that lags.
+ * Detects from the log or from peers' hellos that this node has been removed from the cluster, so
+ * that it can exit and stay out (requirement 54). There is a grace period, because a node that was
+ * added back may first see its earlier removal, in its own log or from a lagging peer.
  */
 import type { PeerHello } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
@@ -13,13 +13,13 @@ interface Known {
   readonly configuration: Configuration;
 }
 
-/** A node that is not out looks only this often. */
+/** The number of ticks between checks, as long as the node doesn't appear to be removed. */
 const checkTicks = 10;
 
 export class RemovalDetector {
   private outTicks = 0;
   private ticks = 0;
-  /** True if a peer knew this node as a member, possibly before this node's own log did. */
+  /** True once a peer has listed this node as a member, which its own log may not show yet. */
   private wasAdmitted = false;
 
   constructor(
@@ -29,9 +29,7 @@ export class RemovalDetector {
     private readonly peers: () => Iterable<PeerHello>,
   ) {}
 
-  /**
-   * Call it at each tick. Returns true once this node has been removed for the whole waiting time.
-   */
+  /** Call it on every tick. Returns true once this node has been out for the whole grace period. */
   tick(core: RaftCore): boolean {
     if (this.outTicks === 0 && this.ticks++ % checkTicks !== 0) return false;
     this.outTicks = this.isOut(core) ? this.outTicks + 1 : 0;
@@ -51,8 +49,9 @@ export class RemovalDetector {
   }
 
   /**
-   * Returns true if the leader's configuration does not name this node. A leader sends to removed
-   * nodes for some time, and to added ones at once.
+   * Returns true if the leader's configuration doesn't include this node. Hearing from the leader
+   * doesn't prove membership: it contacts added nodes immediately, but it also keeps sending to
+   * removed nodes for a while.
    */
   private leaderExcludes(core: RaftCore): boolean {
     for (const hello of this.peers()) {
@@ -67,7 +66,7 @@ export class RemovalDetector {
     return this.directoryIn(known) !== undefined;
   }
 
-  /** Returns the data directory that this configuration names for this node. */
+  /** Returns this node's incarnation in the given configuration, if it is a member there. */
   private directoryIn({ configuration }: Known): string | undefined {
     return memberOf(configuration, this.self.id)?.incarnation;
   }

@@ -1,7 +1,8 @@
 /**
- * Gives an empty first member the first snapshot of a cluster that is formed from a backup. One
- * node makes it from the backup, and the others receive it. A directory is empty until the snapshot
- * is committed, and a voter of the new cluster from then on.
+ * Gives an empty initial member the first snapshot of a cluster that is being restored from a
+ * backup. One node creates the snapshot from the backup, and the others receive it. A data
+ * directory counts as empty until the snapshot is committed, and then it belongs to a voter of the
+ * new cluster.
  */
 import { storageFault } from '../../errors.js';
 import { logNumber } from '../../group/log-number.js';
@@ -16,8 +17,8 @@ import { finishRestore } from '../snapshots/recovery.js';
 import { restoredIdOf } from './formation.js';
 
 /**
- * Reads and checks the backup of `restore-from`. Rejects with BAD_CONFIG if it cannot be used, and
- * also ends if `onProgress` throws.
+ * Reads and checks the backup that `restore-from` specifies. Rejects with BAD_CONFIG if it is
+ * unusable. `onProgress` can abort the load by throwing.
  */
 export type BackupLoader = (
   onProgress: (head: BackupHead, readBytes: number) => void,
@@ -35,7 +36,10 @@ export interface RestorerOptions {
 export class Restorer {
   constructor(private readonly options: RestorerOptions) {}
 
-  /** Makes the first snapshot. Returns false, and stores nothing, once `isWanted` does. */
+  /**
+   * Creates the first snapshot from the backup. Stores nothing and returns false if the node stops
+   * or `isWanted` returns false first.
+   */
   async restore(configuration: Configuration, isWanted: () => boolean): Promise<boolean> {
     const { loadBackup, snapshotStore, state, logger, isStopped } = this.options;
     const { head, machine } = await loadBackup((_, readBytes) => {
@@ -47,7 +51,8 @@ export class Restorer {
     machine.beginLog(meta.lastIncludedIndex);
     const goesOn = () => !isStopped() && isWanted();
     const isStored = await writeState(snapshotStore, meta, machine, goesOn);
-    // This node loads the snapshot like all others, and has no memory for a second copy.
+    // Free the restored keys. This node will load the snapshot like any other member, and there may
+    // not be enough memory for two copies.
     const { allocatedBytes } = machine.keyspace.stats;
     machine.keyspace.releaseKeys();
     state.loadingProgress.restoredBytes = 0;
@@ -64,7 +69,10 @@ export class Restorer {
     return true;
   }
 
-  /** Chooses an index that gives the cluster other feed positions than the old one had. */
+  /**
+   * Chooses the snapshot's index. The cluster ID depends on it, and must yield a different log
+   * number than the old cluster's, so that their feed positions can't be confused.
+   */
   private firstMeta(head: BackupHead, configuration: Configuration): SnapshotMeta {
     for (let index = beginOfLog(head.index, this.options.clock.wallMs()); ; index++) {
       const meta = { lastIncludedIndex: index, lastIncludedTerm: head.term + 1, configuration };
@@ -72,7 +80,7 @@ export class Restorer {
     }
   }
 
-  /** Stores the first snapshot of a peer. Rejects with STORAGE_FAILED if the disk fails. */
+  /** Stores the first snapshot as a peer sends it. Rejects with STORAGE_FAILED on a disk error. */
   async receive(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const failed = (error: unknown): never => {
       throw storageFault(error, 'the restored data could not be written');

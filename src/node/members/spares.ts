@@ -1,13 +1,14 @@
 /**
- * Spare nodes: learners that the leader keeps up to date. One of them replaces a member that is
- * away for longer than `replace-after`. The vote moves in one change, so at no moment are more
- * nodes needed than before. A replaced member that returns becomes a spare itself.
+ * Replaces lost members automatically. A spare is a learner that the leader keeps up to date, and
+ * it takes over from a member that has been away for longer than `replace-after`. The vote moves in
+ * a single configuration change, so a majority never needs more nodes than before. A replaced
+ * member that returns becomes a spare itself.
  *
- * A member that returned with an empty disk has no vote until it has caught up, but it is replaced
- * too if it is lost before that.
+ * A member that returned with an empty disk has no vote until it has caught up, but it is also
+ * replaced if it is lost before then.
  *
- * The leader records who is a spare in the log, and a replacement before it makes it. So a new
- * leader continues where the old one stopped.
+ * The leader records the list of spares in the log, and records each replacement before making it,
+ * so a new leader continues where the old one stopped.
  */
 
 import { parseSpareNodes, type SpareNodes, spareNodesText } from '../../group/spare-nodes.js';
@@ -26,9 +27,11 @@ export interface SparesOptions {
   /** Returns the setting `replace-after` in ms; 0 means never. */
   readonly replaceAfterMs: () => number;
   readonly electionTimeoutMs: number;
-  /** Returns the text of the shared setting, as it is applied here. */
+  /** Returns this node's applied value of the shared setting that lists spares and replacements. */
   readonly recorded: () => string | null;
-  /** Logs a new text as this leader. Resolves when it is applied or certainly is not. */
+  /**
+   * Proposes a new value for that setting. Resolves once it is applied or has definitely failed.
+   */
   readonly record: (text: string) => Promise<unknown>;
   readonly reconciler: Pick<MemberReconciler, 'isCaughtUp' | 'isStartedAsSpare'>;
   /** Returns the members that answer this leader and can store entries. */
@@ -49,18 +52,18 @@ interface Replacement {
  */
 const electionsMin = 5;
 /**
- * Maximum time that one check counts. After a pause of this process all members seem to have been
- * silent for long.
+ * The most that one check adds to a member's time away. Otherwise, after this process has been
+ * paused, every member would seem to have been silent for a long time.
  */
 const countedMsMax = 1000;
-/** Maximum time to wait until a request of an operator is recorded. */
+/** How long to wait for an operator's request to be recorded in the log. */
 const recordMsMax = 5000;
 
 /**
- * Returns whether a spare may replace the member: a voter, or a learner that was to become one. The
- * log does not tell a new node from a member that lost its data. So a learner is only replaced if
- * the vote of the spare lets the cluster survive another failure, which a vote added to an odd
- * number of voters does not.
+ * Returns whether a spare may replace the member, which must be a voter or a learner that is due
+ * for promotion. The log doesn't distinguish a new node from a member that lost its data. So a
+ * learner is only replaced if the spare's vote lets the cluster survive one more failure, which is
+ * the case when the number of voters is even.
  */
 function isReplaceable(configuration: Configuration, id: NodeId): boolean {
   const { voters } = configuration;
@@ -69,18 +72,18 @@ function isReplaceable(configuration: Configuration, id: NodeId): boolean {
 }
 
 export class Spares {
-  /** How long this leader has not reached each member that a spare may replace. */
+  /** How long each replaceable member has been unreachable or unable to store entries. */
   private readonly awayMs = new Map<NodeId, number>();
   private term = 0;
   private checkedMs = 0;
   private isRecording = false;
-  /** Requests of operators that are not recorded yet. */
+  /** The nodes passed to mark() and forget(), until the log reflects those requests. */
   private readonly wanted = new Set<NodeId>();
   private readonly unwanted = new Set<NodeId>();
 
   constructor(private readonly options: SparesOptions) {}
 
-  /** Returns what the log says. */
+  /** The spares and replacements that are recorded in the log. */
   get recorded(): SpareNodes {
     return parseSpareNodes(this.options.recorded(), this.options.clusterId());
   }
@@ -89,7 +92,7 @@ export class Spares {
     return this.recorded.replaced.some(({ node }) => node === id);
   }
 
-  /** Makes a learner a spare. Resolves to false if that is not certain in time. */
+  /** Makes a learner a spare. Resolves to false if that isn't recorded in time. */
   async mark(id: NodeId): Promise<boolean> {
     this.wanted.add(id);
     const { clock } = this.options;
@@ -98,7 +101,7 @@ export class Spares {
     return isDone;
   }
 
-  /** Prevents that a replaced member becomes a spare when it returns. */
+  /** Prevents a replaced member from becoming a spare when it returns. */
   async forget(id: NodeId): Promise<void> {
     if (!this.wasReplaced(id)) return;
     this.unwanted.add(id);
@@ -172,7 +175,7 @@ export class Spares {
     return keepsQuorum(next, answering) ? { lost, spare } : null;
   }
 
-  /** Returns a spare that is up to date, if possible one in the zone of the lost member. */
+  /** Returns an up-to-date spare, preferably from the lost member's zone. */
   private spareFor(
     lost: NodeId,
     configuration: Configuration,
@@ -186,7 +189,7 @@ export class Spares {
     return ready.find((id) => zone !== null && zoneOf(id) === zone) ?? ready[0] ?? null;
   }
 
-  /** Returns what the log should say with this configuration and the planned replacement. */
+  /** Returns what should be recorded, given this configuration and the planned replacement. */
   private updated(configuration: Configuration, replacement: Replacement | null): SpareNodes {
     const { spares, replaced: before } = this.recorded;
     const isSpare = (id: NodeId) =>
@@ -195,7 +198,8 @@ export class Spares {
         this.wanted.has(id) ||
         before.some(({ node }) => node === id) ||
         this.options.reconciler.isStartedAsSpare(id));
-    // While the spare lags for a moment, the plan stays in the log.
+    // A planned replacement stays recorded while its member is away, even if the spare briefly
+    // lags.
     const isPlanned = ({ node, by }: { readonly node: NodeId; readonly by: NodeId }) =>
       replacement === null
         ? this.awayMs.has(node)

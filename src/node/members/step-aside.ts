@@ -1,6 +1,7 @@
 /**
- * Transfers the leadership of a sick node while a majority is healthy. This needs no write to its
- * disk: the target gets the log from memory, and is elected by the others.
+ * An unhealthy leader slows down the whole cluster, so it transfers leadership if a majority is
+ * healthy. That works even if its disk hangs: it sends the log to the target from memory, and the
+ * other nodes elect the target.
  */
 import type { Group } from '../../group/group.js';
 import type { Logger } from '../../log.js';
@@ -23,13 +24,14 @@ export interface StepAsideOptions {
   readonly logger: Pick<Logger, 'warn'>;
 }
 
-// These times are in periods.
+// The following times are multiples of `nodeLimits.healthPeriodMs`.
 const transferPeriods = 3;
-/** Clients wait during each attempt, so a leader that still serves them seldom repeats one. */
+/** Each attempt pauses clients, so a leader that can still serve them rarely tries again. */
 const retryPeriods = 10;
 /**
- * A node that has stepped aside rests, twice as long each time. If it is the role that makes nodes
- * slow, all of them soon rest, and the leadership stays where it is.
+ * After stepping aside, a node "rests": other slow leaders don't hand over to it for a while, and
+ * that time doubles whenever it steps aside again. If the load of leading is what makes nodes slow,
+ * they are soon all resting, and leadership stops moving around.
  */
 const restPeriodsMin = 30;
 const restPeriodsMax = 3600;
@@ -41,7 +43,7 @@ export class StepAside {
 
   constructor(private readonly options: StepAsideOptions) {}
 
-  /** Call it regularly. */
+  /** Starts a transfer if this node is the leader and is unhealthy. Call it regularly. */
   check(): void {
     const { driver, health, clock, logger } = this.options;
     const { core } = driver;
@@ -55,7 +57,7 @@ export class StepAside {
       ? conditions.includes('leftBehind')
       : isWrong || clock.monotonicMs() >= this.retryAtMs;
     if (!isDue || this.isTransferring) return;
-    // Slow nodes are better than one that serves no client.
+    // If this node can't serve clients at all, even a slow node is a better leader.
     const reachable = (id: NodeId) =>
       this.options.storing().has(id) && (servesNone || health.of(id).ailment === null);
     const target = transferTargetOf(core, reachable, health);

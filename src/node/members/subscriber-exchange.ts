@@ -1,10 +1,10 @@
 /**
- * Exchanges between nodes which channels have subscribers. Nodes send all subscriptions when they
- * connect, and then the changes, once per event loop iteration and before the client's subscription
- * is confirmed.
+ * Lets every node know which channels have subscribers on the other nodes. A node sends all its
+ * subscriptions when a peer connects. After that, it sends the changes once per event loop
+ * iteration, before it confirms a subscription to the client.
  *
- * Messages contain counts, not differences, so a repeated message does no harm. A lost message is
- * detected on one of both sides: the sender sends everything again, or the receiver asks for it.
+ * Messages contain absolute subscriber counts, so duplicates are harmless. If a message is lost,
+ * either the sender notices and sends everything again, or the receiver asks it to.
  */
 import { decodeSubscribers, SubscribersWriter } from '../../codec/application.js';
 import { type ByteReader, damaged } from '../../codec/byte-cursor.js';
@@ -25,6 +25,7 @@ export interface SubscriberExchangeOptions {
 
 type Subscription = readonly [SubscriptionKind, string];
 
+/** The message types: a request for the full list, the start of that list, and updates to it. */
 const what = { ask: 0, all: 1, more: 2 } as const;
 const checkEveryMs = 500;
 
@@ -32,7 +33,7 @@ export class SubscriberExchange {
   readonly listeners = new ClusterSubscribers((kind, name) => this.changed(kind, name));
   /** The connected peers. */
   private readonly peers = new Set<NodeId>();
-  /** Peers that got all subscriptions or are getting them, with the remaining ones. */
+  /** The peers that have the full list or are receiving it, each with the part still to be sent. */
   private readonly sent = new Map<NodeId, Iterator<Subscription>>();
   private readonly changes: Readonly<Record<SubscriptionKind, Set<string>>> = {
     channels: new Set(),
@@ -44,7 +45,7 @@ export class SubscriberExchange {
 
   constructor(private readonly options: SubscriberExchangeOptions) {}
 
-  /** Also called for a new hello of a connected peer. */
+  /** Called when a peer connects, and again whenever it sends a new hello. */
   peerUp(nodeId: NodeId): void {
     if (this.listeners.own === null) return;
     this.peers.add(nodeId);
@@ -57,7 +58,7 @@ export class SubscriberExchange {
     this.listeners.forget(id);
   }
 
-  /** Repeats lost messages. Call it regularly. */
+  /** Resends or requests the full list where a message was lost. Call it regularly. */
   tick(): void {
     const nowMs = this.options.clock.monotonicMs();
     if (nowMs - this.checkedAtMs < checkEveryMs) return;
@@ -68,7 +69,7 @@ export class SubscriberExchange {
     }
   }
 
-  /** Handles a message of a peer. @throws TgError PROTOCOL if it is damaged. */
+  /** Handles a peer's message. @throws TgError PROTOCOL if it is damaged. */
   received(from: NodeId, reader: ByteReader): void {
     const { listeners } = this;
     const { says, all } = decodeSubscribers(reader);
