@@ -1,6 +1,7 @@
 /**
- * Records when each uncommitted entry arrived at this node. A new leader may commit the entry of an
- * earlier one much later, but its timestamp was the log's time when it arrived.
+ * Records when each uncommitted entry arrived at this node, so that the log clock can allow for the
+ * age of its timestamp. A new leader may commit an earlier leader's entry much later, but the
+ * timestamp shows the log time at about the moment when the entry arrived.
  */
 
 import type { LogWrite } from '../../raft/effects.js';
@@ -22,7 +23,7 @@ export class Arrivals {
       this.waiting = this.waiting.filter(({ lastIndex }) => lastIndex < truncateFrom);
     }
     if (entries.length === 0) return;
-    // If there are too many, the oldest entries count as arrived with the next write.
+    // If the list is full, the oldest entries are treated as having arrived with the next write.
     if (this.waiting.length >= nodeLimits.arrivalsMax) this.waiting.shift();
     this.waiting.push({ lastIndex: entries[entries.length - 1]!.index, atMs });
   }

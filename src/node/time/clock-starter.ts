@@ -1,8 +1,9 @@
 /**
- * Starts the LogClock of a new process, which does not know how long it was down. Until then it
- * asks its peers for their clocks. A follower takes the time of its leader. A leader continues the
- * time of a voter that kept running, or takes the time that a majority of the wall clocks has
- * reached. Timestamps and unrequested reports are only lower bounds, as they may be read late.
+ * Starts the LogClock in a new process, which doesn't know how long it was down. Until the clock
+ * has started, the node polls its peers for their clocks. A follower adopts its leader's time. A
+ * leader continues from the time of a voter that kept running, or from the time that a majority of
+ * the wall clocks has reached. Entry timestamps and unsolicited clock reports are only lower
+ * bounds, because the node may read them late.
  */
 import {
   ApplicationKind,
@@ -29,16 +30,16 @@ export interface ClockStarterOptions extends WallClocksOptions {
   readonly electionTimeoutMs: number;
 }
 
-/** The clocks of one node, as their differences to the elapsed time at this node, in ms. */
+/** One node's clocks, each as an offset in ms from this node's Clock.elapsedMs(). */
 interface Reading {
   readonly wall: number;
-  /** Null if its LogClock does not run. */
+  /** Null if that node's LogClock hasn't started. */
   readonly log: number | null;
-  /** False if the message may have been delayed, so that the clocks may be much further. */
+  /** False if the message may have been delayed, so the clocks may be far ahead of these values. */
   readonly isPrompt: boolean;
 }
 
-/** A node waits for clocks that would settle a disagreement for this many election timeouts. */
+/** How many election timeouts a node waits for missing clocks that could settle a disagreement. */
 const waitTimeouts = 10;
 const askEveryMsMax = 200;
 /** A longer time between two rounds of requests means that this node has stalled. */
@@ -49,12 +50,12 @@ export class ClockStarter {
   private readonly peers = new Map<NodeId, boolean>();
   /** An answer stays valid when its node goes down. */
   private readonly answers = new Map<NodeId, Reading & { readonly askingMs: number }>();
-  /** Since when all answers of a connected peer have been late. */
+  /** For each connected peer whose answers are arriving late, when that began. */
   private readonly lateSinceMs = new Map<NodeId, number>();
   private askedAtMs = 0;
   /**
-   * How long this node has been asking. Answers age by this time, because otherwise a node that
-   * stalls after its election would be left with its own clock alone.
+   * How long this node has been polling, not counting stalls. Answers expire by this measure.
+   * Otherwise, a node that stalled after its election would be left with only its own clock.
    */
   private askingMs = 0;
   private waitedMs = 0;
@@ -73,7 +74,7 @@ export class ClockStarter {
     this.lateSinceMs.delete(id);
   }
 
-  /** True if the leader is of release 0.5.0 or older, so that only its timestamps show its time. */
+  /** True if the leader runs 0.5.0 or older, so that its time is only known from its timestamps. */
   get isLeaderOlder(): boolean {
     const leader = this.options.leader();
     return leader !== null && this.peers.get(leader) === false;
@@ -113,14 +114,19 @@ export class ClockStarter {
     if (!isLate) this.lateSinceMs.delete(from);
     else if (this.readingOf(from)?.isPrompt) return;
     const isPrompt = !isLate || this.isDistant(from, askedMs, atMs);
-    // If the delay explains the difference, the clocks are equal, and the own one has no delay.
+    // If the delay explains the difference, assume that the clocks are equal and use this node's
+    // clock, which was read without a delay.
     const isEqual = isPrompt && ownMs >= unixMs && ownMs <= unixMs + delayMsMax;
     const wall = (isEqual ? ownMs : unixMs) - atMs;
     const log = logMs === null ? null : logMs - atMs;
     this.answers.set(from, { wall, log, isPrompt, askingMs: this.askingMs });
   }
 
-  /** Notes a late answer. Returns true if the delay lasts, so that no better answer will come. */
+  /**
+   * Records a late answer. Returns true if the peer's answers have been late for an election
+   * timeout but this one is within the clock tolerance. The link is then just slow, and no better
+   * answer will come.
+   */
   private isDistant(id: NodeId, askedMs: number, atMs: number): boolean {
     const sinceMs = this.lateSinceMs.get(id) ?? atMs;
     this.lateSinceMs.set(id, sinceMs);
@@ -128,7 +134,7 @@ export class ClockStarter {
     return lasts && atMs - askedMs <= clockToleranceMs;
   }
 
-  /** Starts the clock with the time of the leader. Returns false if that is not known. */
+  /** Starts the clock from the leader's time. Returns false if that isn't known yet. */
   private followLeader(): boolean {
     const { clock, logClock } = this.options;
     const leader = this.options.leader();
@@ -139,15 +145,15 @@ export class ClockStarter {
   }
 
   /**
-   * Called when this node could win an election. Returns false while it waits for further clocks.
-   * The time cannot be moved forward later, as that would end the TTLs that were set meanwhile.
+   * Called when this node could win an election. Returns false while it is waiting for more clocks.
+   * The time can't be moved forward later, because that would expire the TTLs set in the meantime.
    */
   mayLead(): boolean {
     const { clock, logClock, electionTimeoutMs, logger } = this.options;
     if (logClock.isRunning || this.isTimeKnown) return true;
     const nowMs = clock.elapsedMs();
     const beforeMs = this.waitedMs;
-    // Elections follow each other within two timeouts. In a longer gap this node was not waiting.
+    // Election attempts are at most two timeouts apart, so a longer gap wasn't all spent waiting.
     this.waitedMs += Math.min(nowMs - (this.refusedAtMs ?? nowMs), 2 * electionTimeoutMs);
     this.refusedAtMs = nowMs;
     if (beforeMs < electionTimeoutMs && this.waitedMs >= electionTimeoutMs) {
@@ -186,14 +192,14 @@ export class ClockStarter {
     const walls = readings
       .filter(({ log }) => log === null)
       .map(({ wall }) => wall + nowMs - applied.wallAheadMs);
-    // A clock that shows a time before the last entry is wrong, unless a majority says so.
+    // A clock that is behind the last entry's timestamp is wrong, unless a majority is behind it.
     const possible = walls.filter((ms) => ms >= applied.nowMs - clockToleranceMs);
     const ignoresWrong = running.length === 0 && walls.length - possible.length < needed;
     const reachedMs = ignoresWrong ? possible.slice(0, needed).at(-1) : walls[needed - 1];
     logClock.start(Math.max(applied.nowMs, reachedMs ?? 0, ...running));
   }
 
-  /** Returns the known clocks of the voters, the latest wall clock first. */
+  /** Returns the voters' known clocks, with the latest wall clock first. */
   private readings(): Reading[] {
     const known = this.options.voters().flatMap((id) => this.readingOf(id) ?? []);
     return known.sort((a, b) => b.wall - a.wall);
@@ -204,7 +210,7 @@ export class ClockStarter {
     const answer = this.answers.get(id);
     if (answer !== undefined && this.askingMs - answer.askingMs <= reportValidMs) return answer;
     const wall = wallClocks.offsetOf(id);
-    // An older release sends nothing better than its reports.
+    // An older release doesn't answer clock requests, so its periodic reports have to be trusted.
     const isPrompt = id === self || this.peers.get(id) === false;
     return wall === null ? null : { wall, log: null, isPrompt };
   }

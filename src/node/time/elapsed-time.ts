@@ -1,8 +1,8 @@
 /**
- * Measures elapsed time including suspends. Linux stops the monotonic clock while a machine is
- * suspended, but not the time since boot. Reading that is slow. A suspend also makes the wall clock
- * jump, so the time since boot is read only after such a jump. Only time that has certainly passed
- * is counted, because a leader must not end a lease early that it has granted.
+ * Measures elapsed time, including time when the machine was suspended. On Linux, the monotonic
+ * clock stops during a suspend, but the uptime keeps counting. Reading the uptime is slow, so it is
+ * only read after the wall clock jumps, which every suspend causes. Only time that has certainly
+ * passed is counted, because a leader must not treat a lease that it granted as expired too early.
  */
 
 export interface TimeSources {
@@ -13,18 +13,19 @@ export interface TimeSources {
   readonly uptimeMs: () => number;
 }
 
-/** Smaller changes between two clocks come from rounding, or from the time that reading takes. */
+/** A smaller shift between two clocks is just rounding, or the delay between reading them. */
 export const clockJumpMs = 10;
 
 export class ElapsedTime {
   private missedMs = 0;
-  /** The resolution of the uptime. It counts as coarse until a value has shown otherwise. */
+  /** The uptime's resolution. It is assumed to be a second until a reading shows otherwise. */
   private uptimeStepMs = 1000;
   private readonly aheadAtStart: number;
   private wallAhead: number;
 
   constructor(private readonly sources: TimeSources) {
-    // In this order, a pause between two readings never counts as a suspend.
+    // Read the monotonic clock first, so that a pause between the readings can't count as a
+    // suspend.
     const nowMs = sources.monotonicMs();
     this.aheadAtStart = this.readUptime() - nowMs;
     this.wallAhead = sources.wallMs() - nowMs;

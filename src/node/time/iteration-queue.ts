@@ -1,11 +1,11 @@
 /**
- * Work at the end of an event loop iteration, in stages (IterationStage). Work for other nodes and
- * the disk comes first, so that they are busy while this node applies entries and writes to its
- * clients.
+ * Orders the work that is deferred to the end of an event loop iteration, in stages
+ * (IterationStage). Work for the disk and other nodes comes first, so that they can proceed while
+ * this node applies entries and writes to its clients.
  */
 import type { IterationStage } from '../../ports.js';
 
-/** The work of one stage. It keeps its memory, which an array loses when shift() empties it. */
+/** One stage's FIFO queue. It reuses its storage, which an array frees when shift() empties it. */
 class Stage {
   private readonly runs: ((() => void) | undefined)[] = [];
   private first = 0;
@@ -30,11 +30,11 @@ export class IterationQueue {
   private readonly apply = new Stage();
   private readonly clients = new Stage();
 
-  /** True from the first work or prompt input of an iteration until all has run. */
+  /** True from an iteration's first push() or promptly() until all its work has run. */
   private begun = false;
 
   /**
-   * Adds work. Returns true for the first one of an iteration. The caller must then schedule run().
+   * Queues work. Returns true if it is the iteration's first, and the caller must schedule run().
    */
   push(run: () => void, stage: IterationStage): boolean {
     if (stage === 'work') this.work.push(run);
@@ -52,7 +52,10 @@ export class IterationQueue {
     this.begun = false;
   }
 
-  /** Calls `input`. If the iteration begins with it, the work that it adds runs right after it. */
+  /**
+   * Calls `input`. If nothing else is queued or running, the work that it queues runs immediately
+   * afterwards, instead of at the end of the iteration.
+   */
   promptly(input: () => void): void {
     if (this.begun) return input();
     this.begun = true;

@@ -1,21 +1,22 @@
 /**
- * The time that leaders write into the log. It advances from the last current timestamp that this
- * node has seen, so neither a change of leader nor a jump of the wall clock changes the TTL of
- * keys. It approaches the wall clock by at most 1 % of the elapsed time. ClockStarter gives it
- * its first value.
+ * The clock that leaders use to timestamp log entries. It advances from the last fresh timestamp
+ * that this node has seen, so neither a leader change nor a jump in the wall clock affects TTLs. It
+ * slews toward the wall clock by at most 1% of the elapsed time. ClockStarter gives it its initial
+ * value.
  */
 import type { Clock } from '../../ports.js';
 
 const slewMax = 0.01;
 /**
- * Lower bound of the speed of any leader's log clock as seen by another node, if the clock rates
- * differ by at most 1 %.
+ * The slowest that a leader's log clock can run, as measured by another node: 1% for slewing, and
+ * 1% for the difference between the machines' clock rates.
  */
 const slowest = 1 - 2 * slewMax;
 
 /**
- * Timestamps that lag for longer than this are not delayed by a commit. Then the log's time itself
- * lags, because most machines were halted with all their clocks, as can happen to virtual ones.
+ * If timestamps keep lagging for longer than this, slow commits aren't the cause. The log time
+ * itself has fallen behind, because most machines were frozen along with all their clocks, as can
+ * happen to virtual machines.
  */
 const lateMsMax = 20_000;
 
@@ -23,16 +24,16 @@ export class LogClock {
   private value = 0;
   private atMs = 0;
   private live = false;
-  /** Lower bound of the log's time at a certain elapsed time. */
+  /** The log time was at least `value` when Clock.elapsedMs() was `atMs`. */
   private lowerBound: { readonly value: number; readonly atMs: number } | null = null;
-  /** Elapsed time since which all timestamps were below that lower bound, or NaN. */
+  /** When timestamps began to fall below that lower bound, or NaN if the newest one didn't. */
   private behindSinceMs = Number.NaN;
   /** True if the newest timestamp was delayed by its commit and does not show the current time. */
   private isLate = false;
 
   /**
-   * `wall` returns the log's time according to the wall clocks, in Unix ms, or null if it is not
-   * known. This clock ignores differences above `slewMaxMs`, which WallCorrection handles.
+   * `wall` returns the log time according to the wall clocks, in Unix ms, or null if it is unknown.
+   * This clock doesn't slew toward a difference above `slewMaxMs`, which WallCorrection handles.
    */
   constructor(
     private readonly clock: Pick<Clock, 'elapsedMs'>,
@@ -40,12 +41,14 @@ export class LogClock {
     private readonly slewMaxMs: () => number = () => Number.POSITIVE_INFINITY,
   ) {}
 
-  /** False until this process has learned the time of the log. It logs no timestamp before. */
+  /**
+   * False until this process has learned the log time. It doesn't stamp any entries before then.
+   */
   get isRunning(): boolean {
     return this.live;
   }
 
-  /** Starts the clock of a leader. */
+  /** Starts the clock on a node that has become the leader. */
   start(logMs: number): void {
     this.set(logMs, this.clock.elapsedMs());
   }
@@ -69,8 +72,8 @@ export class LogClock {
   observed(stampMs: number, cameMs = this.clock.elapsedMs()): void {
     const nowMs = this.clock.elapsedMs();
     const bound = this.lowerBoundAfter(stampMs, cameMs, nowMs);
-    // A delayed timestamp does not set the clock back, which would lose the possible difference of
-    // clock rates since the last current timestamp.
+    // Don't set the clock back for a delayed timestamp. The bound assumes the slowest possible
+    // clock rate since the last fresh timestamp, so it is probably too early.
     if (this.isLate && this.advanceTo(nowMs) >= bound) return;
     this.set(bound, nowMs);
   }
@@ -87,14 +90,14 @@ export class LogClock {
   }
 
   /**
-   * Returns the log's time as whole Unix ms. It never goes back between two observed timestamps.
+   * Returns the log time in whole Unix ms. Only a call to observed() or start() can set it back.
    */
   now(): number {
     return this.advanceTo(this.clock.elapsedMs());
   }
 
   private advanceTo(now: number): number {
-    // Until the clock runs, reads get an estimate on which no expiry depends.
+    // Until the clock has started, return an estimate. Expiry never depends on it.
     if (!this.live) return Math.floor(Math.max(this.value, this.wall(now) ?? 0));
     const elapsed = Math.max(0, now - this.atMs);
     const free = this.value + elapsed;
@@ -105,7 +108,7 @@ export class LogClock {
     return Math.floor(this.value);
   }
 
-  /** Returns the lower bound of the log's time after this timestamp was applied. */
+  /** Updates the lower bound of the log time with a timestamp, and returns the bound at `atMs`. */
   private lowerBoundAfter(madeMs: number, cameMs: number, atMs: number): number {
     const stampMs = madeMs + (atMs - cameMs) * slowest;
     const { lowerBound } = this;

@@ -1,21 +1,21 @@
 /**
- * Whether this process has little processor time left: its event loop seldom waits for events, or
- * timers are often late. Then other processes use the processor, or a quota is used up, as in a
- * container with a CPU limit.
+ * Detects when this process is short of CPU time. Either its event loop is rarely idle, or its
+ * timers are often late. Late timers mean that other processes are using the CPU or that a quota
+ * has run out, as in a container with a CPU limit.
  */
 
-/** Interval of the measurements. */
+/** The minimum time between two measurements. */
 const intervalMs = 100;
-/** The load is high if the event loop is active for this part of the time. */
+/** The load is high if the event loop is active for at least this fraction of the time. */
 const activeMin = 0.7;
-/** The load is high too if timers are late for this part of the time. */
+/** The load is also high if timers are overdue for at least this fraction of the time. */
 const lateMin = 0.2;
-/** Timers may be late by a few ms for other reasons. */
+/** Shorter delays are ignored, because timers can be a few ms late for other reasons. */
 const noticedMs = 5;
 
 export interface LoadSources {
   readonly monotonicMs: () => number;
-  /** Total time in ms in which the event loop did not wait for events. */
+  /** Returns the total time that the event loop has spent working rather than waiting, in ms. */
   readonly activeMs: () => number;
 }
 

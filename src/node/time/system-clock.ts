@@ -1,7 +1,8 @@
 /**
- * The real clock. Timers only schedule their work, which runs at the end of the event loop
- * iteration, after sockets were read. Node.js may run timers first after a pause, and a follower
- * would then start an election although heartbeats of its leader have already arrived.
+ * The real implementation of Clock. A timer only queues its callback, which runs at the end of the
+ * event loop iteration, after the sockets have been read. Node.js may run timers first after a
+ * pause, and a follower would then start an election even though its leader's heartbeats had
+ * already arrived.
  */
 import { uptime } from 'node:os';
 import type { Clock, IterationStage } from '../../ports.js';
@@ -84,7 +85,7 @@ export class SystemClock implements Clock {
     if (this.queue.push(run, stage)) setImmediate(this.runIteration);
   }
 
-  /** The way through the event loop is about a tenth of the time of a single read or write. */
+  /** Skips a trip through the event loop, which is about a tenth of a lone read or write's time. */
   promptly(input: () => void): void {
     this.queue.promptly(input);
   }

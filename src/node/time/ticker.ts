@@ -1,8 +1,9 @@
 /**
- * The ticks of a node. There is one every 10 ms while anything needs it. Otherwise the process
- * sleeps until the next tick that has work to do, because waking up is what costs an idle node CPU
- * time. Before any other event is handled, the missed ticks are made up for. So election timers
- * and everything else that counts ticks work as if there were no sleep.
+ * Drives a node's ticks without keeping an idle machine busy. There is a tick every 10 ms while
+ * anything needs one. Otherwise the process sleeps until the next tick that has work to do, because
+ * wakeups account for an idle node's CPU time. Before it handles any other event, it runs the ticks
+ * that it slept through, so election timers and other tick counters behave as if it had never
+ * slept.
  */
 import type { Clock } from '../../ports.js';
 
@@ -13,23 +14,23 @@ export interface TickerOptions {
   readonly clock: Clock;
   readonly tick: () => void;
   /**
-   * Returns the number of ticks until the next one that has more to do than count, if nothing else
-   * happens.
+   * Returns the number of ticks until one has real work to do, rather than just advancing counters,
+   * assuming that nothing else happens first.
    */
   readonly nextWork: () => number;
   /**
-   * Called with the number of ticks in which the process was paused or busy. They are not made up
-   * for.
+   * Called with the number of ticks that were missed because the process was paused or busy. Those
+   * ticks are never run.
    */
   readonly paused: (ticks: number) => void;
 }
 
-/** Maximum sleep, because ticks also check for changes that cause no event. */
+/** The longest sleep. There is a limit because ticks also poll for changes that raise no event. */
 export const sleepTicksMax = 25;
 
 export class Ticker {
   private isOn = false;
-  /** Monotonic time up to which ticks were made. */
+  /** The monotonic time up to which ticks have been run. */
   private doneMs = 0;
   /** Number of ticks between `doneMs` and the timer. */
   private planned = 1;
@@ -51,19 +52,21 @@ export class Ticker {
   }
 
   /**
-   * Makes up for missed ticks. Call it before an event that depends on ticks or gives them work.
+   * Runs the ticks that this node has slept through. Call it before handling an event that depends
+   * on ticks or gives them work.
    */
   wake(): void {
     if (this.planned === 1 || this.willCheck || this.isTicking || !this.isOn) return;
     this.willCheck = true;
-    // The planned tick may have work to do. It follows when all input that has arrived was read.
+    // Stop short of the planned tick. It may have real work, so it runs after pending input is
+    // read.
     const due = Math.min(this.passed, this.planned - 1);
     this.makeTicks(due);
     this.planned -= due;
     this.options.clock.endOfIteration(() => this.check(), 'clients');
   }
 
-  /** Plans an earlier tick if the events of this iteration need one. */
+  /** Reschedules the timer if this iteration's events need an earlier tick. */
   private check(): void {
     this.willCheck = false;
     if (this.planned === 1 || !this.isOn) return;

@@ -1,7 +1,7 @@
 /**
- * The wall clock time on which most voters agree. A clock that is hours off, or is changed while
- * the node runs, has no effect as long as a majority agrees. Nodes send each other their wall clock
- * time when they connect and every few seconds.
+ * Finds the wall clock time that a majority of the voters agrees on. As long as a majority agrees,
+ * a clock that is hours off or is changed while its node runs has no effect. Nodes send each other
+ * their wall clock time when they connect, and every few seconds after that.
  */
 import { decodeWallClock, encodeWallClock } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
@@ -18,28 +18,28 @@ export interface WallClocksOptions {
 }
 
 interface Report {
-  /** Difference between the peer's wall clock and the elapsed time at this node. */
+  /** The peer's wall clock minus this node's Clock.elapsedMs(). This is called its offset. */
   readonly aheadMs: number;
   readonly atMs: number;
 }
 
-/** Maximum difference between correct clocks. */
+/** Clocks that differ by at most this much are considered to agree. */
 export const clockToleranceMs = 2000;
 const reportEveryMs = 5000;
 export const reportValidMs = 3 * reportEveryMs;
-/** A difference must last this long before it is reported, as clocks are corrected one by one. */
+/** How long this node's clock must be off before it warns, as clocks are corrected one by one. */
 const reportedAfterMs = 20_000;
-/** Time for which a result is cached, because it is needed in every event loop iteration. */
+/** How long the majority's offset is cached. It is needed in every event loop iteration. */
 const foundMsMax = 100;
 
 export class WallClocks {
   private readonly reports = new Map<NodeId, Report>();
-  /** Peers whose version understands these messages. */
+  /** The connected peers, which this node sends its time to. */
   private readonly peers = new Set<NodeId>();
   private reportedAtMs = 0;
   private found: Report['aheadMs'] | null = null;
   private foundAtMs = Number.NEGATIVE_INFINITY;
-  /** Since when the clock of this node is wrong; null if it is right. */
+  /** When this node's clock was first found to be wrong, or null if it is correct. */
   private wrongSinceMs: number | null = null;
   private hasWarned = false;
 
@@ -63,7 +63,7 @@ export class WallClocks {
     this.checkOwn(nowMs);
   }
 
-  /** Returns how far the clock of this node is ahead of those of most voters, in ms. */
+  /** How far this node's clock is ahead of the majority's, or of the median if they disagree. */
   get aheadMs(): number {
     const own = this.ownOffset;
     const known = this.offsets();
@@ -117,7 +117,9 @@ export class WallClocks {
     return clock.wallMs() - clock.elapsedMs();
   }
 
-  /** Returns how far the wall clock of a node is ahead of the elapsed time here, or null. */
+  /**
+   * Returns a node's wall clock minus this node's elapsed time, or null without a recent report.
+   */
   offsetOf(id: NodeId): number | null {
     const { self, clock } = this.options;
     if (id === self) return this.ownOffset;
@@ -132,15 +134,18 @@ export class WallClocks {
   }
 
   /**
-   * Returns the known offsets of the voters in order. Returns only that of this node if too few
-   * nodes have reported theirs.
+   * Returns the voters' known offsets in ascending order. If fewer than a majority are known, it
+   * returns only this node's offset.
    */
   private offsets(): readonly number[] {
     const known = this.options.voters().flatMap((id) => this.offsetOf(id) ?? []);
     return known.length < this.needed ? [this.ownOffset] : known.sort((a, b) => a - b);
   }
 
-  /** Finds the offset on which a majority agrees. */
+  /**
+   * Finds the majority whose offsets are closest together, and returns its median. Returns null if
+   * even those offsets differ by more than the tolerance. `known` must be sorted.
+   */
   private find(known: readonly number[]): number | null {
     const needed = Math.min(this.needed, known.length);
     let best = 0;
