@@ -1,9 +1,9 @@
 /**
- * The feature level of the cluster and when it rises (levels.ts). A higher level is logged when all
- * members know it and one of its features is first requested, or when no older member was seen for
- * an hour. Until then every node can return to its previous version. Only the log decides, so nodes
- * need not agree on anything here. A leader with `auto-raise-level no` waits for TGCACHE
- * RAISE-LEVEL instead.
+ * Decides when to raise the cluster's feature level (levels.ts). Once all members support a higher
+ * level, it is logged when one of its features is first used, or when no older member has been seen
+ * for an hour. Until then, any node can be downgraded to its previous version. Only the logged
+ * level counts, so nodes don't have to agree on anything in this file. With `auto-raise-level no`,
+ * the leader waits for TGCACHE RAISE-LEVEL instead.
  */
 import type { Refusal, SettingPairs, SharedSettings } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
@@ -17,19 +17,21 @@ export interface ClusterLevelOptions {
   readonly self: NodeId;
   /** Level of this build. */
   readonly own: number;
-  /** What a node said last, be it down by now; null: nothing since this one started. */
+  /**
+   * Returns a node's last reported level, even if it is down, or null if it hasn't reported one.
+   */
   readonly levelOf: (id: NodeId) => number | null;
   /** Returns the setting `auto-raise-level`. */
   readonly risesByItself: () => boolean;
   readonly leads: () => boolean;
   /** Returns the newest configuration of the log, or null before there is one. */
   readonly configuration: () => Configuration | null;
-  /** Returns the logged level, as far as the log is applied here. */
+  /** Returns the level in the state that this node has applied. */
   readonly logged: () => number;
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
 
-/** Time for which nodes can return to the older version after the last one was upgraded. */
+/** How long a downgrade stays possible after the last node has been upgraded. */
 const downgradeMs = 60 * 60 * 1000;
 
 export class ClusterLevel {
@@ -37,7 +39,7 @@ export class ClusterLevel {
   readonly own: number;
   private lowestSeen = 0;
   private lowestSinceMs = 0;
-  /** 0 in a cluster that an older release has formed. */
+  /** The members' level when the cluster was formed, or 0 if an older release didn't record it. */
   private formedLevel = 0;
 
   constructor(private readonly options: ClusterLevelOptions) {
@@ -56,7 +58,7 @@ export class ClusterLevel {
     return this.lowestWith(this.options.leads() ? this.logged : this.own);
   }
 
-  /** The highest level that may be logged without an order of the operator. */
+  /** The highest level that may be logged without an operator's TGCACHE RAISE-LEVEL. */
   get reachable(): number {
     if (this.options.risesByItself()) return this.lowest;
     return Math.min(this.lowest, Math.max(this.logged, this.formedLevel));
@@ -67,7 +69,7 @@ export class ClusterLevel {
     return this.lowestWith(this.own);
   }
 
-  /** `unheard` is the level that counts for members that have not reported theirs. */
+  /** `unheard` is the level to assume for members that haven't reported theirs. */
   private lowestWith(unheard: number): number {
     const { levelOf } = this.options;
     let lowest = this.own;
@@ -76,8 +78,8 @@ export class ClusterLevel {
   }
 
   /**
-   * Returns a reason if a member may not know the command. It must then neither be logged nor sent
-   * there.
+   * Returns a refusal if some member may not support the command, which must then not be logged or
+   * sent to that member.
    */
   refusal(spec: SpecBase, args: Args): 'older-member' | 'unknown-member' | null {
     const { logged } = this;
@@ -87,7 +89,9 @@ export class ClusterLevel {
     return needed > this.lowestKnown ? 'older-member' : 'unknown-member';
   }
 
-  /** Like refusal(), for a command that is about to be logged. */
+  /**
+   * Like refusal(), for a command that is about to be logged. Also honors `auto-raise-level no`.
+   */
   writeRefusal(spec: SpecBase, args: Args): Refusal | null {
     const refusal = this.refusal(spec, args);
     if (refusal !== null || this.options.risesByItself()) return refusal;
@@ -100,14 +104,15 @@ export class ClusterLevel {
     this.formedLevel = Number(settings.clusterSetting(formedSetting) ?? 0);
   }
 
-  /** What the first leader of a new cluster adds to its settings. */
+  /** The setting in which a new cluster's first leader records its members' level. */
   get formedSettings(): SettingPairs {
     return [[formedSetting, String(this.lowestKnown)]];
   }
 
   /**
-   * True if the first leader had not heard of an older member. `formedSettings` must then be logged
-   * again, or that member could not return after its upgrade.
+   * True if the first leader recorded too high a level, because it hadn't heard from an older
+   * member. `formedSettings` must then be logged again, or that member couldn't be downgraded after
+   * its upgrade.
    */
   get isFormedTooHigh(): boolean {
     const { formedLevel } = this;
@@ -115,7 +120,8 @@ export class ClusterLevel {
   }
 
   /**
-   * Returns the level to log now, or null. Called on every node, so that a new leader can continue.
+   * Returns the level to log now, or null. Every node calls this, so that the hour's wait doesn't
+   * restart under a new leader.
    */
   due(): number | null {
     const { logged, own, options } = this;
@@ -132,8 +138,8 @@ export class ClusterLevel {
   }
 
   /**
-   * Returns the other members without those that have never connected, because these have no data
-   * of an older version.
+   * Returns the other members, except those that have never connected and so can't have data from
+   * an older version.
    */
   private others(): NodeId[] {
     const { self, configuration } = this.options;

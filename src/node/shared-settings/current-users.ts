@@ -1,9 +1,11 @@
 /**
- * Ensures that commands are checked with current users. Rights are checked at the client's node
- * with the users that are applied there. Two nodes could accept commands that only an older version
- * of the users allowed, and check here: a new leader that has not applied everything that earlier
- * leaders acknowledged, and a leader that runs forwarded commands. The first check also keeps a new
- * leader from refusing commands of a level that is already logged.
+ * Prevents commands from being authorized against outdated users. The client's node checks
+ * permissions against the users that it has applied, which can be stale in two cases:
+ *
+ * A new leader may not have applied everything that earlier leaders acknowledged. It waits for
+ * `known`, which also keeps it from refusing commands whose level has already been logged.
+ *
+ * A follower that forwards a command may be behind. The leader detects that by comparing `mark`.
  */
 import { createHash } from 'node:crypto';
 import { blockedUsersSetting, userPrefix } from '../../group/group.js';
@@ -18,15 +20,14 @@ type Core = Pick<RaftCore, 'lastApplied' | 'lastLogIndex' | 'unappliedEntries'>;
 
 export class CurrentUsers {
   /**
-   * True if this leader has applied all changes of users that earlier leaders may have
-   * acknowledged.
+   * True once this leader has applied every user change that earlier leaders may have acknowledged.
    */
   known = true;
   private machine: Users | null = null;
-  /** A hash of each user, by the name of its setting, and the sum of all. */
+  /** Each user's hash, by setting name. `sum` is their total, modulo 2^32. */
   private readonly hashes = new Map<string, number>();
   private sum = 0;
-  /** The mark for nodes of earlier releases, or null if it must be computed again. */
+  /** The mark as earlier releases compute it, or null if it needs to be recomputed. */
   private earlierMark: number | null = 0;
   private floor: LogIndex = 0;
 
@@ -71,9 +72,7 @@ export class CurrentUsers {
     }
   }
 
-  /**
-   * A number (u32) that is equal on nodes that have applied the same users. Without users it is 0.
-   */
+  /** A 32-bit fingerprint of the users that this node has applied, or 0 if there are none. */
   get mark(): number {
     const { machine } = this;
     if (machine === null || machine.level >= Level.summedUserHashes) return this.sum;

@@ -1,6 +1,6 @@
 /**
- * Remembers when this node last had a leader, also after a restart. So the leadership history knows
- * how long there was none, even if all nodes were down.
+ * Remembers when this node last had a leader, even across a restart. This lets the leadership
+ * history report how long the cluster had no leader, even if all nodes were down.
  */
 import type { RaftCore } from '../../raft/raft.js';
 import type { Term } from '../../raft/types.js';
@@ -8,21 +8,21 @@ import type { Term } from '../../raft/types.js';
 const saveEveryMs = 1000;
 
 export class LastLeader {
-  /** The term of the present leader. Null if there is none. */
+  /** The current leader's term, or null if there is no leader. */
   private term: Term | null = null;
-  /** Unix times in ms. */
+  /** When this node last saw any leader, and the leader before the current one, in Unix ms. */
   private seenMs: number | null = null;
   private beforeMs: number | null = null;
   private savedMs = 0;
   private save = () => {};
 
-  /** `seenMs` is the time that the previous process has saved. Null if there was none. */
+  /** `seenMs` is the time that the previous process saved, or null if it didn't save one. */
   restore(seenMs: number | null, save: () => void): void {
     this.seenMs = seenMs;
     this.save = save;
   }
 
-  /** Unix time in ms of the last contact with a leader before the present one. Null if unknown. */
+  /** When this node last saw a leader before the current one, in Unix ms, or null if unknown. */
   get lostAtMs(): number | null {
     return this.term === null ? this.seenMs : this.beforeMs;
   }

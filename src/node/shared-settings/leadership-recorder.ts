@@ -1,8 +1,8 @@
 /**
- * Logs the leadership history: who became leader when and why, so that operators can see it later
- * on any node. Each leader records its own term once it can write, and again when it has learned
- * more, such as late votes or writes of the previous leader with an unknown outcome. Nothing
- * depends on the history, so a record that cannot be written is only missing.
+ * Records in the log who became the leader, when and why, so that operators can see this history on
+ * any node. Each leader records its own term as soon as it can write. It updates the record when it
+ * learns more, such as late votes, or how many of the previous leader's writes had an unknown
+ * outcome. Nothing depends on the history, so a failure to write it only leaves a gap.
  */
 
 import type { UncertainWrites } from '../../group/leadership-history.js';
@@ -27,21 +27,21 @@ export interface LeadershipRecorderOptions {
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly state: Pick<AppliedState, 'machine'>;
   readonly sharedSettings: Pick<ReplicatedSettings, 'propose'>;
-  /** Returns true if this node wrote the first settings of the cluster. */
+  /** Returns true if this node wrote the cluster's initial settings. */
   readonly isFirst: () => boolean;
-  /** Uncertain writes that this node knows of, and the answers of the other nodes by their ids. */
+  /** These two return the writes with an unknown outcome that this node and its peers know of. */
   readonly ownUncertain: () => UncertainWrites;
   readonly othersUncertain: () => Promise<RpcResults<'lost-writes'>>;
 }
 
-/** Number of checks for new information after an election, at ten per second. */
+/** How many times to look for new information after an election, at ten checks per second. */
 const checksMax = 50;
 
 export class LeadershipRecorder {
   private checksLeft = 0;
   private since = 0;
   private answers: RpcResults<'lost-writes'> = new Map();
-  /** The health of the previous leader, which may recover while the record is completed. */
+  /** The previous leader's health, saved because it may recover before the record is complete. */
   private previous: NodeHealth | null = null;
   private written = '';
   private isWriting = false;
@@ -49,8 +49,8 @@ export class LeadershipRecorder {
   constructor(private readonly options: LeadershipRecorderOptions) {}
 
   /**
-   * Called when this node becomes the leader. The previous leader may stop soon, so it is asked at
-   * once.
+   * Called when this node becomes the leader. It queries its peers immediately, because the
+   * previous leader may be about to exit.
    */
   elected(): void {
     this.checksLeft = checksMax;
@@ -65,12 +65,14 @@ export class LeadershipRecorder {
     this.checksLeft = 0;
   }
 
-  /** Call it regularly. */
+  /**
+   * Writes or updates this term's record in the first seconds after an election. Call regularly.
+   */
   check(core: RaftCore): void {
     if (this.checksLeft === 0 || !isCurrent(core)) return;
     if (!this.options.state.machine.settingsInitialised) return;
     this.checksLeft--;
-    // Asks again, because a node that was paused may answer now.
+    // Ask once more, because a node that was paused may answer now.
     if (this.checksLeft === 0) this.askOthers();
     if (!this.isWriting) void this.write(core);
   }
@@ -121,7 +123,7 @@ export class LeadershipRecorder {
     return ticks === null ? null : ticks * tickMs;
   }
 
-  /** Returns how long no node had a leader. One of the nodes that elected this one knows it. */
+  /** Returns how long there was no leader, measured from the last time that any node had one. */
   private downMs(core: RaftCore): number | null {
     const times = [...this.allAnswers(core).values()].flatMap((answer) => {
       const lostAtMs = answer?.lostAtMs;
@@ -131,8 +133,8 @@ export class LeadershipRecorder {
   }
 
   /**
-   * Returns how long the previous leader held operations before the election, or waited for its
-   * disk. Its clients waited too.
+   * Returns how long the previous leader's clients had to wait before the election, because it had
+   * paused their operations or its disk was hung.
    */
   private heldBy(node: NodeId): number | null {
     const heldMs = this.answers.get(node)?.heldMs;

@@ -1,6 +1,7 @@
 /**
- * Settings that all nodes share. They are in the log, and each node uses the applied ones. The
- * leader proposes changes in order with client writes and answers them when they are applied.
+ * Keeps the shared settings identical on all nodes by storing them in the log. Each node uses the
+ * values that it has applied. The leader proposes changes in order with client writes, and answers
+ * each one once it has been applied.
  */
 
 import type {
@@ -29,7 +30,7 @@ export interface ReplicatedSettingsOptions {
   /** `freshAtMs` is described at Freshness. */
   readonly freshness: { readonly freshAtMs: number };
   readonly holds: Pick<Holds, 'isActive'>;
-  /** Proposes the collected writes of clients, so that they precede the next proposal. */
+  /** Proposes the client writes batched so far, so that they precede the next proposal. */
   readonly proposeGathered: () => void;
   /** Same as Group.catchUp(). */
   readonly catchUp: () => Promise<boolean>;
@@ -40,9 +41,9 @@ export interface ReplicatedSettingsOptions {
 }
 
 export class ReplicatedSettings implements SharedSettings {
-  /** Handles changes that clients of any node request, and requests of followers to the leader. */
+  /** Routes changes to the leader, whichever node their client is connected to. */
   readonly changes: SharedChanges;
-  /** The functions that answer the proposed changes that are not applied yet. */
+  /** A callback for each change that has been proposed but not yet applied. */
   private readonly waiting = new Set<(outcome: SettingOutcome) => void>();
   private readonly watchers: SettingsWatcher[] = [];
   private seen: StateMachine | null = null;
@@ -87,7 +88,7 @@ export class ReplicatedSettings implements SharedSettings {
     return freshness.freshAtMs === Number.NEGATIVE_INFINITY ? 'recovered' : 'current';
   }
 
-  /** True if no change of this leader is waiting to be applied. */
+  /** True if none of this leader's changes are waiting to be applied. */
   get isIdle(): boolean {
     return this.waiting.size === 0;
   }
@@ -125,7 +126,7 @@ export class ReplicatedSettings implements SharedSettings {
     this.seen = machine;
     this.seenVersion = machine.settingsVersion;
     users.check(machine, changed);
-    // The first clients of a new cluster wait for its settings.
+    // Wake up a new cluster's first clients, which are waiting for its settings.
     signal.changed();
     for (const run of this.watchers) run(changed);
   }

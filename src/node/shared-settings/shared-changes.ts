@@ -1,8 +1,8 @@
 /**
- * Changes of users and settings that all nodes share. Clients of any node can request them, because
- * in Redis each server is configured separately. Only the leader logs them, and followers send it a
- * request. A change that was certainly not logged is retried for a short time, so that a change of
- * leader does not cause an error.
+ * Lets a client change the shared users and settings through any node, because Redis clients expect
+ * to configure the server that they are connected to. Only the leader can log a change, so
+ * followers forward it. A change that definitely wasn't logged is retried briefly, so that a leader
+ * change doesn't cause an error.
  */
 import {
   decodeSharedChange,
@@ -22,19 +22,19 @@ import type { CurrentUsers } from './current-users.js';
 export interface SharedChangesOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'after'>;
   readonly consensus: Pick<Consensus, 'leader' | 'isLeader'>;
-  /** While it is active, this leader accepts no change, because another leader will follow. */
+  /** Active during a leadership transfer, when this leader refuses forwarded changes. */
   readonly holds: Pick<Holds, 'isActive'>;
   /** Same as Group.catchUp(). */
   readonly catchUp: () => Promise<boolean>;
-  /** The settings as they are applied here. */
+  /** The settings that this node has applied. */
   readonly settings: Pick<SharedSettings, 'clusterSetting'>;
   /** Proposes a change on the leader and resolves when it is applied. */
   readonly propose: (pairs: SettingPairs) => Promise<SettingOutcome>;
-  /** The users with which commands are checked at this node. */
+  /** The users that this node checks commands against. */
   readonly users: Pick<CurrentUsers, 'mark'>;
   /** Returns false if the message was certainly not sent. */
   readonly send: (to: NodeId, payload: Uint8Array) => boolean;
-  /** Number of calls of tick() after which a request to the leader has an unknown outcome. */
+  /** How many calls to tick() a request to the leader may take before its outcome is `unknown`. */
   readonly timeoutTicks: number;
 }
 
@@ -45,7 +45,8 @@ interface Asked {
 }
 
 /**
- * Outcomes by their number in messages. Others are sent as `overloaded`, which promises the same.
+ * An outcome is sent as its index in this list. Any other outcome is sent as `overloaded`, which
+ * also means that nothing was changed.
  */
 const outcomes: readonly SettingOutcome[] = [null, 'unknown', 'overloaded', 'outdated'];
 
@@ -54,15 +55,15 @@ export class SharedChanges {
   private readonly waiting = new Set<() => void>();
   private nextId = 1;
   private ticks = 0;
-  /** Number of changes that this leader has proposed and not applied. */
+  /** The number of changes that this leader has proposed but not yet applied. */
   private proposedCount = 0;
 
   constructor(private readonly options: SharedChangesOptions) {}
 
   /**
-   * Changes settings. With `fromKnown` it does so only if they still have the values known here,
-   * otherwise it returns `outdated`. Without any pairs it resolves when this node has applied
-   * everything that was logged before.
+   * Changes settings. With `fromKnown`, this is a compare-and-set: it returns `outdated` unless the
+   * settings still have the values that this node sees now. If `pairs` is empty, it just waits
+   * until this node has applied everything that was logged before the call.
    */
   async change(pairs: SettingPairs, fromKnown: boolean): Promise<SettingOutcome> {
     const { clock } = this.options;
@@ -103,14 +104,15 @@ export class SharedChanges {
     if (options.consensus.isLeader) return this.runOnLeader(pairs, basis);
     if (pairs.length === 0) return (await options.catchUp()) ? null : 'no-leader';
     const outcome = await this.ask(leader, pairs, basis);
-    // Makes the change visible to clients of this node.
+    // Make sure that this node's clients see the change.
     if (outcome === null) await options.catchUp();
     return outcome;
   }
 
   /**
-   * Runs a change on the leader. `usersMark` belongs to the node that checked the rights, if it is
-   * another one.
+   * Runs a change on the leader. `basis` holds the expected values for a compare-and-set. For a
+   * forwarded change, `usersMark` is the CurrentUsers.mark of the node that checked the client's
+   * permissions. The result is `outdated` if either differs from the leader's current state.
    */
   private async runOnLeader(
     pairs: SettingPairs,
@@ -121,7 +123,7 @@ export class SharedChanges {
     if (pairs.length === 0 || basis !== null || usersMark !== null) {
       do {
         const known = await options.propose([]);
-        // Nothing was changed yet, so the outcome is certain.
+        // That entry was only a barrier, so the change itself definitely hasn't happened.
         if (known !== null) return known === 'unknown' ? 'overloaded' : known;
       } while (this.proposedCount > 0);
       const isSame = basis?.every((text, at) => text === this.textOf(pairs[at]![0])) ?? true;
@@ -182,7 +184,7 @@ export class SharedChanges {
     for (const [id, { leader }] of this.asked) if (leader === peer) this.end(id, 'unknown');
   }
 
-  /** Call it on every tick in which a working leader could have answered. */
+  /** Times out requests. Call it on every tick in which a working leader could have answered. */
   tick(): void {
     this.ticks++;
     for (const [id, { sinceTick }] of this.asked) {
