@@ -1,12 +1,13 @@
 /**
- * Measures how long this node waits for its disk. Its speed is counted in ticks, which are skipped
- * while the process is busy or paused. So a high load does not look like a slow disk.
+ * Measures this node's disk latency, and detects writes that hang. Latency is counted in ticks,
+ * which are skipped while the process is busy or paused, so a high load doesn't look like a slow
+ * disk. Each period (`nodeLimits.healthPeriodMs`) that has writes yields one sample.
  */
 import { tickMs } from '../time/ticker.js';
 
-/** Number of periods with writes by which the disk is judged. */
+/** The disk is judged by this many of the most recent samples. */
 const samplesMax = 8;
-/** Number of periods after which a sample no longer describes the present. */
+/** A sample is discarded after this many periods. */
 const samplePeriodsMax = 120;
 /** Number of periods for which the longest write is remembered. */
 const worstPeriods = 3;
@@ -20,7 +21,7 @@ interface Sample {
 }
 
 export class DiskWatch {
-  /** The time for which writes have been in flight without the end of any. */
+  /** How long writes have been in flight without any of them completing. */
   waitedMs = 0;
   private nowMs = 0;
   private inFlight = 0;
@@ -32,8 +33,8 @@ export class DiskWatch {
   private samples: readonly Sample[] = [];
 
   /**
-   * `busyMsMax` bounds the time that work can explain, because writes that are not synced may
-   * continue on a disk that hangs.
+   * `busyMsMax` limits how much of a wait can be put down to other work, because unsynced writes
+   * may keep succeeding on a hung disk.
    */
   constructor(private readonly busyMsMax: number) {}
 
@@ -43,25 +44,25 @@ export class DiskWatch {
     return Math.max(0, this.waitedMs - Math.min(explainedMs, this.busyMsMax));
   }
 
-  /** Call it when a write has ended that is not watched, such as a chunk of a snapshot. */
+  /** Call it when an unwatched write completes, such as a snapshot chunk. */
   progressed(): void {
     this.busyMs = this.waitedMs;
   }
 
-  /** `passedMs` is the real time of this tick, as far as it counts towards a hang. */
+  /** `passedMs` is the real time since the last tick, capped at what may count toward a hang. */
   tick(passedMs: number): void {
     this.nowMs += tickMs;
     if (this.inFlight > 0) this.waitedMs += passedMs;
   }
 
-  /** Returns the value to pass to end(). */
+  /** Records the start of a write, and returns the value to pass to end(). */
   begin(bytes = 0): number {
     this.inFlightBytes += bytes;
     this.inFlight++;
     return this.nowMs;
   }
 
-  /** `isSample` is true for the writes that all nodes make alike, so that they can be compared. */
+  /** Records a completed write. `isSample` marks writes that all nodes make, and so can compare. */
   end(begun: number, isSample: boolean, bytes = 0): void {
     this.inFlightBytes -= bytes;
     this.inFlight--;
@@ -75,7 +76,7 @@ export class DiskWatch {
     current.worstMs = Math.max(current.worstMs, waitedMs);
   }
 
-  /** Watches a write that is no sample, because it may hang too. */
+  /** Watches a write for a hang, without counting it toward the latency samples. */
   during<T>(write: Promise<T>): Promise<T> {
     const begun = this.begin();
     return write.finally(() => this.end(begun, false));
@@ -95,12 +96,12 @@ export class DiskWatch {
     return this.sortedMs[this.samples.length >> 1] ?? 0;
   }
 
-  /** The duration that writes have had at least, in all recent periods but one. */
+  /** The sustained latency: the second lowest sample, or 0 until there is a full set of samples. */
   get lastingMs(): number {
     return this.samples.length < samplesMax ? 0 : this.sortedMs[1]!;
   }
 
-  /** The longest write of the last moments, also if it has not ended. */
+  /** The longest wait in the last few periods, including one that is still in progress. */
   get worstMs(): number {
     const recent = this.samples.filter(({ period }) => this.period - period < worstPeriods);
     return Math.max(this.waitedMs, this.current.worstMs, ...recent.map(({ worstMs }) => worstMs));

@@ -1,6 +1,9 @@
 /**
- * Judges whether this node is sick, by comparing its disk and its process with those of the other
- * voters, and exchanges the results with them. What all nodes suffer alike is no fault of one.
+ * Decides whether this node is unhealthy, by comparing its disk latency and process pauses with the
+ * other voters', and exchanges health reports with them. A problem that affects all nodes equally
+ * doesn't make any of them unhealthy.
+ *
+ * Measurements are grouped into periods of `nodeLimits.healthPeriodMs`.
  */
 
 import { ApplicationKind, decodeHealth, encodeHealth } from '../../codec/application.js';
@@ -25,45 +28,55 @@ export interface HealthOptions {
   readonly isWritingSnapshot: () => boolean;
   /** Returns false if the message was certainly not sent. */
   readonly send: (to: NodeId, payload: Uint8Array) => boolean;
-  /** Called when the node has other conditions than before. */
+  /** Called when the node's conditions have changed. */
   readonly onChange: () => void;
 }
 
-/** A node is sick if it is slower than a majority by these factors, and above these minimums. */
+/**
+ * A node is unhealthy if it is this many times worse than a majority, and at least as bad as the
+ * minimums below.
+ */
 const slowFactors = { diskMs: 4, pausedPercent: 8 } as const;
 const slowDiskMsMin = 50;
-/** A snapshot slows the disk of a healthy node too. */
+/** The minimum is higher during a snapshot, which slows down even a healthy disk. */
 const slowDiskMsMinWithSnapshot = 250;
 const pausedPercentMin = 10;
-/** A write that waits for space in the journal may take as long as this many usual ones. */
+/** A write that waits for journal space may take this many times as long as a typical write. */
 const hangWrites = 40;
 
-// These times are multiples of the election timeout, or of the period if that is longer.
-/** A write hangs after this time. */
+// The following times are multiples of the election timeout, or of the period if that is longer.
+/** A write counts as hung after this long. */
 const hangTimeouts = 2;
-/** Maximum time by which the work of a busy disk delays that verdict. */
+/** The longest that large writes or other disk activity can postpone that verdict. */
 const busyTimeouts = 8;
-/** A hang of this time is no burst, so the node is stuck even if the others are too. */
+/**
+ * A burst of writes can't explain a hang this long, so the node is stuck even if others are too.
+ */
 const longHangTimeouts = 30;
-/** A follower that lags by this time fails its reads, which wait for three timeouts. */
+/**
+ * A follower is `lagging` after this long. Its reads fail, as they only wait for three timeouts.
+ */
 const lagTimeouts = 5;
 
 /**
- * Number of periods for which a node that is left behind keeps its clients. Moving costs them more
- * than a short stall, as subscribers miss messages.
+ * How many periods a node that is left behind keeps its clients. Moving to another node is worse
+ * for them than a short stall, because subscribers miss messages.
  */
 const gracePeriods = 2;
 
-/** Number of election timeouts without a leader in which each healthy node starts an election. */
+/**
+ * How many election timeouts an unhealthy node waits before it campaigns. By then, every healthy
+ * node has started an election.
+ */
 const yieldTimeouts = 2;
 
 /**
- * Maximum time that a late tick adds to a hang. So a busy node notices one in time, and a pause of
- * the process is none.
+ * The most that one late tick adds to a hang. Counting some of the delay lets a busy node notice a
+ * hang in time, and the limit keeps a process pause from looking like a hang.
  */
 const lateTickMsMax = 80;
 
-/** Maximum sleep of a node whose log grows, so that it notices short pauses. */
+/** The longest that a node sleeps while its log is growing, so that it notices short pauses. */
 const activeSleepTicks = 5;
 
 /** Nodes of earlier releases report nothing, and count as healthy. */
@@ -78,29 +91,32 @@ const unknown: NodeHealth = {
 
 export class Health implements OwnHealth {
   readonly disk: DiskWatch;
-  /** The conditions that the last tick has found, as bits (group/node-status.ts). */
+  /** The conditions found by the last tick, as a bit set (group/node-status.ts). */
   conditions = 0;
-  /** Monotonic time until which this node does not want the leadership back. */
+  /** Until this monotonic time, this node is resting and doesn't want leadership back. */
   restsUntilMs = Number.NEGATIVE_INFINITY;
   private slowness: Ailment | null = null;
   private readonly pauses: PauseWatch;
   private readonly timeoutMs: number;
-  /** The time after which a write hangs. */
+  /** How long a write may take before it counts as hung. */
   private hangMs: number;
-  /** The last report of each member, also if it is disconnected. */
+  /** Each member's last report, which is kept when the member disconnects. */
   private readonly reports = new Map<NodeId, NodeHealth>();
-  /** The connected peers that understand reports, with the last one that they were sent. */
+  /** The connected peers that understand health reports, each with the last report sent to it. */
   private readonly sent = new Map<NodeId, Uint8Array | null>();
   private period = { endMs: 0, lastIndex: 0, wasActive: false };
   private sleepTicks = sleepTicksMax;
   private tickedMs = 0;
   private seen = { applied: 0, freshAtMs: 0 };
-  // These grow with ticks, so that a pause of this process or a slow entry adds little.
+  // These timers advance per tick, so a process pause or a slow entry adds little to them.
+  /** How long the disk has hung while it lacked committed entries, or there was no contact. */
   private behindMs = 0;
+  /** How long entries have been waiting without any being applied. */
   private stalledMs = 0;
+  /** How long this follower has been in contact without confirming that it is up to date. */
   private staleMs = 0;
   private leaderlessMs = 0;
-  /** Number of periods in which the samples of the disk may still show the last snapshot. */
+  /** For how many more periods the disk samples may still be affected by the last snapshot. */
   private snapshotPeriods = 0;
 
   constructor(private readonly options: HealthOptions) {
@@ -115,7 +131,7 @@ export class Health implements OwnHealth {
     return this.options.state.isWrong ? 'wrong-data' : this.slowness;
   }
 
-  /** Call it when a check has put this node out, or has let it return. */
+  /** Call it when a consistency check has taken this node out of service, or has let it back in. */
   verdictChanged(): void {
     this.report();
     this.options.onChange();
@@ -125,7 +141,7 @@ export class Health implements OwnHealth {
     return this.disk.lastingMs;
   }
 
-  /** False while a sick node leaves an election to the others. */
+  /** False while this node is unhealthy and is giving the others a chance to be elected first. */
   get mayLead(): boolean {
     const yieldMs = yieldTimeouts * this.options.electionTimeoutMs;
     return this.ailment === null || this.leaderlessMs >= yieldMs;
@@ -145,12 +161,15 @@ export class Health implements OwnHealth {
     };
   }
 
-  /** Returns what another node has reported last. */
+  /** Returns a peer's last health report. */
   of(peer: NodeId): NodeHealth {
     return this.reports.get(peer) ?? unknown;
   }
 
-  /** Returns how fit another node is to lead: 0 if fully, and more the less it is. */
+  /**
+   * Ranks a peer as a future leader: 0 if it is healthy, 1 if it is resting, 2 if it is slow, and
+   * infinity if it must not lead.
+   */
   rankOf(peer: NodeId): number {
     const { ailment, isStuck, isResting } = this.of(peer);
     if (isStuck || !canStore({ ailment })) return Number.POSITIVE_INFINITY;
@@ -198,7 +217,8 @@ export class Health implements OwnHealth {
   private judgeService(core: RaftCore): number {
     const { hangMs, timeoutMs, behindMs } = this;
     const { waitedMs, hungMs } = this.disk;
-    // These end only when the node has caught up, so that a single write brings no clients back.
+    // `stuck` and `lagging` only clear once the node has caught up, so that one successful write
+    // doesn't bring clients back.
     let bits = this.conditions & (bit.stuck | bit.lagging);
     const mayEnd = bits !== 0 && hungMs < hangMs;
     if (mayEnd && (core.role === 'leader' || this.options.freshness.isWithin(hangMs))) bits = 0;
@@ -231,7 +251,10 @@ export class Health implements OwnHealth {
     }
   }
 
-  /** Where most disks are slow, it takes longer to tell a hang from a write that has much to do. */
+  /**
+   * Returns the hang threshold. It grows with the voters' median write latency, because on slow
+   * disks it takes longer to tell a hang from a slow write.
+   */
   private hangMsIn({ id, configuration }: RaftCore): number {
     const { disk, timeoutMs } = this;
     const all = configuration.voters.map((voter) =>
@@ -243,8 +266,9 @@ export class Health implements OwnHealth {
   }
 
   /**
-   * A node becomes sick by what has lasted, while the others count with their present values. So
-   * none is first when all become slow together.
+   * Returns whether this node is much slower than a majority, and in what way. It compares its own
+   * sustained values with the others' current ones, so when all nodes slow down together, none of
+   * them appears to be the only slow one.
    */
   private judgeSpeed(core: RaftCore): Ailment | null {
     const { disk, pauses, slowness, reports } = this;
@@ -258,7 +282,9 @@ export class Health implements OwnHealth {
     return ms >= msMin && isFarAbove(ms, 'diskMs') ? 'slow-disk' : null;
   }
 
-  /** Sends the report to the peers that do not have it, so an idle cluster sends none. */
+  /**
+   * Sends this node's report to each peer that doesn't have it, so an idle cluster sends nothing.
+   */
   private report(): void {
     const payload = encodeHealth(this.own);
     for (const [peer, before] of this.sent) {
@@ -282,7 +308,7 @@ export class Health implements OwnHealth {
   }
 }
 
-/** Returns whether the other voters for which this holds are a majority without this node. */
+/** Returns whether the other voters that satisfy `holds` form a majority without this node. */
 export function isMajority(core: RaftCore, holds: (peer: NodeId) => boolean): boolean {
   const { voters } = core.configuration;
   return 2 * voters.filter((id) => id !== core.id && holds(id)).length > voters.length;

@@ -1,7 +1,7 @@
 /**
- * Finds pauses of this process: gaps between ticks in which it has hardly used the processor, as on
- * a machine that swaps or whose host is overbooked. A gap that is full of work is load, which any
- * other leader would have too.
+ * Detects when this process is paused, as happens on a machine that is swapping or whose host is
+ * oversubscribed. A pause is a gap between ticks in which the process used almost no CPU time. A
+ * gap that was spent working is just load, which any other leader would have too.
  */
 import type { Clock } from '../../ports.js';
 import { nodeLimits } from '../limits.js';
@@ -9,17 +9,18 @@ import { tickMs } from '../time/ticker.js';
 
 /** A shorter delay may come from a CPU quota, which the load of a leader uses up. */
 const lateMsMin = 100;
-/** Maximum share of a pause in which the process has used the processor. */
+/** A gap is only a full pause if the process used the CPU for less than this fraction of it. */
 const workShareMax = 0.1;
 /**
- * Lesser pauses make no node sick, but show that it would be no better as the leader. On a machine
- * with too little processor time, they grow with the load of that role.
+ * The thresholds for a "lesser" pause. Such pauses don't make a node unhealthy, but it reports them
+ * to show that it wouldn't be a better leader. On a machine that is short of CPU time, they would
+ * grow with the load of leading.
  */
 const lesserLateMsMin = 30;
 const lesserWorkShareMax = 0.5;
 /** Number of periods for which pauses are remembered. */
 const windowPeriods = 20;
-/** Pauses last if there are at least this many, over at least this number of periods. */
+/** Pausing counts as sustained after at least this many pauses, spread over this many periods. */
 const lastingCount = 4;
 const lastingPeriods = 6;
 
@@ -41,7 +42,7 @@ export class PauseWatch {
     const nowMs = this.clock.monotonicMs();
     this.tickedMs ??= nowMs;
     const ms = nowMs - this.tickedMs;
-    // Missed ticks are made up for all at once.
+    // After a sleep, the skipped ticks run back to back. Only measure the first one.
     if (ms < tickMs / 2) return;
     const cpuMs = this.clock.cpuMs();
     const [lateMs, workShare] = [ms - sleepMs, (cpuMs - this.cpuMs) / ms];
@@ -58,12 +59,12 @@ export class PauseWatch {
     this.cpuMs = cpuMs;
   }
 
-  /** The share of the recent time in which the process was paused, in percent. */
+  /** The percentage of the recent window that the process spent paused. */
   get percent(): number {
     return percentOf(this.pauses);
   }
 
-  /** The same without lesser pauses, and 0 after single pauses or a short series of them. */
+  /** Like `percent`, but without lesser pauses, and 0 unless the pausing is sustained. */
   get lastingPercent(): number {
     const pauses = this.pauses.filter(({ isLesser }) => !isLesser);
     if (pauses.length < lastingCount) return 0;
