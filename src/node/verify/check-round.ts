@@ -1,4 +1,7 @@
-/** One check at the leader: it prepares the members, logs the check, and collects their digests. */
+/**
+ * Runs one consistency check on the leader. It waits until the members are ready, logs the check,
+ * and collects their digests.
+ */
 import type { Clock } from '../../ports.js';
 import type { LogIndex, Member, NodeId } from '../../raft/types.js';
 import { encodeCheck } from '../../statemachine/api/entries.js';
@@ -11,7 +14,7 @@ export interface DigestAnswer {
   readonly version: string;
   readonly incarnation: string;
   readonly appliedIndex: LogIndex;
-  /** A text says why there will be no digest. Null means that there is none yet. */
+  /** The digest, a string that explains why there won't be one, or null if it isn't ready yet. */
   readonly found: Digest | string | null;
 }
 
@@ -25,7 +28,7 @@ export interface CheckRoundOptions {
   readonly isConnected: (to: NodeId) => boolean;
 }
 
-/** Number of election timeouts for which a node may be silent or behind. */
+/** How many election timeouts a check waits for a node that is silent or behind. */
 export const graceTimeouts = 10;
 
 export class CheckRound {
@@ -79,7 +82,7 @@ export class CheckRound {
     return { id, incarnation, found: found ?? 'its digest took too long' };
   }
 
-  /** Repeats a step until it has a result. Resolves to null after the maximum time. */
+  /** Repeats a step until it has a result. Resolves to null on timeout or loss of leadership. */
   private async repeat<Result>(step: () => Promise<Result | null>): Promise<Result | null> {
     const { clock, electionTimeoutMs } = this.options;
     const untilMs = clock.monotonicMs() + nodeLimits.checkStepMsMax;

@@ -1,14 +1,18 @@
 /**
- * Remembers a dispute across checks. Nodes also agree again if a transfer has replaced the last
- * right copy, so only an operator can declare such a dispute over. This file is pure.
+ * Pure rules for tracking a dispute across checks. In a dispute, nodes differ and the check can't
+ * tell which of them is right. Agreement in a later check doesn't settle it, because a snapshot
+ * transfer may have overwritten the last correct copy. So only an operator can declare it over.
  */
 import { type NodeVerdict, openDisputeOf, type Verification } from '../../group/verification.js';
 import type { MemberReport } from './verdict.js';
 
-/** Maximum number of overwritten nodes that are named. */
+/** The maximum number of overwritten nodes that a result lists. */
 const overwrittenMax = 16;
 
-/** Completes the result of a check. `clears` has no effect while the dispute is open. */
+/**
+ * Adds the dispute's state to a check's result. `clears` is an operator's request to declare the
+ * dispute over, which has no effect while any node is still disputed.
+ */
 export function trackDispute(
   result: Verification,
   last: Verification | null,
@@ -30,7 +34,8 @@ export function trackDispute(
   const isDisputed = result.nodes.some((node) => node.result === 'disputed');
   const nodes = result.nodes.map(({ disputedIndex: _, ...node }): NodeVerdict => {
     const before = last?.nodes.find((each) => isSame(each, node));
-    // A node that was not checked may have the right data too. A single one disputes with none.
+    // A node that wasn't checked may also have the correct data, so it keeps its mark. A cluster's
+    // only node has nobody to disagree with.
     const earlier = before && result.nodes.length > 1 ? openDisputeOf(last!, before) : 0;
     const marked = { ...node, disputedIndex: isDisputed ? result.index : earlier };
     return openDisputeOf(result, marked) > 0 ? marked : node;

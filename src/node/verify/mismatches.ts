@@ -1,4 +1,7 @@
-/** Pure rules for which nodes a mismatch of summaries is about, and whether it starts a check. */
+/**
+ * Pure rules for what to do when nodes' entry summaries don't match: which nodes to suspect, and
+ * whether to start a check.
+ */
 import { openDisputeOf, type Verification } from '../../group/verification.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
 

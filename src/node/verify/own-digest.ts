@@ -1,6 +1,7 @@
 /**
- * Computes the digest of this node at the index of a check, in the background. Its view takes the
- * memory that the plan has for a snapshot, so a large state has only one of the two at a time.
+ * Computes the digest of this node's state at a check's index, in the background. It reads a
+ * copy-on-write view of the state, which uses the memory that is budgeted for snapshots. So if the
+ * state is large, a digest and a snapshot can't run at the same time.
  */
 import { createCipheriv } from 'node:crypto';
 import type { Clock, SnapshotSpool, Trust } from '../../ports.js';
@@ -18,12 +19,16 @@ export interface OwnDigestOptions {
   readonly clock: Pick<Clock, 'after' | 'monotonicMs' | 'nextIteration'>;
 }
 
-/** A chunk is hashed when it is read. So a view that must hurry is just read to its end. */
+/**
+ * A spool that discards its input. When a view uses too much memory, it spools its remaining
+ * chunks, and here they are hashed as they are read, so nothing needs to be stored.
+ */
 const nowhere: SnapshotSpool = { add() {}, async *read() {}, async remove() {} };
 
 /**
- * Returns a hash of 128 bits: GMAC with a fixed key. It must find accidents, not forgeries. SHA-1
- * takes up to nine times as long, which clients notice when writes make a view hurry.
+ * Returns a 128-bit hash: GMAC with a fixed key. It only has to detect accidents, not forgeries.
+ * SHA-1 takes up to nine times as long, which clients notice when their writes force the view to be
+ * read at full speed.
  */
 function createGmac() {
   const cipher = createCipheriv('aes-128-gcm', Buffer.alloc(16), Buffer.alloc(12));
@@ -51,7 +56,7 @@ export class OwnDigest {
     );
   }
 
-  /** Delays snapshots for this time, and returns whether a digest could begin now. */
+  /** Postpones snapshots for `forMs`, and returns whether a digest could start now. */
   prepare(forMs: number): boolean {
     const { snapshotter, clock } = this.options;
     this.endReservation?.();
@@ -65,7 +70,7 @@ export class OwnDigest {
     return this.view === null && this.hasMemory;
   }
 
-  /** Call it directly after the entry of a check was applied. */
+  /** Starts computing the digest. Call it immediately after applying a check's entry. */
   begin({ copiedIndex, copiedFrom }: Trust): void {
     const check: OwnDigest['last'] = {
       index: this.options.state.machine.appliedIndex,
@@ -112,14 +117,14 @@ export class OwnDigest {
     return hash.digest();
   }
 
-  /** Leaves most of the time to clients, as a snapshot does. */
+  /** Reads the view with pauses, leaving most of the time for clients, as a snapshot does. */
   private async readSlowly(view: SpooledView): Promise<void> {
     const { clock } = this.options;
     let restMs = 0;
     let fromMs = clock.monotonicMs();
     for await (const _ of view.chunks()) {
       restMs += view.isLate ? 0 : (clock.monotonicMs() - fromMs) * nodeLimits.snapshotRestShare;
-      // No timer is shorter than a ms, so shorter pauses add up.
+      // Timers can't be shorter than 1 ms, so shorter pauses are accumulated.
       if (restMs < 1) await new Promise<void>((resolve) => clock.nextIteration(resolve));
       else {
         const ms = Math.min(nodeLimits.snapshotRestMsMax, restMs);

@@ -1,7 +1,7 @@
 /**
- * Replaces the state of a node that differs by a fresh snapshot of the leader. The node applies no
- * entry meanwhile, so the snapshot is ahead of it, and neither its state nor its stored snapshot
- * ever goes back. It continues to store entries and to vote.
+ * Repairs a node whose data differs, by replacing its state with a fresh snapshot from the leader.
+ * The node stops applying entries meanwhile, so the snapshot is ahead of it, and neither its state
+ * nor its stored snapshot ever moves backwards. It keeps storing entries and voting.
  */
 import type { PeerRpc } from '../../group/peer-rpc.js';
 import type { Clock } from '../../ports.js';
@@ -26,7 +26,9 @@ export interface RepairOptions {
   readonly electionTimeoutMs: number;
 }
 
-/** Number of election timeouts between two attempts, in which the node applies its log. */
+/**
+ * How many election timeouts to wait after a failed attempt. The node applies its log meanwhile.
+ */
 const retryTimeouts = 10;
 
 export class Repair {
@@ -40,7 +42,7 @@ export class Repair {
     return this.attempt !== null;
   }
 
-  /** Call it regularly. */
+  /** Starts, continues or ends this node's repair. Call it regularly. */
   check(isNeeded: boolean): void {
     const { consensus, state, clock } = this.options;
     if (!isNeeded || consensus.isLeader || consensus.leader === null) return this.end();
@@ -71,7 +73,10 @@ export class Repair {
     this.attempt = null;
   }
 
-  /** Takes the next step at the leader. Returns false if its last snapshot has failed. */
+  /**
+   * Runs on the leader, and takes the next step toward a snapshot beyond `after`: advancing the
+   * log, writing the snapshot, or sending it. Returns false if the leader's last snapshot failed.
+   */
   serve({ node, after }: RepairRequest): boolean {
     const { consensus, snapshotter } = this.options;
     const { lastApplied, snapshotIndex } = consensus.core!.status();

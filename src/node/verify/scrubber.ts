@@ -1,6 +1,7 @@
 /**
- * Slowly reads the snapshot and the log of this node, so that damage is found while its memory
- * still has the data. A new snapshot then replaces both. A start would refuse them.
+ * Slowly reads this node's snapshot and log, to find damage while the data is still in memory. A
+ * new snapshot then replaces both. Otherwise, the damage would only be found at the next start,
+ * when the node would refuse to load the files.
  */
 import { diskErrorKind, isCorruption } from '../../errors.js';
 import type { DamageReport } from '../../group/group.js';
@@ -27,14 +28,14 @@ export class Scrubber {
   private scrubbedMs: number;
   private isBusy = false;
   private isRepairDue = false;
-  /** A disk that damages each new snapshot must not keep the node writing. */
+  /** The earliest time for another repair, so that a bad disk can't cause endless rewrites. */
   private repairsFromMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: ScrubberOptions) {
     this.scrubbedMs = options.clock.monotonicMs();
   }
 
-  /** Reports damage that the scrubber, a transfer or a backup has met. */
+  /** Reports damage that was found by the scrubber, a snapshot transfer or a backup. */
   found(error: Error): void {
     const { logger, clock } = this.options;
     if (this.damage?.isRepaired !== false)
@@ -66,7 +67,7 @@ export class Scrubber {
     await this.scrub();
     if (this.damage!.isRepaired)
       return logger.warn({}, 'replaced the damaged file with a new snapshot');
-    // The damage is in something that no snapshot replaces. The next scrub tries again.
+    // The damage is in a file that snapshots don't replace. The next scrub will try again.
     this.isRepairDue = false;
   }
 
@@ -74,7 +75,7 @@ export class Scrubber {
     const { logStore, snapshotStore, driver, clock, logger } = this.options;
     const fromMs = clock.monotonicMs();
     try {
-      // These come first, because LevelDB trusts the structure of what it reads.
+      // Check the files first, because LevelDB trusts the structure of what it reads.
       await snapshotStore.checkFiles?.(this.rest);
       await logStore.checkFiles?.(this.rest);
       if (await this.readRecords()) {
@@ -90,7 +91,10 @@ export class Scrubber {
     }
   }
 
-  /** Returns false as soon as a snapshot begins to replace the records, as reads may miss some. */
+  /**
+   * Reads the whole snapshot and log. Gives up and returns false if a new snapshot starts to
+   * replace them, because reads could then miss records.
+   */
   private async readRecords(): Promise<boolean> {
     const { logStore, snapshotStore, snapshotter, driver } = this.options;
     const { core } = driver;

@@ -1,26 +1,27 @@
 /**
- * Decides from the digests of one check which nodes are right. It is pure, and its test explores
+ * Decides from one check's digests which nodes are right. The code is pure, and its test explores
  * it exhaustively.
  *
- * A majority alone proves nothing, because a wrong leader may have sent its snapshot to others. So
- * a node is only a witness if it was proven right since it last got a snapshot, or if that
- * snapshot is older than the fault. With one fault, two witnesses that agree are right.
+ * A majority alone proves nothing, because a corrupt leader may have sent its snapshot to other
+ * nodes. So a node that has received a snapshot only counts as a witness if it has been proven
+ * right since then, or if the snapshot predates the fault. Assuming a single fault, two witnesses
+ * that agree are right.
  */
 import { type NodeVerdict, staysOut, type Verification } from '../../group/verification.js';
 import type { Configuration, LogIndex } from '../../raft/types.js';
 
 export interface Digest {
   readonly digest: string;
-  /** The index of the last snapshot that the node got from another one, or 0. */
+  /** The index of the last snapshot that the node received from a peer, or 0 if there was none. */
   readonly copiedIndex: LogIndex;
-  /** The incarnation of that node, or null if it is not known. */
+  /** That peer's incarnation, or null if it is unknown. */
   readonly copiedFrom: string | null;
 }
 
 export interface MemberReport {
   readonly id: string;
   readonly incarnation: string | null;
-  /** A text says why the node has no digest. */
+  /** The digest, or a string that explains why the node doesn't have one. */
   readonly found: Digest | string;
 }
 
@@ -33,7 +34,7 @@ interface Checked extends Digest {
   readonly before: NodeVerdict;
 }
 
-/** Differences count as a series if less than this time lies between them. */
+/** A node's count of differences starts over if it has gone this long without one. */
 const seriesMs = 7 * 86_400_000;
 
 const unchecked = {
@@ -79,8 +80,9 @@ function isWitness({ copiedIndex, before }: Checked): boolean {
 }
 
 /**
- * Returns the newest copy that differs from the node that wrote its snapshot. The two were equal
- * until then, so no older snapshot has the fault. More than two digests show several faults.
+ * Returns the newest copy that differs from the node that sent its snapshot. The two were equal at
+ * that snapshot, so the fault came later, and older snapshots don't contain it. Returns undefined
+ * if there are more than two digests, because that means several faults.
  */
 function findDivergedCopy(checked: readonly Checked[]): Checked | undefined {
   if (new Set(checked.map(digestOf)).size !== 2) return undefined;
@@ -109,7 +111,7 @@ function findAgreement(
     );
     if (!isMajority || group.length < 2) continue;
     const witnesses = group.filter((node) => isWitness(node) || predatesFault(node)).length;
-    // If all voters agree, none is left that could know better.
+    // If all voters agree, there is no other voter that could have better data.
     const isUnanimous = !isDisputed && [...voters, ...outgoing].every(agrees);
     if (witnesses >= 2 || isUnanimous) return { digest, isProven: true };
     if (witnesses === 1 && !isDisputed) return { digest, isProven: false };
@@ -125,7 +127,7 @@ function markDifferent(node: NodeVerdict, found: Digest, { index, atMs }: Check)
   return { ...node, ...marks, result: 'different', isOut: true };
 }
 
-/** Returns whether a node that is out may get the state of `source`. */
+/** Returns whether `node` is out and may be repaired with a snapshot from `source`. */
 export function mayRepair(source: NodeVerdict | undefined, node: NodeVerdict | undefined): boolean {
   if (source === undefined || source.isOut || node?.isOut !== true || staysOut(node)) return false;
   return source.result === 'equal' || source.provenIndex >= node.differedIndex;

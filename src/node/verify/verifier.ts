@@ -1,4 +1,8 @@
-/** Starts checks at the leader, and lets each node act on their results. */
+/**
+ * Coordinates the consistency checks that find a replica whose data has diverged. On the leader, it
+ * decides when a check is due and logs the verdict. On every node, it requests a check when there
+ * is reason for doubt, and acts on the verdict by going out of service, repairing or returning.
+ */
 
 import { storageFault } from '../../errors.js';
 import type { PeerRpc, RpcHandlers } from '../../group/peer-rpc.js';
@@ -45,7 +49,7 @@ declare module '../../group/peer-rpc.js' {
   }
 }
 
-/** What the verifier needs from outside of the parts that run the log. */
+/** The verifier's dependencies, apart from the components that run the log. */
 export interface VerifierHost {
   readonly id: NodeId;
   readonly incarnation: string;
@@ -78,13 +82,15 @@ export class Verifier {
   private result: Verification | null = null;
   private trust: Trust;
   private saved: Promise<void> = Promise.resolve();
-  /** The index of the snapshot from which the present state was loaded. */
+  /** The index of the snapshot that the current state was loaded from. */
   private loadedIndex: LogIndex = 0;
-  /** False if several snapshots came for the newest index, so that any of them may be stored. */
+  /**
+   * False if several snapshots arrived for the newest index, so the stored one's sender is unclear.
+   */
   private hasOneSender = false;
-  /** This node wants a check after this index, and asks for it from this time on. */
+  /** This node wants a check later than `index`, and may next ask for one at `askAtMs`. */
   private suspected = { index: 0, askAtMs: Number.NEGATIVE_INFINITY };
-  /** The indexes after which this leader was asked for a check. */
+  /** For each kind of request to this leader, the index that the check must come after, or -1. */
   private readonly requested = { urgent: -1, other: -1, clearing: -1 };
   /** The newest mismatch that this node has found, or that a follower has reported to it. */
   private mismatch: Mismatch | null = null;
@@ -108,13 +114,14 @@ export class Verifier {
     state.onReplaced(() => {
       state.machine.scripts.onFault = this.scriptFailed;
       this.loadedIndex = state.machine.appliedIndex;
-      // A copy is no witness until it was checked. It first gets the time to catch up.
+      // A copy doesn't count as a witness until it has been checked, so request a check. Give the
+      // node time to catch up first, unless it is out.
       const askAtMs = clock.monotonicMs() + (state.isWrong ? 0 : nodeLimits.checkGapMs);
       this.suspected = { index: this.trust.copiedIndex, askAtMs };
     });
   }
 
-  /** The script may have succeeded at the other nodes, which only a check can show. */
+  /** Handles an internal error in a script, which may have succeeded on the other nodes. */
   private readonly scriptFailed = (error: unknown): void => {
     const { state, clock, logger } = this.options;
     const index = state.machine.appliedIndex + 1;
@@ -130,8 +137,8 @@ export class Verifier {
   }
 
   /**
-   * Keeps a copy of a state that may be the last right one. The received state may have a result
-   * that this node has missed.
+   * Saves this node's state before a snapshot replaces it, if it may be the last correct copy. The
+   * received state is consulted too, because it may contain a verdict that this node missed.
    */
   async keepIfDifferent(received: Pick<StateMachine, 'clusterSetting'>): Promise<void> {
     const { undo, state, clusterId, incarnation } = this.options;
@@ -147,7 +154,7 @@ export class Verifier {
       await undo.keepReplaced('outvoted');
   }
 
-  /** Call it before a snapshot of another node becomes the newest one on the disk. */
+  /** Call it before a peer's snapshot becomes the newest one on disk. */
   willCopy(index: LogIndex): Promise<void> {
     const { copiedIndex } = this.trust;
     this.hasOneSender = index > copiedIndex;
@@ -160,7 +167,7 @@ export class Verifier {
       this.saveOrFail({ copiedFrom }, 'the sender of a snapshot');
   }
 
-  /** Call it regularly. */
+  /** Compares summaries, drives a repair, and requests or starts checks. Call it regularly. */
   check(): void {
     const { state, consensus } = this.options;
     if (state.loading || state.machine.level < Level.consistencyChecks) return;
@@ -178,7 +185,8 @@ export class Verifier {
     else if (this.suspected.index > checkedIndex) this.request(this.suspected.index, false);
     else if (this.isMismatchDue)
       this.request(this.mismatch!.through, false, this.mismatch!.suspects);
-    // A former leader may lose the entries that these indexes name. Requests are repeated anyway.
+    // A former leader may lose the entries at these indexes, so forget them. Nodes repeat their
+    // requests anyway.
     if (!consensus.isLeader) Object.assign(this.requested, { urgent: -1, other: -1, clearing: -1 });
     if (this.isReadyLeader && !this.isChecking && this.isDue(checkedIndex)) void this.runRound();
   }
@@ -207,7 +215,10 @@ export class Verifier {
     return mayRepair(this.own, node) && this.repair.serve(request);
   }
 
-  /** A snapshot on a hung disk may never end, so the check of the others does not wait for it. */
+  /**
+   * Returns whether this node is ready for a check. A node with a hung disk claims to be ready,
+   * because its snapshot may never finish and mustn't hold up the check for the others.
+   */
   private prepare(): boolean {
     const { health, electionTimeoutMs } = this.options;
     const isReady = this.digest.prepare(graceTimeouts * electionTimeoutMs);
@@ -219,7 +230,7 @@ export class Verifier {
     return this.result?.nodes.find((each) => each.id === id && each.incarnation === incarnation);
   }
 
-  /** True if the check that this node asked for could not decide, as a node was missing. */
+  /** True if the check that this node requested was inconclusive because a node was missing. */
   private get isInDoubt(): boolean {
     const { own, result, suspected } = this;
     if (own === undefined || own.result === 'equal' || own.isOut) return false;
