@@ -1,7 +1,7 @@
 /**
- * The clock by which locks, cached values and replicas age. The monotonic clock stops while a
- * machine is suspended, and a jump of the wall clock may be the only sign of that. So each jump
- * counts as time that has passed: a lock or a value may end early, but never late.
+ * The clock that ages locks, cached values and replicas. The monotonic clock stops while a machine
+ * is suspended, and a jump in the wall clock may be the only sign of that. So every jump counts as
+ * elapsed time: a lock or a value may expire early, but never late.
  */
 
 /** Smaller changes between the two clocks come from rounding. */
@@ -31,7 +31,10 @@ export function monotonicMs(): number {
   return monotonicTime.adjust(performance.now());
 }
 
-/** Returns a time in ms that never goes back. Hot paths pass a `performance` that they keep. */
+/**
+ * Returns a time in ms that includes suspends and never goes back. Hot paths pass a cached
+ * `performance` object.
+ */
 export function elapsedMs(monotonic: { now(): number } = performance): number {
   return elapsedTime.adjust(readWithJumps(monotonic));
 }
@@ -42,7 +45,7 @@ function readWithJumps(monotonic: { now(): number }): number {
   if (wallAheadMs !== null && Math.abs(aheadMs - wallAheadMs) <= jumpMsMin) {
     return beforeMs + jumpedMs;
   }
-  // The process may have been interrupted between the two readings, which is no jump.
+  // The process may have been preempted between the two readings, which mustn't count as a jump.
   const afterMs = monotonic.now();
   const leastAheadMs = aheadMs - (afterMs - beforeMs);
   wallAheadMs ??= leastAheadMs;

@@ -1,8 +1,8 @@
 /**
- * Sends the commands of near caches, replicas and locks, and executes each write once. A client of
- * `connect()` does this itself. For any other client a command pipeline does it, on connections
- * with the settings of that client: some clients hang with their node, stay at one that is not the
- * leader, or send a write twice.
+ * Sends commands for near caches, replicas and locks, and makes sure that each write is executed
+ * only once. A `connect()` client guarantees that itself. Other clients may hang along with their
+ * node, stay on a node that isn't the leader, or send a write twice. So for them, commands go
+ * through the library's command pipeline, on separate connections that copy the client's settings.
  */
 
 import { monotonicMs } from './clock.js';
@@ -23,7 +23,7 @@ import { Router } from './shards/router.js';
 import { ShardDirectory } from './shards/shard-directory.js';
 import { listShards } from './shards/shard-pipelines.js';
 
-/** The time limit of a command in ms for clients that have none. */
+/** The command timeout for clients that don't set one. */
 const timeoutMsDefault = 10_000;
 const connectMsMax = 2000;
 const noPreference = { preferred: [], zone: null, location: null };
@@ -48,7 +48,7 @@ export class CommandSender {
     this.directory = this.router?.directory ?? new ShardDirectory(ask);
   }
 
-  /** The time limit of one command in ms. */
+  /** The timeout for one command. */
   get timeoutMs(): number {
     return timeoutMsOf(this.driver);
   }
@@ -110,7 +110,7 @@ function routerOver(
   return router;
 }
 
-/** Presents a connection of a driver as the client of one node that pipelines use. */
+/** Adapts a driver's connection to the single-node client interface that pipelines use. */
 function nodeClientOf(connection: OwnConnection): NodeClient {
   let lost = (_: unknown) => {};
   return {

@@ -34,10 +34,10 @@ const headerBytes = marker.length + 4;
 const lengthMax = 2 ** 30;
 /** No zlib stream inflates to more than this multiple of its length. */
 const ratioMax = 1032;
-/** A value stays as it is unless it shrinks to this share, because each reader must inflate it. */
+/** Compression must shrink a value to this fraction to be worth each reader's CPU time. */
 const keptShareMax = 7 / 8;
 
-/** Thrown for a value that is too large. That depends on the data, and is no fault of a program. */
+/** Thrown for a value that is too large. That depends on the data, so it isn't a program bug. */
 export class TooLargeError extends RangeError {
   // A private field does not show when the error is logged.
   readonly #plain: Uint8Array | null;
@@ -110,10 +110,11 @@ function deflate(plain: Uint8Array, level: number): Buffer {
   return Buffer.concat([marker, length, deflateSync(plain, { level })]);
 }
 
-/** Stops at the length that the header names, however much the stream holds. */
+/** Inflates a value. It never produces more than the header's length, whatever the stream holds. */
 function inflate(bytes: Uint8Array): Buffer {
   const length = inflatedLength(bytes);
-  // The result is a view of its chunk, so a larger chunk would hold memory that is not charged.
+  // The result is a view into zlib's chunk, so a larger chunk would retain memory that isn't
+  // counted toward `maxBytes`.
   const chunkSize = Math.max(length + 1, constants.Z_MIN_CHUNK);
   try {
     const plain = inflateSync(bytes.subarray(headerBytes), { chunkSize, maxOutputLength: length });

@@ -1,4 +1,4 @@
-/** Durations: a number is in milliseconds, and a text has units, for example `'10m'`. */
+/** Parses durations, which are numbers of milliseconds or strings with units, such as `'10m'`. */
 
 /**
  * A number of milliseconds, or a string such as `'250ms'`, `'10m'` or `'1h 30m'`. The units are
@@ -30,7 +30,7 @@ export function milliseconds(duration: Duration, name: string): number {
   return Math.max(1, Math.round(ms));
 }
 
-/** Does the same for a computed duration, which gives 0 if it is over. */
+/** Like milliseconds(), but returns 0 for a zero or negative duration instead of throwing. */
 export function millisecondsLeft(duration: Duration, name: string): number {
   const isOver =
     typeof duration === 'string'

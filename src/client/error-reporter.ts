@@ -1,6 +1,6 @@
 /**
- * Reports errors that concern no call, as events. An outage causes hundreds of them, so the same
- * error is reported only once until the cluster answers again.
+ * Reports background errors, which don't belong to any call, as events. An outage causes hundreds
+ * of them, so each error is only reported once until the cluster responds again.
  */
 import { isOutage } from './connect/outcome.js';
 

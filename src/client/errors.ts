@@ -1,5 +1,5 @@
 /**
- * The errors of the library. Errors of the cluster, such as `NOPERM`, keep the class of the client.
+ * The library's errors. Errors from the cluster, such as `NOPERM`, keep the Redis client's class.
  */
 
 /**

@@ -18,29 +18,36 @@ export interface FeedEntry {
   readonly event: string;
   /** The key with its prefix. Null for a mark and when all keys were deleted. */
   readonly key: Buffer | null;
-  /** The stored bytes. Null if the key was deleted, is no string, or the feed has no values. */
+  /**
+   * The stored bytes. Null if the key was deleted or isn't a string, or if the feed omits values.
+   */
   readonly value: Buffer | null;
-  /** The type of a value that is no string. */
+  /** The key's type, if it isn't a string. */
   readonly type: string | null;
   readonly ttlMs: number | null;
   /** The time of the log or of the node in Unix ms. Null if the server sent none. */
   readonly timeMs: number | null;
   /** The id of the shard in a mark. Null in other entries, and without shards. */
   readonly shard: string | null;
-  /** The fills and evictions of the event `packed`, for unpack(). Null in other entries. */
+  /** The batch of fills and evictions in a `packed` event, for unpack(). Null in other entries. */
   readonly packed: { readonly index: number; readonly changes: Buffer } | null;
 }
 
 const packedHeadBytes = 12;
 
-/** Calls `take` for each change of a packed entry. Its key lacks the first `prefixBytes`. */
+/**
+ * Calls `take` for each change in a packed entry, with the first `prefixBytes` removed from its
+ * key. A change consists of three 32-bit little-endian integers and then the key. The integers are
+ * the offset from `packed.index`, the change's number within its log entry, and twice the key's
+ * length, plus 1 for an eviction.
+ */
 export function unpack(
   { packed, position: { nth, shard } }: Pick<FeedEntry, 'packed' | 'position'>,
   prefixBytes: number,
   take: (key: string, event: string, position: LogPosition) => void,
 ): void {
   const { index, changes } = packed!;
-  // One conversion serves all keys that are ASCII.
+  // Decode the buffer once, so that each ASCII key is just a slice.
   const text = changes.toString('latin1');
   for (let at = 0; at < changes.length; ) {
     const start = at + packedHeadBytes + prefixBytes;
@@ -61,7 +68,7 @@ export function unpack(
 
 /** Parses an answer of XREAD: `[[stream, entries]]`, or a map in RESP3. */
 export function parseFeedEntries(reply: Reply): FeedEntry[] {
-  // Many consecutive keys of a state have the same ID, so it is parsed once.
+  // In the initial state, many consecutive keys have the same ID, so parse it only once.
   let known: Pick<FeedEntry, 'id' | 'position'> | null = null;
   let knownBytes: Buffer = Buffer.alloc(0);
   return rawEntriesOf(reply).map((entry) => {
@@ -123,7 +130,7 @@ function feedEntryOf(
   return { id, position, event, key, value, type, ttlMs, timeMs, shard, packed };
 }
 
-/** Returns true if the bytes end with the end of a packed change. */
+/** Returns true if the bytes consist of whole packed changes. */
 function isWhole(changes: Buffer): boolean {
   let at = 0;
   while (at + packedHeadBytes <= changes.length) {
@@ -133,8 +140,8 @@ function isWhole(changes: Buffer): boolean {
 }
 
 /**
- * Compares bytes without creating a string for each name. Each key has two names, so this is much
- * faster.
+ * Compares bytes with ASCII text. That is much faster than creating a string for each field name in
+ * each entry.
  */
 function equalsText(bytes: Buffer, text: string): boolean {
   if (bytes.length !== text.length) return false;

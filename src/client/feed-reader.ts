@@ -1,12 +1,11 @@
 /**
- * Reads the changes of the keys under a prefix on a connection of its own, and knows how fresh this
- * information is. An answer that ends with a mark holds everything that was acknowledged before its
- * request arrived. So the state here is at least as new as the moment at which that request was
- * sent. Nothing else proves freshness, neither an open connection nor the arrival time of an
- * answer.
+ * Reads the feed of changes under a prefix on a dedicated connection, and tracks how fresh that
+ * information is. A reply that ends with a *mark* entry contains every change that was acknowledged
+ * before its request arrived. That proves that the reader is up to date as of the moment when it
+ * sent the request. Neither an open connection nor a reply's arrival time proves anything.
  *
- * After a disconnect it continues after the last ID, at any node. A connection that is silent for
- * too long is closed, and the next one goes to another node.
+ * After a disconnect, it resumes from the last ID on any node. If a connection is silent for too
+ * long, the reader closes it and tries another node.
  */
 
 import { elapsedMs } from './clock.js';
@@ -34,13 +33,13 @@ export interface FeedUser {
    * sent.
    */
   take(received: readonly FeedEntry[], sentAtMs: number): void;
-  /** Throws if the mark is not from the expected cluster. Its answer is then ignored. */
+  /** Throws if the mark isn't from the expected cluster. The whole reply is then ignored. */
   checkMark?(mark: FeedEntry): void;
   /** Called when `provenAtMs` has advanced. */
   proven?(): void;
   /**
-   * Called when the changes after the last ID are not available. The next entries start at `from`
-   * again. If the log may be another one, their positions cannot be compared with earlier ones.
+   * Called when the changes after the last ID are no longer available, so the feed starts over at
+   * `from`. If `mayBeOtherLog` is true, the new positions can't be compared with earlier ones.
    */
   restart(mayBeOtherLog: boolean): void;
   /**
@@ -66,23 +65,23 @@ export interface FeedOptions {
   /** Where to start. `0` starts with all present keys, `$` with the next change. */
   readonly from: '0' | '$';
   /**
-   * The time after which the server answers although nothing has changed. Each answer proves the
-   * state as of its request.
+   * How long the server waits before replying if nothing has changed. Even an empty reply proves
+   * freshness.
    */
   readonly idleMs: number;
-  /** The time after `idleMs` after which a silent connection is closed. */
+  /** How much longer than `idleMs` a connection may stay silent before it is closed. */
   readonly silenceMs: number;
   /**
    * The pause after an answer with changes, so that changes in quick succession are fetched
    * together.
    */
   readonly restMs: number;
-  /** Lets fills and evictions wait for another change, at most for `idleMs`. */
+  /** Lets the server hold back fills and evictions until another change, for at most `idleMs`. */
   readonly delaysFills?: boolean;
 }
 
 interface Request {
-  /** The ID after which it starts. */
+  /** The request asks for the entries after this ID. */
   readonly id: string;
   readonly sentAtMs: number;
   readonly answer: Promise<Reply>;
@@ -100,8 +99,9 @@ const secondRetryMs = 250;
  */
 const patienceDoublingsMax = 6;
 /**
- * Number of consecutive failures that are not reported. The loss of one node causes one. A node or
- * process that is busy with thousands of commands answers late, and the next attempts wait longer.
+ * How many consecutive failures go unreported. Losing a node causes one. Timeouts get more leeway,
+ * because a node or process that is busy with thousands of commands replies late, and each retry
+ * waits longer.
  */
 const unreportedMax = { lost: 1, silent: 3 };
 
@@ -113,30 +113,30 @@ export class FeedReader {
   provenAtMs = Number.NEGATIVE_INFINITY;
   /** The ID after which the next request starts. */
   private next: string;
-  /**
-   * The average delay after which a change is known here, smoothed. Null before the first change.
-   */
+  /** A moving average of how long changes take to be reported. Null before the first change. */
   private lagMs: number | null = null;
-  /** The newest mark of the present log. Null if there is none. */
+  /** The newest mark from the current log, or null. */
   private mark: FeedEntry | null = null;
-  /** A node that has run since this time has the log that the user of the feed knows. */
+  /** A node that started before this time has the same log that this feed has been reading. */
   private knownAtMs = elapsedMs();
-  /** Counts the replacements of the log, so that earlier answers are ignored. */
+  /** Incremented when the log is replaced, so that replies to earlier requests are ignored. */
   private generation = 0;
   private statsSentAtMs = Number.NEGATIVE_INFINITY;
   private attempt = 0;
   private failures = 0;
   /** True if the last connection was closed because it was silent. */
   private wasSilent = false;
-  /** False if that is not wanted, or the node of the connection is too old for it. */
+  /** Whether requests use DELAYFILLS. False if the option is off or the node is too old for it. */
   private delaysFills = false;
   private connection: OwnConnection | null = null;
-  /** The node of the connection, from its first answer on. */
+  /** The connected node's address. Null until its first reply. */
   private address: Address | null = null;
-  /** A further connection to that node, for `hurry`. The first one is usually blocked. */
+  /**
+   * A second connection to that node, for `hurry`, because the first is usually blocked in XREAD.
+   */
   private second: OwnConnection | null = null;
   private hurrying: Promise<void> | null = null;
-  /** The next request if it was already sent while the current answer is processed. */
+  /** The next request, if it was sent before the current reply had been processed. */
   private nextQuestion: Request | null = null;
   private wake = () => {};
   private isClosed = false;
@@ -154,7 +154,9 @@ export class FeedReader {
     void noRequest.runInAsyncScope(() => this.run());
   }
 
-  /** Tries to advance `provenAtMs` at once. It may use a request that was sent before. */
+  /**
+   * Tries to advance `provenAtMs` immediately. It may share a request that is already in flight.
+   */
   hurry(): Promise<void> {
     this.hurrying ??= this.readAtOnce().finally(() => {
       this.hurrying = null;
@@ -162,7 +164,7 @@ export class FeedReader {
     return this.hurrying;
   }
 
-  /** Starts again on a new connection if the replaced log is that of this feed. */
+  /** Starts over on a new connection if it was this feed's log that was replaced. */
   replaced(shard: string | undefined): void {
     if (this.isClosed || (shard !== undefined && shard !== (this.options.shard ?? shard))) return;
     this.generation++;
@@ -319,7 +321,9 @@ export class FeedReader {
     });
   }
 
-  /** Continues after the entries of a reply and returns them. Returns null if it is not used. */
+  /**
+   * Advances past a reply's entries and returns them, or returns null if the reply is discarded.
+   */
   private accept(
     { id, sentAtMs }: Request,
     reply: Reply | typeof noReply,
@@ -333,7 +337,7 @@ export class FeedReader {
       this.restart(false);
       return null;
     }
-    // Redis has no key with the name of the stream.
+    // Redis treats the feed's name as a stream that doesn't exist, and replies with null.
     if (reply === null) throw new TgcacheError('UNSUPPORTED', 'this server is not a tgcache node');
     const received = parseFeedEntries(reply);
     const last = received.at(-1);
@@ -369,7 +373,7 @@ export class FeedReader {
     return { id: this.next, sentAtMs, answer };
   }
 
-  /** Closes the connection when it is silent for too long. */
+  /** Sends a command, and closes the connection if the reply takes too long. */
   private async ask(connection: OwnConnection, command: Command): Promise<Reply> {
     const { idleMs, silenceMs } = this.options;
     const doublings = Math.min(Math.max(0, this.failures - 1), patienceDoublingsMax);

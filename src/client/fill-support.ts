@@ -1,13 +1,14 @@
 /**
- * Finds out whether a shard has guarded fills and NOEVICT, and whether this user may use them. It
- * asks with a read, because a write would raise the level and end the way back from an upgrade.
+ * Finds out whether a shard supports guarded fills and NOEVICT, and whether this user may use them.
+ * It probes with a read, because a write would raise the cluster's feature level, after which an
+ * upgrade can't be rolled back.
  */
 import { elapsedMs } from './clock.js';
 import type { CommandSender } from './command-sender.js';
 import { isRefused, isTooNew } from './connect/outcome.js';
 import { slotOf } from './shards/hash-slots.js';
 
-/** The time in ms after which a refusal is checked again. A denial is an entry in the ACL log. */
+/** How long a refusal is cached. Denials are kept longer, as each one adds to the ACL log. */
 const askAgainMs = { tooOld: 5000, denied: 600_000 };
 
 interface Known {
@@ -39,7 +40,7 @@ export class FillSupport {
     return answer;
   }
 
-  /** Call with the error of a command that relied on an answer. The user or cluster may be new. */
+  /** Call it when a command that relied on a probe fails. The user or cluster may have changed. */
   failed(error: unknown): void {
     if (isRefused(error) || isTooNew(error)) this.byShard.clear();
   }

@@ -1,4 +1,7 @@
-/** Reads and writes the keys under a prefix in the cluster. */
+/**
+ * Reads and writes the keys under a prefix. It hides whether the cluster has shards, by splitting
+ * commands by slot and keeping the library's own keys in the slots where they are needed.
+ */
 
 import type { CommandSender } from './command-sender.js';
 import { type Argument, type Command, codeOf, type Reply } from './driver/driver.js';
@@ -13,7 +16,7 @@ export class Keyspace {
   readonly directory: ShardDirectory;
   readonly identity: CommandSender['identity'];
   readonly fills: FillSupport;
-  /** The time limit of one command in ms. */
+  /** The timeout for one command. */
   readonly timeoutMs: number;
   readonly prefixBytes: number;
 
@@ -38,14 +41,14 @@ export class Keyspace {
   readonly write = (command: Command): Promise<Reply> => this.sender.write(command);
 
   /**
-   * Returns the full name of a key of the library, which contains the name `key` and is used
-   * together with it. With shards it gets a hash tag for the slot of that key.
+   * Returns the full name of the library key `own`, which contains the name `key` and is used
+   * together with it. With shards, it gets a hash tag that puts it in the same slot as `key`.
    */
   beside(key: string, own: string): string {
     const { prefix, directory } = this;
     if (!directory.isSharded || hashTagOf(Buffer.from(prefix + key)) !== null) return prefix + own;
     const tag = `\0${hashTagFor(slotOf(prefix + key))}`;
-    // Only the first brace counts.
+    // Only a key's first brace can start a hash tag, so the tag must precede any other brace.
     return own.includes('{') ? prefix + tag + own : prefix + own + tag;
   }
 
@@ -66,14 +69,14 @@ export class Keyspace {
     return this.bareKey(fullKey.toString('utf8', this.prefixBytes));
   }
 
-  /** Does the same for a key whose prefix is cut off already. */
+  /** Like keyOf(), for a key whose prefix has already been removed. */
   bareKey(key: string): string {
     if (!this.directory.isSharded || !isLibraryKey(key)) return key;
     const bare = key.replace(/^\0\{\d+\}|\0\{\d+\}$/, '');
     return this.fullKey(bare) === this.prefix + key ? bare : key;
   }
 
-  /** Runs commands with several keys, and again if that shows that the cluster has shards. */
+  /** Runs multi-key commands. If CROSSSLOT reveals that there are shards, it runs them again. */
   async adapting<Result>(run: () => Promise<Result>): Promise<Result> {
     const wasSharded = this.directory.isSharded;
     try {
@@ -86,7 +89,7 @@ export class Keyspace {
     }
   }
 
-  /** Only the first brace of a key counts, so one in the prefix hides the tags of beside(). */
+  /** Returns an error if the prefix has a stray brace, which would disable beside()'s hash tags. */
   private prefixFault(cause: unknown): TgcacheError | null {
     const { prefix } = this;
     if (!prefix.includes('{') || hashTagOf(Buffer.from(prefix)) !== null) return null;
@@ -96,7 +99,7 @@ export class Keyspace {
     return new TgcacheError('UNSUPPORTED', text, cause);
   }
 
-  /** Calls `run` with all keys, or with those of each slot if there are shards. */
+  /** Calls `run` once with all keys, or once per slot if there are shards. */
   bySlot<Key extends Argument, Result>(
     keys: readonly Key[],
     run: (fullKeys: readonly Argument[], keys: readonly Key[]) => Promise<Result>,
@@ -114,7 +117,7 @@ export class Keyspace {
     });
   }
 
-  /** Returns how many of the keys existed. A Buffer is a full key. */
+  /** Deletes keys and returns how many existed. A Buffer is taken to include the prefix already. */
   async delete(keys: readonly Argument[]): Promise<number> {
     const counts = await this.bySlot(keys, (fullKeys) => this.write(['DEL', ...fullKeys]));
     return counts.reduce((sum: number, count) => sum + Number(count), 0);

@@ -8,8 +8,9 @@ const tagKeys = `${libraryKeys}tag:`;
 const loadKeys = `${libraryKeys}load:`;
 const missKeys = `${libraryKeys}miss:`;
 /**
- * Keys that begin with this hold a random version, as those of tags do. A loaded value is stored
- * only while that is the same, so deleting all keys under the prefix stops the running loads.
+ * Keys that begin with this hold a random version, like a tag's key. A loaded value is only stored
+ * if that version is unchanged, so deleting all keys under the prefix stops running loads from
+ * storing their values.
  */
 export const guardKeys = `${libraryKeys}fills`;
 /** Keys that begin with this hold the proofs of a `source`. `clear` leaves them alone. */
@@ -23,22 +24,22 @@ export function tagKey(tag: string): string {
   return tagKeys + tag;
 }
 
-/** Returns the tag of a key, or null if the key is not that of a tag. */
+/** Reverses tagKey(). Returns null for other keys. */
 export function tagOf(key: string): string | null {
   return key.startsWith(tagKeys) ? key.slice(tagKeys.length) : null;
 }
 
 /**
- * Returns the name of the key that holds the lease for loading `key`, or the note that there is
- * nothing to load.
+ * Returns the name of the key that holds either the lease for loading `key`, or a note that its
+ * loader found no value.
  */
 export function loadKey(key: string): string {
   return loadKeys + key;
 }
 
 /**
- * Returns the name of the key that holds the tags of such a note. Older libraries would take a note
- * with tags for a lease.
+ * Returns the name of the key that holds such a note's tags. They are stored separately because
+ * older versions of the library would mistake a note with tags for a lease.
  */
 export function missKey(key: string): string {
   return missKeys + key;

@@ -1,6 +1,6 @@
 /**
- * A position in the log of the cluster: after the entry `index`, or only after change `nth` of that
- * entry. It means the same at all nodes.
+ * A position in the cluster's log: after the entry `index`, or after the `nth` change within that
+ * entry. It means the same on every node.
  */
 export interface LogPosition {
   readonly index: number;
@@ -14,11 +14,11 @@ export interface LogPosition {
 export const logStart: LogPosition = { index: 0, nth: 0 };
 
 /**
- * The number of digits at the end of the second number that hold `nth`. While a state is read, the
- * digits before them are the progress within the state.
+ * A feed ID has the form `INDEX-NUMBER`, and this many trailing digits of NUMBER hold `nth`. While
+ * the initial state is being read, the digits before them track the progress through it.
  */
 const nthDigits = 10;
-/** The `nth` of a feed ends with three digits that identify the log. */
+/** In a feed's positions, `nth % logs` (the last three digits) identifies the cluster's log. */
 export const logs = 1000;
 
 /**
@@ -43,7 +43,7 @@ export function parseReadPosition(text: string): { position: LogPosition; epoch:
   return { position: { index, nth, shard }, epoch: Number(epoch) };
 }
 
-/** Positions of two shards have no order, so each of them may be after the other. */
+/** Positions in different shards are unordered, so each counts as being after the other. */
 export function isAfter(one: LogPosition, other: LogPosition): boolean {
   if (one.shard !== other.shard) return true;
   return one.index === other.index ? one.nth > other.nth : one.index > other.index;
@@ -54,7 +54,10 @@ export function isOfOtherLog(later: LogPosition, earlier: LogPosition): boolean 
   return later.index < earlier.index || later.nth % logs !== earlier.nth % logs;
 }
 
-/** Returns true if `start` is that of a fill, and the next change of its key is that fill. */
+/**
+ * Returns true if `change` is the guarded fill whose value was cached at `start`. A fill's position
+ * is the start of its log entry, where it is the key's first change.
+ */
 export function isFillAt(start: LogPosition, change: LogPosition): boolean {
   return start.nth === 0 && start.index === change.index && start.shard === change.shard;
 }

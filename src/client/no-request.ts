@@ -1,6 +1,7 @@
 /**
- * A context for what outlives a request. Timers, sockets and promises keep the AsyncLocalStorage
- * contexts in which they were created, and with them the state and the trace of that request.
+ * An async context for work that outlives the application's current request. Timers, sockets and
+ * promises retain the AsyncLocalStorage context in which they were created, so they would otherwise
+ * keep that request's state and trace alive.
  */
 import { AsyncResource } from 'node:async_hooks';
 

@@ -3,7 +3,7 @@
  * expire, or a cache would hold all keys of the cluster.
  */
 
-/** Options of other libraries, with those that mean the same here. */
+/** Other libraries' option names, each with its equivalent here. */
 const synonyms: readonly (readonly [RegExp, string])[] = [
   [/^(ex|px|expir\w*|max-?age)$/i, 'ttl'],
   [/^grace/i, 'staleFor'],
@@ -44,7 +44,7 @@ function suggestionFor(name: string, known: readonly string[]): string | null {
   return least <= Math.min(2, name.length / 3) ? known[differences.indexOf(least)]! : null;
 }
 
-/** Returns the number of letters to insert, delete or replace. */
+/** Returns the Levenshtein distance between two strings. */
 function difference(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, at) => at);
   for (const [i, letter] of [...a].entries()) {
@@ -58,7 +58,7 @@ function difference(a: string, b: string): number {
   return row.at(-1)!;
 }
 
-/** Throws if the value of an option is none of those that it can have. */
+/** Throws unless an option has one of the `known` values. */
 export function refuseOther(value: unknown, known: readonly string[], name: string): void {
   if (known.some((each) => each === value)) return;
   const shown = known.map((each) => `'${each}'`).join(' or ');

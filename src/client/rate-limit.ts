@@ -1,6 +1,6 @@
 /**
- * The public API of `rateLimit`: how often somebody may do something. The cluster counts, in one
- * script for each request, so the limit is exact for all processes together and through a failover.
+ * Implements `rateLimit`. Each request runs one script in the cluster, so the limit is exact across
+ * all processes, even during a failover.
  */
 import { CommandSender } from './command-sender.js';
 import type { Driver } from './driver/driver.js';
@@ -44,13 +44,14 @@ const names: ReadonlySet<string> = new Set([
 ] satisfies (keyof RateLimitOptions)[]);
 
 /**
- * Each limit has a list for a name, with the times in ms of the allowed requests, the newest first.
- * The first limit that is asked uses KEYS[1], the only list that the library of 0.4.0 knows, and
- * reserves it in KEYS[2]. Any other limit uses its own KEYS[3] until that has expired.
+ * A sliding window log. For each name, a limit keeps a list of the times (in ms) of the requests
+ * that it allowed, newest first. Several limits may share a name. The first to be used gets
+ * KEYS[1], the only list that version 0.4.0 of the library knows, and reserves it in KEYS[2]. Any
+ * other limit uses its own KEYS[3] until that expires.
  *
- * ARGV are the limit and the window in ms. Returns 1 if the request is allowed, the number of
- * requests within the window, and the time until one more is allowed. If the older library has a
- * higher limit, several requests have to leave the window first.
+ * ARGV holds the limit and the window in ms. The script returns whether the request is allowed (1
+ * or 0), the number of requests in the window, and the time until one more is allowed. If an older
+ * library shares the list with a higher limit, several requests may have to leave the window first.
  */
 const script = new Script(`
 local limit, window = tonumber(ARGV[1]), tonumber(ARGV[2])

@@ -1,4 +1,4 @@
-/** Lua scripts of the library. A node knows a script by its digest after its first run. */
+/** Runs the library's Lua scripts with EVALSHA, and falls back to EVAL if a node lacks one. */
 import { createHash } from 'node:crypto';
 import { type Argument, codeOf, type Reply } from './driver/driver.js';
 import type { Keyspace } from './keyspace.js';
@@ -10,7 +10,7 @@ export class Script {
     this.digest = createHash('sha1').update(text).digest('hex');
   }
 
-  /** Runs the script once, with a key and those of the library for it. They have no prefix yet. */
+  /** Runs the script once. `keys` is a key followed by its library keys, all without the prefix. */
   run(keyspace: Keyspace, keys: readonly string[], args: readonly Argument[]): Promise<Reply> {
     const [key, ...own] = keys;
     return keyspace.adapting(() => {

@@ -1,7 +1,8 @@
 /**
- * Manages the versions of tags in the cluster (see tagged.ts). The tags of a value need versions
- * before it is written. Cached versions are used at once and checked in parallel with the write.
- * The guards of fills are versions too, so some methods take the key of a version.
+ * Reads, creates and caches the versions of tags (see tagged.ts). A value can only be written once
+ * its tags have versions. To save a round trip, the write uses cached versions and checks them in
+ * parallel. The keys that guard fills hold versions too, so some methods take a key instead of a
+ * tag.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -13,9 +14,7 @@ import type { Versions } from './tagged.js';
 
 interface Known {
   readonly version: string;
-  /**
-   * The time, on the clock of `elapsedMs()`, until which the key of the tag exists at least.
-   */
+  /** The version's key won't expire before this `elapsedMs()` time. */
   readonly dueMs: number;
 }
 
@@ -26,7 +25,7 @@ interface Known {
 const knownMax = 10_000;
 
 export class TagVersions {
-  /** Both are by the key of the version. */
+  /** Both maps are indexed by the key that holds the version. */
   private readonly known = new Map<string, Known>();
   private readonly creating = new Map<string, Promise<string>>();
 
@@ -41,8 +40,8 @@ export class TagVersions {
   }
 
   /**
-   * Returns versions that exist for at least `ttlMs` (null for no expiry). `isSure` is true if all
-   * of them were just read from the cluster.
+   * Returns the tags' versions, and makes sure that they won't expire within `ttlMs` (or ever, if
+   * it is null). `isSure` is true if all of them were just read from the cluster.
    */
   async of(
     tags: readonly string[],
@@ -74,7 +73,7 @@ export class TagVersions {
     return wrong.length === 0;
   }
 
-  /** Creates a version that was found absent, once for all loads that need it at the same time. */
+  /** Creates a missing version. Concurrent loads that need it share one command. */
   create(key: string, ttlMs: number | null): Promise<string> {
     const created =
       this.creating.get(key) ??
@@ -90,7 +89,7 @@ export class TagVersions {
     );
   }
 
-  /** Does the same for one version. Most calls send nothing, as the key gets twice that time. */
+  /** Like extendAll(), for one version. It sets twice the TTL, so most calls send nothing. */
   async extend(key: string, version: string, ttlMs: number | null): Promise<void> {
     const known = this.known.get(key);
     const neededMs = elapsedMs() + (ttlMs ?? Number.POSITIVE_INFINITY);
@@ -112,7 +111,7 @@ export class TagVersions {
     const { keyspace } = this;
     const made = randomBytes(9).toString('base64url');
     const expiry = ttlMs === null ? [] : ['PX', String(2 * ttlMs)];
-    // The eviction of a guard would refuse the fills of all running loads.
+    // If a guard were evicted, the cluster would refuse the fills of all running loads.
     const protection = tagOf(key) === null ? ['NOEVICT'] : [];
     const sentAtMs = elapsedMs();
     const found = await keyspace
@@ -122,7 +121,7 @@ export class TagVersions {
         throw error;
       });
     const version = found === null ? made : String(found);
-    // A new key without a TTL may have got that of `default-ttl`.
+    // A key created without a TTL may have received `default-ttl`, so it needs extending too.
     if (found === null && ttlMs !== null) this.remember(key, version, sentAtMs, ttlMs);
     else await this.extend(key, version, ttlMs);
     return version;

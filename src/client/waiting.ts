@@ -18,8 +18,8 @@ export function pause(ms: number, keepsProcess = true): Promise<void> {
 type Reject = (reason: unknown) => void;
 
 /**
- * Aborts some work and all that waits for it. An AbortSignal and its listeners are costly, so there
- * is only a signal if a function of the application gets it.
+ * A cheaper AbortController. An AbortSignal and its listeners are expensive, so the signal is only
+ * created when it is needed, such as to pass it to the application.
  */
 export class Stop {
   aborted = false;
@@ -53,8 +53,8 @@ export class Stop {
 }
 
 /**
- * All waits for a signal share one listener. Node.js warns of many listeners, and adding one takes
- * time for each of the others.
+ * Lets all waits on a signal share one listener. Node.js warns when there are many listeners, and
+ * adding one takes time in proportion to their number.
  */
 class Waiters {
   private readonly rejects = new Set<Reject>();
@@ -86,8 +86,9 @@ function waitersOf(signal: AbortSignal | Stop): Waiters | Set<Reject> {
 }
 
 /**
- * A wait is counted in at least this many steps. In a process that was busy or paused, timers are
- * due before it reads the answers that arrived meanwhile, but then only one step is due.
+ * A timeout is split into at least this many timer steps. After the process was busy or paused,
+ * timers fire before it reads the replies that arrived meanwhile. With steps, such a stall only
+ * uses up one of them instead of the whole timeout.
  */
 const stepsMin = 5;
 
@@ -96,7 +97,7 @@ export const timedOut: unique symbol = Symbol('timed out');
 interface Bounds {
   /** The wait rejects with the reason of this signal when it is aborted. */
   readonly signal?: AbortSignal | Stop | null;
-  /** The wait gives `timedOut` after this time in which the process could have got the value. */
+  /** The wait resolves to `timedOut` after this long, not counting stalls of the process. */
   readonly ms?: number;
   /** By default the timer does not keep the process alive. */
   readonly keepsProcess?: boolean;

@@ -1,4 +1,4 @@
-/** Warnings of the process about options that have no effect. */
+/** Emits process warnings about options that have no effect. */
 
 const given = new Set<string>();
 

@@ -1,7 +1,7 @@
 /**
- * Keeps the writes of one cache or replica to a key in the order of their calls. Commands keep
- * their order by themselves, so a write waits only for those that have not sent their last command
- * yet.
+ * Makes a cache's or replica's writes to a key take effect in the order of their calls, even though
+ * a write may take several commands. Commands stay in order once they are sent, so a write only
+ * waits for earlier writes that haven't sent their last command yet.
  */
 
 import { monotonicMs } from './clock.js';
@@ -11,17 +11,19 @@ import { TgcacheError } from './errors.js';
 export interface Written {
   readonly keys: readonly string[];
   readonly tags: readonly string[];
-  /** True if the write does not depend on the values that its keys have. */
+  /** True if the write doesn't depend on its keys' current values. */
   readonly overwrites?: boolean;
 }
 
-/** What a write can do with its turn. */
+/** Lets a running write release the next write to the same key early. */
 export interface Turn {
   /** Lets the next write begin before this one has ended. */
   readonly pass: () => void;
-  /** Lets it begin only if it overwrites the key. Then check `overwrittenBy` before a retry. */
+  /**
+   * Lets the next write begin only if it overwrites the key. Check `overwrittenBy` before a retry.
+   */
   readonly offer: () => void;
-  /** The result of the write that has accepted the offer, or will. */
+  /** The result of the later write that has accepted the offer or will accept it, or null. */
   readonly overwrittenBy: Promise<unknown> | null;
   readonly hasWaited: boolean;
 }
@@ -29,11 +31,13 @@ export interface Turn {
 class Place implements Turn {
   overwrittenBy: Promise<unknown> | null = null;
   hasWaited = false;
-  /** True if a deletion of many keys waits for this write. Later writes must not overtake both. */
+  /**
+   * True if a `clear` or tag invalidation waits for this write. Later writes can't use its offer.
+   */
   isAwaited = false;
   private onPass!: (isUnanswered: boolean) => void;
   private onOffer!: (isUnanswered: boolean) => void;
-  /** Both resolve with true if the cluster has not answered this write. */
+  /** `passed` and `offered` resolve to true if this write failed because of an outage. */
   readonly passed = new Promise<boolean>((resolve) => {
     this.onPass = resolve;
   });
@@ -53,7 +57,7 @@ class Place implements Turn {
 }
 
 export class WriteOrder {
-  /** The newest write of each key, until the next one may begin. */
+  /** Each key's newest write, until it lets the next one begin. */
   private readonly byKey = new Map<string, Place>();
   /** The writes that the next invalidation of each tag must wait for. */
   private readonly byTag = new Map<string, Set<Place>>();
@@ -61,7 +65,7 @@ export class WriteOrder {
 
   constructor(private readonly timeoutMs: number) {}
 
-  /** Runs a write in its turn. */
+  /** Runs a write once the earlier writes to its keys allow it. */
   run<Result>(written: Written, write: (turn: Turn) => Promise<Result>): Promise<Result> {
     const before = written.keys.flatMap((key) => this.byKey.get(key) ?? []);
     const mayFollow = (place: Place) => written.overwrites === true && !place.isAwaited;
@@ -71,7 +75,7 @@ export class WriteOrder {
     return result;
   }
 
-  /** Runs an invalidation after the writes with one of its tags. Later ones do not wait. */
+  /** Runs an invalidation after pending writes with any of its tags. Later writes don't wait. */
   runAfterTags(tags: readonly string[], write: () => Promise<unknown>): Promise<unknown> {
     const before = tags.flatMap((tag) => {
       const places = [...(this.byTag.get(tag) ?? [])];
@@ -82,14 +86,14 @@ export class WriteOrder {
     return this.runAfter(before, tags, write);
   }
 
-  /** Does the same for a deletion of all keys that begin with this text. */
+  /** Runs a deletion of all keys that begin with `start` after the pending writes to those keys. */
   runAfterKeys(start: string, write: () => Promise<unknown>): Promise<unknown> {
     const before: Place[] = [];
     for (const [key, place] of this.byKey) if (key.startsWith(start)) before.push(place);
     return this.runAfter(before, [], write);
   }
 
-  /** Resolves when all present writes have ended. */
+  /** Resolves when all writes that are pending now have finished. */
   ended(): Promise<unknown> {
     return Promise.all(this.running);
   }
@@ -136,7 +140,9 @@ export class WriteOrder {
     return result;
   }
 
-  /** In an outage, the time limits of the writes in a line must not add up. */
+  /**
+   * Waits for earlier writes. In an outage it fails, so that queued writes' timeouts don't add up.
+   */
   private async waitFor(before: readonly Promise<boolean>[]): Promise<void> {
     const beganMs = monotonicMs();
     const isUnanswered = (await Promise.all(before)).includes(true);

@@ -47,7 +47,7 @@ export interface Expiry {
 }
 
 export class Writes<T> {
-  /** Says which values `clear` may delete. Stores for Keyv share their prefix with each other. */
+  /** Decides which values `clear` may delete, because several Keyv stores can share a prefix. */
   mayClear: (key: string) => boolean = () => true;
   readonly order: WriteOrder;
 
@@ -78,15 +78,16 @@ export class Writes<T> {
     });
   }
 
-  /** Returns a write that is sent again while its versions turn out to be old. */
+  /** Returns a write that is repeated for as long as its tag versions turn out to be outdated. */
   private taggedWrite(
     tags: readonly string[],
     ttlMs: number | null,
     send: (versions: Versions) => Promise<unknown>,
   ): (turn: Turn) => Promise<unknown> {
-    // The versions are fetched before the turn, so that the writes of a key share a round trip.
+    // Fetch the versions before this write's turn, so that a key's queued writes share a round
+    // trip.
     const first = this.tags.of(tags, ttlMs);
-    // A write that gets no turn fails with an error of its own.
+    // Avoid an unhandled rejection. If the write never gets its turn, it fails with its own error.
     first.catch(() => {});
     return async (turn) => {
       let { versions, isSure } = await first;
@@ -108,15 +109,18 @@ export class Writes<T> {
   delete(keys: readonly string[]): Promise<number> {
     for (const key of keys) checkName(key, 'key');
     return this.order.run({ keys, tags: [], overwrites: true }, async ({ pass }) => {
-      // The leases end first, or a value could be stored between the two commands.
+      // Delete the leases first, or a running load could store its value between the two commands.
       const sent = Promise.all([this.forgetLoads(keys), this.keyspace.delete(keys)]);
-      // Several keys are sent again if the cluster turns out to have shards.
+      // A multi-key deletion keeps its turn, because it is resent if the cluster turns out to have
+      // shards.
       if (keys.length === 1) pass();
       return (await sent)[1];
     });
   }
 
-  /** Call with each write of a value: a note that there is nothing to load must not outlive it. */
+  /**
+   * Call it whenever a value is written, to delete any note that says that the key has no value.
+   */
   async forgetMiss(key: string): Promise<void> {
     try {
       await this.forgetLoads([key]);
@@ -127,8 +131,8 @@ export class Writes<T> {
   }
 
   /**
-   * Ends the leases for loading these keys, and the notes that there is nothing to load. A value
-   * that is being loaded is older than this call.
+   * Deletes these keys' load leases and their notes that there is no value. Any value that is being
+   * loaded predates this call, so it must not be stored.
    */
   async forgetLoads(keys: readonly string[]): Promise<void> {
     const { keyspace } = this;
@@ -163,11 +167,13 @@ export class Writes<T> {
   }
 
   /**
-   * Makes all shards refuse older fills. Returns false if the level or the user does not allow it.
+   * Makes all shards refuse fills from loads that began earlier. Returns false if the cluster's
+   * feature level or the user's permissions don't allow that.
    */
   private async fence(start: string): Promise<boolean> {
     const { prefix, directory, fills, write } = this.keyspace;
-    // Each shard is asked, because a fence would raise the level of one that is still below.
+    // Probe every shard first, because a fence would raise the feature level of a shard that
+    // doesn't have the feature enabled yet.
     const hashTags = directory.shards.flatMap(({ slots }) =>
       slots.slice(0, 1).map((slot) => hashTagFor(slot)),
     );
@@ -185,7 +191,10 @@ export class Writes<T> {
     }
   }
 
-  /** What stops loads comes first, so that none can store its value behind the scan for values. */
+  /**
+   * Returns the SCAN patterns for a `clear`. Guards and leases come first, so that a running load
+   * can't store its value after the scan for values has passed it.
+   */
   private patternsFor(start: string, isFenced: boolean): readonly string[] {
     const { prefix, directory } = this.keyspace;
     const literal = (text: string) => text.replace(/[\\*?[\]]/g, '\\$&');

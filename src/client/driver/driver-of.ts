@@ -1,6 +1,5 @@
 /**
- * Chooses the driver for the client of the application, by the members that the client has and not
- * by its class.
+ * Chooses the driver for the application's Redis client, by duck typing rather than by its class.
  */
 import { checkBoolean } from '../option-checks.js';
 import { warnOfOption } from '../warnings.js';
@@ -57,7 +56,10 @@ export function driverOf(client: RedisClient, options?: KeyPrefixOptions): Drive
   );
 }
 
-/** Libraries up to 0.9.0 ignore the prefix, so using it by default would split a running fleet. */
+/**
+ * Applies the client's key prefix if asked to. Versions up to 0.9.0 ignore it, so using it by
+ * default would make old and new processes use different keys.
+ */
 function withKeyPrefix(driver: Driver, isUsed: boolean | undefined): Driver {
   const { ignoredKeyPrefix: prefix } = driver;
   if (isUsed !== undefined) checkBoolean(isUsed, 'useClientPrefix');

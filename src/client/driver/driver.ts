@@ -37,7 +37,7 @@ export interface Driver extends Sender {
   readonly timeoutMs: number | null;
   /** False if the application has closed the client. */
   readonly isOpen: boolean;
-  /** The prefix before all keys of the library. It is not added to commands that are sent here. */
+  /** The prefix for all keys that the library uses. `send` doesn't add it, so callers must. */
   readonly keyPrefix: string;
   /** A prefix that the client puts before its own keys, but the library does not. */
   readonly ignoredKeyPrefix?: Argument | undefined;
@@ -54,8 +54,8 @@ export interface Driver extends Sender {
 }
 
 /**
- * Marks clients that find a node that answers and execute no write twice. Near caches and replicas
- * leave this to them.
+ * Marks clients that fail over by themselves and never execute a write twice, so that near caches
+ * and replicas don't have to take care of that.
  */
 export const isSafe = Symbol.for('tgcache.isSafe');
 /** The member of such a client that has its `ClusterIdentity`. */

@@ -1,6 +1,6 @@
 /**
- * The addresses where the nodes of a cluster may be. Some clients know them, and others only know
- * the node that they use: the others are learned from it.
+ * Tracks the addresses of the cluster's nodes, for failover. Cluster clients already know them.
+ * Other clients only know one node, so the library asks that node for the rest.
  */
 import { type Address, type Driver, ownNode, type Reply, type Sender } from './driver.js';
 
@@ -9,7 +9,9 @@ export class KnownNodes {
 
   constructor(private readonly driver: Pick<Driver, 'addresses'>) {}
 
-  /** The addresses that the client of the application uses. They decide which cluster is ours. */
+  /**
+   * The addresses that the application's client uses. They define which cluster is the right one.
+   */
   get given(): readonly Address[] {
     const known = this.driver.addresses();
     return known.length > 0 ? known : [ownNode];
@@ -20,7 +22,7 @@ export class KnownNodes {
     return known.length > 0 ? known : [ownNode, ...this.learned];
   }
 
-  /** Asks a node for the others. Users without the right to CLUSTER SLOTS continue without them. */
+  /** Asks a node for the other nodes. Does nothing if the user may not run CLUSTER SLOTS. */
   async learn(sender: Sender): Promise<void> {
     const reply = await sender
       .send(['CLUSTER', 'SLOTS'])

@@ -1,6 +1,6 @@
 /**
- * A connection of the library's own: a client that is used for a single connection and discarded
- * when that ends.
+ * A connection that belongs to the library. It wraps a Redis client that connects only once and is
+ * discarded when the connection closes.
  */
 import type { ByteCount } from './byte-count.js';
 import type { Command, OwnConnection, Reply } from './driver.js';

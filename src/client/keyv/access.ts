@@ -10,7 +10,7 @@ export interface Access {
   close(): void;
 }
 
-/** Maximum number of remembered misses. Beyond it, their fills wait in an outage as writes do. */
+/** The limit on remembered misses. A forgotten miss's `set` waits in an outage like any write. */
 const missedMax = 10_000;
 
 export class PlainAccess implements Access {
@@ -42,7 +42,9 @@ export class PlainAccess implements Access {
     await (this.missed.delete(key) ? this.awaitUnlessDown(written) : written);
   }
 
-  /** A fill may be a write, so it is sent in an outage too. But its caller does not wait. */
+  /**
+   * An apparent fill may be a real write, so it is sent even in an outage, but isn't waited for.
+   */
   async awaitUnlessDown(written: Promise<unknown>): Promise<void> {
     written.catch(() => {});
     await this.unlessDown(() => written, 'UNCERTAIN');

@@ -1,10 +1,10 @@
-/** Looks into the texts that Keyv stores by default: `{"value":...,"expires":UNIX_MS}`. */
+/** Inspects the strings that Keyv stores by default: `{"value":...,"expires":UNIX_MS}`. */
 
 const expiryFormat = /"expires":([\d.]+)\}$/;
 const expiryCharsMax = 40;
-/** Keyv reads the clock up to about this time in ms after the store has. */
+/** Keyv checks expiry up to about this long after the store does. */
 const laterMs = 10;
-/** Two fills of one value may differ by this time in ms in their expiry. */
+/** Two fills of the same value count as equal if their expiry times are this close. */
 const sameExpiryMs = 1000;
 
 /** Returns false if Keyv or cache-manager will take the text for a miss. */

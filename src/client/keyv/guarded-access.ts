@@ -1,6 +1,7 @@
 /**
- * Implements `guardFills`. Keyv does not say which `get` a `set` belongs to, or whether it belongs
- * to any. So a `set` uses the ticket of the oldest open miss of its key, which is safe for all.
+ * Implements `guardFills`. Keyv doesn't say which `get` a `set` belongs to, or whether it belongs
+ * to one at all. So a `set` uses the ticket from its key's oldest unanswered miss, which is safe
+ * whichever miss it belongs to.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -13,7 +14,7 @@ import type { Access, PlainAccess } from './access.js';
 import { hasValue, standsFor } from './envelope.js';
 import { Misses, missMsMax } from './misses.js';
 
-/** Maximum numbers of tickets, and of keys with open misses. Beyond them the oldest tenth goes. */
+/** Limits on tickets, and on keys with open misses. At a limit, the oldest tenth is dropped. */
 export const openMax = { tickets: 10_000, keys: 100_000 };
 const ticketMsMax = 60_000;
 
@@ -67,7 +68,8 @@ export class GuardedAccess implements Access {
       misses.fill = Promise.allSettled([fill]);
       if (await fill) return;
     } else await misses.fill;
-    // So late a `set` is probably a write, which must also stop the loads of other processes.
+    // A `set` this long after the miss is probably a real write, so it must also stop other
+    // processes' loads.
     if (misses.ageMs >= ticketMsMax) await this.delete(key);
     else if (!(await this.deleteOther(key, text))) misses.wasRefused = true;
   }
@@ -107,8 +109,9 @@ export class GuardedAccess implements Access {
   }
 
   /**
-   * A refused `set` may be a write, so no other value may stay. Returns true if the key has this
-   * value. Deleting that, or an absent key, would let processes undo each other's fills forever.
+   * A refused `set` may have been a real write, so this deletes the key if it has a different
+   * value. Returns true if it already has this value. Deleting an equal value or a missing key
+   * would let processes undo each other's fills forever.
    */
   private async deleteOther(key: string, text: string): Promise<boolean> {
     const { store, settings } = this.plain.inner;
@@ -126,7 +129,7 @@ export class GuardedAccess implements Access {
 
   private missesOf(key: string): Misses {
     const misses = this.misses.get(key) ?? new Misses();
-    // The map is in the order of the last misses, so that a busy key causes no overflow.
+    // Keep the map ordered by latest miss, so that a busy key isn't dropped in an overflow.
     this.misses.delete(key);
     for (const old of surplusOf(this.misses, openMax.keys)) {
       if (!this.misses.get(old)!.areOld) this.overflowUntilMs = monotonicMs() + missMsMax;

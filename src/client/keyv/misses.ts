@@ -1,6 +1,6 @@
 /**
- * Counts the misses of one key that no `set` has followed yet. Any of them may be the one that the
- * next `set` belongs to, so the key gets a new ticket only when all are answered or given up.
+ * Counts one key's misses that haven't been followed by a `set` yet. The next `set` could belong to
+ * any of them, so the key only gets a new ticket once all have been answered or given up on.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -20,7 +20,7 @@ export class Misses {
   wasRefused = false;
   private missedAtMs = 0;
   private answeredAtMs = 0;
-  /** How many were left when no more answers came, and when these are given up. */
+  /** How many misses were still open when the `set` calls stopped, and when to give up on them. */
   private silent: { count: number; readonly untilMs: number } | null = null;
   private draining: Promise<void> | null = null;
 
@@ -45,8 +45,9 @@ export class Misses {
   }
 
   /**
-   * Call it before another miss, if the ticket no longer holds. It may wait for the running loads,
-   * because those of a busy key would otherwise overlap forever.
+   * Gives up on old misses. Call it before another miss if the ticket is no longer valid. It may
+   * wait for the running loads to finish, because a busy key's loads would otherwise overlap
+   * forever.
    */
   async reduce(): Promise<void> {
     if (this.areOld) this.count = 0;

@@ -1,7 +1,7 @@
 /**
- * Tells those who wait for a lock when it may be theirs. The cluster reports each change of a lock,
- * so nobody has to ask. Where that does not work, for example because the user may not read
- * changes, they ask at short intervals.
+ * Wakes a lock's waiters when it may be their turn. The feed reports every change to a lock, so
+ * they don't have to poll. If the feed is unavailable, for example because the user may not read
+ * it, they poll at short intervals.
  */
 import type { Driver } from '../driver/driver.js';
 import type { KnownNodes } from '../driver/known-nodes.js';
@@ -22,7 +22,7 @@ export class Waiter {
     readonly id: string,
   ) {}
 
-  /** Ends the present call of `next`, or the following one. */
+  /** Resolves the pending call to `next`, or the following call if none is pending. */
   wake(): void {
     this.isDue = true;
     this.resolve();
@@ -49,16 +49,16 @@ export class Waiter {
 }
 
 const times = { idleMs: 1000, silenceMs: 2000, restMs: 0 };
-/** The pause between two questions without reports. It is random, so that processes do not meet. */
+/** The polling interval without a feed. It is random, so that processes don't poll in step. */
 const retryMs = { min: 20, range: 60 };
-/** Locks are often waited for again soon. After this time the connection is closed. */
+/** How long the feed stays open without any waiters, since more often follow soon. */
 const unusedMsMax = 30_000;
 
 export class LockChanges {
-  /** Those that wait, by the key of the lock, and in the order in which they began. */
+  /** The waiters for each lock's key, in order of arrival. */
   private readonly waiting = new Map<string, Set<Waiter>>();
   private reader: ShardFeeds | null = null;
-  /** The shards of which each change is reported. */
+  /** The shards whose feeds are working. */
   private readonly following = new Set<ShardId>();
   private unused: Timer | undefined;
 
@@ -68,7 +68,7 @@ export class LockChanges {
     private readonly keyspace: Keyspace,
   ) {}
 
-  /** How long a waiter may wait for a report before it looks at its lock. */
+  /** How long a waiter may sleep before it polls its lock. */
   get patienceMs(): number {
     const isFollowing = this.reader?.shards.every((shard) => this.following.has(shard));
     if (isFollowing) return Number.POSITIVE_INFINITY;
@@ -85,9 +85,9 @@ export class LockChanges {
   remove(waiter: Waiter): void {
     const others = this.waiting.get(waiter.key);
     if (others?.delete(waiter) !== true) return;
-    // Its timer would keep the process alive.
+    // Cancel the waiter's timer, which would keep the process alive.
     waiter.wake();
-    // It may have been the one that was told that the lock is free.
+    // This waiter may have been the one that was woken for a free lock, so wake the next.
     if (others.size > 0) return this.wakeFirst(waiter.key);
     this.waiting.delete(waiter.key);
     if (this.waiting.size > 0) return;
@@ -125,11 +125,11 @@ export class LockChanges {
   }
 
   private take(received: readonly FeedEntry[], shard: ShardId): void {
-    // Those that wait notice it when they send their next command.
+    // The client is closed. The waiters will get its error when they send their next command.
     if (!this.driver.isOpen) return this.close();
     if (!this.following.has(shard)) {
       this.following.add(shard);
-      // Nobody has reported what changed before.
+      // Changes from before this feed started were never reported.
       this.wakeAll();
     }
     if (this.waiting.size === 0) return;

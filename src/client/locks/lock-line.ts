@@ -1,8 +1,8 @@
 /**
- * A lock in the cluster, and the line of those that wait for it. Whoever releases the lock gives it
- * to the first one in line, so nobody who comes later can take it. Each step is one script, so no
- * other process comes in between. Programs with the library of 0.3.0 find the lock taken all the
- * time.
+ * The scripts behind a lock and its wait queue (the *line*). Releasing a lock hands it directly to
+ * the first waiter, so a later arrival can't jump the queue. Each step is one script, so it is
+ * atomic. Version 0.3.0 of the library doesn't queue, so to it, a lock with waiters always looks
+ * taken.
  */
 import { elapsedMs } from '../clock.js';
 import { isRefused } from '../connect/outcome.js';
@@ -11,22 +11,22 @@ import type { Keyspace } from '../keyspace.js';
 import { Script } from '../script.js';
 
 /**
- * A place in line expires after the TTL of the lock, within these limits, unless it is renewed. So
- * all waiters of a process that has crashed delay the others no longer than a holder would.
+ * Unless it is renewed, a place in line expires after the lock's TTL, clamped to these limits. So
+ * all of a crashed process's waiters together delay the others no longer than a holder would.
  */
 const placeMs = { min: 1000, max: 15_000 };
 /** A place in line is renewed this many times within its TTL. */
 const renewalsPerPlace = 3;
 /**
- * A lock is free again if the process that was next does not take it within this time, or before
- * its place would have expired.
+ * A waiter must claim a lock that was handed to it within this time, and before its place would
+ * have expired. Otherwise the lock is free again.
  */
 const takeMs = 2000;
 
 /**
- * KEYS are the lock, the line, and the beginning of the keys that exist while a process waits.
- * ARGV[1] is the ID of the process. Locks also work while the memory is full, as somebody may need
- * one to clean up.
+ * KEYS are the lock, the line, and the prefix of the keys that show that a waiter is still alive.
+ * ARGV[1] is the caller's ID. The scripts also run when memory is full, because the application may
+ * need a lock in order to clean up.
  */
 const shared = `#!lua flags=allow-oom
 local lock, line, waits, own = KEYS[1], KEYS[2], KEYS[3], ARGV[1]
@@ -56,8 +56,8 @@ end
 `;
 
 /**
- * ARGV[2] is the TTL of the lock in ms. ARGV[3] is that of a place in line if the lock is taken, or
- * 0 for no place.
+ * ARGV[2] is the lock's TTL in ms. ARGV[3] is the TTL of the caller's place in line if the lock is
+ * taken, or 0 if the caller doesn't want to wait.
  */
 const takeScript = new Script(`${shared}
 local holder = redis.call('GET', lock) or pass() or own
@@ -114,8 +114,8 @@ export class LockLine {
   }
 
   /**
-   * Takes the lock if it was given to this process, or if it is free and nobody is before it.
-   * Otherwise it returns false, and with `waits` this process is then in line.
+   * Takes the lock if it was handed to this caller, or if it is free and nobody is ahead in line.
+   * Otherwise it returns false, and joins the line if `waits` is true.
    */
   async take(waits: boolean): Promise<boolean> {
     this.isKnown = true;
@@ -146,8 +146,9 @@ export class LockLine {
   }
 
   /**
-   * Runs a script. Locks needed no permission for scripts and sorted sets before: for users without
-   * it the command `alone` does the same without the line, so they take a free lock as it comes.
+   * Runs a script. Older versions didn't need permissions for scripts or sorted sets. For users
+   * that lack them, the plain command `alone` does the same without the line, so they take the lock
+   * whenever they find it free.
    */
   private async run(script: Script, args: readonly string[], alone: Command): Promise<boolean> {
     const keys = [this.name, `\0line:${this.name}`, `\0waits:${this.name}:`];

@@ -8,8 +8,8 @@ import { clearTimeout, setTimeout, type Timer } from '../timers.js';
 /** A lock is renewed at least this many times within its TTL. */
 const renewalsPerTtl = 3;
 /**
- * The clock of the cluster may run one per cent faster than that of this process. So a lock counts
- * as lost after this share of its TTL without a renewal.
+ * The cluster's clock may run 1% faster than this process's. So a lock counts as lost once this
+ * fraction of its TTL has passed without a renewal.
  */
 const certainShare = 0.98;
 
@@ -17,7 +17,7 @@ const certainShare = 0.98;
 interface LockCommands {
   renew(): Promise<boolean>;
   release(): Promise<boolean>;
-  /** Notifies the listener of the shard of the lock, while that is held. */
+  /** Notifies the listener if the lock's shard is replaced or restarted while the lock is held. */
   watch?(listener: IdentityListener): void;
 }
 

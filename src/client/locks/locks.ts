@@ -57,17 +57,17 @@ const acquireOptions: ReadonlySet<string> = new Set([
   'signal',
 ] satisfies (keyof AcquireOptions)[]);
 
-/** The longest time in ms in which `close` lets those that wait leave the line. */
+/** How long `close` waits for waiters to leave the line. */
 const closeMsMax = 1000;
 
 const contactEveryMs = 2000;
 
-/** The time in ms after the end of `wait` in which the answer to the last attempt still counts. */
+/** How long after `wait` has elapsed the reply to the last attempt is still accepted. */
 const lastAnswerMs = 1000;
 
 /**
- * The lower bits of a token are a log index, which fits also after a restore. The higher ones count
- * moves between shards, because the log of the new shard may be shorter.
+ * A token's low bits hold a log index, and there are enough for the large indexes after a restore.
+ * The high bits count the slot's migrations, because the new shard's log may be shorter.
  */
 const indexBits = 49n;
 
@@ -81,7 +81,7 @@ export class Locks implements AsyncDisposable {
   private readonly waiting = new Map<AbortController, Promise<unknown>>();
   /** The locks that still need the connections, each with its shard and name. */
   private readonly held = new Map<LockLine, readonly [string | undefined, string]>();
-  /** Null while no contact is planned or in progress. */
+  /** The timer for keepContact(), or null if no read is scheduled or in progress. */
   private contact: Timer | null = null;
   private closedBy: Error | null = null;
 
@@ -164,7 +164,7 @@ export class Locks implements AsyncDisposable {
   }
 
   /**
-   * Limits the wait also while the cluster hangs. A single attempt has the limit of its commands.
+   * Enforces `wait` even if the cluster hangs. With `wait: 0`, only the command timeout applies.
    */
   private async whileWanted(
     name: string,
@@ -211,7 +211,8 @@ export class Locks implements AsyncDisposable {
           if (leftMs <= 0) return null;
           const ms = Math.min(this.changes.patienceMs, leftMs, Math.max(0, line.dueInMs));
           isTurn = await bounded(waiter.next(ms), { signal });
-          // Without a report, a read is cheaper than another attempt.
+          // If the feed didn't wake this waiter, poll with a read, which is cheaper than another
+          // attempt.
           isTurn ||= [null, waiter.id].includes((await this.read(name)).holder);
         } while (!isTurn && line.dueInMs > 0);
       }
@@ -220,7 +221,7 @@ export class Locks implements AsyncDisposable {
     }
   }
 
-  /** Takes the lock if it is the turn of this process. With `waits` it is in line otherwise. */
+  /** Takes the lock if it is this caller's turn. Otherwise it joins the line if `waits` is true. */
   private async take(
     name: string,
     line: LockLine,
@@ -229,8 +230,8 @@ export class Locks implements AsyncDisposable {
   ): Promise<Lock | null> {
     const sentAtMs = elapsedMs();
     if (!(await line.take(waits))) return null;
-    // The lock may have expired since. If not, its position is higher than those of all holders
-    // before, as the log position of the cluster only grows.
+    // Read the lock to get a token. It may have expired already. If it hasn't, this read's log
+    // position is higher than any earlier holder's, because positions only grow.
     const { holder, token, shard } = await this.read(name);
     if (holder !== id) return null;
     let unwatch = () => {};
@@ -269,7 +270,9 @@ export class Locks implements AsyncDisposable {
     }, contactEveryMs).unref();
   }
 
-  /** Passes on what concerns the shard of a lock. Returns a function that ends that. */
+  /**
+   * Forwards identity events for a lock's shard to the listener. Returns a function that stops it.
+   */
   private watchShardOf(
     name: string,
     takenAt: string | undefined,

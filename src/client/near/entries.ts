@@ -215,8 +215,9 @@ class Queue {
 }
 
 /**
- * Detects loops (rule 6). One sample of the keys is always inserted as the newest, another one as
- * the next to evict. The sample with fewer returns shows which way suits the other keys.
+ * Detects looping access patterns by set dueling (rule 6). One sample of the keys is always
+ * inserted as the newest, and another as the next to evict. The sample that has to be reinserted
+ * less often shows which policy to use for all other keys.
  */
 class Duel {
   private usual = 0;

@@ -35,7 +35,7 @@ export class Entry {
   isMissing = false;
   /** The last round of Touches in which the entry was used. */
   touchRound = 0;
-  /** True once a call with options has got this entry, after its options were checked. */
+  /** True once a call with options has hit this entry. Later hits skip validating their options. */
   hasCheckedCaller = false;
   isMain = false;
   /** The next newer and the next older entry of the queue. */

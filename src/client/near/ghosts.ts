@@ -1,7 +1,7 @@
 /**
- * Remembers evicted keys as described in rule 5 of TLRU on the server: as fingerprints in sets of
- * four, until about as many other keys were evicted as the cache holds. A false match only gives a
- * key a better position.
+ * Remembers recently evicted keys (ghost entries), like rule 5 of the server's TLRU. It stores
+ * their fingerprints in a four-way set-associative table, until about as many other keys have been
+ * evicted as the cache holds. A false match is harmless: it only gives a key a better position.
  */
 const slotsPerSet = 4;
 /** Sets per key of the cache. With four fingerprints in a set this is 1.6 ghosts per key. */

@@ -1,8 +1,8 @@
 /**
- * Stores the values of a near cache and decides whether they are still valid. A value was read at a
- * log position, and the feed reports changes with their log positions. So a value is valid while no
- * change after its position was reported and the feed proves that it would have been. The order in
- * which the two arrive does not matter.
+ * Stores a near cache's values and decides whether they are still valid. Each value was read at a
+ * log position, and the feed reports each change with its log position. A value is valid as long as
+ * no later change has been reported, and the feed is fresh enough that it would have reported one.
+ * It doesn't matter whether the value or the change arrives first.
  */
 
 import { elapsedMs } from '../clock.js';
@@ -103,7 +103,7 @@ export interface NearStoreListener {
   /** Called when a change in the cluster has removed an entry. */
   invalidated(key: string): void;
   evicted(key: string): void;
-  /** Called with null when there is a proof of the source, and with the cause when it ends. */
+  /** Called with null once the cache is proven to match its source, and with the cause if not. */
   readonly onProof: (error: Error | null) => void;
   onError(error: Error): void;
 }
@@ -116,15 +116,15 @@ const ownBytesMax = 64 * 1024;
 /** The memory in bytes that the list of tags of an entry takes, and each tag in it. */
 const tagBytes = { list: 200, each: 150 };
 /**
- * The times of the feed as shares of `maxStaleness`. Each answer of an idle feed proves the state
- * as of its request, so the cached values reach an age of twice `idle`. After `idle` and `silence`
- * a connection is closed, which leaves time to ask another node. Changes in quick succession are
- * fetched together after `rest`.
+ * The feed's timing, as fractions of `maxStaleness`. An idle feed's reply only proves freshness as
+ * of its request, so cached values reach an age of twice `idle`. A connection is closed after
+ * `idle` plus `silence`, which leaves time to try another node. After a change, the reader pauses
+ * for `rest`, so that a burst is fetched in one reply.
  */
 const shares = { idle: 0.2, silence: 0.3, rest: 0.01 };
 /**
- * Maximum time on which these shares are based. With a long `maxStaleness` a hanging connection is
- * still detected early.
+ * Caps the `maxStaleness` that those fractions apply to, so that a hung connection is detected
+ * early even if `maxStaleness` is long.
  */
 const feedPaceMsMax = 10_000;
 
@@ -285,7 +285,7 @@ export class NearStore<T> implements FeedsUser {
     return { entry, ageMs: Math.max(elapsedMs() - this.asOfMs(entry), this.agreement?.lagMs ?? 0) };
   }
 
-  /** A value needs only the feeds of its own shards, and none if it was just read. */
+  /** Returns when an entry was last known to be current, from its shards' feeds or its own read. */
   private asOfMs({ positions, readAtMs }: Entry): number {
     const proofs = positions.map(({ shard }) => this.feeds.provenAtMsOf(shard));
     return Math.max(Math.min(...proofs), readAtMs);
@@ -337,7 +337,8 @@ export class NearStore<T> implements FeedsUser {
         this.keyspace.directory.isSharded &&
         !doubted?.equals(stored)
       ) {
-        // A tag in another slot may have been read before the value was written.
+        // A tag in another slot may have been read before the value was written, so read both again
+        // before treating the value as invalid.
         doubted = stored;
         continue;
       }
@@ -353,8 +354,8 @@ export class NearStore<T> implements FeedsUser {
   }
 
   /**
-   * Caches a value that a guarded fill has stored. Its position is the start of the entry in which
-   * the fill is the first change of the key.
+   * Caches a value that a guarded fill has stored. `fill.position` is the start of the fill's log
+   * entry, where the fill is the key's first change.
    */
   filled(key: string, fill: Kept<T>, watch: Watch): void {
     const change = watch.onlyChangeAfter(key, fill.position);
@@ -425,8 +426,9 @@ export class NearStore<T> implements FeedsUser {
   }
 
   /**
-   * Asks right after the value, which Reads sends on the next tick. A value that is written between
-   * the two then looks fresh, and the feed removes the older one.
+   * Returns when a key expires. PTTL is sent right after the value's read, which Reads sends on the
+   * next tick. If the key is written between the two, the old value gets the new TTL and looks
+   * fresh, until the feed removes it.
    */
   private async dueMs(key: string): Promise<number> {
     await new Promise<void>((resolve) => nextTick(resolve));
@@ -486,7 +488,7 @@ export class NearStore<T> implements FeedsUser {
     return true;
   }
 
-  /** Returns about what an entry takes in memory. */
+  /** Estimates an entry's memory use. */
   private chargeOf(
     key: string,
     value: T | undefined,
@@ -500,7 +502,7 @@ export class NearStore<T> implements FeedsUser {
     const encoded = codec.decodedSize?.(parseStored(raw).value) ?? raw.length;
     const isJson = codec === codecs.json;
     const decoded = this.sizes.of(value, encoded, isJson);
-    // The values of other codecs may hold memory that cannot be seen.
+    // Other codecs' values may hold memory that the estimate can't see.
     return charge + (isJson ? decoded : Math.max(decoded, encoded));
   }
 
@@ -530,7 +532,8 @@ export class NearStore<T> implements FeedsUser {
     this.agreement?.broke(shard);
     if (mayBeOtherLog) this.watches.cleared('');
     else if (this.feeds.shards.includes(shard)) return;
-    // No mark will come with which the positions of the values can be compared.
+    // The log was replaced or the shard is gone, so future positions can't be compared with the
+    // cached values' positions. Drop all of the shard's values.
     this.takeFlush({ index: Number.POSITIVE_INFINITY, nth: 0, shard });
   }
 
@@ -579,7 +582,7 @@ export class NearStore<T> implements FeedsUser {
   }
 
   private takeLibraryChange(key: string, event: string, position: LogPosition): void {
-    // A version that gets another TTL is still the same.
+    // Changing a version key's TTL doesn't change the version.
     if (isVersionKey(key) && (event === 'expire' || event === 'persist')) return;
     this.watches.changed(key, position);
     const loaded = loadedKeyOf(key);
@@ -587,7 +590,7 @@ export class NearStore<T> implements FeedsUser {
     if (noted?.isMissing) this.removeIfOlder(noted, position);
     const tag = tagOf(key);
     if (tag === null) return;
-    // A version is set only where there was none, often by this process.
+    // `set` only ever creates a missing version, often from this process, so keep the cached one.
     if (event !== 'set') this.tags.forget(tag);
     for (const entry of this.tagged.with(tag)) {
       this.removeIfOlder(entry, position, entry.tagPositions.get(tag));

@@ -1,9 +1,9 @@
 /**
- * Caches values at once that this process has written, although the log position of a write is not
- * known at first. The feed provides it: once it has reported everything that was acknowledged with
- * the write, and no more changes of the key than this process made, the last change is our own.
- * Until then the value counts as read when its write was sent. If there were more changes, it is
- * unknown which was the last, and the entry is removed.
+ * Lets a near cache keep the values that this process writes, even though a write's reply has no
+ * log position. The feed supplies the position later. Once the feed is fresh as of the write's
+ * acknowledgement, and has reported only as many changes to the key as this process made, the last
+ * of them is this write. Until then, the value counts as having been read when the write was sent.
+ * If there were more changes, there is no telling which came last, so the entry is removed.
  */
 import { elapsedMs } from '../clock.js';
 import { isAfter, isFillAt, type LogPosition } from '../log-position.js';
@@ -21,7 +21,7 @@ export interface OwnWrite {
    * reported yet.
    */
   readonly ownChanges: number;
-  /** Changes up to here came before all these writes. The feed may still report them. */
+  /** Changes up to this position predate these writes, although the feed may still report them. */
   seen: LogPosition;
   position: LogPosition | null;
   entry: Entry | null;

@@ -6,7 +6,7 @@
 import { noRequest } from '../no-request.js';
 import { clearTimeout, setTimeout, type Timer } from '../timers.js';
 
-/** Keys to delete, tags to invalidate, or the beginnings of keys to clear. */
+/** Keys to delete, tags to invalidate, or key prefixes to clear. */
 export type InvalidationKind = 'keys' | 'tags' | 'starts';
 type Names = Record<InvalidationKind, Set<string>>;
 
@@ -20,7 +20,9 @@ export class PendingInvalidations {
   /** Counts the retries that have succeeded. A read that spans one may have got an old value. */
   acknowledged = 0;
   private waiting = noNames();
-  /** An invalidation that fails during an attempt is newer than it, and waits for the next one. */
+  /**
+   * The names in the current attempt. New failures go to `waiting`, since they are newer than it.
+   */
   private sending = noNames();
   private attempt: Promise<void> | null = null;
   private timer: Timer | null = null;

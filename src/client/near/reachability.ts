@@ -25,9 +25,10 @@ export class Reachability {
   ) {}
 
   /**
-   * True if the feed is down: the cache had time to hear from the cluster, but does not know
-   * whether its values have changed. Checks are counted, because in a process that was busy all
-   * values are too old until it reads the answers that arrived meanwhile.
+   * True if the feed is down, so that the cache can't tell whether its values have changed. Their
+   * age alone isn't enough, because after the process was busy, all values look too old until it
+   * reads the replies that arrived meanwhile. So several consecutive checks must also have seen no
+   * progress.
    */
   get isLost(): boolean {
     const isSilent = this.silentChecks > checksPerMaxStaleness;
@@ -41,7 +42,7 @@ export class Reachability {
     this.checkedProofMs = provenAtMs;
   }
 
-  /** Returns null if there is no answer, or an error, which is reported as an event. */
+  /** Runs `send`, and returns null in an outage or on an error. Errors are passed to `onError`. */
   async ask<Result>(send: () => Promise<Result>): Promise<Result | null> {
     if (this.hasGivenUp && this.isLost) return null;
     this.hasGivenUp = false;

@@ -17,7 +17,7 @@ export interface Answer {
   positionOf(key: string): LogPosition;
   /** Returns the stored bytes, or null if the key does not exist. */
   value(key: string): Buffer | null;
-  /** Returns the position as the cluster has written it, for a guarded fill. */
+  /** Returns the position exactly as the cluster sent it, to be passed back in a guarded fill. */
   positionTextOf(key: string): string;
 }
 
@@ -25,7 +25,7 @@ export interface Answer {
 const keysMax = 500;
 
 export class Reads {
-  /** The batches that are not sent yet: one, or with shards one for each first key. */
+  /** The unsent batches. Without shards there is one, and with shards one per read's first key. */
   private readonly nextBatches = new Map<string, Batch>();
 
   constructor(private readonly keyspace: Keyspace) {}
@@ -47,7 +47,7 @@ export class Reads {
         const text = 'this server is not a tgcache node, or its version is too old';
         throw new TgcacheError('UNSUPPORTED', text, error);
       }
-      // The user may lack the permission only for a key of another caller, so these are read alone.
+      // The denied key may belong to another caller in the batch, so retry with only these keys.
       if (!isRefused(error) || batch.keys.size <= keys.length) throw error;
       const alone = this.startBatch();
       for (const key of keys) alone.add(key);
@@ -111,7 +111,7 @@ class Batch implements Answer {
     const text = String(reply[0]);
     let { position } = parseReadPosition(text);
     if (position.shard === undefined) {
-      // The first shard names itself only when it knows another one.
+      // A cluster's only shard leaves its ID out of positions.
       if (directory.shards.length === 1) position = { ...position, shard: directory.shards[0]!.id };
     } else if (directory.find(position.shard) === undefined) void directory.refresh();
     for (const [nth, key] of keys.entries()) {

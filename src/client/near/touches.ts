@@ -1,6 +1,7 @@
 /**
- * Reports near hits to the cluster, which would otherwise evict the keys that are used most. Each
- * round reports the first keys that are used in it, and frequent keys are likely among these.
+ * Reports near cache hits to the cluster with TOUCH. Otherwise the cluster wouldn't see any reads
+ * of the hottest keys, and would evict them. Each round only reports the first keys that are used
+ * in it, which are likely to include the frequent ones.
  */
 import { isRefused } from '../connect/outcome.js';
 import type { Keyspace } from '../keyspace.js';

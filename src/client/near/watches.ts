@@ -1,6 +1,7 @@
 /**
- * Collects the changes of keys from before they are read until their values are cached. A value
- * that is older than such a change is a correct answer for its caller, but it must not be kept.
+ * Closes the race between a read and the feed. A watch collects the changes to its keys from before
+ * they are read until their values are cached. If a value turns out to be older than such a change,
+ * it is still a correct result for its caller, but it must not be cached.
  */
 import { isAfter, type LogPosition } from '../log-position.js';
 
@@ -80,7 +81,7 @@ export class Watches {
     for (const watch of this.byKey.get(key) ?? []) watch.isWritten = true;
   }
 
-  /** Does the same for a key that many watch. They need not hear of it again. */
+  /** Like written(), but also unregisters the key's watches, because there may be very many. */
   writtenForAll(key: string): void {
     this.written(key);
     this.byKey.delete(key);

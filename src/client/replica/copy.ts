@@ -76,7 +76,7 @@ export class Copy<T> {
     }
   }
 
-  /** A compressed value is inflated at its first read, and then stays so. */
+  /** Returns an entry's size. A compressed value counts in full, as its first read inflates it. */
   private chargeOf(key: string, raw: string): number {
     const decoded = this.codec.decodedSize?.(parseStored(Buffer.from(raw, 'latin1')).value) ?? 0;
     return key.length + Math.max(raw.length, decoded) + entryBytes;

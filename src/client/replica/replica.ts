@@ -53,8 +53,8 @@ export interface ReplicaEvents<T> {
 }
 
 /**
- * The times of the feed. `idleMs` is how often it is proven that no change is missing. `silenceMs`
- * is long, because a large part of the state may take long to arrive.
+ * The feed's timing. An idle feed proves its freshness every `idleMs`. `silenceMs` is long, because
+ * a large chunk of the initial state can take a while to arrive.
  */
 const times = { idleMs: 200, silenceMs: 3000, restMs: 0 };
 const bytesMaxDefault = 1024 ** 3;
@@ -175,7 +175,7 @@ export class Replica<T>
       try {
         value = shown.get(key)!;
       } catch (error) {
-        // The codec cannot read this value, but the others.
+        // Skip this value. The codec may still be able to decode the others.
         this.errors.report(error as Error);
         continue;
       }
@@ -272,7 +272,7 @@ export class Replica<T>
   private feedFailed(error: Error): void {
     this.setConnected(false);
     this.errors.report(error);
-    // Before the first state is complete, callers wait for it. They must not wait in vain.
+    // Callers are waiting for the initial load, so fail it if a retry can't help.
     const isPermanent = isRefused(error) || refusesLogin(error) || isUnsupported(error);
     if (!isPermanent || this.state.wasWhole) return;
     this.reader.close();

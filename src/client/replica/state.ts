@@ -1,8 +1,8 @@
 /**
- * The state of a replica as a function of the feed. The feed first sends the state, in parts with
- * changes between them, up to the first mark. After it each change is applied once and in the order
- * of the log, whichever request returned it. When the feed has to start again, the old state stays
- * visible until the new one is complete, and the differences are emitted as changes.
+ * Builds a replica's state from the feed. Up to its first mark, the feed sends the existing keys in
+ * chunks, interleaved with changes. After that, each change is applied once and in log order,
+ * whichever request returned it. If the feed has to start over, the old state stays visible until
+ * the new one is complete, and the differences are emitted as changes.
  */
 import type { Codec } from '../codecs.js';
 import { TgcacheError } from '../errors.js';
@@ -98,7 +98,7 @@ export class ReplicaState<T> {
     this.copy = new Copy(parts.codec);
   }
 
-  /** Resolves when the state of that start of the feed, or of a later one, is complete. */
+  /** Resolves when the state of the given generation, or a later one, is complete. */
   whole(generation = this.generation): Promise<void> {
     if (this.failure !== null) return Promise.reject(this.failure);
     if (this.isWhole && this.generation >= generation) return Promise.resolve();
@@ -132,7 +132,7 @@ export class ReplicaState<T> {
     this.generation++;
     this.isWhole = false;
     this.id = '0';
-    // A tag that was deleted meanwhile is only missing in the new state.
+    // Forget the tags, because the new state won't mention a tag that was deleted in the meantime.
     this.tagged.clear();
     for (const key of this.copy.keys()) this.unseen.add(key);
   }

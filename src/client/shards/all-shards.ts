@@ -1,4 +1,4 @@
-/** Runs the commands that concern all keys, scripts or functions at every shard. */
+/** Runs cluster-wide commands, such as DBSIZE or SCAN, on every shard and combines the replies. */
 import type { Command } from '../driver/driver.js';
 
 type SendToShard = (command: Command) => Promise<unknown>;
@@ -27,7 +27,7 @@ function inAll(replies: readonly unknown[]): number[] {
   return lists[0]!.map((_, at) => Math.min(...lists.map((list) => list[at]!)));
 }
 
-/** Returns how the command runs, or null if it is for one shard. */
+/** Returns a function that runs the command on all shards, or null if it only needs one shard. */
 export function forAllShards(
   command: Command,
 ): ((shards: readonly SendToShard[]) => Promise<unknown>) | null {

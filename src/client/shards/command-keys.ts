@@ -1,6 +1,7 @@
 /**
- * Finds the key by which a command goes to its shard. It needs no permission for COMMAND. A wrong
- * result costs a round trip, because MOVED names the right slot.
+ * Finds the key that determines a command's shard. It uses built-in tables, so the user doesn't
+ * need permission for COMMAND. A wrong guess only costs a round trip, because MOVED gives the right
+ * slot.
  */
 import type { Argument, Command } from '../driver/driver.js';
 

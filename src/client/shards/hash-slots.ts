@@ -14,7 +14,7 @@ export function slotOf(key: Argument): number {
   const bytes = Buffer.isBuffer(key) ? key : Buffer.from(String(key));
   let crc = 0;
   for (const byte of hashTagOf(bytes) ?? bytes) {
-    // This divides by x^16 + x^12 + x^5 + 1, a byte at a time.
+    // CRC-16/XMODEM (x^16 + x^12 + x^5 + 1), computed a byte at a time.
     const top = (crc >> 8) ^ byte;
     const quotient = top ^ (top >> 4);
     crc = ((crc << 8) ^ (quotient << 12) ^ (quotient << 5) ^ quotient) & 0xffff;
@@ -25,7 +25,7 @@ export function slotOf(key: Argument): number {
 const numberBySlot = new Map<number, number>();
 let nextNumber = 0;
 
-/** Returns the lowest number in braces that puts a key into this slot. */
+/** Returns a hash tag such as `{42}` that puts a key in this slot, using the lowest such number. */
 export function hashTagFor(slot: number): string {
   for (; !numberBySlot.has(slot); nextNumber++) {
     const found = slotOf(String(nextNumber));

@@ -1,6 +1,7 @@
 /**
- * Sends each operation to the pipeline of its shard. A write stays there, with its number, until
- * that shard answers. Only the answer MOVED lets it go to another one, where it gets a new number.
+ * Sends each operation to its shard's pipeline. A write has a sequence number in that shard's
+ * session, which keeps a retry from being executed twice. So the write stays there until the shard
+ * replies. Only a MOVED reply lets it go to another shard, where it gets a new number.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -19,10 +20,10 @@ import { listShards, ShardPipelines, type ShardPipelinesParts } from './shard-pi
 import { SlotLanes } from './slot-lanes.js';
 
 const checkEveryMs = 250;
-/** The shards are listed again after this number of checks, and at each while one is down. */
+/** The shard list is refreshed after this many checks, or at every check while a shard is down. */
 const checksPerRefresh = 20;
 const answerMs = 1000;
-/** The pause in ms while two shards name each other as the owner. */
+/** The delay between retries while two shards redirect to each other. */
 const retryMs = 20;
 
 type Run = (command: Command, to: CommandPipeline | null) => Promise<unknown>;
@@ -32,7 +33,7 @@ export class Router {
   readonly directory: ShardDirectory;
   /** Null until shards are found. A cluster without them needs no slots. */
   private lanes: SlotLanes | null = null;
-  /** The owners that MOVED has named since the directory had this version. */
+  /** Slot owners learned from MOVED replies since the directory reached `version`. */
   private readonly moved = new Map<number, string>();
   private version = 0;
   private count = 0;
@@ -72,7 +73,7 @@ export class Router {
     if (/^scan$/i.test(String(command[0])) && String(command[1]) !== '0') {
       return runAtAll(senders());
     }
-    // A shard may have been added, of which no reply has told yet.
+    // Refresh the list first, in case a shard was added that no reply has mentioned yet.
     this.lookups++;
     return directory.refresh().then(() => {
       this.lookups--;
@@ -81,8 +82,9 @@ export class Router {
   }
 
   /**
-   * Runs a command for all shards while it is unknown whether there are any, because the node was
-   * loading. The node can say so once it has answered, and the other shards follow then.
+   * Runs a cluster-wide command when it isn't known yet whether there are shards, because the node
+   * was loading. Once the node has executed the command it can list the shards, and the command
+   * then runs on the others.
    */
   private async spreadLater(command: Command, run: Run): Promise<unknown> {
     const { directory } = this;
@@ -184,7 +186,7 @@ export class Router {
     return 'taken';
   }
 
-  /** Asks a node whether the unknown one that it has named is its leader, or in another shard. */
+  /** Finds out whether a redirect to an unknown node points to this shard's leader or elsewhere. */
   private async identify({ pipeline, connection, error }: Redirect): Promise<void> {
     const { route } = pipeline;
     const release = pipeline.hold();

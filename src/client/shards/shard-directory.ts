@@ -1,4 +1,4 @@
-/** The shards with their slots and nodes, as last reported. It is a hint that may be old. */
+/** Caches the list of shards with their slots and nodes. It is only a hint, and may be stale. */
 
 import type { KnownShard } from '../connect/cluster-map.js';
 import { isOutage } from '../connect/outcome.js';
@@ -8,7 +8,7 @@ import { TgcacheError } from '../errors.js';
 import { pause } from '../waiting.js';
 import { slotCount } from './hash-slots.js';
 
-/** The node that is asked may learn of shards a moment later than another one. */
+/** Retries for expectShards(), since one node may learn of shards a little later than another. */
 const tries = { max: 5, pauseMs: 50 };
 
 export class ShardDirectory {
@@ -16,7 +16,7 @@ export class ShardDirectory {
   shards: readonly KnownShard[] = [];
   /** Counts the changes of the shards and their slots. */
   version = 0;
-  /** They are called after each report, unless there are no shards and were none. */
+  /** Called after each report, unless the cluster was and still is unsharded. */
   readonly listeners = new Set<() => void>();
   /** False until the cluster has said whether it has shards, or that this user may not ask. */
   wasAnswered = false;

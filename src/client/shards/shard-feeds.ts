@@ -1,6 +1,7 @@
 /**
- * Reads the changes under a prefix with one feed for each shard. A feed ends when slots come to its
- * shard or leave it. So while it continues, nobody has written the shard's keys anywhere else.
+ * Reads the changes under a prefix, with one feed per shard. A feed closes when slots migrate into
+ * or out of its shard. So as long as it continues, the shard's keys haven't been written anywhere
+ * else.
  */
 import { TgcacheError } from '../errors.js';
 import type { FeedEntry } from '../feed-entries.js';
@@ -12,7 +13,7 @@ import type { ShardDirectory } from './shard-directory.js';
 export type ShardId = LogPosition['shard'];
 
 export interface FeedsUser extends Pick<FeedUser, 'stats'> {
-  /** The positions of the entries name their shard. */
+  /** Like FeedUser.take(). Each entry's position includes its shard. */
   take(received: readonly FeedEntry[], sentAtMs: number, shard: ShardId): void;
   /** Called when changes may be missed, until the next mark. See `FeedUser`. */
   restart(shard: ShardId, mayBeOtherLog: boolean): void;
@@ -38,7 +39,9 @@ export class ShardFeeds {
     return this.readers.get(shard)?.provenAtMs ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** Asks the shards at once whose proof is older than this time. Some may fail to answer. */
+  /**
+   * Immediately polls each shard that was last proven fresh before `sinceMs`. Some may not reply.
+   */
   hurry(sinceMs: number): Promise<unknown> {
     const behind = [...this.readers.values()].filter(({ provenAtMs }) => provenAtMs < sinceMs);
     return Promise.all(behind.map((reader) => reader.hurry()));
@@ -100,10 +103,10 @@ export class ShardFeeds {
       },
       onError: (error) => {
         if (shard === undefined) return user.onError(error, shard);
-        // The end of a shard that was removed is no error.
+        // It isn't an error if the feed failed because its shard was removed.
         void directory.refresh().then(() => this.readers.has(shard) && user.onError(error, shard));
       },
-      // The console would count the numbers of a process once for each shard.
+      // Report to one shard only, or the console would count this process once per shard.
       stats: () => (shard === this.shards[0] ? user.stats() : null),
     });
   }

@@ -16,11 +16,11 @@ const answerMs = 1000;
 
 export class ShardPipelines {
   readonly directory = new ShardDirectory(() => this.askForShards());
-  /** Also has those of removed shards, until their operations have ended. */
+  /** All pipelines. A removed shard's pipeline stays here until its operations have finished. */
   readonly all = new Set<CommandPipeline>();
-  /** The only pipeline of a cluster without shards. */
+  /** The default pipeline, which is the only one if the cluster has no shards. */
   home: CommandPipeline;
-  /** The route of the subscriptions. Messages reach every shard, so it needs any of them. */
+  /** The route for subscriptions. Published messages reach every shard, so any shard will do. */
   subscriber: Route | null = null;
   private readonly byShard = new Map<string | null, CommandPipeline>();
   private isProcessKept = true;
@@ -59,7 +59,9 @@ export class ShardPipelines {
     for (const pipeline of this.all) pipeline.destroy(reason);
   }
 
-  /** A new cluster may have other shards, or none. */
+  /**
+   * Forgets the shards when the cluster is replaced, because the new one may have others, or none.
+   */
   replaced(shard: string | undefined): void {
     if (shard !== undefined || !this.directory.isSharded) return;
     this.home.route.map.reset();
@@ -115,7 +117,9 @@ export class ShardPipelines {
     subscriber.connection?.close(new Error('the shard was removed'));
   }
 
-  /** Shards with slots are asked first, because a removed one gets no more news. */
+  /**
+   * Lists the shards. It asks those with slots first, because a removed shard's list goes stale.
+   */
   private async askForShards(): Promise<readonly KnownShard[] | null> {
     const { directory, home } = this;
     if (this.isClosed) return directory.shards;

@@ -1,6 +1,7 @@
 /**
- * Keeps the operations of each slot in their order while the slot moves. They are at one pipeline
- * at a time, and later ones wait here until that has answered or returned all of them.
+ * Keeps each slot's operations in order while the slot migrates. They are only ever in one pipeline
+ * at a time, and later operations wait here, in the slot's *lane*, until that pipeline has answered
+ * or returned all the earlier ones.
  */
 import type { CommandPipeline } from '../connect/command-pipeline.js';
 import type { Operation } from '../connect/operation.js';
@@ -16,7 +17,7 @@ interface Lane {
    */
   isConfirmed: boolean;
   waiting: Operation[];
-  /** True if operations have returned since the lane was last empty. */
+  /** True if a pipeline has returned operations since the last time that `sent` was 0. */
   hasReturns: boolean;
   readonly settled: () => void;
 }
@@ -27,7 +28,7 @@ export class SlotLanes {
 
   constructor(private readonly pipelineFor: (slot: number) => CommandPipeline) {}
 
-  /** The operations that are at no pipeline. */
+  /** The operations that haven't been given to a pipeline. */
   get waiting(): Operation[] {
     return [...this.blocked].flatMap(({ waiting }) => waiting.filter((each) => !each.isSettled));
   }
@@ -88,7 +89,7 @@ export class SlotLanes {
       settled: () => {
         lane.sent--;
         lane.isConfirmed = true;
-        // The pipeline may be iterating over its operations.
+        // Defer this, because the pipeline may be iterating over its operations.
         if (lane.waiting.length > 0) void Promise.resolve().then(() => this.advance(lane));
       },
     };

@@ -1,6 +1,6 @@
 /**
- * Keeps a full cluster from evicting the tags and the lease of a running load, without which its
- * fill is refused. The policy `tlru-due` would evict them first, because their TTLs are short.
+ * Keeps a full cluster from evicting a running load's tags and lease, because the load's fill would
+ * then be refused. The `tlru-due` policy would evict them first, since their TTLs are short.
  */
 import { elapsedMs } from '../../clock.js';
 import { isRefused } from '../../connect/outcome.js';
@@ -9,11 +9,11 @@ import type { LoadSettings } from '../options.js';
 
 /** While a load runs, the versions that it needs have at least this TTL in ms. */
 const versionMsMin = 30_000;
-/** The share of the longest computed TTL that is still expected after each further value. */
+/** Each new value shrinks the remembered maximum TTL by this factor, so that outliers fade. */
 const decay = 0.99;
 /**
- * Maximum share of the keys of a shard that the leases of one cache protect. Protected keys that
- * fill a cluster would make all writes fail.
+ * One cache's protected leases may make up at most this fraction of a shard's keys. If protected
+ * keys filled a cluster, all writes would fail.
  */
 const protectedShareMax = 0.05;
 const countEveryMs = 10_000;
@@ -36,12 +36,12 @@ export class EvictionShield {
     this.isFull = true;
   }
 
-  /** Call with each TTL that a function has given to a loaded value. */
+  /** Call it with each TTL that a `ttl` function returns for a loaded value. */
   computed(ttlMs: number | null): void {
     this.computedMs = Math.max(ttlMs ?? 0, Math.floor(this.computedMs * decay));
   }
 
-  /** The guard is protected, so it must expire. */
+  /** Returns the guard's TTL. The guard can't be evicted, so it always needs one. */
   guardMsFor({ ttl, staleMs }: LoadSettings): number {
     return Math.max(versionMsMin, typeof ttl === 'number' ? ttl + staleMs : 0);
   }
@@ -52,7 +52,9 @@ export class EvictionShield {
     return settings.ttl === null ? null : Math.max(versionMsMin, this.computedMs);
   }
 
-  /** Returns true if another lease may be protected. Then call `leaseEnded` after it. */
+  /**
+   * Returns true if one more lease may be protected. If so, call `leaseEnded` when it is released.
+   */
   protectLease(): boolean {
     if (this.isFull && elapsedMs() - this.countedAtMs >= countEveryMs) void this.countKeys();
     if (this.protectedLeases >= this.protectedLeasesMax) return false;

@@ -1,6 +1,6 @@
 /**
- * Holds the fills of `backgroundStore` for a moment, so that they share a log entry and its sync.
- * They leave at multiples of `gatherMs` on the wall clock, which lets those of all processes with
+ * Briefly holds back `backgroundStore` fills, so that they share one log entry and one disk sync.
+ * They are sent at multiples of `gatherMs` on the wall clock, so that fills from all processes with
  * similar clocks arrive together.
  */
 import { clearTimeout, setTimeout, type Timer } from '../../timers.js';

@@ -19,6 +19,6 @@ export interface Fill<T> {
   storeValue(value: FillValue<T>): Promise<boolean>;
   /** Deletes the value that was read, which has these bytes. */
   deleteValue(raw: Buffer): Promise<boolean>;
-  /** Stores the note that there is nothing to load. */
+  /** Stores a note that the loader found no value, for `missTtl`. */
   storeMiss(ttlMs: number): Promise<boolean>;
 }

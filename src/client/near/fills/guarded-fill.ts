@@ -15,7 +15,7 @@ import { writeMissNote } from './miss-note.js';
 export class GuardedFill<T> implements Fill<T> {
   /** The position of the read, or of the last one that has confirmed it. */
   private position: string;
-  /** The same for the note that there is nothing to load. Null if none can be stored. */
+  /** The corresponding position for the key that notes a miss. Null if no miss can be stored. */
   private notePosition: string | null;
 
   constructor(
@@ -26,7 +26,7 @@ export class GuardedFill<T> implements Fill<T> {
     this.notePosition = mayStoreMiss ? this.position : null;
   }
 
-  /** It also renews the positions, because the cluster refuses old ones. */
+  /** Also advances the positions, because the cluster refuses ones that are too old. */
   async confirm(): Promise<boolean> {
     const { key } = this.read.target;
     const [isSame, position, notePosition] = await Promise.all([
@@ -64,12 +64,14 @@ export class GuardedFill<T> implements Fill<T> {
   async storeMiss(ttlMs: number): Promise<boolean> {
     if (this.notePosition === null) return false;
     const condition = this.condition(this.notePosition);
-    // As a guarded fill, the write of the tags wakes no other process.
+    // The tags are written as a guarded fill too, because feeds delay those instead of waking every
+    // process.
     return writeMissNote(this.read, ttlMs, { ofNote: condition, ofTags: condition });
   }
 
   /**
-   * A tag in another shard cannot be a guard. The value then names an old version, and is invalid.
+   * Returns the SET arguments that guard the fill. A tag in another shard can't be a guard. If it
+   * is invalidated, the value is still stored, but it refers to an old version and so is invalid.
    */
   private condition(position: string): readonly string[] {
     const { read } = this;

@@ -1,6 +1,7 @@
 /**
- * One read of a key together with all that its fill depends on: the versions of its tags, and its
- * guard. The guard is one key for all loads under the prefix, or else the lease of the load.
+ * One read of a key, together with everything that its fill depends on: its tags' versions and its
+ * guard. The guard is a key that all loads under the prefix share, or the load's lease if it has
+ * one.
  */
 import assert from 'node:assert';
 import { isVersionKey, tagKey } from '../../library-keys.js';
@@ -17,9 +18,9 @@ export interface Target<T> {
 }
 
 export class KeyRead<T> {
-  /** The value that was read may have other tags than this load. Each of them outdates the read. */
+  /** The keys of this load's tags and the old value's tags. A change to any outdates the read. */
   readonly tagKeys: readonly string[];
-  /** The keys of the versions that the fill names. */
+  /** The keys of the versions that the fill refers to. */
   private readonly versionKeys: readonly string[];
 
   constructor(
@@ -48,7 +49,7 @@ export class KeyRead<T> {
     return this.watch.hasChanged(key, this.found.answer.positionOf(key));
   }
 
-  /** Returns the value that a key of the library had, or null if it was absent. */
+  /** Returns the value that was read for a library key, or null if it didn't exist. */
   textOf(key: string): string | null {
     return this.found.answer.value(key)?.toString() ?? null;
   }
@@ -91,7 +92,7 @@ export class KeyRead<T> {
     return keys.every((key) => areEqual(answer.value(key), this.found.answer.value(key)));
   }
 
-  /** The tags get the final TTL of the value when it is stored. */
+  /** Returns a version's TTL during the load. Tags get the value's final TTL when it is stored. */
   private ttlMsOf(versionKey: string): number | null {
     const { store, settings } = this.target;
     const { shield } = store;

@@ -1,7 +1,7 @@
 /**
- * The lease in the cluster for one load. It keeps other processes from loading the same key, and
- * stands in for guarded fills where there are none: the library ends it with each invalidation, and
- * the value is then not stored.
+ * A load's lease, which is a key in the cluster that keeps other processes from loading the same
+ * value. It also replaces guarded fills where they are unavailable: every invalidation deletes the
+ * lease, and a value is only stored if its lease still exists.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -21,7 +21,7 @@ const renewalsPerTtl = 3;
 
 export class Lease {
   readonly token = randomBytes(9).toString('base64url');
-  /** The last attempt to take it. Null if the cluster certainly does not have this token. */
+  /** The last attempt to take the lease. Null if the cluster definitely doesn't have this token. */
   private attempt: Promise<unknown> | null = null;
   private releasing: Promise<unknown> = Promise.resolve();
   /** The shield that protects the lease from eviction, if one does. */
@@ -43,7 +43,7 @@ export class Lease {
     if (this.shield === null && shield.protectLease()) this.shield = shield;
   }
 
-  /** Takes the lease if it is free, or in place of a note. Returns false if another was first. */
+  /** Takes a free lease, or replaces a note of a miss. Returns false if another load was first. */
   async take(replacesNote: boolean): Promise<boolean> {
     this.attempt = this.set(this.token, replacesNote ? ['IFEQ', noValueMarker] : ['NX']);
     if ((await this.attempt) !== null) return true;
@@ -57,7 +57,7 @@ export class Lease {
     this.renewing = setInterval(renew, this.ttlMs / renewalsPerTtl).unref();
   }
 
-  /** Ends the lease if it has this token, also if the answer to take() is late or lost. */
+  /** Deletes the lease if it has this token, even if the reply to take() is late or lost. */
   release(): Promise<unknown> {
     const { attempt } = this;
     clearInterval(this.renewing);

@@ -1,7 +1,7 @@
 /**
- * The protocol of release 0.8.0: a load holds a lease, the library ends that lease with each
- * invalidation, and the result is stored only while it exists. It serves clusters and users without
- * guarded fills, and fleets in which that release still runs.
+ * The fill protocol of release 0.8.0. A load holds a lease, every invalidation deletes that lease,
+ * and the result is only stored if the lease still exists. It is used when the cluster or the user
+ * can't use guarded fills, and while some processes still run that release.
  */
 import { loadKey } from '../../library-keys.js';
 import { Script } from '../../script.js';
@@ -60,7 +60,7 @@ export class LeasedFill<T> implements Fill<T> {
 export function withLease<T>(guarded: Fill<T>, read: KeyRead<T>, lease: Lease): Fill<T> {
   return {
     confirm: () => guarded.confirm(),
-    // The feeds delay a guarded fill, so the end of the lease must come with it to wake waiters.
+    // Feeds delay guarded fills, so release the lease along with the fill to wake up waiters.
     storeValue: async (value) =>
       (await Promise.all([guarded.storeValue(value), lease.release()]))[0],
     deleteValue: (raw) => guarded.deleteValue(raw),

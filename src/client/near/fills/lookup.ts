@@ -1,6 +1,6 @@
 /**
- * The first half of a load. It reads a key, and gives its value or a ticket for a fill. If a
- * version or a lease that the ticket needs is missing, it writes that and reads again.
+ * The first half of a load. It reads a key, and returns either its value or a ticket for a fill. If
+ * the ticket needs a version or a lease that doesn't exist, it creates that and reads again.
  */
 import { elapsedMs } from '../../clock.js';
 import { isRefused } from '../../connect/outcome.js';
@@ -135,7 +135,7 @@ export class Lookup<T> {
     return 'again';
   }
 
-  /** `send` returns false if another process was first, which does not count as a write. */
+  /** Runs one of the limited writes. It doesn't count if `send` returns false for a lost race. */
   private async write(send: () => Promise<unknown>): Promise<'again' | 'failed'> {
     const result = this.writes < writesMax ? await this.ask(send) : null;
     if (result !== false) this.writes++;

@@ -1,10 +1,13 @@
-/** Writes the note that there is nothing to load. It has two keys: the note and its tags. */
+/**
+ * Implements negative caching (`missTtl`), by writing a note that the loader found no value. The
+ * note and its tags are stored in two separate keys.
+ */
 import { loadKey, missKey, noValueMarker } from '../../library-keys.js';
 import { withTags } from '../../tagged.js';
 import { expiryArguments } from '../../writes.js';
 import type { KeyRead } from './key-read.js';
 
-/** The conditions are arguments of SET. Returns false if that of the note does not hold. */
+/** The conditions are extra arguments for SET. Returns false if the note's condition fails. */
 export async function writeMissNote<T>(
   { target, versions }: KeyRead<T>,
   ttlMs: number,

@@ -1,6 +1,6 @@
 /**
- * The second half of a load: the right to store a value that is loaded after a lookup has missed.
- * Errors of the cluster are reported as events, and in a known outage nothing is sent.
+ * The second half of a load. A ticket is the right to store a value that was loaded after a lookup
+ * missed. Cluster errors are reported as events, and nothing is sent during a known outage.
  */
 import assert from 'node:assert';
 import { elapsedMs } from '../../clock.js';
@@ -11,7 +11,7 @@ import type { Fill, FillValue } from './fill.js';
 import type { KeyRead } from './key-read.js';
 import type { Lease } from './lease.js';
 
-/** `refused` means that the key was invalidated. After `failed` the value may be stored or not. */
+/** `refused` means that the key was invalidated. After `failed`, the outcome is unknown. */
 export type FillOutcome = 'stored' | 'refused' | 'failed';
 
 export class Ticket<T> {
@@ -44,8 +44,8 @@ export class Ticket<T> {
   }
 
   /**
-   * Asks the cluster whether the ticket still holds, and advances `provenAtMs` if so. Call it about
-   * once a second during a slow load, because the cluster refuses old tickets.
+   * Asks the cluster whether the ticket is still valid, and advances `provenAtMs` if so. Call it
+   * about once a second during a slow load, because the cluster refuses old tickets.
    */
   confirm(): Promise<boolean> {
     this.confirming ??= this.askToConfirm().finally(() => {
@@ -66,7 +66,7 @@ export class Ticket<T> {
     });
   }
 
-  /** Deletes the value that was read. With `missMs` it notes that there is nothing to load. */
+  /** Deletes the value that was read. With `missMs`, it also stores a note of the miss. */
   fillNothing(missMs: number | null): Promise<FillOutcome> {
     const { read, protocol } = this;
     const { store, key } = read.target;

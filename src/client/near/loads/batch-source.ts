@@ -1,7 +1,7 @@
 /**
- * Gives the loads of one `getManyOrLoad` their values with one call of its loader. That call waits
- * until each of them has read its key, but never for another loader, which may be waiting for this
- * one. A key that the other loader then fails to deliver gets a further call.
+ * Serves all loads of one `getManyOrLoad` with a single call to its loader. That call waits until
+ * each load has read its key, but never for another process's loader, which could be waiting for
+ * this one. If the other loader then fails to deliver a key, that key gets an additional call.
  */
 
 import { nextTick } from '../../timers.js';

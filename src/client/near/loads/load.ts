@@ -7,7 +7,7 @@
  * - `storing`: its callers wait for the fill, which the cluster may refuse.
  * - `ended`: it has a result, has failed or was aborted. Its lease is released in any case.
  *
- * Without a ticket it calls the loader all the same, and stores nothing.
+ * Without a ticket, it still calls the loader, but stores nothing.
  */
 
 import assert from 'node:assert';
@@ -59,9 +59,9 @@ export interface Call<T> {
   readonly caller: LoaderNode | null;
   /** The result must include all invalidations that were acknowledged by this time. */
   readonly sinceMs: number;
-  /** The same for a load that has taken nothing from the cluster. */
+  /** Replaces `sinceMs` for a load that calls its loader without having read from the cluster. */
   readonly directSinceMs: number;
-  /** True for the part of a call that continues in the background, as there is a stale value. */
+  /** True for a background refresh, which continues after the call has returned a stale value. */
   readonly isRefresh: boolean;
   /** When `hardTimeout` ends. Null until the call waits for a loader. */
   dueMs: number | null;
@@ -149,7 +149,7 @@ export class Load<T> {
       const sinceMs = isDirect ? call.directSinceMs : call.sinceMs;
       if (!this.isProven(sinceMs) && !(await bounded(this.confirm(sinceMs), bounds)))
         return outdated;
-      // A stale value must not follow the new one.
+      // Don't return the stale value once other callers may have seen the new one.
       const isReplaced = this.answered.isReached && this.ticket !== null && this.loaded !== null;
       const found = isReplaced ? null : this.lookup.found;
       if (!isRefresh && found?.value !== undefined && this.isProven(sinceMs)) {
@@ -183,7 +183,7 @@ export class Load<T> {
     return (this.ticket ?? this.lookup).provenAtMs >= sinceMs;
   }
 
-  /** Returns false if the loader runs, and may lack an invalidation from before this time. */
+  /** Returns false if the running loader may have missed an invalidation from before `sinceMs`. */
   private async confirm(sinceMs: number): Promise<boolean> {
     while (this.state === 'loading' && !this.isProven(sinceMs)) {
       if (this.ticket === null) return false;
@@ -192,7 +192,7 @@ export class Load<T> {
     return true;
   }
 
-  /** A call for which the result is too old waits for the fill, which its next read finds. */
+  /** Returns the result. If it is too old for this call, waits for the fill so a retry reads it. */
   private resultFor({ settings, sinceMs }: Call<T>): Promise<T | undefined> {
     if (!settings.storesInBackground) return this.result;
     return this.answered.reached.then(() =>
@@ -278,7 +278,9 @@ export class Load<T> {
     return value;
   }
 
-  /** Only deletes a stale value. The result is not queued, because later calls must load again. */
+  /**
+   * Deletes any stale value and stores nothing. It isn't queued, as later calls must load again.
+   */
   private async storeNothing(value: T | undefined): Promise<T | undefined> {
     this.loaded = { value };
     if (this.ticket === null || this.lookup.found?.raw === null || this.stop.aborted) return value;

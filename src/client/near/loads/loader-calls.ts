@@ -21,7 +21,7 @@ export interface Source<T> {
   readonly node: LoaderNode;
   /** Called for each new load. */
   preparing?(load: object): void;
-  /** Called whenever that load needs the loader, waits for another process, or ends. */
+  /** Called when that load needs the loader, waits for another process, or finishes. */
   prepared?(load: object): void;
   /** Rejects as soon as the load is stopped. It calls `onCall` just before the loader. */
   load(key: string, stop: Stop, onCall: () => void): Promise<T | undefined>;

@@ -1,7 +1,7 @@
 /**
- * Implements `getOrLoad` for calls that the near cache cannot answer: which load a call shares, how
- * long it waits, and when it gets a stale value. A call takes nothing from a load that was last
- * confirmed more than `maxStaleness` before the call began, or before `caughtUp`.
+ * Implements `getOrLoad` for calls that miss the near cache: which load a call shares, how long it
+ * waits, and when it gets a stale value. A call doesn't accept the result of a load that was last
+ * confirmed more than `maxStaleness` before the call began, or before the latest `caughtUp`.
  */
 
 import { elapsedMs } from '../../clock.js';
@@ -22,11 +22,13 @@ export interface LoadsParts<T> extends Pick<LoadParts<T>, 'store' | 'encode'> {
   readonly onLoaderError: (error: Error) => void;
 }
 
-/** The time in ms for which a loader that has failed is not called while there is a stale value. */
+/** After a loader fails, stale values are returned for this long without calling it again. */
 const failurePauseMs = 1000;
 /** Maximum number of keys for which that is remembered. */
 const failuresMax = 10_000;
-/** Maximum number of open loads of a key. A value that depends on itself would start ever more. */
+/**
+ * Limits a key's concurrent loads, because a value that depends on itself would keep adding more.
+ */
 const loadsPerKeyMax = 100;
 
 export class Loads<T> {
@@ -81,7 +83,7 @@ export class Loads<T> {
       : this.follow(call, this.loadFor(call));
   }
 
-  /** Call before a read. It must follow the fill of a value that callers already have. */
+  /** Sends a key's queued fill now, so that a following read sees the value that callers have. */
   storeNow(key: string): void {
     if (this.open.get(key)?.some(({ isQueued }) => isQueued)) this.queue.flush();
   }

@@ -1,9 +1,10 @@
 /**
- * Knows which loaders wait for which others, across all caches of the process. A batch delivers its
- * keys together, so two batches can wait for each other although no row depends on itself.
+ * A wait-for graph of the loaders in all of this process's caches, which prevents deadlocks. A
+ * batch delivers its keys together, so two batches can wait for each other even though no value
+ * depends on itself.
  *
- * Before Node.js 24 an AsyncLocalStorage slows down all promises. So it is enabled only while the
- * loader of a batch runs. What a loader from before that period waits for is unknown.
+ * Before Node.js 24, an AsyncLocalStorage slows down all promises, so it is only enabled while a
+ * batch loader is running. If a loader started before then, what it waits for is unknown.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 
@@ -37,7 +38,7 @@ export class LoaderNode {
     }
   }
 
-  /** Returns false if the other loader may be waiting for this one, also through further ones. */
+  /** Returns false if the other loader may be waiting for this one, directly or indirectly. */
   canWaitFor(other: LoaderNode): boolean {
     if (this.waits?.has(other)) return true;
     const reached = new Set([other]);
