@@ -109,7 +109,7 @@ export class Health implements OwnHealth {
   private tickedMs = 0;
   private seen = { applied: 0, freshAtMs: 0 };
   // These timers advance per tick, so a process pause or a slow entry adds little to them.
-  /** How long the disk has hung while it lacked committed entries, or there was no contact. */
+  /** How long the disk has hung while it lacked committed entries or a leader. */
   private behindMs = 0;
   /** How long entries have been waiting without any being applied. */
   private stalledMs = 0;
