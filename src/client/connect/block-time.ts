@@ -1,23 +1,23 @@
-/** The time-out of a blocking command. It runs on when the command is sent to another node. */
+/** Tracks a blocking command's timeout, so that it keeps running if the command is resent. */
 import type { CommandArguments } from './connection.js';
 
 export class BlockTime {
-  /** The time in ms until the time-out. It is negative after that. */
+  /** The time left until the timeout. It is negative once that has passed. */
   leftMs: number;
   private wasRunning = false;
 
   private constructor(
     private readonly args: CommandArguments,
-    /** The index of the argument with the time-out. */
+    /** The index of the timeout argument. */
     private readonly at: number,
     private readonly unitMs: number,
-    /** The time in ms after the time-out at which the command fails without an answer. */
+    /** How long after the timeout the command fails if there is still no reply. */
     private readonly graceMs: number,
   ) {
     this.leftMs = this.wholeMs;
   }
 
-  /** Returns null if the command waits without a limit, or its time-out is invalid. */
+  /** Returns null if the command blocks indefinitely, or if its timeout is invalid. */
   static of(name: string, args: CommandArguments, graceMs: number): BlockTime | null {
     const at = timeoutIndexIn(name, args);
     if (at === null) return null;
@@ -25,7 +25,7 @@ export class BlockTime {
     return time.leftMs > 0 ? time : null;
   }
 
-  /** Counts the `ms` since the last call, if the time-out was running at both calls. */
+  /** Deducts the `ms` since the last call, if the timeout was running at both calls. */
   count(ms: number, isRunning: boolean): void {
     if (isRunning && this.wasRunning) this.leftMs -= ms;
     this.wasRunning = isRunning;
@@ -35,7 +35,7 @@ export class BlockTime {
     return this.leftMs <= -this.graceMs;
   }
 
-  /** The command with the time that is left. That is never 0, which would mean no limit. */
+  /** The command with its remaining timeout. That is never 0, which would mean no limit. */
   get command(): CommandArguments {
     if (this.leftMs >= this.wholeMs) return this.args;
     const left = String(Math.max(1, Math.ceil(this.leftMs)) / this.unitMs);

@@ -46,7 +46,7 @@ interface Queued {
   readonly args: CommandArguments;
 }
 
-/** What an operation is made of. `to` is null unless it must run at a certain shard. */
+/** The parts of an operation. `to` is null unless it must run on a particular shard. */
 interface Work extends Pick<Operation, 'kind' | 'send' | 'commands'> {
   readonly database: number;
   readonly to: CommandPipeline | null;
@@ -73,7 +73,7 @@ export interface ClientParts {
 }
 
 const execKind: Kind = { name: 'exec', repeat: 'once', mayBlock: false };
-/** The time in ms after its time-out for which a blocking command waits, as through a failover. */
+/** How long a blocking command may overrun its timeout, for example during a failover. */
 const blockGraceMs = 5000;
 
 export function makeClient(parts: ClientParts): AnyClient {
@@ -133,7 +133,8 @@ class SafeClient {
 
   private forCommands(): object {
     const safe = this;
-    // A client of `withTypeMapping()` and similar methods is another `this` with its own options.
+    // `withTypeMapping()` and similar methods return clients that call these with their own `this`
+    // and options.
     return {
       sendCommand(this: Optioned, args: CommandArguments, options?: CommandOptions) {
         return safe.command(args, { ...this._commandOptions, ...options });
@@ -182,8 +183,7 @@ class SafeClient {
       const { parts, database } = safe;
       const options = { database, commandOptions: this._commandOptions, ...overrides };
       if (overrides.socket === undefined) return parts.duplicate(options);
-      // With socket options the caller wants a single connection, as any client of node-redis has
-      // it.
+      // A caller that passes socket options wants a plain node-redis client with one connection.
       const socket = { ...safe.pipelines?.router.pipelines.any.route.address, ...overrides.socket };
       return parts.newClient({ ...parts.options, ...options, socket });
     };
@@ -308,7 +308,8 @@ class SafeClient {
     this.checkWatchedSlot(work.commands);
     this.watches = work.commands;
     const send: Send = async (connection, attempt) => {
-      // The check ends all watches, so it cannot be left to the transaction.
+      // Check for the MULTI permission now. The check clears all watches, so it can't wait until
+      // the transaction.
       if (connection.refusesMulti !== null && !connection.isWatching) await connection.tryMulti();
       connection.isWatching = true;
       const answer = await work.send(connection, attempt);
@@ -322,7 +323,9 @@ class SafeClient {
     });
   }
 
-  /** One shard cannot check the keys that are watched at another one. */
+  /**
+   * Throws if the keys are in another slot than the watched keys, which their shard can't check.
+   */
   private checkWatchedSlot(commands: readonly CommandArguments[]): void {
     if (!this.opened().router.directory.isSharded) return;
     const [watched, key] = [firstKeyIn(this.watches), firstKeyIn(commands)];

@@ -1,4 +1,4 @@
-/** The nodes that CLUSTER SHARDS reports, ordered by the preference of this client. */
+/** Ranks the nodes that CLUSTER SHARDS reports, to decide which one this client should use. */
 
 import { monotonicMs } from '../clock.js';
 import type { Address } from '../driver/driver.js';
@@ -36,7 +36,7 @@ const unknown = { zone: null, location: null, isLeader: false, isOnline: true };
 
 /** The time in ms for which a node that failed comes after the others. */
 const failedMs = 3000;
-/** Differences between response times that are not larger, in ms, do not matter. */
+/** Response times that differ by at most this much count as equal. */
 export const sameTimeMs = 5;
 
 /** Added to the preference of nodes that cannot serve now. */
@@ -44,7 +44,7 @@ const unfit = 1000;
 
 /** A place in the order of nodes. Lower numbers are better. */
 interface Rank {
-  /** What the options of this client say. */
+  /** The node's rank according to the client's `preferred`, `zone` and `location` options. */
   readonly preference: number;
   /** The response time in ms, which decides between nodes of equal preference. */
   readonly timeMs: number;
@@ -73,7 +73,7 @@ export class ClusterMap {
     /** Returns known addresses. They may include nodes that the map does not have. */
     private readonly given: () => readonly Address[],
     private readonly preference: Preference,
-    /** Whether the client uses TLS, for which nodes may have a port of its own. */
+    /** Whether the client uses TLS, for which nodes may have a separate port. */
     private readonly usesTls = false,
   ) {}
 
@@ -121,8 +121,8 @@ export class ClusterMap {
   }
 
   /**
-   * Returns the available nodes between which the options of this client do not decide, the leader
-   * first if it is one of them.
+   * The best available nodes that the client's options rank equally. The leader comes first if it
+   * is one of them.
    */
   get equals(): readonly { readonly address: Address; readonly isLeader: boolean }[] {
     const ranked = this.nodes.map((node) => ({
@@ -142,7 +142,7 @@ export class ClusterMap {
    */
   inOrder(current: Address | null = null): readonly Address[] {
     const nodes = new Map(this.nodes.map((node) => [nameOf(node.address), node]));
-    // Other addresses may lead to other shards, which do not know the numbers of the writes.
+    // With shards, other addresses may lead to a shard that doesn't know this session's writes.
     const others = this.shard === null ? [...this.given(), ...this.preference.preferred] : [];
     for (const address of others) {
       const name = nameOf(address);
@@ -179,20 +179,20 @@ export class ClusterMap {
 
 function compareRanks(a: Rank, b: Rank): number {
   if (a.preference !== b.preference) return a.preference - b.preference;
-  // Unknown times are infinite and have no difference.
+  // Unknown times are infinite, so subtracting them would give NaN.
   if (a.timeMs !== b.timeMs) return a.timeMs < b.timeMs ? -1 : 1;
   return a.role - b.role;
 }
 
 /**
- * Returns the time that another node must beat: at least `sameTimeMs` and a quarter less. So small
- * changes never make clients move back and forth.
+ * Returns the time that another node must beat, which is both `sameTimeMs` and 25% lower. This
+ * hysteresis keeps clients from moving back and forth.
  */
 function favoured(timeMs: number): number {
   return Math.min(timeMs - sameTimeMs, timeMs * 0.75);
 }
 
-/** The distance as an angle at the centre of the earth, from 0 to pi. */
+/** Returns the great-circle distance in radians, from 0 to pi. */
 function distance(one: GeoLocation, other: GeoLocation): number {
   const [lat, lon, otherLat, otherLon] = [...one, ...other].map((deg) => (deg * Math.PI) / 180);
   const along = Math.cos(lat!) * Math.cos(otherLat!) * Math.cos(lon! - otherLon!);
@@ -208,14 +208,14 @@ export function parseLocation(text: string): GeoLocation {
 }
 
 /**
- * Returns the shards in an answer to CLUSTER SHARDS, that of the asked node first. An ordinary
- * cluster has none. The result is null if the node knows no slots yet.
+ * Returns the shards in a CLUSTER SHARDS reply, starting with the replying node's. The list is
+ * empty for an unsharded cluster, and the result is null if the node doesn't know any slots yet.
  */
 export function shardsIn(reply: unknown): readonly KnownShard[] | null {
   const shards = listOf(reply).map((shard) => {
     const fields = fieldsOf(shard);
     const slots = listOf(fields.get('slots')).map(Number);
-    // A shard names the port that suits the connection.
+    // A shard already reports the right port for this connection, with or without TLS.
     return { id: String(fields.get('id') ?? ''), slots, nodes: nodesOf(shard, false) };
   });
   return shards.some(({ slots }) => slots.length > 0) ? shards.filter(({ id }) => id !== '') : null;

@@ -1,10 +1,10 @@
 /**
- * Sends operations to the cluster in their order. An operation without an answer when a connection
- * ends, or one that a node cannot execute now, is sent again until it is answered or its time limit
- * is reached.
+ * Sends operations to the cluster in order. If a connection closes before an operation is answered,
+ * or a node can't execute it right now, the operation is resent until it is answered or times out.
  *
- * Writes are numbered: they carry the session of this pipeline and a number, under which the nodes
- * keep the first answer (TGCACHE ONCE). So no write is executed twice, however often it is sent.
+ * Writes are numbered. Each carries this pipeline's session and a sequence number, under which the
+ * nodes store its first reply (TGCACHE ONCE). So a write is never executed twice, however often it
+ * is sent.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -25,13 +25,13 @@ import { Silence } from './silence.js';
  */
 const inFlightMax = 1024;
 /**
- * Waiting operations are sent once this many slots are free. Removing each one alone from a long
- * queue is slow.
+ * Waiting operations are only sent once there is space for this many, because removing them from a
+ * long queue one at a time is slow.
  */
 const freeMin = 256;
 /**
- * A node closes a connection that sends a command that is too large. So after `together` lost
- * connections a command is sent alone, and after `max` it is no longer sent.
+ * A node closes any connection that sends an oversized command. To isolate such a command, an
+ * operation is sent on its own after `together` lost connections, and fails after `max`.
  */
 const losses = { together: 3, max: 6 };
 /** No node closes a connection because of a command of this size. */
@@ -67,7 +67,7 @@ export interface Redirect {
   readonly address: Address;
 }
 
-/** Called when a node has refused a read. Returns true if it has done only that for long. */
+/** Records a refused read. Returns true if the node has refused all reads for `refusingMsMax`. */
 function refusesReads(connection: Connection): boolean {
   const now = monotonicMs();
   connection.refusesReadsSinceMs ??= now;
@@ -101,7 +101,7 @@ export class CommandPipeline implements Traffic {
   private isFlowing = false;
   private session: Promise<string> | string | null = null;
   private newestNumber = 0;
-  /** The operations that got the newest numbers, from the oldest one without an answer on. */
+  /** The numbered operations in order, starting with the oldest one that is unanswered. */
   private numbered: Operation[] = [];
   private ticker: Timer | null = null;
   private tickedAtMs = 0;
@@ -131,7 +131,7 @@ export class CommandPipeline implements Traffic {
     if (!isFirst || !this.sendNow(operation)) this.waiting.push(operation);
   }
 
-  /** Sends a command of the library itself before all waiting ones. */
+  /** Sends one of the library's own commands, ahead of all waiting operations. */
   ask(...args: CommandArguments): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const kind = { name: args.join(' '), repeat: 'again', mayBlock: false } as const;
@@ -169,7 +169,7 @@ export class CommandPipeline implements Traffic {
     return [...this.inFlight, ...this.again, ...this.waiting].filter(({ isSettled }) => !isSettled);
   }
 
-  /** Removes and returns the chosen ones of the operations that no node can have executed. */
+  /** Removes and returns the operations that match `isChosen` and can't have been executed. */
   takeUnsent(isChosen: (operation: Operation) => boolean): ReadonlySet<Operation> {
     const isUnsent = (each: Operation) => !this.inFlight.has(each) && !this.mayBeDone(each);
     const taken = new Set(this.operations.filter((each) => isUnsent(each) && isChosen(each)));
@@ -252,7 +252,9 @@ export class CommandPipeline implements Traffic {
       this.numbered.push(operation);
     }
     const { session, number } = operation.attempt;
-    // A number alone confirms all answers before it. Sessions with a dot hold the others.
+    // A plain number tells the cluster that all earlier replies have arrived, so it may discard
+    // them. `NUMBER:OLDEST` makes it keep the replies from OLDEST on. Only sessions with a dot in
+    // their ID support that form.
     const oldest = session === this.session ? this.oldestUnanswered() : 1;
     const hasOlder = oldest < number && session.includes('.');
     return ['TGCACHE', 'ONCE', session, hasOlder ? `${number}:${oldest}` : `${number}`];
@@ -284,8 +286,8 @@ export class CommandPipeline implements Traffic {
   }
 
   /**
-   * Fails the first write that waits for a session with the error. The next one requests a session
-   * again.
+   * Called when a session request fails. It fails the first write that was waiting for the session,
+   * and the next write requests one again.
    */
   private refuseWrite(error: unknown): void {
     const isWrite = ({ kind, attempt }: Operation) => kind.repeat === 'once' && attempt === null;
@@ -324,7 +326,8 @@ export class CommandPipeline implements Traffic {
 
   private failed(operation: Operation, connection: Connection, error: unknown): void {
     if (connection.isLost) {
-      // A command that waits may outlast any number of connections.
+      // Don't count the loss against a blocking command or a small recovery step, which may outlast
+      // any number of connections.
       const mayOutlast =
         operation.kind.mayBlock || (operation.isRecovery && operation.bytes <= smallBytesMax);
       if (connection.wasEnded && !mayOutlast) operation.losses++;
@@ -490,7 +493,7 @@ export class CommandPipeline implements Traffic {
     return true;
   }
 
-  /** A new cluster does not know the session, so a write that is sent twice would be uncertain. */
+  /** Drops the session, which a new cluster doesn't know. A resent write would be uncertain. */
   replaced(): void {
     if (typeof this.session === 'string') this.session = null;
   }

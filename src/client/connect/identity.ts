@@ -9,19 +9,19 @@ import { bounded } from '../waiting.js';
 import { refusesLogin } from './outcome.js';
 import { nameOf } from './servers.js';
 
-/** What a server says about itself. Nodes before 0.10.0 only show that they are of tgcache. */
+/** What a server reports about itself. Nodes before 0.10.0 only reveal that they run tgcache. */
 export interface NodeIdentity {
   readonly isTgcache: boolean;
   /** The id of its cluster, which differs for each shard. Null if it names none. */
   readonly cluster: string | null;
-  /** The ids of all shards, its own first. Null if it cannot say yet. Undefined if it never can. */
+  /** All shard IDs, its own first. Null if it doesn't know yet, and undefined if it is too old. */
   readonly shards?: readonly string[] | null;
   /** The latest time at which it can have started, on the clock of `elapsedMs()`. */
   readonly startedAtMs: number;
 }
 
 export interface IdentityListener {
-  /** Called when another log has replaced that of a shard, or with `undefined` those of all. */
+  /** Called when a shard's log has been replaced, or with `undefined` if the whole cluster has. */
   replaced(shard: string | undefined): void;
   /** Called for each new connection to one of our nodes. */
   admitted?(node: NodeIdentity): void;
@@ -71,7 +71,7 @@ export class ClusterIdentity {
     const refusal = (why: string) => new TgcacheError('UNREACHABLE', `${nameOf(address)} ${why}`);
     if (!node.isTgcache && this.hasSeenTgcache && !isGiven) throw refusal('is not a tgcache node');
     this.hasSeenTgcache ||= node.isTgcache;
-    // During an upgrade, nodes that cannot name their cluster are needed too.
+    // Accept older nodes that can't identify their cluster, because an upgrade needs them.
     if (node.shards === undefined) return;
     const isFirst = () => this.clusters.size === 0;
     if (!this.isOurs(node) && !(isGiven && isFirst())) {
@@ -96,7 +96,7 @@ export class ClusterIdentity {
     for (const id of ids) if (!this.shards.has(id)) this.shards.set(id, null);
   }
 
-  /** Notifies the listeners. A feed calls it when a log went back, which changes no id. */
+  /** Notifies the listeners. A feed calls it if its log went back, which doesn't change any ID. */
   reportReplaced(shard: string | undefined): void {
     for (const listener of [...this.listeners]) listener.replaced(shard);
   }

@@ -11,7 +11,7 @@ export class InFlight {
     return this.all.length;
   }
 
-  /** The operation that was submitted first. Questions of the library itself count last. */
+  /** The operation that was submitted first. The library's own commands count as the newest. */
   get oldest(): Operation | null {
     let oldest: Operation | null = null;
     for (const each of this.all) {
@@ -29,7 +29,7 @@ export class InFlight {
     this.all.push(operation);
   }
 
-  /** Removes an operation. The last one moves to its slot. */
+  /** Removes an operation, and moves the last one into its place. */
   delete(operation: Operation): void {
     const { slot } = operation;
     if (slot === null) return;

@@ -18,7 +18,7 @@ export interface Kind {
   readonly repeat: Repeat;
   /** True if the command may block in the node. */
   readonly mayBlock: boolean;
-  /** True if it has a number, but fails on another connection unless it was executed before. */
+  /** True if it can't run on a new connection, where only an earlier reply can be fetched. */
   readonly needsConnection?: boolean;
 }
 
@@ -50,7 +50,7 @@ export class Operation {
   redirects = 0;
   /** Its position in the order of its pipeline. */
   at = 0;
-  /** Its index in in-flight.ts. Null if it is not in flight. */
+  /** Its index in InFlight's array, or null if it isn't in flight. */
   slot: number | null = null;
   /** The number of a write. Null if it has none yet. */
   attempt: Attempt | null = null;
@@ -61,7 +61,7 @@ export class Operation {
   losses = 0;
   /** The number of silent connections that were replaced while it was in flight. */
   silences = 0;
-  /** The time-out of a blocking command. Null if it has none. */
+  /** A blocking command's timeout, or null if it has none. */
   blockTime: BlockTime | null = null;
   /** Called if it times out after it may have been executed under this number. */
   onAbandoned: ((attempt: Attempt, submit: SubmitStep) => void) | null = null;

@@ -16,7 +16,7 @@ import type { Upload } from './upload-check.js';
 export const probeAfterMs = 1000;
 /** The time in ms after its last use at which the probe is released. */
 const unusedMsMax = 15_000;
-/** The time in ms for which a fragile connection outlasts a network that drops all packets. */
+/** How long a fragile connection (see probe()) is kept while the network drops all packets. */
 const fragileMsMax = 5000;
 
 /**

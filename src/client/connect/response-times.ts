@@ -1,9 +1,9 @@
 /**
- * Measures how soon nodes answer a read, if the options of the client do not decide between them.
- * Not the distance of a node counts: a follower asks the leader before it answers a linearizable
- * read, so it is seldom faster than the leader itself. A node that answers from its own data is.
+ * Measures the read latency of nodes that the client's options rank equally. Distance alone doesn't
+ * tell which is fastest: a follower asks the leader before it answers a linearizable read, so it is
+ * rarely faster than the leader unless it can answer from its own data.
  *
- * Most clients are near the leader. They measure nothing, because no node can be clearly faster.
+ * Most clients are near the leader. They skip the measurement, because no node can be much faster.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -100,7 +100,7 @@ export class ResponseTimes {
         bestMs = Math.min(bestMs, monotonicMs() - sentMs);
       }
     } catch {
-      // A node that cannot answer now, or not to this user, has the time of its earlier reads.
+      // If the node refuses a read or stops answering, its earlier reads still count.
     } finally {
       clearTimeout(timer);
       this.end(connection);

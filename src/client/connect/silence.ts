@@ -1,7 +1,7 @@
 /**
- * Decides what becomes of a connection without answers. Its node may hang or wait for a leader, a
- * command may be slow or blocking, or a NAT may have forgotten the connection. The last looks like
- * a slow command, so a command that was sent again gets much more time.
+ * Decides what to do about a connection that isn't getting replies. Its node may be hung or waiting
+ * for a leader, a command may be slow or blocking, or a NAT may have dropped the connection. That
+ * last case looks just like a slow command, so a command that is resent gets much more time.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -13,11 +13,11 @@ import type { Route } from './route.js';
 
 /** The time in ms that a connection has to answer, after its node has answered on another one. */
 const lastChanceMs = { dead: 400, uploading: 800 };
-/** Each replacement multiplies the time for which the same command may be silent by this factor. */
+/** Each time that a silent connection is replaced, its commands get this many times longer. */
 const backOff = 10;
-/** The time in ms for which a slow command makes the client wait longer for others. */
+/** How long a slow command raises the silence threshold for other commands. */
 const slowMemoryMs = 30_000;
-/** Unless its node reports that the upload has stalled, a command gets the time for this rate. */
+/** The slowest upload rate that is tolerated, unless the node reports a stalled upload. */
 const uploadBytesPerMs = 20;
 
 /** Returns true if a blocking command isn't expected to have a reply yet. */
@@ -26,7 +26,7 @@ function isWaiting({ kind, blockTime }: Operation): boolean {
 }
 
 export class Silence {
-  /** How long the last command that was sent again has taken then, and until when that counts. */
+  /** How long the last slow resent command took to complete, and until when that is remembered. */
   private slow = { ms: 0, untilMs: 0 };
   /** The byte count at the previous check, and when a part of the next reply last arrived. */
   private bytesRead: number | null = null;

@@ -1,4 +1,4 @@
-/** The first contact of a client with its cluster, from which it learns the commands and shards. */
+/** Makes a client's first contact with its cluster, to learn the commands and the shards. */
 import { TgcacheError } from '../errors.js';
 import type { Router } from '../shards/router.js';
 import { clearInterval, setInterval, type Timer } from '../timers.js';

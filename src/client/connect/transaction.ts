@@ -52,8 +52,8 @@ export function transaction(parts: TransactionParts): Send {
 }
 
 /**
- * Returns the answer that EXEC gave under this number. If EXEC was never executed, it returns null,
- * and a write without effect has taken the number, so that EXEC cannot be executed later.
+ * Returns the reply that is stored for EXEC under this number, or null if EXEC was never executed.
+ * In that case, a no-op write uses up the number, so that EXEC can't be executed later.
  */
 async function earlierAnswer(
   connection: Connection,
@@ -61,7 +61,7 @@ async function earlierAnswer(
   { commands, reading }: TransactionParts,
 ): Promise<unknown> {
   if (attempt.length === 0) return null;
-  // GETEX uses a key that the user has permission to change.
+  // The no-op is a GETEX on one of the transaction's keys, which the user may write.
   const key = firstKeyIn(commands) ?? '';
   try {
     const answer = await connection.send([...attempt, 'GETEX', key], reading);

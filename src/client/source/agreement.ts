@@ -59,7 +59,7 @@ export class Agreement {
   private isAsking = false;
   /** True if a request for a pass must be sent as soon as that is possible. */
   private mustAsk = true;
-  /** A caller of `caughtUp` waits for a proof of this time. */
+  /** A caller of `caughtUp` is waiting for a proof that is at least this recent. */
   private neededAtMs = Number.NEGATIVE_INFINITY;
   private lastMessage = { kind: '', atMs: elapsedMs() };
   private begunAtMs = elapsedMs();
@@ -68,7 +68,9 @@ export class Agreement {
   private startedAtMs = elapsedMs();
   /** The last error of any relay since the last proof. */
   private failure: Error | null = null;
-  /** The reported causes of the present lapse, or only null while there is a proof. */
+  /**
+   * The causes already reported for the current lapse. While there is a proof, it only has null.
+   */
   private readonly reported = new Set<string | null>();
   private errorReportedAtMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
@@ -218,7 +220,7 @@ export class Agreement {
     const lacksProof = proofs.newest === null || proofs.provenAtMs < neededAtMs;
     // More passes would not help while the verifier refuses them.
     const needsPass = lacksProof && !this.verifier?.failure;
-    // One request serves all processes, so a fleet sends no more of them than one process.
+    // Wait for a quiet moment, because any process's request serves the whole fleet.
     const isQuiet = nowMs - lastMessage.atMs >= this.tickMs / 2 && nowMs >= this.restUntilMs;
     this.mustAsk ||= (lacksRelay || needsPass) && isQuiet;
     void this.ask();
@@ -261,7 +263,7 @@ export class Agreement {
     this.proofs.wake();
   };
 
-  /** Some errors never end the proof, such as one that only keeps rows from being deleted. */
+  /** Reports errors that don't make the proof lapse, such as a failure to delete applied rows. */
   private reportError(error: Error): void {
     if (this.hasLapsed || elapsedMs() - this.errorReportedAtMs < errorEveryMs) return;
     this.errorReportedAtMs = elapsedMs();

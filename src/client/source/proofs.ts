@@ -1,7 +1,7 @@
 /**
- * Follows the messages of relays in the feeds of a near cache, and dates their proofs on the clock
- * of this process. A relay queries the database after its message `begun` is acknowledged. So that
- * query is later than each request of the feed whose answer did not have the message yet.
+ * Follows the relays' messages in a near cache's feeds, and dates their proofs by this process's
+ * clock. A relay only queries the database after its `begun` message has been acknowledged. So that
+ * query came later than any feed request whose reply didn't include the message yet.
  */
 import { elapsedMs } from '../clock.js';
 import type { FeedEntry } from '../feed-entries.js';
@@ -48,13 +48,17 @@ export class Proofs {
   provenAtMs = never;
   /** The newest proof. Null if there was none since the last break of a feed. */
   newest: Proof | null = null;
-  /** Counts the breaks of feeds. At each, the cluster may have lost writes or moved keys. */
+  /**
+   * Counts feed interruptions. During any of them, the cluster may have lost writes or moved keys.
+   */
   breaks = 0;
   private readonly passes = new Map<string, Pass>();
   /** When the request for the last mark of each feed was sent. */
   private readonly markedAtMs = new Map<ShardId, number>();
   private readonly asksSentAtMs = new Map<string, number>();
-  /** The same for the last request of this process for a pass that each feed has reported. */
+  /**
+   * For each feed, when this process sent the last request for a pass that the feed has reported.
+   */
   private readonly askedAtMs = new Map<ShardId, number>();
   private readonly waiters = new Set<() => void>();
 
@@ -135,7 +139,8 @@ export class Proofs {
   private takeMessage(message: Message, feed: ShardId): void {
     const { key, kind, text } = message;
     const shard = key === sourceKeys ? onlyShard : String(feed);
-    // A relay that does not know of a move yet writes the record of one shard to another.
+    // Ignore a message from the wrong shard. A relay that hasn't heard of a slot migration yet
+    // writes one shard's record to another.
     if (!key.endsWith(shard)) return;
     const askedAtMs = kind === 'asked' ? this.asksSentAtMs.get(text) : undefined;
     if (askedAtMs !== undefined) this.askedAtMs.set(feed, askedAtMs);

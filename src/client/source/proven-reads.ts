@@ -29,7 +29,8 @@ export class ProvenReads {
       if (!hasProof(answer.value(only.key), only.text)) throw unproven;
       return answer;
     }
-    // One command reads one slot. The proof was in the log before the read, and still is after it.
+    // With shards, the record is in another slot and needs a separate read. The proof was in the
+    // log before the value was read, so check that it is still there afterwards.
     const answer = await reads.read(keys);
     const shards = new Set(keys.map((key) => String(answer.positionOf(key).shard)));
     const checks = Array.from(shards, async (shard) => {

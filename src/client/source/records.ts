@@ -1,7 +1,7 @@
 /**
- * What relays keep in the cluster, and the messages that they send through its feeds. A message is
- * the name of a key that one script creates and deletes. It uses APPEND, because links and imports
- * never cause that event, so a copy of the keys gets no messages.
+ * The records that relays keep in the cluster, and the messages that they send through its feeds. A
+ * message is the name of a key that a single script creates and deletes. The script uses APPEND
+ * because links and imports never cause that event, so a copy of the keys doesn't get messages.
  */
 import { randomBytes } from 'node:crypto';
 import type { Reply } from '../driver/driver.js';
@@ -12,7 +12,7 @@ import { Script } from '../script.js';
 import { hashTagFor, hashTagOf } from '../shards/hash-slots.js';
 import type { Origin } from './source.js';
 
-/** Stands for the shard if all keys of the prefix are in one log. */
+/** The shard ID that is used if all of the prefix's keys are in one log. */
 export const onlyShard = '';
 
 /** Where a record is stored. */
@@ -26,7 +26,7 @@ export interface Place {
 /** What a record said when a pass began. */
 export interface Found {
   readonly shard: string;
-  /** The shard has all invalidations that the database has deleted, if that has one of these. */
+  /** If the database's receipt is one of these, the shard has applied all deleted outbox rows. */
   readonly receipts: readonly string[];
   /** All shards that got these receipts. */
   readonly shards: readonly string[];
@@ -47,11 +47,11 @@ export interface PassOrigin extends Origin {
 
 /** After this time in ms without a relay, the next one clears the prefix. */
 const recordMs = 24 * 3_600_000;
-/** A record names its last proofs, because a reader's feed may not have reported the newest. */
+/** A record lists several recent proofs, because a reader's feed may not have the newest yet. */
 const proofCharactersMax = 400;
 const causeCharactersMax = 500;
 
-/** The time serves only the lease and the names of proofs. No promise depends on it. */
+/** The time is only used for the lease and for naming proofs. No guarantee depends on it. */
 const shared = `#!lua flags=allow-oom
 local key, relay, leaseMs, isSecond = KEYS[1], ARGV[1], tonumber(ARGV[2]), ARGV[3] == 'true'
 local isRead, record = pcall(cjson.decode, redis.call('GET', key) or '{}')
@@ -217,7 +217,7 @@ export function shardsOf(places: readonly Place[]): string[] {
   return [...new Set(places.map(({ shard }) => shard))];
 }
 
-/** Returns true if no shard has gone back behind this receipt. A new shard needs none. */
+/** Returns true if no shard has been rolled back to before this receipt. New shards are exempt. */
 export function haveReceipt(found: readonly Found[], receipt: string): boolean {
   const having = found.filter(({ receipts }) => receipts.includes(receipt));
   const present = new Set(having.map(({ shard }) => shard));
@@ -234,7 +234,7 @@ export function parseOrigin(text: string): [pass: string, origin: PassOrigin] {
   return [pass, { database, watches, hasCleared: hasCleared === 'true' }];
 }
 
-/** Parses the name of a key that got APPEND. Returns null if it is no message. */
+/** Parses the key name from an `append` event. Returns null if it isn't a message. */
 export function parseMessage(name: string): Message | null {
   if (!name.startsWith(sourceKeys)) return null;
   const [key, kind, ...words] = name.split(' ');

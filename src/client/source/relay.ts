@@ -41,7 +41,9 @@ export class Relay {
   /** True if a process has asked for a pass since the last one began. */
   isAsked = true;
   private isStopped = false;
-  /** What is applied. It holds only while the feeds have had `breaks` breaks. */
+  /**
+   * How far the outbox has been applied. Only valid while `proofs.breaks` still equals `breaks`.
+   */
   private applied: Progress | null = null;
   private breaks = -1;
   /** What this relay has stored in the database last. */
@@ -129,7 +131,8 @@ export class Relay {
   /** Claims the outbox and clears the prefix. Returns null if this relay has been replaced. */
   private async startAgain(pass: string, found: readonly Found[]): Promise<Progress | null> {
     const { keyspace, records, proofs, nodes, outbox } = this.parts;
-    // After a pause, the receipts differ only because another relay has continued.
+    // Check the lease first. If this process was paused, the receipts may differ only because
+    // another relay has taken over.
     if (!(await records.hold())) return null;
     const passes = [...proofs.recentPasses, ...found.flatMap(({ receipts }) => receipts)];
     const ownReceipts = [...passes, ...passes.map(claimOf)];

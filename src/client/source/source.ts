@@ -1,4 +1,4 @@
-/** What the relay needs of a database. README.md in this folder explains the terms. */
+/** The interface between the relay and a database. This directory's README explains the terms. */
 
 /** A database that records invalidations in its transactions. Create it with `postgres()`. */
 export interface InvalidationSource {
