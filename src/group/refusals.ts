@@ -34,7 +34,7 @@ export const unconfirmedLogin =
 const passingCauses = {
   'hung-disk': 'the disk of this node hangs',
   'new-leader': 'the new leader is still applying its log',
-  'changing-leader': 'the leadership is being transferred or confirmed',
+  'changing-leader': 'the leader is confirming its role after a stall, or handing it over',
   'catching-up': 'the node lags behind the leader',
   'held-write': 'writes are paused for a backup of shards or the move of a home',
   overloaded: 'the node is overloaded',

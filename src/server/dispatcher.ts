@@ -22,6 +22,7 @@ import { withRights } from './acl/script-rights.js';
 import type { Client, Stall } from './clients/client.js';
 import type { ClientPause } from './clients/client-pause.js';
 import type { ClientScheduler } from './clients/client-scheduler.js';
+import type { LargeWrites } from './clients/large-writes.js';
 import type { Maintenance } from './clients/maintenance.js';
 import type { Session } from './clients/session.js';
 import { hasLongKey, keyTooLong, resolve, unknownCommand } from './command-checks.js';
@@ -29,6 +30,7 @@ import type { AnySpec, CommandTable } from './command-table.js';
 import type { BlockingWrites, Diversion } from './extension.js';
 import type { Extensions } from './extensions.js';
 import type { Faults } from './faults.js';
+import { serverLimits } from './limits.js';
 import type { LiveSettings } from './live-settings.js';
 import type { LocalSpec, Outcome } from './local-spec.js';
 import type { UsageMeter } from './metrics/usage.js';
@@ -45,6 +47,7 @@ export interface DispatcherParts {
   readonly live: LiveSettings;
   readonly acl: Acl;
   readonly publishers: Pick<HeldPublishers, 'holds'>;
+  readonly largeWrites: Pick<LargeWrites, 'holds' | 'submitted'>;
   readonly usage: UsageMeter;
   readonly monitors: Monitors;
   readonly pause: ClientPause;
@@ -277,6 +280,9 @@ export class Dispatcher {
   }
 
   private submit(client: Client, spec: KeyspaceSpec | SessionReadSpec, args: Args): Stall | null {
+    const bytes = args.byteLength;
+    const isLarge = bytes >= serverLimits.largeWriteBytesMin && spec.kind === 'write';
+    if (isLarge && this.parts.largeWrites.holds(client, bytes)) return 'wait';
     const sent =
       spec.group === 'scripting' ? withRights(this.parts.nodeId, client, spec, args) : null;
     const refusal = sent === null ? client.submit(spec, args) : client.submit(sent.spec, sent.args);
@@ -284,6 +290,7 @@ export class Dispatcher {
     // them would wait for the full timeout in turn.
     if (refusal === null || !isTransient(refusal)) client.parkedUntilMs = 0;
     if (refusal === null) {
+      if (isLarge && client.pending > 0) this.parts.largeWrites.submitted(client, bytes);
       if (this.parts.monitors.any) this.parts.monitors.notify(client, spec, args);
       return null;
     }

@@ -8,6 +8,11 @@ export const serverLimits = {
   /** Maximum number and size of one client's unanswered commands. Above it, its input is paused. */
   connectionPendingMax: 4096,
   connectionPendingBytesMax: 16 * MiB,
+  /** From this size on, a write counts toward the limit on large writes in flight. */
+  largeWriteBytesMin: 64 * KiB,
+  /** That limit is what the cluster completes in this time, but at least this size. */
+  largeWritesMs: 200,
+  largeWritesBytesMin: 4 * MiB,
   /**
    * How long one connection's commands may run before other connections get a turn. The same budget
    * applies to writing messages to subscribers, and to delivering other nodes' messages.

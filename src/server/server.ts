@@ -21,6 +21,7 @@ import { type ClientListener, Connections } from './clients/connections.js';
 import { DeferredListeners } from './clients/deferred-listeners.js';
 import { Deliveries } from './clients/deliveries.js';
 import { describeClient } from './clients/describe-client.js';
+import { LargeWrites } from './clients/large-writes.js';
 import { Maintenance } from './clients/maintenance.js';
 import { ClientsBudget } from './clients/memory/budget.js';
 import { Senders } from './clients/senders.js';
@@ -204,6 +205,7 @@ function createParts(options: ServerOptions) {
   const pushes = createPushes(options, basics, budget);
   const { pubsub, publishers, monitors, tracking } = pushes;
   const pause = new ClientPause(clock, clientScheduler, report);
+  const largeWrites = new LargeWrites(clock);
   const maintenance = new Maintenance({ group, clock, clients, tracking, live });
   const describe = (client: Client) => describeClient(client, tracking, clock.wallMs());
   const acl = new Acl({
@@ -227,6 +229,7 @@ function createParts(options: ServerOptions) {
     extensions,
     acl,
     publishers,
+    largeWrites,
     usage,
     monitors,
     pause,
@@ -254,6 +257,7 @@ function createParts(options: ServerOptions) {
     answerTimes: metrics.answerTimes,
     deliveries: basics.deliveries,
     publishers,
+    largeWrites,
     activeClients: basics.activeClients,
     states: [
       basics.activeClients,
@@ -262,6 +266,7 @@ function createParts(options: ServerOptions) {
       maintenance,
       pubsub,
       publishers,
+      largeWrites,
       monitors,
       tracking,
       pushes.missingWatches,

@@ -108,6 +108,10 @@ const uncertain = failure(
   'UNCERTAIN the leader was lost after the command was sent to it; it may or may not take effect',
 );
 const unlogged: BatchFailure = { ...unsent, write: lostReplies.unlogged, isLeaderLost: false };
+const overtaken: BatchFailure = {
+  ...unlogged,
+  write: asError("TRYAGAIN the command didn't reach the leader's log; it was not executed"),
+};
 
 export class SentBatches {
   /** True if no batch is in flight or waits to be sent. */
@@ -307,7 +311,7 @@ export class SentBatches {
     // Only a batch that has arrived is certain not to be waiting for the transport.
     this.options.memory.giveBack(payload);
     for (const earlier of this.batches.slice(0, at)) {
-      this.options.queue.batchFailed(earlier.segment, unlogged);
+      this.options.queue.batchFailed(earlier.segment, overtaken);
     }
     this.remove(0, at + 1);
   }

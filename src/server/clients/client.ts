@@ -29,6 +29,7 @@ import { serverLimits } from '../limits.js';
 import type { LiveSettings, OutputLimit } from '../live-settings.js';
 import { AwaitedExec } from './awaited-exec.js';
 import type { Deliveries, Recipient } from './deliveries.js';
+import type { LargeWrites } from './large-writes.js';
 import type { ClientsBudget } from './memory/budget.js';
 import { ClientMemory } from './memory/client-memory.js';
 import { budgetLimits } from './memory/limits.js';
@@ -109,6 +110,7 @@ export interface ClientParts {
   readonly clientScheduler: { flushSoon(client: Client): void };
   readonly deliveries: Pick<Deliveries, 'add'>;
   readonly publishers: { has(client: Client): boolean };
+  readonly largeWrites: Pick<LargeWrites, 'has' | 'answered'>;
   readonly usage: { usualMs(spec: SpecBase): number };
   readonly answerTimes: { forget(client: Client): void };
   readonly budget: Pick<ClientsBudget, 'input' | 'output' | 'pushes' | 'unreadBytesMax'>;
@@ -312,7 +314,8 @@ export class Client implements Origin, Subscriber, Recipient {
   /** Whether its next command is being held back so that other clients can be served. */
   get isWaitingForTurn(): boolean {
     if (this.time.isResting || (this.time.isBooked && this.pending > 0)) return true;
-    return this.stall === 'wait' && this.parts.publishers.has(this);
+    const { publishers, largeWrites } = this.parts;
+    return this.stall === 'wait' && (publishers.has(this) || largeWrites.has(this));
   }
 
   /** Whether the client accepts no more commands. */
@@ -532,6 +535,7 @@ export class Client implements Origin, Subscriber, Recipient {
     if (this.session.caching === 'pending') this.session.caching = null;
     this.replies.end();
     this.memory.answered();
+    this.parts.largeWrites.answered(this);
     // Clients that are answered later in this iteration must see that this memory is in use.
     if (this.output.byteLength > budgetLimits.unreadBytesMin) this.measure();
     this.scheduleFlush();
