@@ -61,9 +61,10 @@ export class EntryMemory implements MessageMemory {
   /** The size of the small entries since the node was last idle. */
   private smallBytes = 0;
 
-  /** Sets the memory plan's limit for free pages. */
-  limitSpare(bytes: number): void {
+  /** Sets the memory plan's limit for free pages, and how to dispose of any beyond it. */
+  limitSpare(bytes: number, free?: (buffer: ArrayBuffer) => void): void {
     this.spare.plannedBytes = bytes;
+    this.spare.free = free;
   }
 
   take(bytes: number): Buffer | null {
@@ -148,12 +149,12 @@ export class EntryMemory implements MessageMemory {
     }
   }
 
-  /** Leaves the free pages that haven't been needed since the last call to the garbage collector. */
+  /** Lets go of the free pages that haven't been needed since the last call. */
   trim(): void {
     this.spare.trim();
   }
 
-  /** Leaves all pages to the garbage collector. */
+  /** Lets go of all pages. Those that may still be in use are left to the garbage collector. */
   shrink(): void {
     this.open = null;
     this.full = [];

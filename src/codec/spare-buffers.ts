@@ -9,12 +9,14 @@ const usedShareMin = 2 / 3;
 
 export class SpareBuffers {
   /** The buffer that was released last comes last. */
-  private buffers: Buffer[] = [];
+  private readonly buffers: Buffer[] = [];
   private bytes = 0;
   /** The buffers before this position haven't been needed since the last trim(). */
   private unneeded = 0;
   /** The memory plan's limit for the free buffers. */
   plannedBytes = 0;
+  /** Frees a buffer that leaves the pool unused, rather than leaving it to the garbage collector. */
+  free: ((buffer: ArrayBuffer) => void) | undefined;
 
   get bytesMax(): number {
     const { spareEntryPagesMin, entryPageBytes } = codecLimits;
@@ -34,19 +36,22 @@ export class SpareBuffers {
   give(buffer: Buffer): void {
     this.buffers.push(buffer);
     this.bytes += buffer.length;
-    while (this.bytes > this.bytesMax) this.remove(0);
+    while (this.bytes > this.bytesMax) this.dropOldest();
   }
 
   /** Releases the buffers that have been free since the last call. */
   trim(): void {
-    while (this.unneeded > 0) this.remove(0);
+    while (this.unneeded > 0) this.dropOldest();
     this.unneeded = this.buffers.length;
   }
 
   clear(): void {
-    this.buffers = [];
-    this.bytes = 0;
-    this.unneeded = 0;
+    while (this.buffers.length > 0) this.dropOldest();
+  }
+
+  private dropOldest(): void {
+    const { buffer } = this.remove(0);
+    this.free?.(buffer as ArrayBuffer);
   }
 
   private remove(at: number): Buffer {

@@ -1,7 +1,7 @@
 /**
- * Frees the buffers that the binding of LevelDB has allocated for values. V8 would let them
- * accumulate, and then collect the whole heap. A buffer that is transferred to a closed port has no
- * owner any more.
+ * Frees buffers immediately, such as those that the LevelDB binding allocates for values. V8 would
+ * let them accumulate, and then collect the whole heap. A buffer that is transferred to a closed
+ * port no longer has an owner.
  */
 export function freeBuffers(values: readonly Uint8Array[]): void {
   if (values.length === 0) return;

@@ -15,6 +15,8 @@ export interface Heap {
   /** Also returns the free pages of the heap to the system, which takes longer. */
   collectAndShrink(): void;
   collectInSteps(): Promise<unknown>;
+  /** Frees a buffer without a collection. All views of it become empty. */
+  readonly free: (buffer: ArrayBuffer) => void;
   /** Returns the pages of freed buffers to the system. */
   trimAllocator(): void;
   letYoungSpaceGrow(mayGrow: boolean): void;

@@ -40,6 +40,7 @@ export function processHeap(logger: Pick<Logger, 'warn'>): Heap {
         ? gc({ type: 'major', flavor: 'last-resort' })
         : gc(),
     collectInSteps,
+    free: (buffer) => freeBuffers([new Uint8Array(buffer)]),
     trimAllocator: allocatorTrimmer(logger),
     letYoungSpaceGrow,
     letBuffersGrow: buffersSwitch(),

@@ -191,6 +191,29 @@ export class BufferLimit {
   }
 }
 
+/** The allocator may keep this much freed memory for the next large values. */
+const gapBytesMax = 32 * 1024 * 1024;
+
+/**
+ * Decides when the allocator returns the gaps that large values have left. Further large values
+ * fill them, but arenas of small ones can't.
+ */
+export class GapLimit {
+  private freedBytes = 0;
+
+  constructor(private readonly trimAllocator: () => void) {}
+
+  freed(bytes: number): void {
+    this.freedBytes += bytes;
+  }
+
+  check(): void {
+    if (this.freedBytes < gapBytesMax) return;
+    this.freedBytes = 0;
+    this.trimAllocator();
+  }
+}
+
 /** Number of pages of 4 KiB that the system provides between two checks: 48 MiB. */
 const heavyFaultsMin = 12 * 1024;
 

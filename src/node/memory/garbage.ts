@@ -12,6 +12,7 @@ import { nodeLimits } from '../limits.js';
 import {
   BufferLimit,
   FlushedKeys,
+  GapLimit,
   GrowthLimit,
   HeavyLoad,
   ShrinkLimit,
@@ -51,6 +52,7 @@ export class Garbage {
   private readonly growth: GrowthLimit;
   private readonly shrinking: ShrinkLimit;
   private readonly flushed: FlushedKeys;
+  private readonly gaps: GapLimit;
   private readonly load: HeavyLoad;
   private readonly youngBuffers = new BufferLimit();
   private readonly oldBuffers = new BufferLimit();
@@ -59,6 +61,7 @@ export class Garbage {
   private checksAfterCommand = 0;
   /** True while clients could make a busy node use the share. It must rather be slow than die. */
   private isShort = false;
+  private isIdle = true;
   /** True while it does use the share. */
   private isUsingShare = false;
   /** Null until it is first decided. */
@@ -81,10 +84,11 @@ export class Garbage {
     );
     this.shrinking = new ShrinkLimit(
       owner.heldBytes,
-      () => void this.growth.collectShrunk(),
+      () => void this.collectShrunk(),
       heap.trimAllocator,
     );
     this.flushed = new FlushedKeys(() => void this.growth.collectShrunk(), heap.trimAllocator);
+    this.gaps = new GapLimit(heap.trimAllocator);
     this.load = new HeavyLoad(heap.keepReleasedMemory);
     this.endChecks = clock.every(checkMs, () => this.check());
   }
@@ -98,6 +102,12 @@ export class Garbage {
   keysReleased(bytes: number): void {
     if (bytes > shrinkBytesMin) this.clock.nextIteration(this.heap.collect);
   }
+
+  /** Frees a large buffer without a collection. */
+  readonly free = (buffer: ArrayBuffer): void => {
+    this.gaps.freed(buffer.byteLength);
+    this.heap.free(buffer);
+  };
 
   /** Called within costly commands, many of which may run between two of the regular checks. */
   readonly checkWithinCommand = (comingBytes = 0): void => {
@@ -118,6 +128,12 @@ export class Garbage {
       this.leastResidentBytes + shares.garbage * oldBuffersPart,
     );
     if (bytes + comingBytes > bytesMax) this.shrink();
+  }
+
+  private async collectShrunk(): Promise<void> {
+    await this.growth.collectShrunk();
+    // A busy node may refill the keyspace long before it is idle enough for the usual trim.
+    if (!this.isIdle) this.gaps.freed(Number.POSITIVE_INFINITY);
   }
 
   private async collectInSteps(): Promise<void> {
@@ -153,11 +169,13 @@ export class Garbage {
     const shares = owner.shares();
     const isLoading = owner.isLoading();
     const isIdle = heap.utilization() < idleUtilization && !isLoading;
+    this.isIdle = isIdle;
     heap.letBuffersGrow(isLoading);
     // The page faults of a start are those of the keyspace.
     if (!isLoading && shares.garbage >= allocatorBytes) this.load.check(heap.pageFaults());
     this.growth.check(isIdle, owner.heldBytes(), shares.garbage * oldPart);
     this.shrinking.check(isIdle && !this.isMarking);
+    this.gaps.check();
     this.flushed.check(owner.flushedBytes());
     if (this.checksAfterCommand > 0) {
       this.checksAfterCommand--;
@@ -205,6 +223,7 @@ export class Garbage {
       this.heap.collectYoung();
     }
     const oldBytesMax = garbage * oldBuffersPart * (this.isUsingShare ? 1 : 2);
-    if (this.isShort && this.oldBuffers.hasGrown(bytes, oldBytesMax)) this.heap.collect();
+    const unheldBytes = bytes - this.owner.heldBytes();
+    if (this.isShort && this.oldBuffers.hasGrown(unheldBytes, oldBytesMax)) this.heap.collect();
   }
 }

@@ -42,7 +42,6 @@ export class Governor {
     const keyspace = () => state.machine.keyspace;
     this.shares = memory.shares;
     const allocatedBytesMax = () => this.shares.data + this.shares.gaps - this.derivedBytes;
-    this.surplus = new SurplusMemory(clock, keyspace, allocatedBytesMax);
     this.garbage =
       heap &&
       new Garbage(clock, heap, {
@@ -55,6 +54,7 @@ export class Governor {
           keyspace().stats.untouchedBytes +
           (heap.countsResizableBuffers ? keyspace().stats.cowBytesInUse : 0),
       });
+    this.surplus = new SurplusMemory(clock, keyspace, allocatedBytesMax, this.garbage?.free);
     state.onKeysReleased = (bytes) => this.garbage?.keysReleased(bytes);
     const watchCommands = () => {
       keyspace().budget.onGarbage = this.garbage?.checkWithinCommand ?? null;
@@ -69,7 +69,7 @@ export class Governor {
     if (nowMs - this.plannedMs >= planMs) {
       this.plannedMs = nowMs;
       this.shares = memory.shares;
-      this.options.entryMemory.limitSpare(spareBuffersBytesMax(this.shares));
+      this.options.entryMemory.limitSpare(spareBuffersBytesMax(this.shares), this.garbage?.free);
       this.derivedBytes = derivedBytes();
       if (!state.loading && state.machine.settingsInitialised) this.warn(memory.warning, nowMs);
     }

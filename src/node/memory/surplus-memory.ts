@@ -35,6 +35,7 @@ export class SurplusMemory {
     private readonly keyspace: () => Memory,
     /** Returns the size of the keyspace above which unused pages are returned without a wait. */
     private readonly allocatedBytesMax: () => number,
+    private readonly free?: (arena: ArrayBuffer) => void,
   ) {
     this.cancel = this.wait(false);
   }
@@ -71,10 +72,10 @@ export class SurplusMemory {
     this.isHurried = false;
     const keyspace = this.keyspace();
     const before = keyspace.stats.allocatedBytes;
-    let hasMore = keyspace.returnMemory();
+    let hasMore = keyspace.returnMemory(this.free);
     for (let steps = 1; hasMore && steps < hurriedStepsMax; steps++) {
       if (keyspace.stats.allocatedBytes <= this.allowedBytes) break;
-      hasMore = keyspace.returnMemory();
+      hasMore = keyspace.returnMemory(this.free);
     }
     const waitMs = Math.max(pauseMs, (before - keyspace.stats.allocatedBytes) / returnedBytesPerMs);
     this.cancel = hasMore ? this.clock.after(waitMs, () => this.step()) : this.wait(false);

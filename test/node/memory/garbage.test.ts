@@ -34,6 +34,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
       letYoungSpaceGrow: (mayGrow) => mayGrow || done.push('fixed'),
       letBuffersGrow: (mayGrow) => mayGrow && done.push('buffers may grow'),
       keepReleasedMemory: () => {},
+      free: () => {},
     },
     {
       shares: () => planMemory(size, { maxmemory: 0, clientsBytes: 32 * MiB }),

@@ -22,6 +22,9 @@ const firstArenasShare = 1 / 4;
 
 export type MemorySize = 'usedBytes' | 'allocatedBytes' | 'untouchedBytes';
 
+/** Frees an arena immediately. Without it, the arena is left to the garbage collector. */
+export type FreeArena = (arena: ArrayBuffer) => void;
+
 interface Arena {
   readonly buffer: ArrayBuffer;
   readonly pagesMax: number;
@@ -64,8 +67,9 @@ export class PageMemory {
   constructor(
     private readonly pageBytes: number,
     private readonly aloneMax: number,
+    arenaBytes: number = machineLimits.pageArenaBytes,
   ) {
-    this.pagesPerArena = Math.ceil(machineLimits.pageArenaBytes / pageBytes);
+    this.pagesPerArena = Math.ceil(arenaBytes / pageBytes);
   }
 
   get usedBytes(): number {
@@ -167,16 +171,17 @@ export class PageMemory {
   }
 
   /**
-   * Picks an arena to give up. If it is empty, this leaves it to the garbage collector and returns
-   * null. Otherwise, it returns the arena, whose pages the caller must move first. Only call it if
-   * `hasSurplus` is true.
+   * Picks an arena to give up. If it is empty, this passes it to `free` and returns null. Otherwise,
+   * it returns the arena, whose pages the caller must move first. Only call it if `hasSurplus` is
+   * true.
    */
-  returnArena(): ArrayBuffer | null {
+  returnArena(free?: FreeArena): ArrayBuffer | null {
     const arena = this.leaving ?? this.chooseLeaving();
     if (arena.free.length < arena.reached) return arena.buffer;
     this.arenas.delete(arena.buffer);
     this.allocated -= arena.reached;
     this.leaving = null;
+    free?.(arena.buffer);
     return null;
   }
 

@@ -11,7 +11,7 @@
 import { assert } from '../../../errors.js';
 import { machineLimits } from '../../limits.js';
 import { LongMemory } from './long-memory.js';
-import { type MemorySize, PageMemory } from './page-memory.js';
+import { type FreeArena, type MemorySize, PageMemory } from './page-memory.js';
 import { PrefaultedMemory } from './prefaulted-memory.js';
 import { type PageState, RegionUndo } from './undo-log.js';
 
@@ -346,11 +346,14 @@ export class PagedRegion {
    * Does one step toward returning an arena to the system: it moves one page out, or drops the
    * arena once it is empty. The replicated state doesn't change. Returns false if there is nothing
    * to do. Don't call it while a command is running.
+   *
+   * Only arenas of large values go to `free`. Values of mixed sizes keep exchanging those, and each
+   * one would otherwise cost a full garbage collection.
    */
-  returnMemory(): boolean {
+  returnMemory(free?: FreeArena): boolean {
     for (const pool of this.pools) {
       if (!pool.hasSurplus) continue;
-      const arena = pool.returnArena();
+      const arena = pool.returnArena(pool === this.memory ? undefined : free);
       if (arena === null) return true;
       const page = this.bytes.findIndex(({ buffer }) => buffer === arena);
       if (page < 0) continue;

@@ -152,8 +152,9 @@ export class Entries {
     const capacity = blocks.capacity(address, records.isLarge(slot));
     const needed = records.keyLength(slot) + length;
     if (!staysIn(capacity, needed)) return blocks.longest(needed);
-    // Replies and snapshots that still read the value keep its memory.
-    return state.views.active || state.late.holds(slot) ? capacity : 0;
+    // Replies and snapshots that still read the value keep its memory, unless it's in a pool.
+    const isRead = state.views.active || state.late.holds(slot);
+    return isRead && records.isLarge(slot) && blocks.own.mayLend(address) ? capacity : 0;
   }
 
   private move(slot: number, length: number, kept: number, growing: boolean): void {

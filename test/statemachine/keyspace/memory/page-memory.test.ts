@@ -1,5 +1,6 @@
 /** Pages in arenas must be zeroed, never shared, and released as a whole. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { freeBuffers } from '../../../../src/runtime/free-buffers.js';
 import { PageMemory } from '../../../../src/statemachine/keyspace/memory/page-memory.js';
 import {
   type GranuleKeeper,
@@ -51,6 +52,19 @@ describe('PageMemory', () => {
     expect([memory.hasSurplus, memory.allocatedBytes]).toEqual([false, alone * pageBytes]);
     const { buffer } = memory.take();
     expect(pages.some((page) => page.buffer === buffer)).toBe(false);
+  });
+
+  it('a region frees the arenas of large values only after it has moved their pages', () => {
+    const region = new PagedRegion(new OpenViews(), 7, pageBytes, pageBytes);
+    const pages = Array.from({ length: 40 }, (_, page) => page);
+    for (const page of pages) region.addPage(page, 3 * 2 ** 20);
+    for (const page of pages) region.bytes[page]!.fill(page + 1);
+    const staying = pages.filter((page) => page % 7 === 0);
+    for (const page of pages) if (!staying.includes(page)) region.dropPage(page);
+    const free = vi.fn((arena: ArrayBuffer) => freeBuffers([new Uint8Array(arena)]));
+    while (region.returnMemory(free));
+    expect(free).toHaveBeenCalled();
+    expect(staying.map((page) => region.bytes[page]!.at(-1)! - 1)).toEqual(staying);
   });
 
   it('a region moves its last pages out of sparse arenas, with their contents', () => {
