@@ -1,6 +1,6 @@
 /** Helpers for files and directories: length, content, free space and sync. */
 import { fdatasync, fstatSync, fsync, read, type StatsFs } from 'node:fs';
-import { type FileHandle, open, stat, statfs, truncate } from 'node:fs/promises';
+import { type FileHandle, open, rm, stat, statfs, truncate } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readFailed } from '../errors.js';
 
@@ -10,8 +10,9 @@ import { readFailed } from '../errors.js';
  */
 const readBytes = 1024 * 1024;
 const nothing = Buffer.alloc(0);
-/** shorten() frees this much at a time, with this pause after each step. */
-const shortenedBytes = 8 * 1024 * 1024;
+/** shorten() frees at least this much at a time, in at most this many steps with pauses between. */
+const shortenedBytesMin = 8 * 1024 * 1024;
+const shortenStepsMax = 256;
 const shortenRestMs = 10;
 
 /** Throws if the file cannot be checked, because it may exist. */
@@ -45,13 +46,23 @@ export async function shorten(
   bytes: number,
   mayContinue = () => true,
 ): Promise<boolean> {
-  for (let length = await lengthOf(file); length > bytes; ) {
+  let length = await lengthOf(file);
+  const stepBytes = Math.max(shortenedBytesMin, Math.ceil(length / shortenStepsMax));
+  while (length > bytes) {
     if (!mayContinue()) return false;
-    length = Math.max(bytes, length - shortenedBytes);
+    length = Math.max(bytes, length - stepBytes);
     await truncate(file, length);
     if (length > bytes) await sleep(shortenRestMs);
   }
   return true;
+}
+
+/** Deletes a file that may be large or missing, without holding up other files' syncs. */
+export async function removeInSteps(file: string): Promise<void> {
+  // Another hard link may be somebody's backup, and then deleting ours frees nothing anyway.
+  if ((await exists(file)) && (await stat(file)).nlink === 1)
+    await shorten(file, shortenedBytesMin);
+  await rm(file, { force: true });
 }
 
 /**

@@ -2,11 +2,11 @@
  * The chunks of one snapshot in a file, one after the other. LevelDB would write each of them twice
  * and copy it several times. The manifest has their lengths and checksums.
  */
-import { type FileHandle, open, rm } from 'node:fs/promises';
+import { type FileHandle, open } from 'node:fs/promises';
 import path from 'node:path';
 import { crc32 } from '../codec/checksums.js';
 import { readFailed, writeFailed } from '../errors.js';
-import { readAt, syncData, syncDirectory } from './files.js';
+import { readAt, removeInSteps, syncData, syncDirectory } from './files.js';
 import type { ChunksWritten, ChunkWriter } from './snapshot-chunks.js';
 
 /** Length and checksum of a chunk. */
@@ -75,7 +75,7 @@ export class SnapshotFileWriter implements ChunkWriter {
 
 export async function removeSnapshotFile(file: string): Promise<void> {
   try {
-    await rm(file, { force: true });
+    await removeInSteps(file);
   } catch (error) {
     throw writeFailed(file, error);
   }

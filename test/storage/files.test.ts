@@ -1,10 +1,20 @@
 /** Reading the file of the journal where the kernel gives less than it was asked for. */
-import { closeSync, mkdtempSync, openSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
-import { statfs } from 'node:fs/promises';
+import {
+  closeSync,
+  existsSync,
+  linkSync,
+  mkdtempSync,
+  openSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { statfs, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { diskSpace, FileBytes, readAt } from '../../src/storage/files.js';
+import { diskSpace, FileBytes, readAt, removeInSteps } from '../../src/storage/files.js';
 
 /** What one read gives at most, and the calls that fail. */
 const kernel = { bytesMax: Number.POSITIVE_INFINITY, failsAt: -1 };
@@ -71,4 +81,17 @@ it.each([
 ])('disk space is counted in units of %s', async (_, units) => {
   vi.mocked(statfs).mockResolvedValueOnce({ blocks: 100, bavail: 10, ...units } as never);
   expect(await diskSpace(tmpdir())).toEqual({ freeBytes: 40_960, totalBytes: 409_600 });
+});
+
+it('a large file is deleted in steps, unless it has another hard link', async () => {
+  const [large, link] = [path.join(dir, 'large'), path.join(dir, 'link')];
+  writeFileSync(large, '');
+  truncateSync(large, 30 * 2 ** 20);
+  linkSync(large, link);
+  await removeInSteps(link);
+  expect(statSync(large).size).toBe(30 * 2 ** 20);
+  await removeInSteps(large);
+  expect(vi.mocked(truncate).mock.calls.map(([, bytes]) => bytes! / 2 ** 20)).toEqual([22, 14, 8]);
+  expect(existsSync(large)).toBe(false);
+  await removeInSteps(large);
 });
