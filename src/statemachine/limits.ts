@@ -40,7 +40,7 @@ export const machineLimits = {
    * which takes a few ms. A prefaulted buffer may be `readySlackBytes` larger than needed.
    */
   preparedBytesMin: 2 * MiB,
-  readyPieceBytes: 1 * MiB,
+  readyPieceBytes: 4 * MiB,
   readySlackBytes: 1 * MiB + 64,
   /**
    * The most memory to prefault, which covers a string of the maximum length. Anything beyond it is

@@ -157,3 +157,11 @@ it.each([
   now.flushed = 0;
   expect(grow('copies', 5)).toEqual(after);
 });
+
+it('has the allocator return the gaps of freed buffers, once they add up', () => {
+  const { garbage, grow } = start(8192, {});
+  garbage.free(new ArrayBuffer(20 * MiB));
+  expect(grow('held', 3)).toEqual([]);
+  garbage.free(new ArrayBuffer(20 * MiB));
+  expect(grow('held', 3)).toEqual(['trimmed']);
+});

@@ -44,7 +44,7 @@ export class PrefaultedMemory {
     const end = Math.min(bytes.length, next.touched + machineLimits.readyPieceBytes);
     prefault(bytes, next.touched, end);
     next.touched = end;
-    return false;
+    return next === this.buffers.at(-1) && end === bytes.length;
   }
 
   /** Returns memory filled with zeros, or null if no buffer of about this length is prepared. */
