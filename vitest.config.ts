@@ -21,7 +21,7 @@ const mocking = [
   'test/runtime/growing-buffers.test.ts',
   'test/settings/replace-file.test.ts',
   'test/storage/{disk-space,files,opening,owner,write-path}.test.ts',
-  'test/storage/{journal-growth,journaled-log,long-journal}.test.ts',
+  'test/storage/{held-journal,journal-growth,journaled-log,long-journal}.test.ts',
   'test/transport/tcp-transport.test.ts',
 ];
 /** Each of these files has a process of its own. */

@@ -200,6 +200,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'snappyjs',
     'node:module',
     'node:os',
+    'node:timers/promises',
     ...disk,
     ...shared,
   ],

@@ -15,7 +15,9 @@ export class SpareBuffers {
   private unneeded = 0;
   /** The memory plan's limit for the free buffers. */
   plannedBytes = 0;
-  /** Frees a buffer that leaves the pool unused, rather than leaving it to the garbage collector. */
+  /**
+   * Frees a buffer that leaves the pool unused, rather than leaving it to the garbage collector.
+   */
   free: ((buffer: ArrayBuffer) => void) | undefined;
 
   get bytesMax(): number {

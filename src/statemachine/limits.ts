@@ -66,6 +66,11 @@ export const machineLimits = {
   longValuesAloneBytes: 16 * MiB,
   pooledValueBytesMax: 8 * MiB,
   /**
+   * From this size on, a pooled value has an arena to itself. A full cache of mixed sizes gives up
+   * a page for almost every write, and would otherwise have to move all the others in its arena.
+   */
+  unsharedPageBytesMin: 1 * MiB,
+  /**
    * A region returns unused arena memory once it exceeds both this and 1/64 of the memory in use.
    */
   sparePagesBytes: 2 * MiB,

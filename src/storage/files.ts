@@ -1,6 +1,6 @@
 /** Helpers for files and directories: length, content, free space and sync. */
 import { fdatasync, fstatSync, fsync, read, type StatsFs } from 'node:fs';
-import { type FileHandle, open, rm, stat, statfs, truncate } from 'node:fs/promises';
+import { type FileHandle, lstat, open, rm, stat, statfs, truncate } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readFailed } from '../errors.js';
 
@@ -38,8 +38,8 @@ export async function lengthOf(file: string): Promise<number> {
 
 /**
  * Removes the bytes after this length, in steps. While a file system frees the blocks of a large
- * file, other files' syncs wait, especially if it also discards them. Returns false if `mayContinue`
- * has ended it early.
+ * file, other files' syncs wait, especially if it also discards them. Returns false if
+ * `mayContinue` has ended it early.
  */
 export async function shorten(
   file: string,
@@ -59,9 +59,13 @@ export async function shorten(
 
 /** Deletes a file that may be large or missing, without holding up other files' syncs. */
 export async function removeInSteps(file: string): Promise<void> {
-  // Another hard link may be somebody's backup, and then deleting ours frees nothing anyway.
-  if ((await exists(file)) && (await stat(file)).nlink === 1)
-    await shorten(file, shortenedBytesMin);
+  const found = await lstat(file).catch(() => null);
+  // With a link, the data has another name, and may be somebody's backup.
+  if (found?.isFile() === true && found.nlink === 1) {
+    await shorten(file, shortenedBytesMin).catch(() => {
+      // A file that we may not write can still be deleted, and rm() reports any other problem.
+    });
+  }
   await rm(file, { force: true });
 }
 

@@ -4,7 +4,8 @@
  * With the `leveldb` layout, entries normally move in batches soon after they are written. With
  * `files`, they only move when the journal is nearly full. Under sustained heavy load, both layouts
  * *hold* entries in a temporarily extended journal, because the next snapshot will probably replace
- * them. Once the load is light or the disk needs the space, the backlog drains and the file shrinks.
+ * them. Once the load is light or the disk needs the space, the backlog drains and the file
+ * shrinks.
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,4 @@
-/** Large values pass through reused buffers, which are overwritten here as soon as they are free. */
+/** Large values pass through reused buffers, which these tests overwrite once they are free. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startCluster } from '../harness/scenario/index.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';

@@ -7,6 +7,7 @@ import {
   openSync,
   rmSync,
   statSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs';
@@ -83,12 +84,14 @@ it.each([
   expect(await diskSpace(tmpdir())).toEqual({ freeBytes: 40_960, totalBytes: 409_600 });
 });
 
-it('a large file is deleted in steps, unless it has another hard link', async () => {
+it('a large file is deleted in steps, unless it has another name', async () => {
   const [large, link] = [path.join(dir, 'large'), path.join(dir, 'link')];
   writeFileSync(large, '');
   truncateSync(large, 30 * 2 ** 20);
-  linkSync(large, link);
-  await removeInSteps(link);
+  for (const makeLink of [linkSync, symlinkSync]) {
+    makeLink(large, link);
+    await removeInSteps(link);
+  }
   expect(statSync(large).size).toBe(30 * 2 ** 20);
   await removeInSteps(large);
   expect(vi.mocked(truncate).mock.calls.map(([, bytes]) => bytes! / 2 ** 20)).toEqual([22, 14, 8]);

@@ -162,7 +162,7 @@ describe.each(layouts)('under heavy load, with storage %s, the journal', (layout
     await expectWholeLog(last - 9);
   });
 
-  it('moves its oldest entries once it is full, from the disk rather than from memory', async () => {
+  it('moves its oldest entries once it is full, reading them from the disk', async () => {
     await startHeavy(layout);
     await write(500);
     expect(journalBlocks()).toBeLessThanOrEqual(200);
@@ -186,7 +186,7 @@ describe.each(layouts)('under heavy load, with storage %s, the journal', (layout
     await expectWholeLog();
   });
 
-  it('gives its space back when the disk starts to run low, although the load continues', async () => {
+  it('gives its space back when the disk runs low, even under load', async () => {
     await startHeavy(layout);
     await write(100);
     Object.assign(disk, { freeBytes: blocks(300), totalBytes: blocks(500) });
@@ -320,7 +320,7 @@ describe('requirement 4: a disk that fills up loses nothing', () => {
     await expectWholeLog(state === 'holds the log' ? last - 10 : 1);
   });
 
-  it('and the journal waits for a snapshot, rather than draining into the last free space', async () => {
+  it('and the journal awaits a snapshot rather than drain into the last space', async () => {
     await startHeavy();
     await write(100);
     disk.freeBytes = blocks(50);

@@ -53,7 +53,7 @@ describe('frames', () => {
     }
   });
 
-  it('of a long payload move through reusable memory, which they give back when they outgrow it', () => {
+  it('of a long payload give back the reusable memory that they outgrow', () => {
     const lengths = fc.integer({ min: 300, max: 9000 });
     const property = fc.property(lengths, fc.nat(9000), lengths, (length, told, pooledMax) => {
       const payload = Buffer.alloc(length, 'long');

@@ -1,6 +1,6 @@
 /**
  * Takes a consistent snapshot across all shards, by briefly holding writes in all of them.
- * features/shard-backups/README.md explains the protocol.
+ * src/features/shard-backups/README.md explains the protocol.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SlotRanges } from '../../statemachine/api/slots.js';

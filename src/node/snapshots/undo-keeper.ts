@@ -294,7 +294,9 @@ export class UndoKeeper {
     return 2 * this.options.state.machine.keyspace.usedBytes + nodeLimits.undoSpareBytes;
   }
 
-  /** The free space with which all copies stay, even while a snapshot and a new copy are written. */
+  /**
+   * The free space with which all copies stay, even while a snapshot and a new copy are written.
+   */
   get neededBytes(): number {
     return this.reservedBytes + 2 * this.options.state.machine.keyspace.usedBytes;
   }

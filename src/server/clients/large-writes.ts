@@ -1,7 +1,7 @@
 /**
- * Limits how many bytes of large writes this node has in flight. The log is a single queue, so every
- * other write has to wait for them. Further large writes wait in their connections instead, in order
- * of arrival, while small ones go ahead.
+ * Limits how many bytes of large writes this node has in flight. The log is a single queue, so
+ * every other write has to wait for them. Further large writes wait in their connections instead,
+ * in order of arrival, while small ones go ahead.
  *
  * The limit is what the cluster has recently completed in `largeWritesMs`. It therefore adapts to
  * the disks and the network, like a congestion window. A single write of any size always proceeds.

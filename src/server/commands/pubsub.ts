@@ -146,7 +146,7 @@ function publishSpec(
     flags: ['pubsub', 'loading', 'stale', 'fast'],
     acl: ['pubsub', 'fast'],
     since,
-    summary: `Sends a message to a ${kind === 'shard' ? 'shard channel' : 'channel'}'s subscribers.`,
+    summary: `Sends a message to a ${kind === 'shard' ? 'shard ' : ''}channel's subscribers.`,
     complexity: 'O(N+M) with N subscribers of the channel and M patterns of all nodes.',
     syntax: `${what} message`,
     channels: { first: 1, last: 1, pattern: false },
@@ -161,7 +161,7 @@ function publishSpec(
 function channelsSpec(pubsub: PubSub, name: string, kind: SubscriptionKind): LocalSpec {
   const described = {
     ...shared,
-    summary: `Lists the ${kind === 'shards' ? 'shard channels' : 'channels'} that have subscribers.`,
+    summary: `Lists the ${kind === 'shards' ? 'shard ' : ''}channels that have subscribers.`,
     syntax: '[pattern]',
   };
   return local(name, -2, described, (_client, args, reply) => {
@@ -184,7 +184,7 @@ function countPatterns(parts: PubSubCommandParts): number {
 function countsSpec(parts: PubSubCommandParts, name: string, kind: SubscriptionKind): LocalSpec {
   const described = {
     ...shared,
-    summary: `Counts the subscribers of each given ${kind === 'shards' ? 'shard channel' : 'channel'}.`,
+    summary: `Counts the subscribers of each given ${kind === 'shards' ? 'shard ' : ''}channel.`,
     syntax: '[channel [channel ...]]',
   };
   return local(name, -2, described, (_client, args, reply) => {

@@ -105,7 +105,9 @@ export interface KeyLocator {
 
 export interface PayloadMemory {
   take(bytes: number): Uint8Array | null;
-  /** Returns the same memory with more bytes before and after it, or null if that isn't possible. */
+  /**
+   * Returns the same memory with more bytes before and after it, or null if that isn't possible.
+   */
   widen?(bytes: Uint8Array, before: number, after: number): Uint8Array | null;
 }
 

@@ -1,7 +1,8 @@
 /** The memory for long values is prepared before they are written, and readers keep their value. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { BatchWriter } from '../../../src/statemachine/entries/batch-format.js';
+import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { CommandMachine } from '../command-machine.js';
 import { argsOf, specOf } from '../words.js';
 
@@ -117,6 +118,9 @@ describe('prefaulted memory', () => {
     ['a value that grows', ['APPEND', 'a', 'x'.repeat(100)]],
     ['a new one', ['SETBIT', 'b', String(8 * 8 * MiB), '1']],
   ])('is not more for many changes of %s than for one', (_, command) => {
+    const real = currentLimits();
+    onTestFinished(() => setLimits(real));
+    setLimits({ readyPieceBytes: MiB });
     const machine = new CommandMachine();
     machine.run('SET', 'a', 'x'.repeat(8 * MiB));
     const turns = readyFor(

@@ -13,6 +13,8 @@ import { findCompactions, findJournalReuse } from './phases.js';
 /** These average about 90 KiB, so 200 writes fill the journal's 16 MiB. */
 const sizes = [20, 300, 5000, 40_000, 400_000];
 const installed = '/srv/package/installed';
+const bundle = `${installed}/lib/node_modules/tgcache/dist/bundle`;
+const MiB = 2 ** 20;
 
 let guest: Guest;
 beforeAll(async () => {
@@ -116,8 +118,53 @@ it('keeps every acknowledged write through at least 200 replayed cuts', async ()
   expect(lossyCuts).toBeGreaterThan(cuts.size / 2);
 });
 
+it('keeps acknowledged writes while the journal grows, holds the log and shrinks', async () => {
+  // An emulated guest can't write fast, so any write of over 2 MiB counts as heavy load here.
+  const heavyLoad = {
+    holdStepBytes: 8 * MiB,
+    loadPeriodMs: 100,
+    heavyWriteBytesMin: 2 * MiB,
+    heavyPeriodBytes: 1,
+    heavyPeriodsMin: 1,
+    quietPeriodsMin: 30,
+  };
+  const file = await guest.run(`grep -l 'holdStepBytes:64' ${bundle}/*.js`);
+  const edits = Object.entries(heavyLoad).map(([name, to]) => `s/${name}:[^,]*,/${name}:${to},/`);
+  await guest.run(`sed '${edits.join(';')}' ${file} > /srv/heavy.js`);
+  await single.extend(guest, `BindReadOnlyPaths=/srv/heavy.js:${file}`);
+  const disk = guest.disks[1]!;
+  const journalBytes = async () =>
+    Number(await guest.run(`stat -c %s ${single.dataDir}/journal-1`));
+  const writeHeavily = () =>
+    withServer(single.server, async (redis) => {
+      for (let left = 13; left > 0; left--) await redis.set('large', Buffer.alloc(2.5 * MiB, left));
+    });
+  const marks: number[] = [];
+  const { ledger, epochs, between } = await record(disk, async () => {
+    marks.push(disk.position);
+    await writeHeavily();
+    expect(await journalBytes()).toBeGreaterThan(24 * MiB);
+    marks.push(disk.position);
+    await withServer(single.server, (redis) => redis.save());
+    await writeHeavily();
+    expect(await journalBytes()).toBeGreaterThan(32 * MiB);
+    marks.push(disk.position);
+    await eventually('the journal to shrink', async () =>
+      expect(await journalBytes()).toBe(16 * MiB),
+    );
+    marks.push(disk.position);
+  });
+  const [growing, holding, draining] = [0, 1, 2].map((at) => between(marks[at]!, marks[at + 1]!));
+  // The last flushes of the drain are those that shorten the file.
+  const phases = [growing!, holding!, draining!.slice(0, -10), draining!.slice(-10)];
+  const cuts = new Set(phases.flatMap((phase) => sample(phase, 15)));
+  for (const phase of phases) expect(phase.length).toBeGreaterThanOrEqual(10);
+  const { failures, dir } = await replayCuts(disk, epochs, cuts, ledger);
+  console.log(`${cuts.size} cuts, with ${ledger.count} writes`);
+  expect(failures, `the first failed disk is in ${dir}`).toEqual([]);
+});
+
 it("reports lost writes if the journal's sync is removed", async () => {
-  const bundle = `${installed}/lib/node_modules/tgcache/dist/bundle`;
   const file = await guest.run(`grep -l O_DSYNC ${bundle}/*.js`);
   await guest.run(`sed 's/constants.O_DSYNC/0/' ${file} > /srv/unsynced.js
     ! cmp -s ${file} /srv/unsynced.js`);

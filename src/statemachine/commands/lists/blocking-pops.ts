@@ -47,7 +47,9 @@ export const blockingListPops: readonly WriteSpec[] = [
         keys: { first: 1, last: -2, step: 1, uses: ['RW access delete'] },
         since: '2.0.0',
         complexity: 'O(N)',
-        summary: `Pops a list's ${at === 0 ? 'first' : 'last'} element, or blocks (timeout in seconds).`,
+        summary:
+          `Pops a list's ${at === 0 ? 'first' : 'last'} element, ` +
+          'or blocks (timeout in seconds).',
         syntax: 'key [key ...] timeout',
         isQuick: () => true,
       },

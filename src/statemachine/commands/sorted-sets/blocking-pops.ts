@@ -50,7 +50,9 @@ export const blockingSortedSetPops: readonly WriteSpec[] = [
         keys: { first: 1, last: -2, step: 1, uses: ['RW access delete'] },
         since: '5.0.0',
         complexity: 'O(log(N))',
-        summary: `Pops the ${at === 0 ? 'lowest' : 'highest'}-scoring member, or blocks (timeout in seconds).`,
+        summary:
+          `Pops the ${at === 0 ? 'lowest' : 'highest'}-scoring member, ` +
+          'or blocks (timeout in seconds).',
         syntax: 'key [key ...] timeout',
       },
       (args) => timeoutError(args, args.count - 1),

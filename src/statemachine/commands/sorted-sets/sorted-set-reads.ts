@@ -234,7 +234,7 @@ export const sortedSetReads: readonly ReadSpec[] = [
         ...described,
         since: '2.0.0',
         complexity: 'O(log(N))',
-        summary: `Returns a member's rank, where 0 is the ${at === 0 ? 'lowest' : 'highest'} score.`,
+        summary: `Returns a member's rank, where 0 is the ${['lowest', 'highest'][at]} score.`,
         syntax: 'key member [WITHSCORE]',
       },
       rank(name, at === 1),

@@ -10,11 +10,6 @@ import { PageMemory } from './page-memory.js';
 
 /** Smaller pages aren't pooled, because they are rare or waste little memory. */
 const POOLED_BYTES_MIN = 32 * 1024;
-/**
- * From this size on, each pooled page has an arena to itself. A full cache of mixed sizes has to
- * give up a page for almost every write, and would otherwise move all the others in its arena.
- */
-const UNSHARED_BYTES_MIN = 1024 * 1024;
 
 export class LongMemory {
   /** The pools by page size. `owners` finds the pool that a buffer belongs to. */
@@ -39,7 +34,8 @@ export class LongMemory {
   private poolFor(length: number): PageMemory {
     const step = 1 << (29 - Math.clz32(length - 1));
     const size = Math.ceil(length / step) * step;
-    const arenaBytes = size >= UNSHARED_BYTES_MIN ? size : machineLimits.pageArenaBytes;
+    const { unsharedPageBytesMin, pageArenaBytes } = machineLimits;
+    const arenaBytes = size >= unsharedPageBytesMin ? size : pageArenaBytes;
     const pool = this.pools.get(size) ?? new PageMemory(size, 0, arenaBytes);
     this.pools.set(size, pool);
     return pool;

@@ -171,9 +171,9 @@ export class PageMemory {
   }
 
   /**
-   * Picks an arena to give up. If it is empty, this passes it to `free` and returns null. Otherwise,
-   * it returns the arena, whose pages the caller must move first. Only call it if `hasSurplus` is
-   * true.
+   * Picks an arena to give up. If it is empty, this passes it to `free` and returns null.
+   * Otherwise, it returns the arena, whose pages the caller must move first. Only call it if
+   * `hasSurplus` is true.
    */
   returnArena(free?: FreeArena): ArrayBuffer | null {
     const arena = this.leaving ?? this.chooseLeaving();

@@ -2,7 +2,7 @@
  * Tracks the homes of linked prefixes. Clients may only write a prefix's keys in one cluster, its
  * *home*. Other clusters have copies, which only a link writes (link-commands.ts). Homes are stored
  * as shared settings, so every node refuses the same writes when it applies the log.
- * features/links/README.md explains epochs and lineages.
+ * src/features/links/README.md explains epochs and lineages.
  */
 import { decodePrefix, startsWith } from '../../bytes/prefixes.js';
 import type { SharedSettingsMap } from '../shared-settings.js';

@@ -2,7 +2,7 @@
  * The decisions that a repair makes from a *census*, which is the news from all shards at one
  * moment: which shards must still be asked, which migration steps must be closed first, and which
  * shard gets each slot. A shard is *damaged* if it was restored from a backup or lost, and
- * otherwise *intact*. See "Repair" in features/shards/README.md.
+ * otherwise *intact*. See "Repair" in src/features/shards/README.md.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { type Closing, givenSlots } from './giving.js';

@@ -1,7 +1,7 @@
 /**
  * The replicated state that a shard keeps about itself and the other shards. It is immutable JSON
  * that is stored in snapshots and sent to other shards, so its fields must not be renamed.
- * features/shards/README.md explains slot ownership, migration steps and repairs.
+ * src/features/shards/README.md explains slot ownership, migration steps and repairs.
  */
 import { highestEpoch, type Owners, runOf, slotsOf } from './owners.js';
 import type { SlotRanges } from './slot-ranges.js';

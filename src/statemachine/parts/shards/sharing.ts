@@ -1,8 +1,8 @@
 /**
  * The rules by which shards share their users, tokens and settings. One *ordering shard* gives each
  * change a version, and the others copy whichever state has the newest stamp. See "Shared users" in
- * features/shards/README.md. Shards store and exchange these types as JSON, so their fields must
- * not be renamed.
+ * src/features/shards/README.md. Shards store and exchange these types as JSON, so their fields
+ * must not be renamed.
  */
 import { type Census, heirIn, knownShards, membersIn, wasReplaced } from './census.js';
 import { ownShard, type Shard, type ShardNews, shardOf } from './shard-state.js';
