@@ -149,9 +149,7 @@ it('keeps acknowledged writes while the journal grows, holds the log and shrinks
     await writeHeavily();
     expect(await journalBytes()).toBeGreaterThan(32 * MiB);
     marks.push(disk.position);
-    await eventually('the journal to shrink', async () =>
-      expect(await journalBytes()).toBe(16 * MiB),
-    );
+    await eventually('a short journal', async () => (await journalBytes()) === 16 * MiB || null);
     marks.push(disk.position);
   });
   const [growing, holding, draining] = [0, 1, 2].map((at) => between(marks[at]!, marks[at + 1]!));
