@@ -9,7 +9,6 @@
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readFailed } from '../errors.js';
 import { limits } from '../limits.js';
 import type { Entry, LogIndex } from '../raft/types.js';
 import { diskSpace } from './files.js';
@@ -82,7 +81,7 @@ export class JournalMover {
 
   /** Moves what the last process left behind, or holds it for now if that would delay the start. */
   async start(): Promise<void> {
-    if (this.journal.isHeld) {
+    if (this.journal.size.isHeld) {
       this.mode = 'holding';
       this.load = new WriteLoad(true);
     } else while (this.options.isBuffer && !this.beginsTooLong && (await this.move()));
@@ -101,7 +100,7 @@ export class JournalMover {
   /** Moves entries for a limited time before the node exits. The next start finds the rest. */
   async drainAtStop(): Promise<void> {
     const endMs = performance.now() + storageLimits.stopDrainMsMax;
-    if (this.journal.isHeld && !this.mayDrain(await this.readSpace())) return;
+    if (this.journal.size.isHeld && !this.mayDrain(await this.readSpace())) return;
     while (this.options.isBuffer && performance.now() < endMs && (await this.move()));
     this.returnSpace();
   }
@@ -109,7 +108,7 @@ export class JournalMover {
   /** Call it when entries have become durable in the journal. */
   appended(entries: readonly Entry[]): void {
     this.load.add(entries.reduce((sum, { data }) => sum + data.length, 0));
-    const movesSoon = this.options.isBuffer && this.mode !== 'holding' && !this.journal.isHeld;
+    const movesSoon = this.options.isBuffer && this.mode !== 'holding' && !this.journal.size.isHeld;
     if (movesSoon) this.recent.add(entries);
     else this.recent.clear();
     this.keepRoom();
@@ -125,7 +124,7 @@ export class JournalMover {
   keepRoom(): void {
     if (!this.isRunning || this.options.hasFailed()) return;
     this.watchLoad();
-    if (this.mode === 'normal' && this.journal.isHeld) this.mode = 'draining';
+    if (this.mode === 'normal' && this.journal.size.isHeld) this.mode = 'draining';
     if (this.mode === 'draining') this.returnSpace();
     if (this.options.isBuffer && this.mode !== 'holding') this.watchDelay();
     if (this.makingRoom !== null) return;
@@ -151,7 +150,7 @@ export class JournalMover {
     const { movedRecordBytesMax, unmovedBytesMax } = storageLimits;
     const mustStay = this.options.isBuffer && this.beginsTooLong;
     // Doubling a journal that already holds this much would ignore the limit on its disk space.
-    const isFull = this.journal.isHeld && this.journal.keptBytes >= unmovedBytesMax;
+    const isFull = this.journal.size.isHeld && this.journal.keptBytes >= unmovedBytesMax;
     if (isFull && !mustStay && journalRecordBytes(entries) <= movedRecordBytesMax) return false;
     return this.journal.extendFor(entries, mustStay ? unmovedBytesMax : 0);
   }
@@ -166,7 +165,7 @@ export class JournalMover {
   private nextWork(): Promise<void> | null {
     const { journal } = this;
     if (this.mode === 'holding' && this.shouldExtend) {
-      return journal.hold(
+      return journal.size.hold(
         Math.min(this.lengthMax, this.wantedLength + storageLimits.holdStepBytes),
       );
     }
@@ -174,7 +173,7 @@ export class JournalMover {
       return this.isMoveDue() ? this.moveWhile(() => this.isMoveDue()) : null;
     }
     if (journal.usedShare < (journal.canGrow ? growsFrom : movesFrom)) return null;
-    if (journal.canGrow) return journal.grow();
+    if (journal.canGrow) return journal.size.grow();
     return this.moveWhile(
       () => this.mode === 'normal' && journal.usedShare > growsFrom && !journal.beginsLong,
     );
@@ -185,7 +184,7 @@ export class JournalMover {
   }
 
   private get shouldExtend(): boolean {
-    return this.journal.length < Math.min(this.wantedLength, this.lengthMax);
+    return this.journal.size.length < Math.min(this.wantedLength, this.lengthMax);
   }
 
   private isMoveDue(): boolean {
@@ -193,7 +192,7 @@ export class JournalMover {
     if (this.beginsTooLong) return false;
     if (this.mode === 'holding') {
       // An extension doesn't help while the ring is wrapped, so we may have to move entries first.
-      return journal.roomBytes < Math.min(journal.length / 4, storageLimits.holdStepBytes / 2);
+      return journal.roomBytes < Math.min(journal.size.length / 4, storageLimits.holdStepBytes / 2);
     }
     if (this.mode === 'draining') return true;
     if (!options.isBuffer) return false;
@@ -230,7 +229,7 @@ export class JournalMover {
       if (this.mode !== 'draining') continue;
       this.returnSpace();
       // A backlog isn't urgent under light load, so it leaves half of the time to clients.
-      if (this.journal.isHeld && !this.load.isHeavy) await sleep(performance.now() - startMs);
+      if (this.journal.size.isHeld && !this.load.isHeavy) await sleep(performance.now() - startMs);
     }
   }
 
@@ -259,7 +258,7 @@ export class JournalMover {
 
   private async readBack(from: LogIndex): Promise<Entry[] | null> {
     const { journal, moveBytes } = this;
-    if (!journal.isHeld) return journal.read(from, moveBytes);
+    if (!journal.size.isHeld) return journal.read(from, moveBytes);
     if (this.backlogMemory?.length !== moveBytes) {
       this.backlogMemory = Buffer.allocUnsafeSlow(moveBytes);
     }
@@ -283,11 +282,10 @@ export class JournalMover {
     this.keepRoom();
   }
 
+  /** If the file system can't be asked, we assume that it's full, and so borrow nothing. */
   private async readSpace(): Promise<Space> {
-    const directory = path.dirname(this.options.journalFile);
-    const space = await diskSpace(directory).catch((error: unknown) => {
-      throw readFailed(directory, error);
-    });
+    const full = { freeBytes: 0, totalBytes: 0 };
+    const space = await diskSpace(path.dirname(this.options.journalFile)).catch(() => full);
     const unknown = { freeBytes: Number.POSITIVE_INFINITY, totalBytes: 0 };
     return { ...(space ?? unknown), reservedBytes: this.options.reservedBytes() };
   }
@@ -295,21 +293,22 @@ export class JournalMover {
   private chooseMode(space: Space): void {
     const { journal } = this;
     const { heldJournalBytesMax, holdStepBytes } = storageLimits;
-    const borrowable = borrowableBytes(space, journal.borrowedBytes);
-    this.lengthMax = Math.min(heldJournalBytesMax, journal.capacity + borrowable);
+    const borrowable = borrowableBytes(space, journal.size.borrowedBytes);
+    this.lengthMax = Math.min(heldJournalBytesMax, journal.size.capacity + borrowable);
     const isWorthwhile = this.load.isHeavy && borrowable >= holdStepBytes;
     if (this.mode !== 'holding') {
-      if (isWorthwhile && journal.borrowedBytes <= borrowable) this.mode = 'holding';
+      if (isWorthwhile && journal.size.borrowedBytes <= borrowable) this.mode = 'holding';
       return;
     }
-    const mayStay = isWorthwhile && journal.borrowedBytes <= borrowable * slack;
+    const mayStay = isWorthwhile && journal.size.borrowedBytes <= borrowable * slack;
     if (mayStay || !this.mayDrain(space)) return;
     this.mode = 'draining';
-    if (!this.load.isHeavy) journal.keepGrowth();
+    if (!this.load.isHeavy) journal.size.keepGrowth();
   }
 
   private mayDrain(space: Space): boolean {
-    const { keptBytes, capacity, borrowedBytes } = this.journal;
+    const { keptBytes } = this.journal;
+    const { capacity, borrowedBytes } = this.journal.size;
     return keptBytes <= capacity || hasSpaceToDrain(space, keptBytes, borrowedBytes);
   }
 
@@ -319,9 +318,9 @@ export class JournalMover {
    */
   private returnSpace(): void {
     const { journal } = this;
-    if (journal.keptBytes > journal.capacity * growsFrom) return;
-    journal.endHold();
+    if (journal.keptBytes > journal.size.capacity * growsFrom) return;
+    journal.size.endHold();
     this.backlogMemory = null;
-    if (!journal.isExtended) this.mode = 'normal';
+    if (!journal.size.isExtended) this.mode = 'normal';
   }
 }

@@ -48,6 +48,10 @@ export interface JournalRecord {
   readonly salt: Uint8Array;
 }
 
+export function endOf({ at, bytes }: JournalRecord): number {
+  return at + bytes;
+}
+
 /** A record that a start has found. */
 export interface FoundRecord extends JournalRecord {
   readonly spans: readonly EntrySpan[];

@@ -4,18 +4,18 @@
  *
  * Several writes can be in flight, but they are reported in the order in which they started. After
  * a failed write, the file's state is unknown, so all later writes fail too. A record that is too
- * large for the ring extends the file temporarily, because LevelDB would copy it several times and
- * block the node. So does hold(), which makes space for a long log under heavy load.
+ * large for the ring extends the file temporarily (journal-size.ts), because LevelDB would copy it
+ * several times and block the node.
  */
 import { closeSync, constants, fdatasync, openSync, writev } from 'node:fs';
 import { decodeEntry, encodeEntry } from '../codec/log-record.js';
 import { assert, readFailed, TgError, writeFailed } from '../errors.js';
 import type { Entry, LogIndex } from '../raft/types.js';
-import { FileBytes, lengthOf, readAt, shorten, withoutFirst } from './files.js';
-import { fileMode, hasSpaceFor, lengthen } from './journal-file.js';
+import { FileBytes, lengthOf, readAt, withoutFirst } from './files.js';
+import { fileMode } from './journal-file.js';
 import {
-  blockBytes,
   encodeJournalRecord,
+  endOf,
   type FoundRecord,
   type Generation,
   type JournalRecord,
@@ -23,17 +23,9 @@ import {
   journalRecordsAfter,
   recordEntries,
 } from './journal-record.js';
+import { type JournalOptions, JournalSize } from './journal-size.js';
 import { storageLimits } from './limits.js';
 import type { EntrySpan } from './log-scan.js';
-
-export interface JournalOptions {
-  readonly file: string;
-  /** Length of a new ring in bytes, a multiple of the block size. */
-  readonly capacity: number;
-  /** Maximum length of the ring. */
-  readonly capacityMax: number;
-  readonly fsync: boolean;
-}
 
 /** A record that is still needed. */
 interface Kept extends JournalRecord {
@@ -65,8 +57,6 @@ const syncsByFlag = process.platform === 'linux';
 const syncFlag = syncsByFlag ? constants.O_DSYNC : 0;
 /** Records of this length or longer are read alone. */
 const readAloneBytes = 32 * 1024;
-/** Pause between two pieces when the file grows. */
-const growthRestMs = 2;
 
 export class Journal {
   /** The position of the next record. */
@@ -79,65 +69,29 @@ export class Journal {
   keptBytes = 0;
   private readonly writes: Write[] = [];
   private failed: TgError | null = null;
-  private mayGrow = true;
-  /** The ring's temporary length while it holds a large record or a backlog, and otherwise 0. */
-  private extended = 0;
-  /** Whether the extension lasts until endHold(), even without a large record. */
-  isHeld = false;
-  /** The end of the last block that has been written beyond `capacity`, or 0. */
-  private reached = 0;
-  private isShortening = false;
-  /**
-   * Whether the file may be longer than `capacity`. This outlasts `extended`, because the file
-   * can't be shortened while any record that we need lies beyond the normal end.
-   */
-  private isFileExtended = false;
-  private shortening: Promise<void> = Promise.resolve();
-  private growing: Promise<void> = Promise.resolve();
-  /** Extensions that are waiting. Growing and shortening stop for them after the current step. */
-  private waitingExtensions = 0;
-  /**
-   * Set once the log has passed its checks. Until then, we don't resize the file, because that
-   * could cut off records that an operator needs to recover a damaged log.
-   */
-  private isAccepted = false;
+  readonly size: JournalSize;
 
   private constructor(
     private readonly options: JournalOptions,
     private readonly fd: number,
-    /** The ring's normal length. */
-    public capacity: number,
-  ) {}
+    fileBytes: number,
+  ) {
+    this.size = new JournalSize(options, fileBytes, this.kept);
+  }
 
-  /** With `onlyReads`, call accept() before the first write. */
+  /** With `onlyReads`, call `size.accept()` before the first write. */
   static async open(options: JournalOptions, onlyReads = false): Promise<Journal> {
     const { file, fsync } = options;
     try {
-      // The file may have grown earlier. Records occupy only whole blocks.
-      const bytes = Math.floor((await lengthOf(file)) / blockBytes) * blockBytes;
-      const { capacityMax } = options;
-      const capacity = Math.max(options.capacity, Math.min(bytes, capacityMax));
+      const fileBytes = await lengthOf(file);
       const flags = constants.O_RDWR | constants.O_CREAT;
       const fd = openSync(file, fsync ? flags | syncFlag : flags, fileMode);
-      const journal = new Journal(options, fd, capacity);
-      journal.isFileExtended = bytes > capacity;
-      if (journal.isFileExtended) journal.reached = bytes;
-      if (!onlyReads) await journal.accept();
+      const journal = new Journal(options, fd, fileBytes);
+      if (!onlyReads) await journal.size.accept();
       return journal;
     } catch (error) {
       throw writeFailed(file, error);
     }
-  }
-
-  /** Preallocates the ring, and allows the file to be resized from now on. */
-  async accept(): Promise<void> {
-    const { file, fsync } = this.options;
-    try {
-      if (fsync) await lengthen(file, this.capacity);
-    } catch (error) {
-      throw writeFailed(file, error);
-    }
-    this.isAccepted = true;
   }
 
   /**
@@ -152,11 +106,11 @@ export class Journal {
       this.kept.push({ ...record, durable: true, released: false });
       this.keptBytes += record.bytes;
       this.head = endOf(record);
-      if (this.isFileExtended) this.extended = Math.max(this.extended, this.head);
+      this.size.recovered(this.head);
       for (const span of spans) found.push(...within(span, through, record.lastIndex));
       through = record.lastIndex;
     }
-    this.endExtension();
+    this.size.endExtension();
     return found;
   }
 
@@ -179,33 +133,24 @@ export class Journal {
   get usedBytes(): number {
     const tail = this.kept[0]?.at;
     if (tail === undefined) return 0;
-    return this.head > tail ? this.head - tail : Math.max(0, this.length - tail) + this.head;
+    return this.head > tail ? this.head - tail : Math.max(0, this.size.length - tail) + this.head;
   }
 
   /** The space that new records can use before the oldest one has to go. */
   get roomBytes(): number {
     const tail = this.kept[0]?.at;
-    if (tail === undefined) return this.length;
-    return this.head > tail ? Math.max(0, this.length - this.head) + tail : tail - this.head;
-  }
-
-  /** The disk space that the file uses beyond its normal length. */
-  get borrowedBytes(): number {
-    return Math.max(0, this.reached - this.capacity);
-  }
-
-  get isExtended(): boolean {
-    return this.isFileExtended;
+    if (tail === undefined) return this.size.length;
+    return this.head > tail ? Math.max(0, this.size.length - this.head) + tail : tail - this.head;
   }
 
   /** The used part of the ring, between 0 and 1. */
   get usedShare(): number {
-    return this.usedBytes / this.length;
+    return this.usedBytes / this.size.length;
   }
 
   /**
-   * Returns the generations after entries beyond `through` become invalid and new ones use this
-   * salt.
+   * Returns the list of generations for truncating the log after `through`: the existing ones end
+   * there, and a new one with this salt follows.
    */
   generationsAfter(through: LogIndex, salt: Uint8Array): Generation[] {
     const counting = new Set(
@@ -233,124 +178,42 @@ export class Journal {
     this.keptBytes -= record.bytes;
   }
 
-  /** The ring's current length. */
-  get length(): number {
-    return Math.max(this.capacity, this.extended);
-  }
-
-  /** Whether a record takes long to write to LevelDB, so that it is better to extend the file. */
-  private isLong(bytes: number): boolean {
-    const { capacity, options } = this;
-    // A full-grown ring has space for many long records, and must not grow further for each.
-    const isGrowing = capacity < options.capacityMax;
-    const most = isGrowing ? 0 : Math.max(capacity / 4, storageLimits.journalMoveBytes);
-    return bytes > Math.max(most, storageLimits.journalMoveBytes / 2);
-  }
-
   /** Returns false if the entries must be written to LevelDB, because the ring is very small. */
   takes(entries: readonly Entry[]): boolean {
     const bytes = journalRecordBytes(entries);
-    return bytes <= this.capacity / 4 || this.isLong(bytes);
+    return bytes <= this.size.capacity / 4 || this.size.isLong(bytes);
   }
 
-  /** Length of the oldest record, or 0 if there is none. */
+  /** The oldest record's length, or 0 if the journal is empty. */
   get oldestBytes(): number {
     return this.kept[0]?.bytes ?? 0;
   }
 
-  /** Average length of the entries of the oldest record, or 0 if there is none. */
+  /** The average length of the oldest record's entries, or 0 if the journal is empty. */
   get oldestEntryBytes(): number {
     const [oldest] = this.kept;
     return oldest === undefined ? 0 : oldest.bytes / (oldest.lastIndex - oldest.firstIndex + 1);
   }
 
-  /** Whether the oldest record is long. It is then better not to move it to LevelDB. */
+  /** Whether the oldest record is so long that we'd rather not move it to LevelDB. */
   get beginsLong(): boolean {
-    return this.isLong(this.oldestBytes);
+    return this.size.isLong(this.oldestBytes);
   }
 
   /**
    * Extends the file for a long record. Returns false if the record is not long, or if records wrap
-   * around the end of the ring and the oldest ones must be moved first. So a ring for records that
-   * should stay gets at least `leastBytes`.
+   * around the end of the ring and the oldest ones must be moved first. The extended ring is at
+   * least `leastBytes` long, which lets the caller keep it from wrapping too soon.
    */
   extendFor(entries: readonly Entry[], leastBytes = 0): Promise<boolean> {
-    return this.whenResized(() => {
+    return this.size.whenResized(() => {
       const bytes = journalRecordBytes(entries);
-      if (!this.isStraight || !(this.isLong(bytes) || this.beginsLong)) return false;
+      if (!this.isStraight || !(this.size.isLong(bytes) || this.beginsLong)) return false;
       if (this.kept.length === 0) this.head = 0;
       // Half of the space stays free for further records.
-      this.extend(Math.max(2 * (this.head + bytes), leastBytes));
+      this.size.extend(Math.max(2 * (this.head + bytes), leastBytes));
       return true;
     });
-  }
-
-  /** Extends the ring to this length until endHold(). */
-  hold(bytes: number): Promise<void> {
-    return this.whenResized(() => {
-      this.isHeld = true;
-      this.extend(Math.ceil(bytes / blockBytes) * blockBytes);
-    });
-  }
-
-  /** Holds the last process's extension, if the recovered records don't fit the normal ring. */
-  holdBacklog(): void {
-    this.isHeld = this.isFileExtended && this.keptBytes > this.capacity;
-    if (this.isHeld) this.extend(this.reached);
-  }
-
-  /** Makes the written part of the extension permanent, as far as the ring may grow. */
-  keepGrowth(): void {
-    if (!this.isHeld) return;
-    this.capacity = Math.max(this.capacity, Math.min(this.reached, this.options.capacityMax));
-  }
-
-  endHold(): void {
-    this.isHeld = false;
-    this.endExtension();
-  }
-
-  /** The new part isn't preallocated, so it uses no disk space until records are written there. */
-  private extend(bytes: number): void {
-    this.extended = Math.max(this.extended, bytes);
-    this.isFileExtended = true;
-  }
-
-  /** Runs `change` once nothing can zero or cut off the part of the file beyond the ring. */
-  private async whenResized<T>(change: () => T): Promise<T> {
-    this.waitingExtensions++;
-    let growing: Promise<void>;
-    let shortening: Promise<void>;
-    do {
-      [growing, shortening] = [this.growing, this.shortening];
-      await growing;
-      await shortening;
-    } while (growing !== this.growing || shortening !== this.shortening);
-    this.waitingExtensions--;
-    return change();
-  }
-
-  /** Restores the ring's normal length, and then the file's, once nothing needs the extension. */
-  private endExtension(): void {
-    if (!this.isFileExtended || !this.isAccepted || this.isHeld) return;
-    if (this.kept.some(({ bytes }) => this.isLong(bytes))) return;
-    this.extended = 0;
-    if (this.kept.some((record) => endOf(record) > this.capacity)) return;
-    this.isFileExtended = false;
-    this.shortening = this.shortenFile();
-  }
-
-  private async shortenFile(): Promise<void> {
-    const { file } = this.options;
-    this.isShortening = true;
-    try {
-      const isDone = await shorten(file, this.capacity, () => this.waitingExtensions === 0);
-      this.reached = isDone ? 0 : await lengthOf(file);
-      this.isFileExtended = !isDone;
-    } catch {
-      // The file is shortened after the next extension.
-    }
-    this.isShortening = false;
   }
 
   hasRoom(entries: readonly Entry[]): boolean {
@@ -374,7 +237,7 @@ export class Journal {
     this.kept.push(record);
     this.keptBytes += bytes;
     this.head = at + bytes;
-    if (this.head > this.capacity) this.reached = Math.max(this.reached, this.head);
+    this.size.written(this.head);
     const pieces = encodeJournalRecord(salt, entries);
     return new Promise((resolve, reject) => {
       const write = { done: false, record, resolve, reject };
@@ -424,10 +287,9 @@ export class Journal {
 
   /** Releases the entries up to this one, so that their space can be used again. */
   release(through: LogIndex): void {
-    const keptFrom = this.kept.findIndex(({ lastIndex }) => lastIndex > through);
-    const gone = this.kept.splice(0, keptFrom < 0 ? this.kept.length : keptFrom);
+    const gone = this.kept.splice(0, this.countThrough(through));
     for (const record of gone) this.drop(record);
-    this.endExtension();
+    this.size.endExtension();
   }
 
   /**
@@ -435,57 +297,12 @@ export class Journal {
    * help.
    */
   get canGrow(): boolean {
-    const isNormal = !this.isFileExtended && !this.isShortening;
-    return this.mayGrow && this.isStraight && isNormal && this.capacity < this.options.capacityMax;
+    return this.size.canGrow && this.isStraight;
   }
 
   /** Whether no records wrap around the end of the ring. */
   private get isStraight(): boolean {
     return this.head >= (this.kept[0]?.at ?? 0);
-  }
-
-  /**
-   * Doubles the length of the ring. If the disk has too little space, the length stays the same
-   * from then on. Call it again only after the previous call has resolved.
-   */
-  grow(): Promise<void> {
-    this.growing = this.growTwofold();
-    return this.growing;
-  }
-
-  private async growTwofold(): Promise<void> {
-    const { file, fsync, capacityMax } = this.options;
-    const capacity = Math.min(capacityMax, 2 * this.capacity);
-    try {
-      if (!(await hasSpaceFor(file, capacity - this.capacity))) this.mayGrow = false;
-      if (!this.mayGrow) return;
-      if (!fsync) this.capacity = capacity;
-      else await lengthen(file, capacity, (bytes) => this.lengthened(bytes));
-    } catch {
-      this.mayGrow = false;
-      // If this fails, the file only stays longer than the ring.
-      await shorten(file, this.capacity).catch(() => {});
-    }
-  }
-
-  /**
-   * Stops the growth, even if it is in progress. Resolves when the length of the file no longer
-   * changes.
-   */
-  async stopGrowing(): Promise<void> {
-    this.mayGrow = false;
-    await this.growing;
-    await this.shortening;
-  }
-
-  /**
-   * Called after each piece. The pause lets writes of the log continue, because their syncs wait
-   * for the sync of the new length.
-   */
-  private async lengthened(bytes: number): Promise<boolean> {
-    this.capacity = bytes;
-    await new Promise((resolve) => setTimeout(resolve, growthRestMs));
-    return this.mayGrow && this.waitingExtensions === 0;
   }
 
   close(): void {
@@ -500,7 +317,8 @@ export class Journal {
    * record that does not fit at the end is written at the beginning.
    */
   private placeFor(bytes: number): number | null {
-    const { head, length: end } = this;
+    const { head } = this;
+    const end = this.size.length;
     const fits = head + bytes <= end;
     const tail = this.kept[0]?.at;
     if (tail === undefined) return fits ? head : bytes <= end ? 0 : null;
@@ -511,8 +329,8 @@ export class Journal {
   }
 
   /**
-   * A write ends early, without an error, where the disk becomes full. Writing the rest then either
-   * succeeds or gives the cause.
+   * When the disk fills up, writev returns a short count rather than an error. Writing the rest
+   * then either succeeds or reports the cause.
    */
   private start(pieces: readonly Uint8Array[], at: number, bytes: number, write: Write): void {
     writev(this.fd, pieces, at, (error, written) => {
@@ -540,11 +358,22 @@ export class Journal {
     for (const write of this.writes.splice(0)) write.reject(this.failed);
   }
 
-  /** Returns durable records. The first one contains entry `from`. */
+  /** Counts the records that have no entry after this one, by binary search. */
+  private countThrough(index: LogIndex): number {
+    let [low, high] = [0, this.kept.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.kept[middle]!.lastIndex <= index) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** Returns consecutive durable records, starting with the one that contains entry `from`. */
   private recordsFrom(from: LogIndex, maxBytes: number): Kept[] {
     const { kept } = this;
-    let at = kept.findIndex(({ lastIndex }) => lastIndex >= from);
-    if (at < 0 || kept[at]!.firstIndex > from) return [];
+    let at = this.countThrough(from - 1);
+    if (at === kept.length || kept[at]!.firstIndex > from) return [];
     const records: Kept[] = [];
     for (let bytes = 0; kept[at]?.durable === true && bytes <= maxBytes; at++) {
       // A very long record is not read only to find that its entry is too long for the result.
@@ -577,7 +406,7 @@ export class Journal {
   }
 }
 
-/** Returns the part of the span after one entry and up to another one, or nothing. */
+/** Clips a span to the entries in (after, through]. Returns an empty list if none are left. */
 function within(span: EntrySpan, after: LogIndex, through: LogIndex): EntrySpan[] {
   if (span.first > after && span.last <= through) return [span];
   const [first, last] = [Math.max(span.first, after + 1), Math.min(span.last, through)];
@@ -588,10 +417,6 @@ function within(span: EntrySpan, after: LogIndex, through: LogIndex): EntrySpan[
 function withoutBuffer(entry: Entry, buffer: Buffer): Entry {
   const bytes = encodeEntry(entry);
   return bytes.length > buffer.length / 2 ? entry : decodeEntry(new Uint8Array(bytes), false);
-}
-
-function endOf({ at, bytes }: JournalRecord): number {
-  return at + bytes;
 }
 
 /**

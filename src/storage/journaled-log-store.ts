@@ -100,8 +100,8 @@ export class JournaledLogStore implements LogStore {
     if (this.isAccepted) return;
     await this.options.database.endTrial();
     await this.options.identity.saveLayout();
-    this.journal!.holdBacklog();
-    await this.journal!.accept();
+    this.journal!.size.holdBacklog(this.journal!.keptBytes);
+    await this.journal!.size.accept();
     await this.log.removeAfterGap();
     await this.beginAfterStart();
     await this.log.removeLeftovers();
@@ -182,7 +182,7 @@ export class JournaledLogStore implements LogStore {
   async close(): Promise<void> {
     if (this.journal === null) return;
     const moverStops = this.mover!.stop();
-    const journalStays = this.journal.stopGrowing();
+    const journalStays = this.journal.size.stopGrowing();
     await this.waiting;
     await this.lastAppend;
     await moverStops;
@@ -193,7 +193,7 @@ export class JournaledLogStore implements LogStore {
       if (this.isAccepted && this.failed === null) await this.mover!.drainAtStop();
     } finally {
       // Entries that are not in LevelDB stay in the journal for the next start.
-      await this.journal.stopGrowing();
+      await this.journal.size.stopGrowing();
       this.journal.close();
       this.isAccepted = false;
       this.journal = null;

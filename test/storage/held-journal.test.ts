@@ -17,10 +17,10 @@ import { copyStill } from './copy-still.js';
 import { layouts } from './layouts.js';
 import { memoryDir } from './memory-dir.js';
 
-const disk = vi.hoisted(() => ({ freeBytes: 0, totalBytes: 0, isFull: false }));
+const disk = vi.hoisted(() => ({ freeBytes: 0, totalBytes: 0, isFull: false, isMute: false }));
 vi.mock('../../src/storage/files.js', async (original) => ({
   ...(await original<typeof import('../../src/storage/files.js')>()),
-  diskSpace: async () => disk,
+  diskSpace: async () => (disk.isMute ? Promise.reject(new Error('ENOSYS')) : disk),
 }));
 vi.mock('node:fs', async (original) => {
   const fs = await original<typeof import('node:fs')>();
@@ -45,7 +45,7 @@ let moved: number[];
 beforeEach(() => {
   root = mkdtempSync(path.join(memoryDir, 'tgcache-held-'));
   dir = path.join(root, 'data');
-  Object.assign(disk, { freeBytes: 2 ** 40, totalBytes: 2 ** 40, isFull: false });
+  Object.assign(disk, { freeBytes: 2 ** 40, totalBytes: 2 ** 40, isFull: false, isMute: false });
   setLimits({
     journalBytes: blocks(16),
     journalBytesMax: blocks(16),
@@ -195,6 +195,18 @@ describe.each(layouts)('under heavy load, with storage %s, the journal', (layout
     await expectWholeLog();
   });
 
+  it("stops growing, but keeps working, once the free space can't be read", async () => {
+    await startHeavy(layout);
+    await write(100);
+    disk.isMute = true;
+    await endPeriods(1);
+    await write(300);
+    expect(journalBlocks()).toBeLessThan(170);
+    await stop();
+    await start();
+    await expectWholeLog();
+  });
+
   it('is found whole after a kill while it has wrapped, and drains after the start', async () => {
     await startHeavy(layout);
     await write(150);
@@ -215,6 +227,7 @@ describe('the journal keeps its normal length', () => {
   it.each([
     ['if the disk has little free space', { freeBytes: blocks(120), totalBytes: blocks(130) }, 0],
     ['near the full-disk finding', { freeBytes: 2 ** 40 * 0.2, totalBytes: 2 ** 40 }, 0],
+    ["if the free space can't be read", { isMute: true }, 0],
     ['if undo history needs the space', {}, 2 ** 40 - blocks(40)],
   ])('%s', async (_, space, reservedBytes) => {
     Object.assign(disk, space);

@@ -71,7 +71,7 @@ describe('a journal that grows', () => {
   it('leaves most of what is free to others', async () => {
     disk.freeBytes = 8 * MiB - 1;
     const journal = await used();
-    await journal.grow();
+    await journal.size.grow();
     expect([statSync(file).size, journal.canGrow]).toEqual([MiB, false]);
     expect(await journal.read(1, 1e6)).toHaveLength(3);
     journal.close();
@@ -79,9 +79,9 @@ describe('a journal that grows', () => {
 
   it('gives back what it got on a disk that fills up, and starts again there', async () => {
     const journal = await used();
-    await journal.grow();
+    await journal.size.grow();
     disk.fullAt = 3 * MiB + 100;
-    await journal.grow();
+    await journal.size.grow();
     // What was whole and synced counts.
     expect([statSync(file).size, journal.canGrow]).toEqual([3 * MiB, false]);
     const again = await restarted(journal);
@@ -92,11 +92,11 @@ describe('a journal that grows', () => {
 
   it('stops soon when its node does', async () => {
     const journal = await used();
-    for (let times = 0; times < 5; times++) await journal.grow();
+    for (let times = 0; times < 5; times++) await journal.size.grow();
     const before = statSync(file).size;
-    const growing = journal.grow();
+    const growing = journal.size.grow();
     await expect.poll(() => statSync(file).size, { interval: 1 }).toBeGreaterThan(before);
-    journal.stopGrowing();
+    journal.size.stopGrowing();
     await growing;
     expect(statSync(file).size).toBeLessThan(64 * MiB);
     const again = await restarted(journal);

@@ -215,7 +215,7 @@ describe('a journal file', () => {
     await journal.append(range(1, 2, 1));
     for (const capacity of [2 * ringBytes, 3 * ringBytes]) {
       expect(journal.canGrow).toBe(true);
-      await journal.grow();
+      await journal.size.grow();
       expect(readFileSync(file).length).toBe(capacity);
     }
     expect([journal.canGrow, journal.usedShare]).toEqual([false, blockBytes / (3 * ringBytes)]);
@@ -285,7 +285,7 @@ describe('a journal file', () => {
     expect((await journal.read(5, 1e9))!.map(({ index }) => index)).toEqual([5, 6]);
     expect(readFileSync(file).length).toBeGreaterThan(storageLimits.journalMoveBytes);
     journal.release(5);
-    await journal.stopGrowing();
+    await journal.size.stopGrowing();
     expect(readFileSync(file).length).toBeLessThanOrEqual(ringBytes);
     expect((await journal.read(6, 1e9))!.map(({ index }) => index)).toEqual([6]);
     journal.close();

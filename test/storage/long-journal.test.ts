@@ -33,7 +33,7 @@ it('starts with any number of records', async () => {
   const journal = await Journal.open({ file, ...sizes, fsync: false });
   await journal.recover([{ salt, through: Number.MAX_SAFE_INTEGER }], 0);
   expect(journal.last).toBe(records);
-  await journal.stopGrowing();
+  await journal.size.stopGrowing();
   journal.close();
   rmSync(dir, { recursive: true });
 });
