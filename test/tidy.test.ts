@@ -90,6 +90,7 @@ const shared = [
   'src/net/host-port',
   'src/levels',
   'src/limits',
+  'src/size-classes',
   'src/agreed-limits',
   'src/errors',
   'src/version',

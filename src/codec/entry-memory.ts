@@ -11,8 +11,9 @@ import { assert } from '../errors.js';
 import type { MessageMemory } from '../ports.js';
 import type { Message } from '../raft/messages.js';
 import type { LogIndex } from '../raft/types.js';
+import { roundedBytes } from '../size-classes.js';
 import { codecLimits } from './limits.js';
-import { roundedBytes, SpareBuffers } from './spare-buffers.js';
+import { SpareBuffers } from './spare-buffers.js';
 
 interface Page {
   readonly bytes: Buffer;

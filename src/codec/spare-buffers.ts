@@ -63,9 +63,3 @@ export class SpareBuffers {
     return buffer;
   }
 }
-
-/** Rounds a length up to the next size in which new buffers come. */
-export function roundedBytes(bytes: number): number {
-  const step = 2 ** Math.max(0, 29 - Math.clz32(bytes - 1));
-  return Math.ceil(bytes / step) * step;
-}

@@ -5,6 +5,7 @@
  * pages come from pools (page-memory.ts), with four sizes per doubling. All of this is local to the
  * node, and isn't part of the replicated state.
  */
+import { roundedBytes } from '../../../size-classes.js';
 import { machineLimits } from '../../limits.js';
 import { PageMemory } from './page-memory.js';
 
@@ -32,8 +33,7 @@ export class LongMemory {
   }
 
   private poolFor(length: number): PageMemory {
-    const step = 1 << (29 - Math.clz32(length - 1));
-    const size = Math.ceil(length / step) * step;
+    const size = roundedBytes(length);
     const { unsharedPageBytesMin, pageArenaBytes } = machineLimits;
     const arenaBytes = size >= unsharedPageBytesMin ? size : pageArenaBytes;
     const pool = this.pools.get(size) ?? new PageMemory(size, 0, arenaBytes);
