@@ -1,7 +1,13 @@
 /** Large writes wait in their connections, so that small ones needn't queue behind all of them. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { LargeWrites } from '../../../src/server/clients/large-writes.js';
-import { pass, startCluster } from '../../harness/scenario/index.js';
+import {
+  type Cluster,
+  now,
+  pass,
+  type ScenarioNode,
+  startCluster,
+} from '../../harness/scenario/index.js';
 import { currentLimits, setLimits } from '../../harness/set-limits.js';
 
 const real = currentLimits();
@@ -46,6 +52,60 @@ it('large writes still run if their clients disconnect while they wait', async (
   await pass(100);
   expect(await cluster.leader.command('DBSIZE')).toBe(5);
 });
+
+/** Sends eight large writes, of which all but the first wait for their turn behind hung disks. */
+async function queueLargeWrites(cluster: Cluster, node: ScenarioNode) {
+  const clients = await Promise.all(Array.from({ length: 8 }, () => node.connect()));
+  for (const { disk } of cluster.nodes) disk.hold();
+  const outcomes = clients.map((client, at) =>
+    client.call('RPUSH', 'list', `${at}`.padEnd(4000)).then(
+      (reply) => (typeof reply === 'number' ? 'done' : String(reply)),
+      (error) => String(error),
+    ),
+  );
+  await pass(5);
+  return outcomes;
+}
+
+const pushed = async (node: ScenarioNode) =>
+  ((await node.command('LRANGE', 'list', 0, -1)) as string[]).map(Number);
+
+it("a follower's waiting large writes run once each after the leader dies", async () => {
+  const cluster = await startCluster();
+  const outcomes = await queueLargeWrites(cluster, cluster.node('n2'));
+  cluster.leader.crash();
+  for (const id of ['n2', 'n3']) cluster.node(id).disk.release();
+  expect((await Promise.all(outcomes)).slice(1)).toEqual(Array(7).fill('done'));
+  expect((await pushed(cluster.node('n3'))).filter(Boolean)).toEqual([1, 2, 3, 4, 5, 6, 7]);
+});
+
+it("without a majority, waiting large writes don't each sit out a timeout in turn", async () => {
+  const cluster = await startCluster();
+  const outcomes = await queueLargeWrites(cluster, cluster.node('n2'));
+  for (const id of ['n1', 'n3']) cluster.node(id).crash();
+  cluster.node('n2').disk.release();
+  const startMs = now();
+  await outcomes[0];
+  const firstMs = now() - startMs;
+  const codes = (await Promise.all(outcomes)).map((text) => text.split(' ')[1]);
+  expect(codes).toEqual(['UNCERTAIN', ...Array(7).fill('CLUSTERDOWN')]);
+  expect(now() - startMs).toBeLessThanOrEqual(2 * firstMs + 100);
+});
+
+it.each(['n1', 'n2'])(
+  '%s stops although large writes wait, and loses none it confirmed',
+  async (id) => {
+    const cluster = await startCluster();
+    const outcomes = await queueLargeWrites(cluster, cluster.node(id));
+    const stopped = cluster.node(id).stop();
+    for (const { disk } of cluster.nodes) disk.release();
+    await stopped;
+    const done = (await Promise.all(outcomes)).flatMap((text, at) => (text === 'done' ? [at] : []));
+    await cluster.ready();
+    expect(done).toContain(0);
+    expect(await pushed(cluster.node('n3'))).toEqual(done);
+  },
+);
 
 /** Runs 100 writers of 1,000 bytes against a cluster with this latency and peak rate. */
 function peakInFlight(latencyMs: number, writesPerMs: number): number {
