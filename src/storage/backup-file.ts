@@ -1,6 +1,6 @@
 /**
- * Files with backups. A file has its name only when it is complete and on the disk, and only its
- * owner can read it, because it contains all data and the hashes of passwords.
+ * Writes backup files atomically. A file only gets its final name once it is complete and synced.
+ * Only its owner can read it, because it contains all data and the password hashes.
  */
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
@@ -8,15 +8,18 @@ import { TgError, writeFailed } from '../errors.js';
 import { backupMark } from './backup-format.js';
 import { syncData, syncDirectory, syncFile } from './files.js';
 
-/** The file is synced each time after this size, so that no sync takes long. */
+/** The file is synced after every this many bytes, so that no single sync takes long. */
 const backupSyncBytes = 16 * 1024 * 1024;
 
-/** The end of the name of a file that is being written. */
+/** The suffix of a file that is still being written. */
 const partialEnd = '.part';
 
 /**
- * Checks that a backup can be written to this file: the folder exists, and the file is new or
- * another backup. Files of other kinds begin with other `marks`. @throws TgError BAD_CONFIG
+ * Checks that a backup can be written to this path: its directory must exist, and the file must be
+ * missing, empty or an earlier backup. To write another kind of file, pass its description as
+ * `what` and its magic bytes as `marks`.
+ *
+ * @throws TgError BAD_CONFIG
  */
 export async function checkBackupTarget(
   file: string,
@@ -47,7 +50,7 @@ async function beginsWith(file: string, marks: readonly Buffer[]): Promise<boole
   }
 }
 
-/** Writes the pieces to a file. If anything fails, an earlier file of this name stays as it is. */
+/** Writes the pieces to a temporary file and renames it, so a failed write keeps the old file. */
 export async function writeBackupFile(
   file: string,
   pieces: AsyncIterable<Uint8Array>,
@@ -76,7 +79,7 @@ export async function writeBackupFile(
   }
 }
 
-/** The file of an earlier process with the same id is deleted, as it may have other rights. */
+/** Deletes any file left by an earlier process with the same pid, as its permissions may differ. */
 async function openNew(partial: string): Promise<FileHandle> {
   await onDisk(partial, rm(partial, { force: true }));
   return onDisk(partial, open(partial, 'wx', 0o600));

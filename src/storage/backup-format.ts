@@ -1,7 +1,8 @@
 /**
- * The format of a backup. It begins with a mark and a description, continues with the chunks of one
- * snapshot, and ends with their digest. Each of these parts has a length and a checksum, so a
- * reader notices damage at once, and a file that was cut off never looks complete.
+ * The backup file format. Every part has a length and a checksum, so a reader detects damage
+ * immediately, and a truncated file never looks complete.
+ *
+ *   magic bytes | header part | one part per snapshot chunk | empty part | SHA-1 digest part
  */
 import { createHash, type Hash } from 'node:crypto';
 import { crc32 } from '../codec/checksums.js';
@@ -9,7 +10,7 @@ import { seal, unseal } from '../codec/sealed.js';
 import { TgError } from '../errors.js';
 import type { LogIndex, Term } from '../raft/types.js';
 
-/** What a backup says about itself before its data. */
+/** The metadata at the start of a backup. */
 export interface BackupHead {
   /** The log index whose state the backup contains. */
   readonly index: LogIndex;
@@ -25,7 +26,7 @@ export interface BackupHead {
 }
 
 export const backupMark = Buffer.from('TGCACHE BACKUP\n');
-/** Before each part: its length u32, its CRC-32 u32, and the CRC-32 of these two. */
+/** Each part starts with its length (u32), its CRC-32 (u32), and a CRC-32 of those two fields. */
 const partHeadBytes = 12;
 const headSumAt = 8;
 
@@ -42,7 +43,7 @@ export async function* encodeBackup(
     hash.update(chunk);
     yield partOf(chunk);
   }
-  // A part without bytes ends the chunks.
+  // An empty part marks the end of the chunks.
   yield Buffer.concat([partOf(new Uint8Array(0)), partOf(seal([hash.digest('hex')]))]);
 }
 
@@ -59,7 +60,7 @@ export function partOf(bytes: Uint8Array): Buffer {
 export class BackupReader {
   /** Number of bytes that were read. */
   position = 0;
-  /** The digest of the state, as `DEBUG DIGEST` returns it. Known when all chunks were read. */
+  /** The state's digest, as `DEBUG DIGEST` returns it. Empty until all chunks have been read. */
   digest = '';
   private readonly source: AsyncIterator<Uint8Array>;
   private readonly hash: Hash = createHash('sha1');
@@ -86,7 +87,7 @@ export class BackupReader {
     return { index, term, clusterId, node, version, takenAtMs, bytes } as BackupHead;
   }
 
-  /** Yields the chunks of the snapshot. Each is valid until the next one. */
+  /** Yields the snapshot's chunks. Each is only valid until the next one is requested. */
   async *chunks(): AsyncGenerator<Uint8Array, void, void> {
     let bytes = 0;
     for (let chunk = await this.part(); chunk.length > 0; chunk = await this.part()) {
@@ -112,7 +113,7 @@ export class BackupReader {
     return part;
   }
 
-  /** Returns the next bytes. At the end of the source it returns null if `mayEnd`. */
+  /** Consumes `length` bytes. If the source ends first, it throws, or returns null if `mayEnd`. */
   private take(length: number): Promise<Buffer>;
   private take(length: number, mayEnd: true): Promise<Buffer | null>;
   private async take(length: number, mayEnd = false): Promise<Buffer | null> {

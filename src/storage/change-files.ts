@@ -1,4 +1,4 @@
-/** The folder `changes` of a data directory, with the changes that links still need. */
+/** Stores the changes that links to other clusters haven't read yet, in the `changes` directory. */
 import { appendFile, mkdir, open, readdir, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { lengthOf, readAt } from './files.js';

@@ -1,13 +1,21 @@
 /**
- * The data directory of one node. It contains the files `identity`, `durable-<group>`,
- * `journal-<group>`, `outline-<group>`, `lease` if release 0.4.0 used leases, and the two LevelDB
- * databases `log` and `snapshots`. With the layout `files` it also has `snapshot-<group>-<number>`.
- * `snapshot-<group>-spool` may exist while a snapshot is written. The folder `changes` exists if
- * other clusters copy keys from here, and the file `backup-place` if the node writes backups.
- * The folder `undo` has the data from before a recent flush (undo-files.ts). The file `trust`
- * exists once the node has got a snapshot from another one, or has differed from them.
- * While its contents are being replaced, it also contains the mark of rebuild.ts. Only one process
- * can use it at a time, and the directory of another node is refused.
+ * Opens a node's data directory and provides the stores in it. Only one process can use the
+ * directory at a time, and a directory that belongs to another node is refused. It can contain:
+ *
+ *   identity                   the node's id, term, vote and layout (identity-file.ts)
+ *   log, snapshots             the two LevelDB databases
+ *   journal-<group>            the newest log entries (journal.ts)
+ *   durable-<group>            how much of the log is durable (durable-index.ts)
+ *   outline-<group>            where each term begins (log-outline.ts)
+ *   snapshot-<group>-<number>  a snapshot's chunks, with the `files` layout
+ *   snapshot-<group>-spool     chunks that are waiting to be stored, while a snapshot is written
+ *   changes/                   changed keys, if other clusters copy keys from this one
+ *   undo/                      the data from before a recent flush (undo-files.ts)
+ *   backup-place               exists if the node writes backups
+ *   trust                      exists once the node has received a snapshot from a peer, or its
+ *                              state has differed from its peers' state
+ *   lease                      exists if release 0.4.0 used leases
+ *   unfinished                 exists while the contents are being replaced (rebuild.ts)
  */
 
 import { utimes } from 'node:fs';
@@ -32,20 +40,20 @@ import { UndoFiles } from './undo-files.js';
 export interface DataDirectoryOptions {
   readonly nodeId: NodeId;
   readonly durability: 'fsync' | 'os';
-  /** Without it a directory keeps its layout, and a new one gets `leveldb`. */
+  /** By default, an existing directory keeps its layout, and a new one gets `leveldb`. */
   readonly layout?: Layout | undefined;
   /** True if the caller completes an interrupted restore or recovery (rebuild.ts). */
   readonly rebuilds?: boolean;
 }
 
-/** The files that a directory gets only after its identity and both databases. */
+/** Matches the files that are only created after the identity file and both databases. */
 const filesOfStores = /^(durable|journal|outline|snapshot)-/;
 
 function lostIdentity(dir: string): TgError {
   return new TgError('CORRUPT', `${dir} has data but no identity file`);
 }
 
-/** Only chooses the layout. The stores move their data at each start that finds it elsewhere. */
+/** Selects a layout without moving any data. The stores move their own data when they start. */
 async function changeLayout(dir: string, file: IdentityFile, layout: Layout): Promise<void> {
   if (layout === file.layout) return;
   await refuseWithoutSpaceForCopy(dir);
@@ -64,7 +72,7 @@ const databaseFolders = (dir: string) =>
 const openIdentity = (dir: string, { nodeId, durability, layout }: DataDirectoryOptions) =>
   IdentityFile.open(dir, nodeId, durability === 'fsync', layout ?? 'leveldb');
 
-/** Opens both databases, and the identity under their lock. A new directory gets all three. */
+/** Opens and locks both databases, and reads the identity file. Creates all three if it's new. */
 async function lock(
   dir: string,
   options: DataDirectoryOptions,
@@ -75,8 +83,8 @@ async function lock(
   const hasStores = names.some((name) => filesOfStores.test(name));
   if (isNew && (hasStores || names.includes('snapshots'))) throw lostIdentity(dir);
   const [logFolder, snapshotFolder] = databaseFolders(dir);
-  // The lock of the database comes first, so that nothing is written while another process uses
-  // the directory.
+  // Take the database's lock first, so that nothing is written while another process is using the
+  // directory.
   const log = await LevelDb.open(logFolder, isNew, onChecked);
   let snapshots: LevelDb | null = null;
   try {
@@ -116,8 +124,8 @@ export class DataDirectory {
   }
 
   /**
-   * Does the quick part of open(), so that a node can answer while its tables are checked. Only the
-   * identity and the layout may be used before openDatabases().
+   * Does the quick part of open(), so that a node can answer requests while its tables are being
+   * checked. Until openDatabases() has finished, only the identity and the layout may be used.
    */
   static async identify(dir: string, options: DataDirectoryOptions): Promise<DataDirectory> {
     await mkdir(dir, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
@@ -135,7 +143,7 @@ export class DataDirectory {
     return directory;
   }
 
-  /** Checks the tables, and locks the directory. `progress` counts their bytes. */
+  /** Verifies the LevelDB tables and locks the directory. Reports the bytes read to `progress`. */
   async openDatabases(progress?: {
     expectTables(bytes: number): void;
     took: OnChecked;
@@ -169,7 +177,10 @@ export class DataDirectory {
     return this.options.layout ?? this.identityFile.layout;
   }
 
-  /** A node must never pass `onShorterLog`, because its peers rely on the entries it promised. */
+  /**
+   * `onShorterLog` lets a tool accept a log that has lost its last entries. A running node must
+   * never pass it, because its peers rely on every entry that it has acknowledged.
+   */
   logStore(group: GroupId, onShorterLog?: OnShorterLog): LogStore {
     this.durable = DurableIndex.open(path.join(this.dir, `durable-${group}`));
     this.store = new JournaledLogStore({
@@ -190,7 +201,7 @@ export class DataDirectory {
     return LevelDbSnapshotStore.open(this.opened.snapshots, group, this.fsync, this.layout);
   }
 
-  /** What was stored before a recovery does not count. */
+  /** Reads the `trust` file, unless it is from another incarnation, as it is after a recovery. */
   async readTrust(): Promise<Trust> {
     const fields = await readSealedFile(path.join(this.dir, 'trust'));
     const isOwn = fields?.[0] === this.identity.incarnation;
@@ -209,8 +220,8 @@ export class DataDirectory {
   }
 
   /**
-   * Throws if another process has used the directory since it was opened. That is possible on a
-   * file system without links, where a database on trial is not locked.
+   * Throws if another process has used the directory since it was opened. That can happen on a file
+   * system without symbolic links, where opening a database on trial doesn't lock it.
    */
   async refuseChanged(): Promise<void> {
     for (const database of [this.opened.log, this.opened.snapshots]) await database.refuseChanged();
@@ -222,16 +233,16 @@ export class DataDirectory {
   }
 
   /**
-   * Makes this the only directory of a new cluster. Its new name keeps former members from taking
-   * it for the old one.
+   * Makes this node the first member of a new cluster. The directory gets a new incarnation, so
+   * that former members don't mistake it for the old directory.
    */
   async beginCluster(clusterId: string): Promise<void> {
     await this.identityFile.save({ ...this.identity, clusterId, incarnation: newIncarnation() });
   }
 
   /**
-   * Unix time in ms at which the previous process last had a leader. Null if the directory is new.
-   * It is the time of the file `durable-<group>`, so call this before logStore().
+   * Returns when the previous process last had a leader, as a Unix time in ms, or null for a new
+   * directory. This is the modification time of `durable-<group>`, so call it before logStore().
    */
   async lastLeaderMs(group: GroupId): Promise<number | null> {
     const file = path.join(this.dir, `durable-${group}`);
@@ -241,11 +252,12 @@ export class DataDirectory {
   /** Records that this node has a leader now. */
   recordLeader(group: GroupId): void {
     const now = new Date();
-    // Only the leadership history needs this time. A disk that fails is noticed by the log.
+    // Errors are ignored: only the leadership history needs this time, and writes to the log will
+    // detect a failing disk.
     utimes(path.join(this.dir, `durable-${group}`), now, now, () => {});
   }
 
-  /** How long a process of release 0.4.0 promised to support a leader, in ms, or 0. */
+  /** Returns for how many ms a 0.4.0 process had promised to honor a leader's lease, or 0. */
   async leasePromiseMs(): Promise<number> {
     const file = path.join(this.dir, 'lease');
     const [promisedMs] = (await readSealedFile(file)) ?? [0];
@@ -255,7 +267,10 @@ export class DataDirectory {
     return promisedMs;
   }
 
-  /** Call it when that time has passed. If the file stays, the next start only waits again. */
+  /**
+   * Call this after leasePromiseMs() has elapsed. If the file survives, the next start just waits
+   * again.
+   */
   async endLeasePromise(): Promise<void> {
     await rm(path.join(this.dir, 'lease'), { force: true });
   }

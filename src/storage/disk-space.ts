@@ -1,7 +1,11 @@
-/** Explains that a disk is too full, before anything is written to it. */
+/**
+ * Checks for free disk space in advance, so that an operation can fail before it writes anything.
+ */
 import { freeBytes } from './files.js';
 
-/** Returns what is missing, or null if the disk of this folder has the space. */
+/**
+ * Returns a message that describes the shortage, or null if the directory's disk has enough space.
+ */
 export async function missingSpace(folder: string, neededBytes: number): Promise<string | null> {
   const free = await freeBytes(folder);
   if (free >= neededBytes) return null;

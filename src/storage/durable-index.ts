@@ -1,12 +1,13 @@
 /**
- * Records outside LevelDB up to which entry the log is durable, so that the next start notices if
- * the end of the log was lost. Also records the commit index, as a hint for the next start. In
- * LevelDB each such record would make new tables overlap all old ones, which would then be merged
- * again. A second hint names the slow entry that is being applied.
+ * Records the index of the last durable entry in a small file outside LevelDB, so that the next
+ * start can detect that the end of the log was lost. The file also holds two hints for the next
+ * start: the commit index, and the index of a slow entry that is being applied. Storing these
+ * values in LevelDB would make each new table overlap all older ones, and cause endless merging.
  *
- * The file has two slots, which are written alternately and without a sync. After a crash of the
- * process they are exact, and after a power failure they are a lower bound. Therefore a decrease is
- * synced: the higher value must not survive the entries that it counts.
+ * The index is double-buffered: writes alternate between two copies, here called slots, so a torn
+ * write leaves the other copy intact. They aren't synced, so the index is exact after a process
+ * crash, and a lower bound after a power failure. A decrease is synced, though, because the higher
+ * value must not outlive the entries that it covers.
  */
 import { closeSync, fdatasyncSync, fstatSync, openSync, readSync, writeSync } from 'node:fs';
 import { crc32OfRange } from '../codec/checksums.js';
@@ -28,7 +29,7 @@ export class DurableIndex {
   #index = 0;
   #commit = 0;
   #applying = 0;
-  /** True while the hint is the one that the previous process left. */
+  /** True while `#applying` still has the value that the previous process left. */
   #isInherited = false;
   readonly #hint = Buffer.alloc(hintBytes);
   readonly #slot = Buffer.alloc(slotBytes);
@@ -64,7 +65,8 @@ export class DurableIndex {
   }
 
   /**
-   * Never records more than is durable, because an entry that replaces a lost one is not committed.
+   * Caps the commit index at the durable index. An entry beyond it could be lost and then replaced
+   * by an uncommitted one, which would wrongly appear to be committed.
    */
   recordCommit(commit: LogIndex, sync = false): void {
     if (this.fresh) return;
@@ -76,11 +78,15 @@ export class DurableIndex {
     return this.#applying;
   }
 
-  /** Skips an entry that is not durable here: the disk may hang, and would block this thread. */
+  /**
+   * Records which entry is being applied. An entry that isn't durable on this node yet is skipped,
+   * because the disk may be hanging, and this write would then block the thread.
+   */
   recordApplying(index: LogIndex): void {
     if (index > this.#index || index === this.#applying) return;
     this.#applying = index;
-    // Without this one sync, a power failure could bring back a hint that was already reported.
+    // Sync when overwriting the previous process's hint, or a power failure could bring it back
+    // after it has been reported.
     this.writeHint(index, applyingAt, this.#isInherited);
     this.#isInherited = false;
   }
@@ -98,7 +104,7 @@ export class DurableIndex {
 
   record(index: LogIndex): void {
     if (index === this.#index && this.#sequence > 0) return;
-    // A hint that a power failure has left too high must never apply to new entries.
+    // A power failure can leave the commit hint too high, and it must never cover new entries.
     if (this.#commit > this.#index) this.recordCommit(this.#index, true);
     const goesBack = index < this.#index;
     this.#sequence++;
@@ -158,8 +164,8 @@ export class DurableIndex {
   }
 
   /**
-   * A crash damages only the slot that was being written, which is the newer one. A damaged older
-   * slot has another cause.
+   * Returns whether the invalid slot can be explained by a crash, which only tears the slot that is
+   * being written: the newer one. Damage to the older slot is corruption.
    */
   private tornSlotIsNewer(bytes: Buffer): boolean {
     const other = ((this.#sequence + 1) % 2) * slotBytes;
@@ -168,7 +174,7 @@ export class DurableIndex {
   }
 }
 
-/** A start works without the hints, so a damaged one counts as 0. */
+/** Returns 0 for a damaged hint, because a node can start without the hints. */
 function readHint(bytes: Buffer, at: number): LogIndex {
   return isSound(bytes, at, hintSumAt) ? bytes.readDoubleLE(at) : 0;
 }

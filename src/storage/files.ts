@@ -5,8 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { readFailed } from '../errors.js';
 
 /**
- * Bytes that a start reads at a time. Longer records are read at once. The buffer is small because
- * glibc lets each thread keep twice the size of the largest buffer that was ever released.
+ * How much of a file is read at a time during startup. A larger record is read in one piece. The
+ * buffer is small because glibc lets each thread retain twice the largest buffer ever freed.
  */
 const readBytes = 1024 * 1024;
 const nothing = Buffer.alloc(0);
@@ -15,7 +15,7 @@ const shortenedBytesMin = 8 * 1024 * 1024;
 const shortenStepsMax = 256;
 const shortenRestMs = 10;
 
-/** Throws if the file cannot be checked, because it may exist. */
+/** Only a missing file gives false. Any other error is thrown, because the file may exist. */
 export async function exists(file: string): Promise<boolean> {
   try {
     await stat(file);
@@ -37,9 +37,9 @@ export async function lengthOf(file: string): Promise<number> {
 }
 
 /**
- * Removes the bytes after this length, in steps. While a file system frees the blocks of a large
- * file, other files' syncs wait, especially if it also discards them. Returns false if
- * `mayContinue` has ended it early.
+ * Truncates a file to `bytes` in steps. While a file system frees a large file's blocks, syncs of
+ * other files have to wait, especially if it also discards (TRIMs) the blocks. Returns false if it
+ * stopped early because `mayContinue` returned false.
  */
 export async function shorten(
   file: string,
@@ -60,7 +60,7 @@ export async function shorten(
 /** Deletes a file that may be large or missing, without holding up other files' syncs. */
 export async function removeInSteps(file: string): Promise<void> {
   const found = await lstat(file).catch(() => null);
-  // With a link, the data has another name, and may be somebody's backup.
+  // Don't truncate a symbolic or hard link: the data has another name, and may be someone's backup.
   if (found?.isFile() === true && found.nlink === 1) {
     await shorten(file, shortenedBytesMin).catch(() => {
       // A file that we may not write can still be deleted, and rm() reports any other problem.
@@ -146,10 +146,12 @@ export function withoutFirst(bytes: number, pieces: readonly Uint8Array[]): Uint
   });
 }
 
-/** Allocates the buffer for FileBytes. Several files can use the same one, one after the other. */
+/** Allocates a buffer for FileBytes, which can be reused for one file after another. */
 export const newReadMemory = (): Buffer => Buffer.allocUnsafeSlow(readBytes);
 
-/** A file that is read from the beginning to the end. */
+/**
+ * A buffered reader for mostly sequential access. Each result is only valid until the next read.
+ */
 export class FileBytes {
   readonly length: number;
   private from = 0;

@@ -1,8 +1,8 @@
 /**
- * The identity of the data directory, its term and its vote. They are in a small file outside
- * LevelDB, because LevelDB opens as an empty database if its log is lost, and a node that forgot
- * its vote could vote twice. The file also names the layout of the directory. Releases up to 0.4.0
- * ignore that field, and omit it when they write.
+ * Stores the data directory's identity, and the node's term and vote. They are kept in a small file
+ * outside LevelDB, because LevelDB opens as an empty database if its log is lost, and a node that
+ * forgot its vote could vote twice. The file also records the directory's layout. Releases up to
+ * 0.4.0 ignore that field, and drop it when they rewrite the file.
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
@@ -14,7 +14,7 @@ import { readSealedFile, writeSealedFile } from './sealed-file.js';
 export interface Identity {
   readonly nodeId: NodeId;
   readonly clusterId: string | null;
-  /** A random name of this directory (requirement 8). */
+  /** A random id that tells this directory from any other of the same node (requirement 8). */
   readonly incarnation: string;
   readonly term: Term;
   readonly votedFor: NodeId | null;
@@ -65,7 +65,7 @@ export class IdentityFile {
     return made;
   }
 
-  /** The file does not change yet, because the start may still be refused. */
+  /** Changes the layout in memory only, as the start may still be refused. See saveLayout(). */
   chooseLayout(layout: Layout): void {
     this.current = { ...this.current, layout };
     this.isLayoutSaved = false;

@@ -1,4 +1,4 @@
-/** Sets the length of the journal file in advance, so that later writes do not change it. */
+/** Preallocates the journal file, so that later writes don't have to change its length. */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import path from 'node:path';
@@ -8,8 +8,9 @@ import { isAmple } from './journal-space.js';
 /** The file is extended with zeros in pieces of this size. */
 const pieceBytes = 1024 * 1024;
 /**
- * A piece takes several writes of this size. Linux caches a file in blocks as large as the writes
- * that created it, and counts a whole block as written by the process whenever one record changes.
+ * Each piece is written in several writes of this size. Linux caches a file in units as large as
+ * the writes that created it, and charges the process for writing a whole unit whenever one record
+ * in it changes.
  */
 const writeBytes = 64 * 1024;
 export const fileMode = 0o644;

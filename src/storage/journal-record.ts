@@ -1,9 +1,14 @@
 /**
- * One record of the journal contains the entries of one write to the log. Records consist of whole
- * blocks, so that no two writes change the same block. The layout is: magic u32, crc32 u32, salt (8
- * bytes), number of entries u32, length u32 and checksum u32 of each entry, and the entries. The
- * rest of the last block is zero. The checksum covers this header, including the checksums of the
- * entries. So an incompletely written record never includes older bytes at the same position.
+ * The journal's record format, and the scan that finds the valid records after a restart. A record
+ * holds the entries of one log write. It is padded to whole blocks, so that no two writes touch the
+ * same block:
+ *
+ *   magic u32 | header CRC-32 u32 | salt (8 bytes) | entry count u32
+ *   length u32 and checksum u32 of each entry
+ *   the entries | zero padding
+ *
+ * The header's CRC covers everything from the salt to the entries' checksums. A torn write
+ * therefore can't be mistaken for a whole record, even if intact older entries lie beneath it.
  */
 import { crc32OfRange } from '../codec/checksums.js';
 import { checksumOf, decodeEntry, encodeEntry, isWholeRecord } from '../codec/log-record.js';
@@ -21,7 +26,7 @@ const crcAt = 4;
 const saltAt = 8;
 const countAt = saltAt + saltBytes;
 const entriesAt = countAt + 4;
-/** Length and checksum of one entry. */
+/** The header bytes per entry: its length and its checksum. */
 const perEntry = 8;
 /** Bytes that are searched for the next record at a time. */
 const searchedBytes = 16 * blockBytes;
@@ -52,7 +57,7 @@ export function endOf({ at, bytes }: JournalRecord): number {
   return at + bytes;
 }
 
-/** A record that a start has found. */
+/** A record that was found by the scan at startup. */
 export interface FoundRecord extends JournalRecord {
   readonly spans: readonly EntrySpan[];
 }
@@ -100,12 +105,12 @@ export function encodeJournalRecord(salt: Uint8Array, entries: readonly Entry[])
 }
 
 /**
- * Returns the records after entry `last`, up to the first missing entry. An index is written only
- * once with one salt, and the entries of two generations do not overlap, so consecutive records
- * belong together. Records with another salt, from an earlier round of the ring, and incomplete
- * records are ignored.
+ * Returns the records that continue the log after entry `last`, up to the first missing entry. Each
+ * index is written only once per salt, and generations don't overlap, so records with consecutive
+ * indexes belong to the same log. The scan ignores incomplete records, records with an unknown
+ * salt, and records from an earlier lap of the ring.
  *
- * @throws TgError CORRUPT if a missing entry must have existed.
+ * @throws TgError CORRUPT if a missing entry must have been durable.
  */
 export async function journalRecordsAfter(
   journal: JournalBytes,
@@ -126,7 +131,7 @@ export async function journalRecordsAfter(
   }
   // A crash can leave a gap, because concurrent writes may finish out of order. But at most
   // `logWritesMax` run at once, so that many records beyond the gap prove that the missing one had
-  // been reported as durable. So had every valid entry of an older generation.
+  // been reported as durable. All valid entries of older generations were durable too.
   const promised = Math.max(0, ...generations.slice(0, -1).map(({ through }) => through));
   if (beyond < limits.logWritesMax && end >= promised) return after;
   throw new TgError('CORRUPT', `entry ${end + 1} is missing`);
@@ -176,7 +181,7 @@ async function recordAt(
   return { at, bytes: inBlocks(bytes), firstIndex, lastIndex, salt, spans: spansOf(entries) };
 }
 
-/** Returns what a start keeps of the entries. It refers to none of their bytes. */
+/** Summarizes the entries as spans, so that the startup scan needn't keep their data in memory. */
 function spansOf(entries: readonly Entry[]): EntrySpan[] {
   const spans: EntrySpan[] = [];
   for (const { index, term, kind, data, configuration } of entries) {
@@ -235,8 +240,8 @@ function wholeEntry(bytes: Uint8Array, checksum: number): Entry | null {
     if (!(error instanceof TgError)) throw error;
     // A newer version wrote this entry. If it were skipped, it would look like damage.
     if (error.code === 'UNKNOWN_FORMAT' && isWholeRecord(bytes)) throw error;
-    // A crash interrupted the write. If the entry was damaged later, the durable index shows that
-    // it is missing.
+    // Assume that a crash interrupted the write. If the entry was damaged later instead, the
+    // durable index will reveal that it is missing.
     return null;
   }
 }

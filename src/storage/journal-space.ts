@@ -25,7 +25,8 @@ export function isAmple(freeBytes: number, bytes: number): boolean {
 
 /** Returns how far the file may extend beyond its normal length, given how far it does now. */
 export function borrowableBytes(space: Space, borrowedBytes: number): number {
-  // The second third is for moving the entries to LevelDB, and the last is time to react.
+  // Borrow a third of the spare space. Another third is needed to move the entries to LevelDB, and
+  // the last third leaves time to react if the disk fills up.
   const ofSpare = (spareBytes(space) + borrowedBytes) / 3;
   return Math.max(0, Math.min(ofSpare, (space.freeBytes + borrowedBytes) * freeShareMax));
 }

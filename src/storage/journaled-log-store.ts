@@ -1,8 +1,10 @@
 /**
- * The log of one group. Entries become durable in the journal, and journal-mover.ts decides when
- * they move on to LevelDB. LevelDB also stores everything that isn't an entry. At any time, it has
- * the log up to some entry, and the journal has the rest, in the generations that LevelDB lists. A
- * write that invalidates journal records stores the new generations in the same batch.
+ * Stores a Raft group's log across the journal and LevelDB. Entries become durable in the journal,
+ * and journal-mover.ts decides when they move on to LevelDB, which also stores everything that
+ * isn't an entry. At any time, LevelDB has the log up to some entry, and the journal has the rest.
+ *
+ * LevelDB also lists which of the journal's generations are valid (see `Generation` in
+ * journal-record.ts). A write that invalidates journal records updates that list in the same batch.
  */
 import { randomBytes } from 'node:crypto';
 import { seal, unseal } from '../codec/sealed.js';
@@ -27,8 +29,9 @@ export interface JournaledLogStoreOptions extends LevelDbLogStoreOptions {
 }
 
 /**
- * Stored before the generations by versions that keep an outline of the log. Older versions take it
- * for the salt of another generation without records, and omit it when they write.
+ * Releases that maintain a log outline (log-outline.ts) put this marker at the start of the list of
+ * generations. Older releases read it as the salt of an empty generation, and drop it when they
+ * rewrite the list, so its absence shows that the outline may be out of date.
  */
 const outlineMark = Buffer.from('outline');
 
@@ -40,19 +43,19 @@ export class JournaledLogStore implements LogStore {
   private journal: Journal | null = null;
   private mover: JournalMover | null = null;
   private outline: LogOutline | null = null;
-  /** Operations on LevelDB run one after the other. */
+  /** The tail of the queue that runs LevelDB operations one at a time (see inTurn()). */
   private turn: Promise<void> = Promise.resolve();
-  /** Writes that could not start at once, and all writes after them. */
+  /** The tail of the queue of writes that couldn't start immediately. Later writes join it. */
   private waiting: Promise<void> = Promise.resolve();
   private waitingCount = 0;
   private lastAppend: Promise<void> = Promise.resolve();
-  /** Whether the journal is only a buffer before LevelDB. */
+  /** True with the `leveldb` layout, where the journal is only a buffer in front of LevelDB. */
   private readonly isBuffer: boolean;
-  /** False while the log was only inspected. */
+  /** False until accept() has finished. A log that is only inspected isn't modified. */
   private isAccepted = false;
   private mayFlush = false;
   private reservedBytes = 0;
-  /** The removal of compacted entries. */
+  /** The most recent background deletion of compacted entries. */
   private removal: Promise<void> = Promise.resolve();
   private failed: unknown = null;
 
@@ -77,7 +80,7 @@ export class JournaledLogStore implements LogStore {
     const from = (index: LogIndex) => this.entriesFrom(index);
     if (this.journal !== null) {
       const laterThan = async () => ({ spans: [], from });
-      // An entry that moved to LevelDB meanwhile would be found neither there nor in the journal.
+      // Block moves during the scan, which would miss an entry that left the journal for LevelDB.
       return this.inTurn(() => this.log.load(windowBytesMax, laterThan, this.outline!, look));
     }
     const journal = await this.openJournal();
@@ -200,7 +203,7 @@ export class JournaledLogStore implements LogStore {
     }
   }
 
-  // The methods below handle almost all writes.
+  // The fast path, which handles almost all writes: appending straight to the journal.
 
   private fitsNow({ appends, entries }: LogWrite): boolean {
     if (!appends) return false;
@@ -228,7 +231,7 @@ export class JournaledLogStore implements LogStore {
     return Promise.reject(new TgError('INVARIANT', `entry ${first} after ${last}`));
   }
 
-  // The methods below handle all other writes.
+  // The slow path: votes, truncations, new terms, and entries that don't fit in the journal.
 
   private async writeWhenPossible(write: LogWrite): Promise<void> {
     await this.lastAppend;
@@ -248,8 +251,8 @@ export class JournaledLogStore implements LogStore {
   }
 
   /**
-   * Writes a vote, a truncation or both. The entries of the same write follow separately, and a
-   * crash can lose only them.
+   * Writes the vote and the truncation of a write, but not its entries. Those are written
+   * afterwards, so a crash in between only loses the entries.
    */
   private writeAlone(write: LogWrite): Promise<void> {
     const rest = { ...write, entries: [] };
@@ -340,9 +343,10 @@ export class JournaledLogStore implements LogStore {
   }
 
   /**
-   * Invalidates the entries of the journal after `through`. `write` stores the new generations in
-   * one atomic write, while no write to the journal is in progress. `terms` describes the log after
-   * that.
+   * Starts a generation with a new salt, which invalidates the journal's entries after `through`.
+   * `terms` lists where each term begins in the resulting log. `write` receives the operation that
+   * stores the new generations, and must commit it in one atomic batch. No journal write may be in
+   * progress.
    */
   private async beginGeneration(
     through: LogIndex,

@@ -1,8 +1,9 @@
 /**
- * Where a data directory holds its log and its snapshots. With `leveldb` both are in LevelDB, and
- * the journal is a small buffer before it. With `files` the log stays in the journal, and each
- * snapshot is a file. Each layout reads what the other one wrote, so a change needs no more than to
- * record the new layout and then to move the data, which a later start can complete.
+ * Where a data directory keeps its log and its snapshots. With `leveldb`, both are in LevelDB, and
+ * the journal is a small buffer in front of it. With `files`, the log stays in the journal, and
+ * each snapshot is a file. Each layout can read what the other wrote, so switching only means
+ * recording the new layout and then moving the data. If that is interrupted, a later start finishes
+ * it.
  */
 export type Layout = 'leveldb' | 'files';
 

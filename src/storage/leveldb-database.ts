@@ -1,7 +1,8 @@
 /**
- * One open LevelDB database. The binding has no backpressure, so callers must wait for each write
- * before the next one. After a failed write all later ones fail, because LevelDB refuses them until
- * it is opened again. Until its first write it is open on trial, and its files do not change.
+ * Wraps one LevelDB database with the workarounds that the README describes. The binding has no
+ * backpressure, so callers must wait for each write before starting the next. After a failed write,
+ * all later ones fail too, because LevelDB refuses them until it is reopened. Until its first
+ * write, the database is only open on trial (leveldb-trial.ts), so its files don't change.
  */
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
@@ -29,19 +30,19 @@ const tuning = {
 } as const;
 
 /**
- * Size of the values that an iterator reads at a time. The binding keeps a copy of the last ones
- * until a garbage collection, which does not know their size.
+ * How many bytes of values an iterator reads at a time. The binding keeps a copy of the last batch
+ * until it is garbage collected, and V8 doesn't know how much memory that copy takes.
  */
 const iteratedBytes = 128 * KiB;
-/** A key before all others, which no database contains. */
+/** Sorts before all real keys. Compacting just this key flushes the write buffer to a table. */
 const noKey = new Uint8Array(1);
 /** A key after all others. */
 const endKey = new Uint8Array(8).fill(0xff);
-/** The size of new tables is chosen again after this part of `tablesWanted` was written. */
+/** The table size is reconsidered whenever this share of `tablesWanted` small tables is written. */
 const sizeCheckShare = 1 / 4;
-/** Number of merges on request after which the files `LOG` and `MANIFEST` are started again. */
+/** Reopen the database after this many reclaim() calls, to reset its `LOG` and `MANIFEST` files. */
 const reclaimsPerOpening = 256;
-/** How often and at which interval a database tries to get its own lock back. */
+/** How many times, and how far apart, a reopening database tries to take its lock again. */
 const lockTries = 100;
 const lockPauseMs = 50;
 
@@ -50,10 +51,14 @@ export type BatchOperation =
   | { readonly type: 'put'; readonly key: Bytes; readonly value: Bytes }
   | { readonly type: 'del'; readonly key: Bytes };
 
-/** Only one database is closed at a time, so the lock of the other one protects the directory. */
+/**
+ * Queues reopenings, so that while one database is closed, the other keeps the directory locked.
+ */
 let reopenings: Promise<void> = Promise.resolve();
 
-/** The folders of the databases that are open here. Their locks exclude only other processes. */
+/**
+ * The paths of the databases that this process has open. File locks only exclude other processes.
+ */
 const openHere = new Set<string>();
 
 type Binding = ClassicLevel<Bytes, Bytes>;
@@ -61,7 +66,7 @@ type Opening = 'new' | 'existing' | 'lock';
 
 interface Trial {
   readonly folder: string;
-  /** The manifest of the database when its files were linked. */
+  /** The name of the database's manifest file at the time when the links were created. */
   readonly manifest: string;
 }
 
@@ -69,12 +74,12 @@ export class LevelDb {
   #failed: TgError | null = null;
   /** Writes run one after the other. */
   private writes: Promise<void> = Promise.resolve();
-  /** The part of the keys that the write buffer contains, or null if it is empty. */
+  /** The part of the key space (see batch()) that is in the write buffer, or null if it's empty. */
   private bufferedPart: string | null = null;
-  /** Number of operations in progress, and what begins at the moment at which there is none. */
+  /** The number of operations in progress, and a callback for when it drops to zero. */
   private running = 0;
   private onIdle: (() => void) | null = null;
-  /** Not null while the database is closed to be opened again. */
+  /** Set while the database is closed for reopening. Operations wait for it. */
   private closed: Promise<void> | null = null;
   private reopening: Promise<void> | null = null;
   /** The reads in progress, each of which may hold a LevelDB snapshot. */
@@ -87,8 +92,8 @@ export class LevelDb {
   /** True from the first write on, which ends the trial. */
   private isWritten = false;
   /**
-   * A file for an additional sync, on systems where the sync of LevelDB leaves data in the cache of
-   * the drive.
+   * On macOS, a file to sync after each synced batch, which flushes the drive's own cache. See
+   * driveOf().
    */
   private drive: FileHandle | null = null;
 
@@ -98,7 +103,7 @@ export class LevelDb {
     private trial: Trial | null,
   ) {}
 
-  /** The database is created only if `mayCreate` is true and the folder has no data. */
+  /** Creates the database only if `mayCreate` is true and the directory has no data. */
   static async open(path: string, mayCreate = false, onChecked?: OnChecked): Promise<LevelDb> {
     if ((await isLocked(path)) || isOpenHere(path)) throw usedByAnother(path);
     openHere.add(resolve(path));
@@ -109,7 +114,7 @@ export class LevelDb {
         ? new LevelDb(path, await create(path), null)
         : await LevelDb.onTrial(path, onChecked);
       await database.refuseChanged();
-      // No later file of the directory may survive a power failure without this database.
+      // Sync now, so that a power failure can't lose this database but keep files created later.
       if (isNew) for (const folder of [path, dirname(path)]) await syncDirectory(folder);
       database.drive = await driveOf(path);
       return database;
@@ -136,18 +141,21 @@ export class LevelDb {
     }
   }
 
-  /** Throws if another process has opened the database, because the trial shows older data then. */
+  /** Throws if another process has opened the database during the trial, which makes it stale. */
   async refuseChanged(): Promise<void> {
     const { path, trial } = this;
     if (trial !== null && (await manifestName(path)) !== trial.manifest) throw usedByAnother(path);
   }
 
-  /** Call it when both databases of the directory are open, so that no other process uses one. */
+  /**
+   * Deletes leftover trial directories. Only call this while both of the node's databases are open,
+   * which ensures that no other process is using one.
+   */
   removeOtherTrials(): Promise<void> {
     return removeOtherTrials(this.path, this.trial?.folder ?? null);
   }
 
-  /** Opens the files of the database themselves. Each write does that, if it is necessary. */
+  /** Switches from the trial directory to the real files. Writes call this automatically. */
   async endTrial(): Promise<void> {
     this.isWritten = true;
     while (this.trial !== null && this.#failed === null) await this.reopen();
@@ -164,15 +172,16 @@ export class LevelDb {
   }
 
   /**
-   * Writes atomically. `part` names a range of keys. Batches of different parts never share a
-   * table, which would overlap all tables between them and cause those to be written again.
+   * Writes the operations atomically. `part` is a label for the range of keys that they touch. When
+   * it changes, the write buffer is flushed first, so that two parts never share a table. Such a
+   * table would overlap all the tables between the parts, and force LevelDB to rewrite them.
    */
   batch(operations: BatchOperation[], sync: boolean, part = ''): Promise<void> {
     return this.write(async () => {
       if ((this.bufferedPart ?? part) !== part) await this.db.compactRange(noKey, noKey);
       this.bufferedPart = part;
-      // A chained batch is not used, because its memory is freed only by a garbage collection,
-      // which does not know its size. After a snapshot this was about 60 MB.
+      // Avoid a chained batch: only garbage collection frees its memory, and V8 doesn't know its
+      // size. That can add up to about 60 MB after a snapshot.
       await this.db.batch(operations, batchOptions(sync));
       if (sync && this.drive !== null) await syncData(this.drive);
       for (const each of operations)
@@ -182,8 +191,9 @@ export class LevelDb {
   }
 
   /**
-   * For each table that LevelDB writes or moves, it goes through the list of all tables. With a
-   * fixed size of tables, that would take most of the time of a node with many gigabytes.
+   * Scales the table size with the database. LevelDB walks the list of all tables whenever it
+   * writes or moves one, so with many gigabytes in small tables, that would take most of the CPU
+   * time.
    */
   private async chooseTableSize(): Promise<void> {
     const { tableBytesMin, tableBytesMax, tablesWanted } = storageLimits;
@@ -194,14 +204,14 @@ export class LevelDb {
     while (2 * bytes <= Math.min(fitting, tableBytesMax)) bytes *= 2;
     if (bytes === this.#tableBytes) return;
     this.#tableBytes = bytes;
-    // It begins when this write has ended.
+    // The new size takes effect on reopening, which waits for this write and so can't be awaited.
     void this.reopen();
   }
 
   /**
-   * Makes all earlier batches durable as tables, so that the log of LevelDB need never reach the
-   * disk. The flush hides its errors. The synced deletion of `unusedKey` after it reports them, or
-   * syncs the log if the flush did not even begin.
+   * Makes all earlier batches durable by flushing them to tables, so that LevelDB's own log never
+   * has to reach the disk. The flush doesn't report errors, so a synced deletion of `unusedKey`
+   * follows. That either fails with the flush's error, or syncs the log if the flush never started.
    */
   async flush(unusedKey: Bytes, part: string): Promise<void> {
     await this.write(() => this.db.compactRange(noKey, noKey));
@@ -216,15 +226,15 @@ export class LevelDb {
     });
   }
 
-  /** Returns the last key from `gte` to below `lt`. */
+  /** Returns the last key in the range [gte, lt). */
   lastKey(gte: Bytes, lt: Bytes): Promise<Bytes | null> {
     const range = { gte, lt, reverse: true, limit: 1 };
     return this.read(async () => (await this.db.keys(range).all())[0] ?? null);
   }
 
   /**
-   * Returns the pairs from `gte` to below `lt` as they were at one moment, in the order of their
-   * keys. Stops when their values are longer than `enoughBytes`.
+   * Returns a consistent view of the key-value pairs in the range [gte, lt), in key order. Stops
+   * once the values add up to more than `enoughBytes`.
    */
   pairs(gte: Bytes, lt: Bytes, enoughBytes = Number.POSITIVE_INFINITY): Promise<[Bytes, Bytes][]> {
     return this.read(async () => {
@@ -239,7 +249,7 @@ export class LevelDb {
           pairs.push(...block);
         }
         if ((pairs.at(-1)?.[1].length ?? 0) > iteratedBytes) {
-          // Reading nothing makes the binding free its copy of that value.
+          // An empty read makes the binding free its copy of the last, large value.
           iterator.seek(lt);
           await iterator.nextv(1);
         }
@@ -264,9 +274,9 @@ export class LevelDb {
   }
 
   /**
-   * Frees the space of deleted data between these keys. LevelDB does not do this by itself if the
-   * data was deleted by small markers only. It reads no deleted values, but rewrites the other data
-   * in the same tables. Writes continue meanwhile.
+   * Frees the disk space of deleted data between these keys. LevelDB wouldn't do so by itself,
+   * because tombstones are too small to trigger a merge. The merge doesn't read the deleted values,
+   * but does rewrite any other data in the same tables. Writes can continue while it runs.
    */
   async reclaim(from: Bytes, to: Bytes): Promise<void> {
     if (this.trial !== null) await this.endTrial();
@@ -276,13 +286,13 @@ export class LevelDb {
       () => this.db.compactRange(from, to),
       (error) => this.fail(error),
     );
-    // Both files get a line for each table, and only an opening starts them again.
+    // `LOG` and `MANIFEST` grow with each table, and only reopening the database resets them.
     if (++this.reclaims >= reclaimsPerOpening) await this.reopen();
   }
 
   /**
-   * Releases the memory of the tables that were read, if it is more than `allowedBytes`. LevelDB
-   * maps them, and they count as memory of the process until it closes them.
+   * Reopens the database if more than `allowedBytes` have been read since it was opened. LevelDB
+   * memory-maps the tables that it reads, and they count as resident memory until it closes them.
    */
   async unmap(allowedBytes: number): Promise<void> {
     if (this.readBytes > allowedBytes) await this.reopen();
@@ -300,7 +310,9 @@ export class LevelDb {
     openHere.delete(resolve(this.path));
   }
 
-  /** Closes and opens the database as soon as it is not used. A failure is that of the next use. */
+  /**
+   * Reopens the database as soon as it is idle. If that fails, the next operation gets the error.
+   */
   private reopen(): Promise<void> {
     if (this.reopening !== null) return this.reopening;
     const whenIdle = (done: () => void) => {
@@ -338,7 +350,8 @@ export class LevelDb {
       try {
         return await this.db.open({ createIfMissing: false, writeBufferSize: this.#tableBytes });
       } catch (error) {
-        // Another process holds the lock only until it finds the other database locked.
+        // Another process may have taken the lock, but will give up on finding the other database
+        // locked.
         const refusal = openError(this.path, error);
         if (refusal.code !== 'DIRECTORY_LOCKED' || tries === lockTries) throw refusal;
       }
@@ -382,25 +395,27 @@ export class LevelDb {
 }
 
 /**
- * The binding copies each operation into a copy of the options. If that added fields, V8 would make
- * a new hidden class for each operation, which costs more than all that LevelDB does with it.
+ * Includes placeholders for an operation's fields, because the binding merges each operation into a
+ * copy of these options. If that added properties, V8 would create a hidden class per operation,
+ * which costs more than LevelDB's own work.
  */
 function batchOptions(sync: boolean) {
   return { sync, type: '', key: null, value: null, keyEncoding: 'view', valueEncoding: 'view' };
 }
 
 /**
- * On macOS, the fsync of LevelDB ends when the drive has received the data, which could still be
- * lost in a power failure. The sync of Node.js makes the drive write everything that it has
- * received.
+ * Opens a file whose sync flushes the drive's cache, on macOS only. There, LevelDB's fsync returns
+ * once the drive has received the data, which a power failure could still lose. Node.js's sync
+ * makes the drive write out everything that it has received.
  */
 async function driveOf(folder: string): Promise<FileHandle | null> {
   return process.platform === 'darwin' ? open(join(folder, 'CURRENT'), 'r+') : null;
 }
 
 /**
- * The only place that opens LevelDB. With `lock` it always fails: LevelDB takes its lock first, and
- * then refuses a database that exists as well as one that does not, before it reads anything.
+ * The only place that creates a LevelDB instance. The `lock` mode just probes the lock, and always
+ * fails to open: LevelDB takes the lock first, and then refuses both an existing and a missing
+ * database before it reads anything.
  */
 function newBinding(folder: string, how: Opening): Binding {
   return new ClassicLevel<Bytes, Bytes>(folder, {
@@ -419,7 +434,9 @@ async function openBinding(folder: string, how: Opening): Promise<Binding> {
   return db;
 }
 
-/** Creates a database in a folder without data, where an earlier attempt may have left files. */
+/**
+ * Creates a database in a directory that has no data, but may have files from an earlier attempt.
+ */
 async function create(path: string, isRepeated = false): Promise<Binding> {
   try {
     return await openBinding(path, 'new');

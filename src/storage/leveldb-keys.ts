@@ -1,6 +1,6 @@
 /**
- * The keys in LevelDB: group u32, kind u8, and big-endian numbers, so that keys are in numeric
- * order.
+ * Builds the LevelDB keys. Each is a group (u32), a kind (u8) and any numbers that identify the
+ * item, such as an entry's index. All numbers are big-endian, so that keys sort numerically.
  */
 
 import { TgError } from '../errors.js';
@@ -20,11 +20,12 @@ export function hardStateKey(group: number): Uint8Array {
   return prefix(group, KeyKind.hardState, 0);
 }
 
+/** The key of the log's base: the snapshot that it builds on, and where its entries begin. */
 export function baseKey(group: number): Uint8Array {
   return prefix(group, KeyKind.base, 0);
 }
 
-/** The key of the valid generations of the journal. */
+/** The key under which the journal's valid generations are listed. */
 export function journalKey(group: number): Uint8Array {
   return prefix(group, KeyKind.journal, 0);
 }
@@ -51,13 +52,13 @@ export function chunkKey(group: number, snapshot: number, sequence: number): Uin
 }
 
 /**
- * Returns a key that is not below any chunk of this snapshot, and below all chunks of the next one.
+ * Returns an inclusive upper bound for this snapshot's chunks, below the next snapshot's chunks.
  */
 export function lastChunkKey(group: number, snapshot: number): Uint8Array {
   return chunkKey(group, snapshot, 0xffffffff);
 }
 
-/** Returns a key that is above all keys of this kind, and below those of the next one. */
+/** Returns an exclusive upper bound for the keys of this kind. */
 export function kindEnd(group: number, kind: number): Uint8Array {
   return prefix(group, kind + 1, 0);
 }
@@ -66,15 +67,13 @@ export function kindStart(group: number, kind: number): Uint8Array {
   return prefix(group, kind, 0);
 }
 
-/**
- * @throws TgError CORRUPT if entryKey() did not create the key. LevelDB does not verify checksums.
- */
+/** @throws TgError CORRUPT if the key is malformed, since LevelDB doesn't verify checksums. */
 export function indexOfEntryKey(key: Uint8Array): number {
   if (key.length !== entryKeyBytes) throw new TgError('CORRUPT', 'a key of the log is damaged');
   return Number(Buffer.from(key.buffer, key.byteOffset, key.length).readBigUInt64BE(5));
 }
 
-/** The caller fills the `extra` bytes. A key outside the pool would need memory of its own. */
+/** The caller must fill the `extra` bytes. Uses the Buffer pool to avoid an allocation per key. */
 function prefix(group: number, kind: number, extra: number): Buffer {
   const key = Buffer.allocUnsafe(5 + extra);
   key.writeUInt32BE(group, 0);

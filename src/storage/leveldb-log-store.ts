@@ -1,8 +1,8 @@
 /**
- * The part of the log of one group that is in LevelDB, with one record per entry and one atomic
- * batch per write. It also checks what LevelDB does not: the checksum of every record, that there
- * are no gaps, and that the log contains everything that this directory has promised (requirements
- * 3-6).
+ * Stores the part of a Raft group's log that is in LevelDB, with one key per entry and one atomic
+ * batch per write. It also makes the checks that LevelDB doesn't: that every entry's checksum
+ * matches, that there are no gaps, and that the log still has every entry that was reported as
+ * durable (requirements 3-6).
  */
 
 import { decodeConfiguration, encodeConfiguration } from '../codec/configuration.js';
@@ -44,24 +44,25 @@ const removedAtOnce = 1000;
 /** Disk space that removed entries may use before it is reclaimed. */
 const removedBytesMax = 4 * MiB;
 /**
- * Entries are removed in steps of about this size. LevelDB maps all tables of a step into memory,
- * and writes no new table meanwhile.
+ * Entries are removed in steps of about this size, because LevelDB memory-maps all of a step's
+ * tables, and can't write a new table until the step is done.
  */
 const removalStepBytes = 16 * MiB;
-/** Size of the entries that a start reads at a time. */
+/** How many bytes of entries the startup scan reads at a time. */
 const scannedAtOnceBytes = MiB;
 /**
- * How much of the entries that were read stays mapped into memory. Each release takes longer the
- * more tables there are, so a start with a long log gets a share of its size.
+ * How many bytes may be read before the tables are unmapped (`LevelDb.unmap`). Unmapping takes
+ * longer with more tables, so when a node starts with a long log, the limit is a share of its size.
  */
 const mappedBytesMin = 16 * MiB;
 const mappedShare = 1 / 64;
-/** Smaller values are not worth being freed one by one. */
+/** The startup scan frees values of at least this size itself, without waiting for the GC. */
 const freedBytesMin = 8 * 1024;
 
 /**
- * The ranges of keys that are written, in their order: the hard state, the oldest entries, the
- * newest entries, and the base and the generations.
+ * The parts of the key space that a batch can write (see `LevelDb.batch`), in key order: the hard
+ * state, the oldest entries, the newest entries, and the "marks", which are the log's base and the
+ * journal's generations.
  */
 type Part = 'vote' | 'removed' | 'appended' | 'marks';
 
@@ -76,17 +77,17 @@ export interface LevelDbLogStoreOptions {
   readonly onShorterLog?: OnShorterLog | undefined;
 }
 
-/** A range from `from` to below `end`. */
+/** The log indexes from `from` up to, but not including, `end`. */
 export interface EntryRange {
   readonly from: LogIndex;
   readonly end: LogIndex;
 }
 
-/** The entries after those in LevelDB. */
+/** The entries in the journal that follow the last entry in LevelDB. */
 export interface LaterEntries {
-  /** All of them without their data. */
+  /** A summary of all these entries, without their data. */
   readonly spans: readonly EntrySpan[];
-  /** Yields them from this one on. */
+  /** Yields the full entries, starting at `index`. */
   readonly from: (index: LogIndex) => AsyncIterable<Entry>;
 }
 
@@ -94,12 +95,13 @@ const noEntries: EntryRange = { from: 0, end: 0 };
 
 export class LevelDbLogStore {
   private readonly options: LevelDbLogStoreOptions;
+  /** The snapshot that the log was last compacted or reset to. */
   private base: SnapshotMeta | null = null;
   private firstIndex: LogIndex = 1;
   private lastIndex: LogIndex = 0;
   /** The term of the entry before firstIndex. */
   private beforeTerm: Term = 0;
-  /** The last entry in LevelDB at the start. It is after `lastIndex` if there is a gap. */
+  /** The highest index found in LevelDB at startup. It exceeds `lastIndex` if there is a gap. */
   private lastKeyIndex: LogIndex = 0;
   private mappedBytes = mappedBytesMin;
   private writing = false;
@@ -119,8 +121,9 @@ export class LevelDbLogStore {
   }
 
   /**
-   * Stores the hard state if a first start was killed after it wrote the identity file. Call it
-   * only for an empty log. If there are entries, a missing hard state means damage.
+   * Stores the hard state if it is missing, as happens when a node's first start is killed just
+   * after writing the identity file. Only call this for an empty log: if there are entries, a
+   * missing hard state means corruption.
    */
   async addMissingHardState(): Promise<void> {
     const { database, group, identity } = this.options;
@@ -136,7 +139,11 @@ export class LevelDbLogStore {
     return this.store(marks, true, 'marks');
   }
 
-  /** `laterThan` finds the entries of the journal after the last consecutive one in LevelDB. */
+  /**
+   * Reads and verifies the whole log, keeping about `windowBytesMax` of the newest entries in
+   * memory. `laterThan` supplies the journal's entries that follow the last consecutive entry in
+   * LevelDB. `look` receives the index and size of what has been scanned.
+   */
   async load(
     windowBytesMax: number,
     laterThan: (last: LogIndex) => Promise<LaterEntries>,
@@ -177,7 +184,7 @@ export class LevelDbLogStore {
   ): Promise<void> {
     const { database, group } = this.options;
     const end = kindEnd(group, KeyKind.entry);
-    // The scan does not begin at the first possible key, because removed entries make that slow.
+    // Start at the next expected entry, because skipping the tombstones before it would be slow.
     const next = () => entryKey(group, scan.lastIndex + 1);
     const lastKey = await database.lastKey(next(), end);
     this.lastKeyIndex = lastKey === null ? 0 : indexOfEntryKey(lastKey);
@@ -200,7 +207,10 @@ export class LevelDbLogStore {
     }
   }
 
-  /** Deletes the entries after a gap. The journal has them, and a truncation would miss them. */
+  /**
+   * Deletes any entries that follow a gap in LevelDB. The journal still has them, and a later
+   * truncation would overlook these copies.
+   */
   async removeAfterGap(): Promise<void> {
     const strays = removals(this.options.group, this.lastIndex + 1, this.lastKeyIndex + 1);
     if (strays.length > 0) await this.store(strays, true, 'appended');
@@ -236,8 +246,9 @@ export class LevelDbLogStore {
   }
 
   /**
-   * Does the same with batches that are not synced, and a flush after them. That saves one write to
-   * the disk. A power failure may keep any of the batches, so the journal must keep all until then.
+   * Like add(), but writes unsynced batches and then flushes them to tables, which avoids writing
+   * LevelDB's own log to disk. A power failure may lose any of the batches, so the journal must
+   * keep all of the entries until this resolves.
    */
   async addFlushed(entries: readonly Entry[]): Promise<void> {
     const { database, group } = this.options;
@@ -279,8 +290,8 @@ export class LevelDbLogStore {
   }
 
   /**
-   * `termOf` returns the term of any entry of the log. The result is the range that remove() can
-   * delete.
+   * Moves the start of the log past `through`, but not beyond the snapshot, and returns the range
+   * of entries that remove() can now delete. `termOf` must return the term of any entry in the log.
    */
   async compact(
     through: LogIndex,
@@ -329,7 +340,7 @@ export class LevelDbLogStore {
     await this.remove(removable);
   }
 
-  /** Deletes entries by their keys. To clear a range, LevelDB would read and map all its values. */
+  /** Deletes entries key by key, because clearing a range makes LevelDB read and map its values. */
   async remove({ from, end }: EntryRange): Promise<void> {
     const { database, group } = this.options;
     if (from >= end) return;
@@ -350,7 +361,7 @@ export class LevelDbLogStore {
     await database.reclaim(first, last);
   }
 
-  /** Deletes the entries of a removal that was interrupted. Later removals do not include them. */
+  /** Finishes a removal that was interrupted, since later removals won't cover its entries. */
   async removeLeftovers(): Promise<void> {
     const { database, group } = this.options;
     const [start, end] = [kindStart(group, KeyKind.entry), entryKey(group, this.firstIndex)];
@@ -365,7 +376,9 @@ export class LevelDbLogStore {
     return database.reclaim(kindStart(group, KeyKind.entry), entryKey(group, this.firstIndex - 1));
   }
 
-  /** With `files` LevelDB has few entries, so separate tables are not worth their syncs. */
+  /**
+   * With the `files` layout, LevelDB has few entries, so a table per part isn't worth the syncs.
+   */
   private store(operations: BatchOperation[], sync: boolean, part: Part): Promise<void> {
     const { database, layout } = this.options;
     return database.batch(operations, sync, layout === 'leveldb' ? part : '');
@@ -380,8 +393,7 @@ export class LevelDbLogStore {
     if (write.truncateFrom !== null) {
       for (const one of removals(group, write.truncateFrom, last + 1)) operations.push(one);
       last = Math.min(last, write.truncateFrom - 1);
-      // The index is recorded before the batch, so that a crash between the two does not look like
-      // a lost end of the log.
+      // Lower the durable index first, so that a crash in between doesn't look like lost entries.
       durableIndex.record(Math.min(durableIndex.index, write.truncateFrom - 1));
     }
     for (const entry of write.entries) {

@@ -1,4 +1,4 @@
-/** The chunks of a snapshot in LevelDB. */
+/** Writes, reads and deletes snapshot chunks in LevelDB, adding a checksum to each one. */
 
 import { crc32 } from '../codec/checksums.js';
 import { MiB } from '../limits.js';
@@ -11,17 +11,19 @@ import type { ChunksWritten, ChunkWriter } from './snapshot-chunks.js';
 /** The header of each chunk: crc u32, sequence u32. */
 const chunkHeaderBytes = 8;
 /**
- * About this many tables are removed in one step. LevelDB maps them, and writes none of the log
- * meanwhile. It writes the rest of the last one again.
+ * Chunks are removed in steps of about this many tables, because LevelDB memory-maps a step's
+ * tables, and can't flush new writes until the step is done. Each step also rewrites what remains
+ * of its last table.
  */
 const removedTables = 8;
 /**
- * How much of a snapshot stays mapped into memory while it is read. Each release takes longer the
- * more tables there are, so a large snapshot gets a share of its size.
+ * How many bytes of a snapshot may be read before the tables are unmapped (`LevelDb.unmap`).
+ * Unmapping takes longer with more tables, so for a large snapshot, the limit is a share of its
+ * size.
  */
 const mappedBytesMin = 16 * MiB;
 const mappedShare = 1 / 32;
-/** How much may stay mapped afterwards. */
+/** How many bytes may stay mapped once the reading has finished. */
 const leftBytesMax = 2 * MiB;
 
 export class LevelDbChunkWriter implements ChunkWriter {
@@ -36,8 +38,8 @@ export class LevelDbChunkWriter implements ChunkWriter {
   ) {}
 
   /**
-   * Needs no sync. The manifest belongs to another part of the keys, so all chunks are in tables
-   * before it is written, and LevelDB syncs each table.
+   * Doesn't need to sync. The manifest is in another part of the key space (see `LevelDb.batch`),
+   * so writing it first flushes all chunks to tables, and LevelDB syncs each table.
    */
   async write(chunk: Uint8Array): Promise<void> {
     if (this.sealed.length < chunkHeaderBytes + chunk.length) {
@@ -57,14 +59,14 @@ export class LevelDbChunkWriter implements ChunkWriter {
   }
 }
 
-/** Deletes chunks by their keys. To clear a range, LevelDB would read all its values. */
+/** Deletes chunks key by key, because clearing a range makes LevelDB read all of its values. */
 export async function removeLevelDbChunks(
   database: LevelDb,
   group: GroupId,
   id: number,
   chunks: number,
 ): Promise<void> {
-  // Most chunks have a MiB.
+  // Most chunks are 1 MiB.
   const removedAtOnce = Math.ceil((removedTables * database.tableBytes) / MiB);
   for (let from = 0; from < chunks; from += removedAtOnce) {
     const length = Math.min(removedAtOnce, chunks - from);
@@ -90,7 +92,7 @@ export async function* readLevelDbChunks(
     const value = database
       .unmap(mappedBytes)
       .then(() => database.get(chunkKey(group, id, sequence)));
-    // If the reader stops before this chunk, an error of the read must not be unhandled.
+    // Prevent an unhandled rejection if the caller stops before it reaches this prefetched chunk.
     value.catch(() => {});
     return value;
   };

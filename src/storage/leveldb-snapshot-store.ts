@@ -1,9 +1,11 @@
 /**
- * The snapshots of one group. Their manifests are in a database of their own. With the layout
- * `leveldb` the chunks are in that database too. With `files` each snapshot has a file, unless the
- * cluster may contain nodes of releases that do not know those. The manifest is written when all
- * chunks are durable, and makes the snapshot visible (requirement 42). After that, older and
- * incomplete snapshots are deleted, unless they are being read.
+ * Stores a Raft group's snapshots. Each consists of chunks and a manifest that describes them.
+ * Manifests are always in the `snapshots` database, and with the `leveldb` layout, so are the
+ * chunks. With `files`, each snapshot's chunks are in a file, unless the cluster may still have
+ * nodes whose release can't read such files.
+ *
+ * The manifest is written once all chunks are durable, and makes the snapshot visible (requirement
+ * 42). Older and incomplete snapshots are then deleted, unless they are being read.
  */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
@@ -39,22 +41,23 @@ interface Stored {
   readonly id: number;
   readonly chunks: number;
   readonly bytes: number;
-  /** Describes the chunks in the file (ChunksWritten). Null if they are in the database. */
+  /** The chunks' lengths and checksums if they are in a file, or null if they are in LevelDB. */
   readonly table: Uint8Array | null;
 }
 
 /**
- * Disk space that is needed in addition to the chunks of a snapshot: LevelDB writes a table while
- * its old log still exists, and a new one grows.
+ * The disk space to keep free beyond a snapshot's chunks, as a number of tables and in bytes. While
+ * LevelDB writes a table, its old log still exists and a new log is already growing.
  */
 const spareTables = 3;
 const spareBytesMin = 16 * 1024 * 1024;
 
-/** The version of manifests of files. Releases that do not know them refuse the directory. */
+/** The manifest version for snapshots in files. It makes older releases refuse the directory. */
 const filesVersion = 3;
 
 export class LevelDbSnapshotStore implements SnapshotStore {
   private readonly stored: Stored[] = [];
+  /** The number of reads in progress, by snapshot id. */
   private readonly readers = new Map<number, number>();
   /**
    * Snapshots that were replaced by another one with the same index and term. Their chunks are
@@ -62,7 +65,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
    */
   private replaced: Stored[] = [];
   private nextId = 1;
-  /** Null as long as nothing may be deleted. */
+  /** Null until accept() is called. Nothing may be deleted before then. */
   private accepted: Promise<void> | null = null;
 
   private constructor(
@@ -121,7 +124,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     return { write, commit, abort };
   }
 
-  /** After a crash, the file is deleted like any other without a manifest. */
+  /** If the node crashes, the next start deletes the spool like any file without a manifest. */
   async openSpool(aboutBytes: number): Promise<SnapshotSpool> {
     await this.accept();
     await this.checkSpace(2 * aboutBytes);
@@ -150,8 +153,8 @@ export class LevelDbSnapshotStore implements SnapshotStore {
   }
 
   /**
-   * Copies the newest snapshot to where the layout has its snapshots, if it is not there. The copy
-   * replaces it in one write of the manifest, so a crash leaves one of the two.
+   * Moves the newest snapshot into a file or into LevelDB, if it isn't where the layout expects it.
+   * A single write of the manifest switches to the copy, so a crash leaves one or the other.
    */
   async followLayout(level: number): Promise<void> {
     const stored = this.newest();
@@ -183,8 +186,8 @@ export class LevelDbSnapshotStore implements SnapshotStore {
   }
 
   /**
-   * A failed write would end the node. If there is too little space, only the snapshot fails, and
-   * the node continues with its log.
+   * Checks for space before writing, because a failed write would stop the node. This way, only the
+   * snapshot fails, and the node continues with its log.
    */
   private async checkSpace(bytes: number): Promise<void> {
     const spareBytes = Math.max(spareBytesMin, spareTables * this.database.tableBytes);
@@ -217,7 +220,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     if (bytes !== stored.bytes) throw damaged(database.path, stored, 'its length is wrong');
   }
 
-  /** The file is next to the folder of the database, whose files belong to LevelDB. */
+  /** Snapshot files are kept outside the database's directory, since LevelDB manages that. */
   private fileOf(id: number): string {
     return `${this.filesStart}${id}`;
   }
@@ -272,7 +275,9 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     }
   }
 
-  /** If damage has taken the manifest of a snapshot, its chunks look like leftovers too. */
+  /**
+   * Must wait for accept(), because a snapshot whose manifest was lost also looks like leftovers.
+   */
   private async removeLeftovers(): Promise<void> {
     await this.removeAbandoned();
     await this.removeAbandonedFiles();

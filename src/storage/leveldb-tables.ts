@@ -1,8 +1,10 @@
 /**
- * Verifies the tables of LevelDB before it opens them. LevelDB ignores their checksums: a flipped
- * bit could change a value, make an old value visible again, or end the process by an assertion
- * during a merge. Only tables that belong to the database are checked, because a crash may leave
- * incomplete ones, which LevelDB deletes.
+ * Verifies LevelDB's tables (SSTables) before it opens them. LevelDB ignores their checksums, so a
+ * flipped bit could change a value, resurrect an old one, or abort the process with a failed
+ * assertion during a merge. Only tables that the `MANIFEST` file lists are checked, because a crash
+ * may leave incomplete ones, which LevelDB deletes.
+ *
+ * LevelDB's doc/table_format.md and doc/log_format.md describe the formats that are parsed here.
  */
 import { type FileHandle, open, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -12,17 +14,17 @@ import { readFailed, TgError } from '../errors.js';
 import { FileBytes, lengthOf, newReadMemory } from './files.js';
 
 /**
- * The manifest consists of blocks of this size. The header of a record never crosses their border.
+ * The manifest is in LevelDB's log format, with blocks of this size. No header spans two blocks.
  */
 const manifestBlockBytes = 32 * 1024;
 /**
- * The header of a piece: crc32c u32, length u16, and kind u8, which says whether it is a whole
- * record or its first, a middle or its last piece.
+ * A manifest record is split into pieces (LevelDB calls them fragments), each with this header:
+ * crc32c u32, length u16, and a `PieceKind` u8.
  */
 const pieceHeadBytes = 7;
 const PieceKind = { whole: 1, first: 2, middle: 3, last: 4 } as const;
 
-/** The footer of a table: the positions of two block indexes, padding, and magic u64. */
+/** A table's footer: the positions of its metaindex and index blocks, padding, and magic u64. */
 const footerBytes = 48;
 const tableMagic = 0xdb4775248b80fb57n;
 /** Each block is followed by compression u8 and crc32c u32. */
@@ -32,20 +34,20 @@ const snappyCompression = 1;
 /** Bytes that are read at a time to check that a file is readable. */
 const checkedAtOnce = 1024 * 1024;
 
-/** Number of tables in progress, so that other threads read while this one computes checksums. */
+/** How many tables are checked concurrently, so that reading overlaps with computing checksums. */
 const tablesAtOnce = 3;
 
-/** Gets the size of each table that was found intact. The next one waits for its result. */
+/** Receives the size of each intact table. It can return a promise to delay the next check. */
 export type OnChecked = (bytes: number) => unknown;
 
-/** The position of a block in a table, without the bytes that follow each block. */
+/** A block's position in a table (LevelDB's `BlockHandle`). The size excludes the trailer. */
 interface Block {
   readonly at: number;
   readonly bytes: number;
 }
 
 /**
- * Checks the database in this directory, and returns the names of those of its files that exist.
+ * Checks the database in this directory, and returns the names of the files that belong to it.
  *
  * @throws TgError CORRUPT if a table is damaged.
  */
@@ -68,7 +70,7 @@ export async function checkTables(folder: string, onChecked?: OnChecked): Promis
         await onChecked?.(bytes);
       }
     } finally {
-      // After an error, the other checks take no further table.
+      // If this check failed, stop the concurrent ones from starting on more tables.
       sizes.clear();
     }
   };
@@ -104,8 +106,9 @@ const namesIn = (folder: string) => orNothing(folder, readdir(folder), []);
 const isLog = (name: string) => /^\d+\.log$/.test(name);
 
 /**
- * Checks that the newest data, which is not in a table yet, is readable. Otherwise LevelDB would
- * open without it and then delete it, even if only a file permission was missing.
+ * Checks that LevelDB's log files, which hold the data that isn't in a table yet, are readable.
+ * Otherwise, LevelDB would open without that data and then delete it, even if the only problem was
+ * a file permission.
  */
 async function checkLogs(folder: string, logs: readonly string[]): Promise<void> {
   for (const name of logs) {
@@ -142,7 +145,7 @@ function readOrNothing(folder: string, name: string): Promise<Buffer> {
   return orNothing(file, readFile(file), Buffer.alloc(0));
 }
 
-/** Returns the name in the file `CURRENT`, or null if there is none. Each opening changes it. */
+/** Returns the manifest's name from `CURRENT`, or null. It changes whenever LevelDB is opened. */
 export async function manifestName(folder: string): Promise<string | null> {
   const name = (await readOrNothing(folder, 'CURRENT')).toString('latin1');
   if (name !== '' && !/^MANIFEST-\d+\n$/.test(name)) {
@@ -171,7 +174,7 @@ async function hasWholeBlocks(table: FileBytes): Promise<boolean> {
   if (table.length < footerBytes) return false;
   const footer = new Fields(await table.read(table.length - footerBytes, footerBytes));
   if (footer.bytes.readBigUInt64LE(footerBytes - 8) !== tableMagic) return false;
-  // The first index lists the block of the filter, the second one the blocks with data.
+  // The metaindex block lists the filter block, and the index block lists the data blocks.
   for (const index of [footer.block(), footer.block()]) {
     if (!(await isWholeBlock(table, index))) return false;
     for (const block of blocksIn(await contentOf(table, index))) {
@@ -181,7 +184,10 @@ async function hasWholeBlocks(table: FileBytes): Promise<boolean> {
   return true;
 }
 
-/** A restore of release 0.5.0 wrote compressed tables, even if it was not confirmed. */
+/**
+ * Returns a block's contents, decompressing them if necessary. We don't compress tables, but
+ * release 0.5.0's `restore` did, even when it was declined.
+ */
 async function contentOf(table: FileBytes, { at, bytes }: Block): Promise<Buffer> {
   const block = await table.read(at, bytes + 1);
   const stored = block.subarray(0, bytes);
@@ -194,15 +200,16 @@ async function isWholeBlock(table: FileBytes, { at, bytes }: Block): Promise<boo
   return hasChecksum(block.subarray(0, bytes + 1), block.readUInt32LE(bytes + 1));
 }
 
-/** LevelDB rotates its checksums, because they may be part of data that has a checksum itself. */
+/** Applies LevelDB's CRC mask, which it uses because checksummed data may itself contain CRCs. */
 function hasChecksum(bytes: Uint8Array, stored: number): boolean {
   const crc = crc32c(bytes);
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0 === stored;
 }
 
 /**
- * Returns the blocks in an index. It contains pairs of a key, without the prefix that it shares
- * with the previous one, and a position.
+ * Returns the blocks that an index block lists. Each entry has three varints (the length of the
+ * prefix shared with the previous key, the length of the rest of the key, and the value's length),
+ * the rest of the key, and a block position. The index ends with restart points, which we skip.
  */
 function blocksIn(index: Buffer): Block[] {
   const restarts = index.readUInt32LE(index.length - 4);
@@ -218,9 +225,7 @@ function blocksIn(index: Buffer): Block[] {
   return blocks;
 }
 
-/**
- * Returns the numbers and sizes of the tables of the database after all changes in the manifest.
- */
+/** Replays the manifest, and returns the size of each live table by its file number. */
 function tablesOf(manifest: Buffer): Map<number, number> {
   const tables = new Map<number, number>();
   try {
@@ -233,8 +238,8 @@ function tablesOf(manifest: Buffer): Map<number, number> {
 }
 
 /**
- * Yields the changes up to the first incomplete one. LevelDB refuses that one or ignores it as the
- * result of a crash.
+ * Yields the manifest's records, stopping at the first incomplete or damaged one. LevelDB either
+ * rejects such a record, or ignores it as the result of a crash.
  */
 function* changesIn(manifest: Buffer): Generator<Buffer> {
   let pieces: Buffer[] = [];
@@ -253,7 +258,11 @@ function* changesIn(manifest: Buffer): Generator<Buffer> {
   }
 }
 
-/** Each field begins with a number for its type. */
+/**
+ * Applies one manifest record (LevelDB's `VersionEdit`). Each field starts with a tag: 1 is the
+ * comparator's name, 5 a compaction pointer, 6 a deleted table and 7 a new table. All other fields
+ * are a single number.
+ */
 function applyChange(change: Fields, tables: Map<number, number>): void {
   while (change.left > 0) {
     const tag = change.number();
@@ -272,10 +281,7 @@ function applyChange(change: Fields, tables: Map<number, number>): void {
   }
 }
 
-/**
- * Reads numbers with seven bits per byte, the lowest bits first, and the data whose length they
- * contain.
- */
+/** A cursor over LevelDB's encoding, in which numbers are varints (unsigned LEB128). */
 class Fields {
   private at = 0;
 

@@ -1,8 +1,9 @@
 /**
- * A folder with links to the files of a database, in which LevelDB opens it on trial. LevelDB
- * cannot only read: each opening turns what it can read of its log into a table, and deletes that
- * log and all tables that it does not know. But it never writes to a file that it has found, so
- * here it deletes only links. The file of the lock is linked too, which locks the database itself.
+ * Lets LevelDB open a database without changing it, by running it in a trial directory of symbolic
+ * links to the real files. LevelDB has no read-only mode: on opening, it turns the readable part of
+ * its log into a table, and deletes that log and any tables that it doesn't recognize. But it never
+ * writes to an existing file, so in the trial directory it only deletes links. `LOCK` is linked
+ * too, so the trial locks the real database.
  */
 import { chown, copyFile, mkdtemp, readdir, rm, stat, symlink } from 'node:fs/promises';
 import path from 'node:path';
@@ -13,8 +14,8 @@ const prefix = 'trial-';
 const withoutLinks = ['EPERM', 'ENOTSUP', 'ENOSYS', 'ELOOP'];
 
 /**
- * Returns the new folder. `files` must be only those that belong to the database, because LevelDB
- * may give the name of any other one to a new file, and would write it through the link.
+ * Creates a trial directory and returns its path. `files` must only list files that belong to the
+ * database. LevelDB may reuse any other name for a new file, and would then write through the link.
  */
 export async function createTrial(database: string, files: readonly string[]): Promise<string> {
   let trial: string | null = null;
@@ -29,11 +30,11 @@ export async function createTrial(database: string, files: readonly string[]): P
   }
 }
 
-/** If a command of root is killed, the node must be able to remove the folder. */
+/** If a tool that runs as root is killed, the node's user must be able to delete what it left. */
 async function giveToOwnerOf(database: string, trial: string): Promise<void> {
   if (process.geteuid?.() !== 0) return;
   const { uid, gid } = await stat(database);
-  // In a container root may lack this right, and the trial works without it.
+  // In a container, root may not be allowed to chown. The trial works anyway.
   if (uid !== 0) await chown(trial, uid, gid).catch(() => {});
 }
 
@@ -69,7 +70,7 @@ export async function removeTrial(trial: string): Promise<void> {
   }
 }
 
-/** Removes the folders that killed processes have left. */
+/** Removes the trial directories that killed processes have left behind. */
 export async function removeOtherTrials(database: string, own: string | null): Promise<void> {
   for (const name of await readdir(database)) {
     const trial = path.join(database, name);

@@ -1,35 +1,39 @@
-/** The limits of the journal and of the tables of LevelDB. */
+/** Size and time limits for the journal and for LevelDB's tables. */
 import { assert } from '../errors.js';
 import { KiB, MiB } from '../limits.js';
 
 export const storageLimits = {
-  /** Size of the ring on disk that makes entries durable. With `storage files` it can grow. */
+  /** The journal's normal size. With `storage files`, it can grow to `journalBytesMax`. */
   journalBytes: 16 * MiB,
   journalBytesMax: 256 * MiB,
-  /** Entries move from the ring to LevelDB in batches of this size, some ms of work each. */
+  /** Entries move from the journal to LevelDB in batches of this size, which take a few ms each. */
   journalMoveBytes: 1 * MiB,
-  /** With `storage leveldb`, the time after which entries move although they fill no batch. */
+  /** With `storage leveldb`, entries move after this delay even if they don't fill a batch. */
   journalDelayMs: 1000,
-  /** Longer records stay in the ring while it has space, as their copy would block the node. */
+  /** Larger records stay in the journal while it has space, since copying them blocks the node. */
   movedRecordBytesMax: 16 * MiB,
-  /** Entries above `limits.movedEntryBytesMax` move on when the ring has grown to hold this. */
+  /** Entries over `limits.movedEntryBytesMax` stay in the journal until this much is waiting. */
   unmovedBytesMax: 512 * MiB,
-  /** Under heavy load, the ring is extended in steps of this size, up to the second. */
+  /** Under heavy load, the journal grows in steps of this size, up to `heldJournalBytesMax`. */
   holdStepBytes: 64 * MiB,
   heldJournalBytesMax: 1024 * MiB,
-  /** The load is measured over periods of this length. Smaller writes don't count. */
+  /** The write load is measured over periods of this length. */
   loadPeriodMs: 1000,
+  /** Smaller writes don't count as load. */
   heavyWriteBytesMin: 16 * KiB,
-  /** It is heavy after this many periods with this much data each, until that many quiet ones. */
+  /**
+   * The load becomes heavy after `heavyPeriodsMin` consecutive periods with this many bytes each,
+   * and light again after `quietPeriodsMin` consecutive quiet periods.
+   */
   heavyPeriodBytes: 4 * MiB,
   heavyPeriodsMin: 2,
   quietPeriodsMin: 10,
   /** How long a stopping node moves entries to LevelDB. Deployments kill it after 40 seconds. */
   stopDrainMsMax: 5000,
-  /** Size of new tables, and of the write buffers of LevelDB, of which two can be in memory. */
+  /** The size range of new tables and of LevelDB's write buffer. Two buffers can be in memory. */
   tableBytesMin: 2 * MiB,
   tableBytesMax: 16 * MiB,
-  /** That size doubles as long as the database would still have this many tables. */
+  /** The table size doubles as long as the database would still have at least this many tables. */
   tablesWanted: 512,
 } as const;
 

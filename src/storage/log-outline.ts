@@ -1,14 +1,14 @@
 /**
- * Describes the log in a small file outside LevelDB, to detect lost changes. LevelDB silently skips
- * damaged records of its own log, and entries that such a record had replaced or removed would then
- * come back. In the whole cluster, index and term identify an entry. So if every term begins at the
- * expected index, the start has found the correct log.
+ * Keeps an outline of the log, the index at which each term begins, in a small file outside
+ * LevelDB. LevelDB silently skips damaged records in its own log, which brings back any entries
+ * that such a record had replaced or removed. An index and a term identify an entry across the
+ * whole cluster, so if every term begins where the outline says, the node has read the right log.
  *
- * The outline is durable before the entries that it describes, so it may contain terms after the
- * end of the log. A write that invalidates entries also stores a new salt of the journal in
- * LevelDB. During that write this file contains two outlines, each with its salt, and afterwards
- * only one. Versions that do not know this file store salts without its mark. The outline is then
- * created again.
+ * The outline is made durable before the entries that it describes, so it may list terms beyond the
+ * end of the log. A write that invalidates entries also stores a new journal salt in LevelDB.
+ * During that write, the file holds both the old and the new outline, each with its salt, and after
+ * a crash the salt in LevelDB selects the right one. Releases that predate this file store salts
+ * without a marker (see `NamedSalt`), and the outline is then rebuilt from the log.
  */
 import { TgError } from '../errors.js';
 import type { Entry, LogIndex, Term } from '../raft/types.js';
@@ -20,7 +20,9 @@ export interface TermStart {
   readonly term: Term;
 }
 
-/** The newest salt in LevelDB. `marked` means that the version that wrote it keeps an outline. */
+/**
+ * The newest salt in LevelDB. `marked` is true if the release that wrote it maintains an outline.
+ */
 export interface NamedSalt {
   readonly salt: Uint8Array;
   readonly marked: boolean;
@@ -39,12 +41,12 @@ export class LogOutline {
   private constructor(
     private readonly file: string,
     /**
-     * The salt in LevelDB when this file was created. If LevelDB contains it again, later changes
-     * were lost.
+     * The salt that LevelDB had when this file was created. If that salt reappears after it has
+     * been replaced, LevelDB has lost writes.
      */
     private readonly before: Uint8Array,
     private current: Outline,
-    /** False until the log that the outline describes was read. */
+    /** False if no stored outline matched, until check() has rebuilt it from the log. */
     private known: boolean,
   ) {}
 
@@ -64,10 +66,10 @@ export class LogOutline {
   }
 
   /**
-   * Compares the outline with the log that was read: its terms, including that of the entry before
-   * the log, and its last entry.
+   * Compares the outline with the log that was read from disk. `found` lists where that log's terms
+   * begin, starting with the entry before the log, and `last` is its last index.
    *
-   * @throws TgError CORRUPT if it is another log.
+   * @throws TgError CORRUPT if they differ.
    */
   check(found: readonly TermStart[], last: LogIndex): void {
     if (!this.known) this.current = { ...this.current, terms: found };
@@ -82,7 +84,7 @@ export class LogOutline {
     }
   }
 
-  /** Returns whether these next entries can be written without a change of the outline. */
+  /** Returns whether these entries can be appended without adding a term to the outline. */
   covers(entries: readonly Entry[]): boolean {
     const { terms } = this.current;
     return entries[entries.length - 1]!.term === terms[terms.length - 1]!.term;
@@ -116,8 +118,8 @@ export class LogOutline {
   }
 
   /**
-   * Removes the terms before this entry, after which the log now begins. The next change makes the
-   * file shorter.
+   * Drops the terms that compaction has removed. `before` is the index just before the log's new
+   * first entry. The file only shrinks the next time that it is saved.
    */
   forget(before: LogIndex): void {
     const { salt, terms } = this.current;
@@ -125,8 +127,8 @@ export class LogOutline {
   }
 
   /**
-   * Always synced, whatever the durability, because after a power failure LevelDB must not be newer
-   * than this file.
+   * Always syncs, regardless of the `durability` setting, because LevelDB must not be newer than
+   * this file after a power failure.
    */
   private save(outlines: readonly Outline[]): Promise<void> {
     return writeSealedFile(this.file, [this.before, ...outlines], true);
@@ -134,8 +136,8 @@ export class LogOutline {
 }
 
 /**
- * Returns the terms from the one at `from` to the last one that begins at or before `through`.
- * Empty if nothing is known.
+ * Clips the terms to the indexes from `from` to `through`. Returns an empty list if the term at
+ * `from` is unknown.
  */
 function between(terms: readonly TermStart[], from: LogIndex, through: LogIndex): TermStart[] {
   const first = terms.filter(({ index }) => index <= from).pop();

@@ -4,16 +4,16 @@ import type { Entry, HardState, LogIndex, RestoredLog, SnapshotMeta, Term } from
 import type { TermStart } from './log-outline.js';
 
 /**
- * Consecutive entries of one term without their data, which is all that a start needs of entries
- * that it does not keep.
+ * Summarizes consecutive entries of one term, without their data. That is all that a starting node
+ * needs to know about entries that it doesn't keep in memory.
  */
 export interface EntrySpan {
   readonly first: LogIndex;
   readonly last: LogIndex;
   readonly term: Term;
-  /** Length of their data, or less. */
+  /** A lower bound on the total size of their data. */
   readonly bytes: number;
-  /** The whole entry if the span is one that changes the configuration, otherwise null. */
+  /** A configuration change gets a span to itself, and this is its entry. Otherwise null. */
   readonly configuration: Entry | null;
 }
 
@@ -58,8 +58,8 @@ export class LogScan {
   }
 
   /**
-   * Checks the next entries, up to the last one of the log, as far as their data need not be in
-   * memory. Continue with take() after `lastIndex`.
+   * Given the spans of the rest of the log, checks and skips those that are too old to be kept in
+   * memory, so that their data needn't be read. Then call take() for each entry after `lastIndex`.
    */
   passOld(spans: readonly EntrySpan[]): void {
     const { windowBytesMax, keepAfter } = this;

@@ -1,6 +1,6 @@
 /**
- * Keeps the files of a node from other users of the machine: they contain all values, and the
- * passwords of links.
+ * Hides a node's files from the machine's other users, because they contain all cached values and
+ * the passwords for links to other clusters.
  */
 import { chmod, stat } from 'node:fs/promises';
 
@@ -11,10 +11,12 @@ const forGroupAndOthers = 0o077;
 const sticky = 0o1000;
 
 /**
- * Allows only the owner to open the directory. Releases before 0.4 left it open to all users. If
- * only its group has access, an administrator wants that. Returns false if other users still have
- * access, because this process may not change it. With `isTool`, a directory of root that others
- * may write stays as it is, because the node may be one of them.
+ * Restricts the directory to its owner if all users have access, which is how releases before 0.4
+ * left it. A directory that is only shared with its group is left alone, since an administrator
+ * must have chosen that. With `isTool`, a root-owned directory that others can write to is also
+ * left alone, because the node may be running as one of those users.
+ *
+ * Returns false if other users still have access.
  */
 export async function makePrivate(dir: string, isTool = false): Promise<boolean> {
   // Windows uses access control lists, and reports a mode that allows everything.

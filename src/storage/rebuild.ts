@@ -1,7 +1,8 @@
 /**
- * Replaces the contents of a data directory by a restore or a recovery. A mark in the directory
- * makes every start refuse it until the new contents are complete. So after a crash the directory
- * has either its old state, or the new one, or the mark, and then the command can be repeated.
+ * Makes it safe for a restore or a recovery to replace a data directory's contents. A marker file,
+ * `unfinished`, stops any node from starting until the new contents are complete. After a crash,
+ * the directory therefore has the old state, the new state, or the marker, in which case the
+ * command can be run again.
  */
 import { chown, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
@@ -18,11 +19,11 @@ export interface Rebuild {
   readonly members: readonly Member[];
 }
 
-/** For the journal, and what each snapshot leaves free. */
+/** Extra space for the journal, and for the margin that writing a snapshot requires. */
 const spareBytes = 64 * 1024 * 1024;
 
 const markOf = (dir: string) => path.join(dir, 'unfinished');
-/** The names of all files and databases of a node, without those that users add. */
+/** Matches the files that a node creates, as opposed to any that a user has added. */
 const ownFiles = /(identity|lease|trust|(durable|journal|outline)-\d+)(\.new)?|snapshot-\d+-\d+/;
 const ownNames = new RegExp(`^(${ownFiles.source}|log|snapshots|changes|undo)$`);
 
@@ -47,8 +48,8 @@ export async function refuseUnfinished(dir: string): Promise<void> {
 }
 
 /**
- * Resolves when no start can use the directory any more. Rejects before that if the disk has no
- * space for the new state, which takes `stateBytes`.
+ * Writes the marker, after which no node can start from the directory. Rejects without writing it
+ * if the disk doesn't have space for the new state, whose size is `stateBytes`.
  */
 export async function beginRebuild(
   dir: string,
@@ -58,7 +59,7 @@ export async function beginRebuild(
   await mkdir(dir, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
     throw writeFailed(dir, error);
   });
-  // A restore deletes the old state first, a recovery afterwards.
+  // A restore deletes the old state first and can reuse its space. A recovery deletes it last.
   await refuseFullDisk(dir, stateBytes + spareBytes - (by === 'restore' ? await ownBytes(dir) : 0));
   await writeSealedFile(markOf(dir), [by, members], true);
 }
@@ -108,7 +109,7 @@ export async function ownContents(dir: string): Promise<readonly string[]> {
 /** @throws TgError DIRECTORY_LOCKED if a node uses the directory. */
 export async function refuseRunning(dir: string): Promise<void> {
   const names = await ownContents(dir);
-  // A node sometimes closes one of its databases for a moment.
+  // Check both databases, because a running node sometimes closes one of them briefly.
   for (const name of databaseNames.filter((each) => names.includes(each))) {
     if (await isLocked(path.join(dir, name))) throw nodeRuns(dir);
   }
@@ -123,15 +124,18 @@ export interface Owner {
   readonly gid: number;
 }
 
-/** Returns the user of the node. A volume may belong to root, and let it write as a group. */
+/**
+ * Returns the user that the node runs as. A volume may belong to root and give the node access
+ * through its group, so in that case the owner of the `log` database is used.
+ */
 export async function ownerOf(dir: string): Promise<Owner> {
   const [own, log] = [await stat(dir), path.join(dir, 'log')];
   return own.uid === 0 && (await exists(log)) ? stat(log) : own;
 }
 
 /**
- * Gives the files of the node to its user. Operators run these commands as root, and the node could
- * not use what root has written.
+ * When running as root, changes the owner of the node's files to the node's user. Operators run
+ * restores and recoveries as root, and the node couldn't use the resulting files otherwise.
  */
 export async function giveToOwner(dir: string, known?: Owner): Promise<void> {
   if (process.getuid?.() !== 0) return;

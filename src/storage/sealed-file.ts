@@ -16,7 +16,7 @@ export async function writeSealedFile(
 ): Promise<void> {
   const temporary = `${file}.new`;
   try {
-    // A crash may have left this file, also with another owner.
+    // A crash may have left this file behind, possibly with a different owner.
     await rm(temporary, { force: true });
     const handle = await open(temporary, 'w');
     try {

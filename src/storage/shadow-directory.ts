@@ -1,7 +1,7 @@
 /**
- * A temporary stand-in for a data directory, for the tools that only read. LevelDB and the stores
- * create files even then, and open others for writing. Here that touches only links and copies, so
- * the directory itself needs neither write access nor free space.
+ * Creates a temporary stand-in for a data directory, for tools that only read it. Even for reading,
+ * LevelDB and the stores create some files and open others for writing. The stand-in consists of
+ * links and copies, so the real directory needs neither write access nor free space.
  */
 import { constants, rmSync } from 'node:fs';
 import {
@@ -23,15 +23,17 @@ import { exists } from './files.js';
 import { isLocked, isOpenHere } from './leveldb-database.js';
 import { databaseNames, nodeRuns, ownContents, refuseUnfinished } from './rebuild.js';
 
-/** The files of LevelDB that hold data. It never writes to one that it has found. */
+/** Matches LevelDB's data files. It never writes to an existing one, so they are safe to link. */
 const databaseFiles = /^(MANIFEST-\d+|\d+\.(ldb|sst|log))$/;
 /** The command of lockf(3) that only tests a lock. */
 const F_TEST = 3;
 const endingSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
- * Runs `read` with the path of the stand-in. With write access, its databases lock the real ones.
- * @throws TgError DIRECTORY_LOCKED if the node runs, or has started meanwhile.
+ * Calls `read` with the stand-in's path. If the real `LOCK` files are writable, opening the
+ * stand-in's databases locks the real ones too.
+ *
+ * @throws TgError DIRECTORY_LOCKED if the node is running, or starts in the meantime.
  */
 export async function withShadow(
   dir: string,
@@ -61,7 +63,10 @@ export async function withShadow(
   }
 }
 
-/** The folder may hold copies of the data. The signal still ends the process. */
+/**
+ * Deletes the stand-in on a terminating signal, since it may hold copies of the data, and then
+ * re-raises the signal. Returns a function that removes the handlers.
+ */
 function removeAtSignal(shadow: string): () => void {
   const stop = () => {
     for (const signal of endingSignals) process.off(signal, end);
@@ -94,7 +99,10 @@ async function fill(dir: string, shadow: string): Promise<void> {
   }
 }
 
-/** Both files are opened for writing. The journal is large, and does not change by being read. */
+/**
+ * The stores open the durable index and the journal for writing. The journal is large, and reading
+ * doesn't modify it, so it's only copied if it is read-only.
+ */
 async function needsCopy(dir: string, name: string): Promise<boolean> {
   if (name.startsWith('journal-')) return !(await isWritable(path.join(dir, name)));
   return name.startsWith('durable-');
@@ -118,7 +126,10 @@ async function refuseLockedOriginal(dir: string, shadow: string): Promise<void> 
   }
 }
 
-/** LevelDB finds a lock only by taking it, which needs write access. Node.js has no other way. */
+/**
+ * Tests a lock by calling lockf(3) through FFI. LevelDB can only detect a lock by trying to take
+ * it, which needs write access, and Node.js has no API for file locks.
+ */
 async function testLock(file: string): Promise<boolean> {
   let lockf: (fd: number, command: number, length: number) => number;
   try {

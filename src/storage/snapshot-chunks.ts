@@ -1,9 +1,9 @@
-/** Where the chunks of one snapshot are stored. Their manifest is always in LevelDB. */
+/** The interface for writing a snapshot's chunks, either to LevelDB or to a file. */
 
 /** Writes the chunks in their order. */
 export interface ChunkWriter {
   write(chunk: Uint8Array): Promise<void>;
-  /** Resolves with the description for the manifest when all chunks are durable. */
+  /** Finishes the writing, and resolves with what the snapshot's manifest needs to record. */
   end(): Promise<ChunksWritten>;
   /** Removes the chunks. */
   abort(): Promise<void>;

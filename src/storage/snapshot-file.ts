@@ -1,6 +1,6 @@
 /**
- * The chunks of one snapshot in a file, one after the other. LevelDB would write each of them twice
- * and copy it several times. The manifest has their lengths and checksums.
+ * Stores a snapshot's chunks back to back in a file, which avoids LevelDB writing each of them
+ * twice and copying it several times. Their lengths and checksums are in the snapshot's manifest.
  */
 import { type FileHandle, open } from 'node:fs/promises';
 import path from 'node:path';
@@ -9,11 +9,13 @@ import { readFailed, writeFailed } from '../errors.js';
 import { readAt, removeInSteps, syncData, syncDirectory } from './files.js';
 import type { ChunksWritten, ChunkWriter } from './snapshot-chunks.js';
 
-/** Length and checksum of a chunk. */
+/** The bytes per chunk in the manifest's table: its length and its checksum. */
 const perChunk = 8;
 const nothing = Buffer.alloc(0);
 
-/** `words` has the length and the checksum of each chunk. */
+/**
+ * Encodes the table of chunks for the manifest. `words` alternates between lengths and checksums.
+ */
 export function encodeTable(words: readonly number[]): Buffer {
   const table = Buffer.alloc(words.length * 4);
   for (const [at, word] of words.entries()) table.writeUInt32LE(word, at * 4);
@@ -82,8 +84,9 @@ export async function removeSnapshotFile(file: string): Promise<void> {
 }
 
 /**
- * Yields the chunks in the table, and null in the place of a damaged one. Each is read while the
- * caller uses the one before. If `reusesMemory` is true, it is only valid until the next one.
+ * Yields the chunks that `table` lists, with null in place of a damaged one. The next chunk is
+ * prefetched while the caller uses the current one. If `reusesMemory` is true, a chunk is only
+ * valid until the next one is requested.
  */
 export async function* readSnapshotFile(
   file: string,

@@ -1,6 +1,7 @@
 /**
- * A temporary file with chunks of a snapshot. It is never synced, so a write is a copy to the cache
- * of the system. That is done in this thread, as those of the pool wait for the disk.
+ * A temporary file that holds a snapshot's chunks when the store can't keep up with them. It is
+ * never synced, so a write only copies data into the page cache. Writes are synchronous, because
+ * the thread pool is busy waiting for the disk.
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { crc32 } from '../codec/checksums.js';

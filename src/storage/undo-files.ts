@@ -1,7 +1,8 @@
 /**
- * The folder `undo` of a data directory. Each file has a description, log entries, an empty part,
- * and then a backup of the state before these entries (backup-format.ts). Its name says what it
- * covers, so a node never reads it, and damage in it cannot stop one.
+ * Stores the data from before a flush in the `undo` directory, so that the flush can be undone.
+ * Each file has a header, log entries, an empty part, and then a backup of the state before those
+ * entries, all in the format of backup-format.ts. The file's name gives the range of the log that
+ * it covers, so a node can list the files without reading them, and a damaged one can't stop it.
  */
 import { createReadStream } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';
@@ -66,7 +67,7 @@ export class UndoFiles implements UndoStore {
     return freeBytes(this.dataDir);
   }
 
-  /** Leaves out what users have put into the folder. */
+  /** Lists the undo files, including partial ones, but not files that a user has added. */
   private async names(): Promise<string[]> {
     const all = (await exists(this.folder)) ? await readdir(this.folder) : [];
     return all.filter((name) => /^\d+(-\d+){4}(\.disputed|\.outvoted)?(\.\d+\.part)?$/.test(name));
@@ -74,8 +75,9 @@ export class UndoFiles implements UndoStore {
 }
 
 /**
- * `wallAheadMs` is that of the keyspace in the backup, and turns time stamps into Unix times.
- * `backup` is null if the entries begin with the first one of the log.
+ * Yields the bytes of an undo file. `wallAheadMs` is the offset that converts the timestamps of the
+ * backup's keyspace to Unix times. `backup` is null if the entries start at the beginning of the
+ * log.
  */
 export async function* encodeUndo(
   wallAheadMs: number,
@@ -91,7 +93,9 @@ export async function* encodeUndo(
   yield* backup ?? [];
 }
 
-/** Use either `entries` or `backup` of the result. @throws TgError CORRUPT */
+/**
+ * Opens an undo file. Read either its `entries` or its `backup`, not both. @throws TgError CORRUPT
+ */
 export async function openUndo(store: UndoStore, span: UndoSpan) {
   const name = `undo/${nameOf(span)}`;
   const reader = new BackupReader(name, store.read(span));
