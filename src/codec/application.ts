@@ -1,12 +1,13 @@
 /**
- * Encodes the messages that the nodes of a group exchange in addition to Raft. Each begins with its
- * kind. Decoders start after the kind. The messages whose names begin with `forward` are in
- * forwarding.ts. Damaged messages cause TgError PROTOCOL.
+ * Encodes the application messages: everything that a group's nodes send each other apart from
+ * Raft. Each message starts with a byte for its kind, which the caller reads before choosing a
+ * decoder. The two `forward...` kinds are in forwarding.ts. Decoders throw TgError PROTOCOL if a
+ * message is malformed.
  */
 import type { GroupId } from '../raft/types.js';
 import { ByteReader, GrowingWriter } from './byte-cursor.js';
 
-/** The numbers 2, 3 and 5 belonged to releases up to 0.3.0. */
+/** Don't reuse 2, 3 and 5, which releases up to 0.3.0 used. */
 export const ApplicationKind = {
   touches: 1,
   publish: 4,
@@ -33,7 +34,7 @@ function begin(kind: keyof typeof ApplicationKind): GrowingWriter {
   return message;
 }
 
-/** Adds the group to a message. Returns the parts to send. */
+/** Prefixes a message with its group's id, and returns the buffers to send. */
 export function encodeForGroup(group: GroupId, message: readonly Uint8Array[]): Uint8Array[] {
   const head = Buffer.allocUnsafe(groupBytes);
   head.writeUInt32BE(group);
@@ -45,7 +46,7 @@ export function decodeForGroup(bytes: Uint8Array): { group: GroupId; message: Ui
   return { group: reader.u32(), message: reader.rest() };
 }
 
-/** The layout of `touches` is in src/statemachine/entries/touches.ts. */
+/** Touches report which keys were read. See src/statemachine/entries/touches.ts for the format. */
 export function encodeTouchesMessage(touches: Uint8Array): Uint8Array {
   const message = begin('touches');
   message.bytes(touches);
@@ -67,7 +68,7 @@ export function decodeWallClock(reader: ByteReader): number {
   return reader.integer();
 }
 
-/** Asks a node for its clocks. `askedMs` is a time of the sender, which returns in the answer. */
+/** Asks a node for its clocks. The response echoes `askedMs`, the time on the sender's clock. */
 export function encodeClockRequest(askedMs: number): Uint8Array {
   const message = begin('clockRequest');
   message.integer(askedMs);
@@ -81,7 +82,7 @@ export function decodeClockRequest(reader: ByteReader): number {
 export interface ClockResponse {
   readonly askedMs: number;
   readonly unixMs: number;
-  /** The time of the log, or null if the sender does not know it. */
+  /** The log's clock, which stamps entries, as the sender knows it. Null if it doesn't. */
   readonly logMs: number | null;
 }
 
@@ -113,7 +114,7 @@ export function encodeHealth(health: ReturnType<typeof decodeHealth>): Uint8Arra
   return message.take();
 }
 
-/** An ailment that only a later release knows counts as none. */
+/** An ailment that was added in a later release is decoded as null, meaning healthy. */
 export function decodeHealth(reader: ByteReader) {
   return {
     ailment: ailments[reader.u8()] ?? null,
@@ -144,8 +145,9 @@ export function decodePublished(reader: ByteReader): Published {
 }
 
 /**
- * Encodes numbers of subscribers, in as many messages as necessary. `says` is one byte that
- * describes the message.
+ * Builds a message that tells a peer how many Pub/Sub subscribers this node has, per channel or
+ * pattern. The caller can watch `length` to split a long list across several messages. `says` is a
+ * header byte whose meaning is up to the caller.
  */
 export class SubscribersWriter {
   private readonly message = begin('listeners');
@@ -158,7 +160,7 @@ export class SubscribersWriter {
     return this.message.length;
   }
 
-  /** `table` is a byte with the type of `name`. */
+  /** Adds a subscriber count. `table` identifies the kind of subscription that `name` is for. */
   add(table: number, count: number, name: string): void {
     this.message.u8(table);
     this.message.u32(count);
@@ -179,14 +181,14 @@ export function decodeSubscribers(reader: ByteReader) {
   return { says, all };
 }
 
-/** A change of the shared settings that a follower sends to the leader. */
+/** A change to the cluster-wide settings, which a follower sends to the leader. */
 export interface SharedChange {
   readonly id: number;
-  /** Identifies the version of the users with which the follower checked the permissions. */
+  /** Identifies the version of the ACL users against which the follower checked permissions. */
   readonly usersMark: number;
-  /** Names and values. */
+  /** The settings' names and new values. */
   readonly pairs: readonly (readonly [string, string])[];
-  /** The values that the settings must have before the change. Null means any values. */
+  /** For a compare-and-set, the value that each setting must currently have. Otherwise null. */
   readonly basis: readonly string[] | null;
 }
 
@@ -216,7 +218,7 @@ export function decodeSharedChange(reader: ByteReader): SharedChange {
   return { id, usersMark, pairs, basis: hasBasis ? basis : null };
 }
 
-/** The answer to a SharedChange, with one byte for the outcome. */
+/** Encodes the response to a SharedChange. `outcome` is a one-byte result code. */
 export function encodeSharedChanged(id: number, outcome: number): Uint8Array {
   const message = begin('sharedChanged');
   message.u32(id);

@@ -7,7 +7,7 @@ import { TgError } from '../errors.js';
 
 const nullLength = 0xffff;
 
-/** Does not copy the bytes. */
+/** Returns a Buffer view of the bytes, without copying them. */
 export function asBuffer(bytes: Uint8Array): Buffer {
   return bytes instanceof Buffer
     ? bytes
@@ -34,7 +34,7 @@ export class ByteReader {
     return this.#bytes.readUInt32BE(this.#advance(4));
   }
 
-  /** Returns a whole number from `lowest` to 2^53 - 1. */
+  /** Reads a float64 that must hold a safe integer of at least `lowest`. */
   integer(lowest: 0 | -1 = 0): number {
     const value = this.#bytes.readDoubleBE(this.#advance(8));
     if (!Number.isSafeInteger(value) || value < lowest) damaged('a number out of range');
@@ -78,7 +78,7 @@ export class ByteReader {
     return this.textOrNull() ?? damaged('a missing text');
   }
 
-  /** Reads a text that GrowingWriter.name() wrote. */
+  /** Reads a string that GrowingWriter.name() wrote. */
   name(): string {
     const length = this.u32();
     const at = this.#advance(length);
@@ -157,7 +157,7 @@ export class ByteWriter {
   }
 }
 
-/** Size of a new buffer. A buffer that grew for one huge message is not used again. */
+/** The size of a new buffer. take() always starts a new one, so a grown buffer isn't retained. */
 const initialBytes = 4096;
 
 /** Writes a message of unknown length. take() returns it and starts a new one. */
@@ -190,7 +190,7 @@ export class GrowingWriter {
     this.length += end - start;
   }
 
-  /** Writes a text of any length, with one byte per character. */
+  /** Writes a u32 length and a Latin-1 string, so unlike text(), it isn't limited to 64 KiB. */
   name(value: string): void {
     this.u32(value.length);
     this.room(value.length);

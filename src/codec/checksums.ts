@@ -1,17 +1,17 @@
 /**
- * CRC-32 for the files and messages of tgcache, and CRC-32C for the files of LevelDB. A library
- * computes both with the instructions that processors have for it. That is up to ten times as fast
- * as the portable functions, which are for platforms for which the library has no build.
+ * Provides CRC-32 for tgcache's files and messages, and CRC-32C for LevelDB's files. A native
+ * library computes both with dedicated CPU instructions, which is up to ten times as fast as the
+ * portable fallbacks. Those are only used on platforms that the library has no build for.
  */
 import { createRequire } from 'node:module';
 import { crc32 as portableCrc32 } from 'node:zlib';
 import { portableCrc32c } from './portable-crc32c.js';
 
 export interface Checksums {
-  /** `before` is the checksum of the bytes that precede these. */
+  /** To continue a checksum, pass the checksum of the preceding bytes as `before`. */
   readonly crc32: (bytes: Uint8Array, before?: number) => number;
   readonly crc32c: (bytes: Uint8Array) => number;
-  /** Why the portable functions are used, or null. */
+  /** The error from loading the native library, or null if it is in use. */
   readonly libraryError: unknown;
 }
 
@@ -26,9 +26,9 @@ export function chooseChecksums(load: (name: string) => Checksums): Checksums {
 
 export const { crc32, crc32c, libraryError } = chooseChecksums(createRequire(import.meta.url));
 
-/** Up to this length a loop takes less time than a view and a call of the library. */
+/** Up to this length, a JavaScript loop is faster than creating a view and calling the library. */
 const loopBytesMax = 64;
-/** What each byte adds to a CRC-32. */
+/** The lookup table for computing CRC-32 one byte at a time. */
 const byteSums = Int32Array.from(
   { length: 256 },
   (_, byte) => ~portableCrc32(Uint8Array.of(byte), 0xffffffff),

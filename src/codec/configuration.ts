@@ -1,16 +1,16 @@
 /**
- * Encodes configurations: a version byte, and an array in the format of msgpackr without records.
+ * Encodes a Raft configuration, which is the cluster's membership, as a MessagePack array:
+ * `[version, voters, outgoing, learners, members]`.
  */
 import { Packr } from 'msgpackr';
 import { TgError } from '../errors.js';
 import type { Configuration } from '../raft/types.js';
 
 const version = 1;
-/** The fourth field of a member that stays a learner. */
+/** An optional fourth field, which marks a member that must never be promoted to voter. */
 const staysLearner = 'learner';
 /**
- * Records would depend on earlier messages of the same encoder, so they are turned off. The encoder
- * keeps no state between calls.
+ * msgpackr's record extension is off, because it would make each encoding depend on earlier ones.
  */
 const packr = new Packr({ useRecords: false });
 

@@ -1,11 +1,13 @@
 /**
- * Reusable memory for the newest log entries, and for the large commands and messages that become
- * entries. With a new buffer for each, V8 would collect the whole heap after every 30 MB or so that
- * a node logs. Entries of ordinary size share pages, and a large one has a page to itself.
+ * A pool of reusable memory for the newest log entries, and for the large commands and messages
+ * that become entries. If each got a new buffer, V8 would run a full garbage collection for every
+ * 30 MB or so that a node logs. Entries of ordinary size share pages, and a large one has its own
+ * page.
  *
- * Bytes have one owner at a time: the caller from take() on, and the log from place() on. The log
- * gives them back with release(). Code that needs them for longer calls lendBytes() or keepBytes().
- * In every unusual case, the page is simply left to the garbage collector.
+ * Bytes have one owner at a time. take() gives them to the caller, place() passes them to the log,
+ * and release() returns them to the pool. Code that needs them for longer calls lendBytes() or
+ * keepBytes(). Whenever it's unclear if a page is still in use, it is left to the garbage
+ * collector.
  */
 import { assert } from '../errors.js';
 import type { MessageMemory } from '../ports.js';
@@ -19,11 +21,11 @@ interface Page {
   readonly bytes: Buffer;
   readonly isShared: boolean;
   usedBytes: number;
-  /** Number of parts that were taken and not yet placed. */
+  /** The number of slices that take() has handed out and place() hasn't received yet. */
   taken: number;
   /** The highest index of an entry in this page. */
   lastIndex: LogIndex;
-  /** Number of loans that haven't ended. */
+  /** The number of lendBytes() calls that haven't ended yet. */
   loans: number;
   isKept: boolean;
 }
@@ -33,15 +35,15 @@ const poison = 0xdb;
 /** Free space around the bytes in an unshared page, for widen(). */
 const marginBytes = 64;
 
-/** Lets these bytes stay as they are for as long as something refers to them. */
+/** Prevents these bytes from ever being reused. Their page is garbage collected instead. */
 export function keepBytes({ buffer }: Uint8Array): void {
   const page = pages.get(buffer);
   if (page !== undefined) page.isKept = true;
 }
 
 /**
- * Lets these bytes stay as they are until the returned function is called. Returns undefined if
- * their memory is never reused anyway. After an error, the bytes are kept for good.
+ * Prevents these bytes from being reused until the returned function is called. If that function is
+ * passed an error, they are never reused. Returns undefined if the bytes aren't from this pool.
  */
 export function lendBytes({ buffer }: Uint8Array): ((error?: Error | null) => void) | undefined {
   const page = pages.get(buffer);
@@ -54,15 +56,18 @@ export function lendBytes({ buffer }: Uint8Array): ((error?: Error | null) => vo
 }
 
 export class EntryMemory implements MessageMemory {
+  /** The shared page that is being filled. */
   private open: Page | null = null;
-  /** The pages that take no further entries, oldest first, and their total size. */
+  /**
+   * The pages that accept no more entries and await release, oldest first, and their total size.
+   */
   private full: Page[] = [];
   private fullBytes = 0;
   private readonly spare = new SpareBuffers();
   /** The size of the small entries since the node was last idle. */
   private smallBytes = 0;
 
-  /** Sets the memory plan's limit for free pages, and how to dispose of any beyond it. */
+  /** Sets the memory plan's limit for free pages, and a function that frees any excess. */
   limitSpare(bytes: number, free?: (buffer: ArrayBuffer) => void): void {
     this.spare.plannedBytes = bytes;
     this.spare.free = free;
@@ -90,8 +95,9 @@ export class EntryMemory implements MessageMemory {
   }
 
   /**
-   * Takes the end of what takeAlone() returned a second time, with the given number of bytes before
-   * and after it. Returns null for other memory, or if there isn't enough space.
+   * Extends a slice that ends where takeAlone()'s result ends by `before` and `after` bytes, so
+   * that it can be framed without a copy. The result counts as a second slice, and must be placed
+   * or given back too. Returns null for any other memory, or if the page doesn't have the space.
    */
   widen(bytes: Uint8Array, before: number, after: number): Uint8Array | null {
     const page = pages.get(bytes.buffer);
@@ -106,7 +112,7 @@ export class EntryMemory implements MessageMemory {
     this.place(bytes, 0);
   }
 
-  /** Passes bytes to the log, as entries up to `lastIndex`. 0 means that it has not taken them. */
+  /** Hands a slice to the log, as entries up to `lastIndex`. Pass 0 if it holds no entries. */
   place({ buffer }: Uint8Array, lastIndex: LogIndex): void {
     const page = pages.get(buffer);
     if (page === undefined) return;
@@ -125,7 +131,8 @@ export class EntryMemory implements MessageMemory {
       for (const entry of message.entries) {
         lastIndex = Math.max(lastIndex, entry.index);
         if (entry.kind === 'command') continue;
-        // The core and the view of the log remember the other kinds, and must not keep a page.
+        // Copy the other kinds of entries, because they are remembered for longer and would pin a
+        // page.
         entry.data = new Uint8Array(entry.data);
         if (entry.record !== undefined) entry.record = new Uint8Array(entry.record);
       }
@@ -140,7 +147,7 @@ export class EntryMemory implements MessageMemory {
     return false;
   }
 
-  /** Call it when nothing will read the entries up to this index any more. */
+  /** Recycles pages. Call this once nothing will read the entries up to `through` anymore. */
   release(through: LogIndex): void {
     const done = this.full.filter((page) => isDone(page, through));
     this.full = this.full.filter((page) => !isDone(page, through));
@@ -164,14 +171,17 @@ export class EntryMemory implements MessageMemory {
     this.smallBytes = 0;
   }
 
-  /** Messages without entries must not fill pages, or few entries would keep many of them. */
+  /**
+   * Undoes the most recent take(), for a message that had no entries. Otherwise, such messages
+   * would fill the pages, and a few entries could pin many of them.
+   */
   private takeBack({ buffer, byteOffset, length }: Uint8Array): void {
     const { open } = this;
     if (open?.bytes.buffer === buffer && byteOffset + length === open.usedBytes)
       open.usedBytes = byteOffset;
   }
 
-  /** Small entries that come seldom would each keep a whole page from being collected. */
+  /** Small entries only get pages under load. If they are rare, each could pin a whole page. */
   private isWorthPage(bytes: number): boolean {
     if (bytes >= codecLimits.pagedEntryBytesMin) return true;
     if (bytes < codecLimits.smallEntryBytesMin) return false;
@@ -192,7 +202,8 @@ export class EntryMemory implements MessageMemory {
       codecLimits.entryPagesMax * codecLimits.entryPageBytes + this.spare.plannedBytes;
     this.full.push(page);
     this.fullBytes += page.bytes.length;
-    // A connection may have broken in the middle of a frame, or the disk may be far behind.
+    // Abandon the oldest pages to the garbage collector. They may never be released if a connection
+    // broke in the middle of a frame, or not for a long time if the disk is far behind.
     while (this.fullBytes > bytesMax) this.fullBytes -= this.full.shift()!.bytes.length;
   }
 

@@ -1,21 +1,22 @@
 /**
- * Encodes writes that a follower sends to the leader for its clients, as they will be in the log.
- * So the leader only copies them. They have no reply: the follower answers its clients when it
- * applies the entry. If the leader does not log them, it answers with `forwardBatchRefused`.
+ * Encodes the batches of client writes that a follower forwards to the leader. The commands are
+ * already in the log's format, so the leader only has to copy them. There is no reply on success:
+ * the follower answers its clients when it applies the entry. If the leader doesn't log the batch,
+ * it sends `forwardBatchRefused`.
  */
 import { limits } from '../limits.js';
 import { ApplicationKind } from './application.js';
 import { type ByteReader, ByteWriter } from './byte-cursor.js';
 import { Layout } from './layout.js';
 
-/** The header of writes that the leader copies into the log. */
+/** The header of a forwarded batch. */
 export interface BatchHead {
-  /** The random number of the process that sends them, and the number of this message. */
+  /** A random id for the sending process. `message` numbers that process's batches. */
   readonly sender: number;
   readonly message: number;
-  /** The leader logs them only in this term. */
+  /** The leader only logs the batch if this is still its term. */
   readonly term: number;
-  /** Identifies the version of the users with which the follower checked the commands. */
+  /** Identifies the version of the ACL users against which the follower checked the commands. */
   readonly usersMark: number;
 }
 
@@ -39,7 +40,7 @@ const batchRefusal = new Layout<BatchRefusal>({
   error: 'textOrNull',
 });
 
-/** Returns the message in parts, because long commands are not copied. */
+/** Returns the message as a list of buffers, so that large commands needn't be copied. */
 export function encodeForwardBatch(head: BatchHead, commands: Uint8Array): Uint8Array[] {
   const isLong = commands.length >= limits.takenBytesMin;
   const writer = new ByteWriter(1 + batchHead.fixedBytes + (isLong ? 0 : commands.length));

@@ -1,17 +1,18 @@
 /**
- * Encodes the hello, the first message of each side on a connection between peers. It contains the
- * identity of the node, its cluster and the purpose of the connection. Anyone who can reach the
- * port can send it, so each field is checked. Only the configuration uses a general decoder.
+ * Encodes the hello, which is the first message that each side sends on a peer connection. It gives
+ * the node's identity, its cluster and the connection's purpose. Anyone who can reach the port can
+ * send one, so every field is validated, and only the configuration goes through a general-purpose
+ * decoder.
  *
- * The layout is: magic, protocol version u16, purpose u8, sequence u32, and the fields of
- * PeerHello. Magic and version keep their position in all future versions, so that a mismatch gives
- * a clear error.
+ * The layout is: magic u32, protocol version u16, purpose u8, sequence u32, and the fields of
+ * PeerHello. The magic and the version must never move, so that a mismatch gives a clear error.
  *
- * Newer fields are appended to `location`, as "LAT,LON;name=value;...". Unknown names are ignored,
- * and so is everything after the last known field.
+ * To stay readable by older releases, newer fields are appended to the location string, which this
+ * file calls `place`: "LAT,LON;name=value;...". Readers ignore unknown names in it, and any bytes
+ * after the last field that they know.
  *
- * A node that joins without a vote asks in such a field and not with `joining`, because a leader
- * that does not know the field would give it a vote.
+ * A node that wants to join without a vote says so in that string instead of setting `joining`.
+ * Otherwise, an older leader that doesn't understand the request would make it a voter.
  */
 import { TgError } from '../errors.js';
 import { firstLevel } from '../levels.js';
@@ -28,7 +29,9 @@ export type HelloPurpose = 'peer' | 'snapshot' | 'introduction';
 export interface ReceivedHello {
   readonly hello: PeerHello;
   readonly purpose: HelloPurpose;
-  /** Increases with each newer hello of the same process, also across connections. */
+  /**
+   * Increases whenever a process changes its hello, so it also orders hellos across connections.
+   */
   readonly sequence: number;
   /** Present if the node uses TLS with its peers. */
   readonly usesTls?: true;
@@ -53,11 +56,10 @@ type Place = Pick<
   | 'clientTlsAddress'
   | 'memory'
 >;
-/** The values of `spare`, which is 0 or absent for other nodes. */
+/** The values of `spare=` for a spare node that is standing by or joining. It's 0 for others. */
 const [standsBy, joinsAsSpare] = [1, 2];
 /**
- * These fields are followed by the length u32 of the configuration and the configuration. Its
- * length is 0 if there is none.
+ * These fields are followed by the configuration's length (u32, 0 if there is none) and its bytes.
  */
 const fields = new Layout<
   Omit<PeerHello, 'configuration' | keyof Place> & { place: string | null }

@@ -1,12 +1,13 @@
 /**
- * Describes a binary record between nodes as a list of fields, in the order of their bytes. The
- * same description is used for writing and reading. Numbers are big-endian.
+ * Describes a binary record as an ordered list of fields, so that its encoder and decoder come from
+ * one definition and can't disagree. For example, `{ group: 'u32', term: 'integer' }` describes a
+ * record of 12 bytes. Numbers are big-endian.
  */
 import { type ByteReader, ByteWriter, textBytes } from './byte-cursor.js';
 
 /**
- * An `integer` is a whole number from 0 to 2^53 - 1 in 8 bytes, and `integerOrNone` can also be -1.
- * A text begins with its length in 2 bytes.
+ * An `integer` is a whole number from 0 to 2^53 - 1, stored as a float64, and `integerOrNone` can
+ * also be -1. A `text` is a UTF-8 string with a two-byte length prefix.
  */
 type FieldKind = 'flag' | 'u32' | 'integer' | 'integerOrNone' | 'text' | 'textOrNull';
 

@@ -1,22 +1,23 @@
-/** The limits of the memory for entries. */
+/** Limits for the pool of pages that hold the newest log entries (entry-memory.ts). */
 import { KiB, MiB } from '../limits.js';
 
 export const codecLimits = {
-  /** Smaller entries get a buffer of their own, and so do those that do not fit a page. */
+  /** Entries from this size up to a whole page always go into a shared page. */
   pagedEntryBytesMin: 4 * KiB,
-  /** After this much of them without an idle time, those from the second size on get pages too. */
+  /**
+   * Smaller entries get their own buffers until they total this much since the node was last idle.
+   * After that, those of at least `smallEntryBytesMin` go into shared pages too.
+   */
   unpagedBytesMax: 512 * KiB,
   smallEntryBytesMin: 128,
   /** A page holds two full batches. */
   entryPageBytes: 2 * MiB + 128 * KiB,
-  /**
-   * Without any share of the memory plan, this many pages may wait for their release, and the
-   * second number may be free.
-   */
+  /** How many full pages may be awaiting release, on top of what the memory plan allows. */
   entryPagesMax: 12,
+  /** How many free pages may be kept, even if the memory plan allows fewer. */
   spareEntryPagesMin: 3,
   /** Maximum size of a reused buffer for one large command or message. */
   pooledEntryBytesMax: 16 * MiB,
-  /** Tests have this much of a released page overwritten at once, so that a late reader fails. */
+  /** How much of a released page to overwrite. Tests raise it to expose use-after-release bugs. */
   entryPoisonBytes: 0,
 } as const;

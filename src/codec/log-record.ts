@@ -1,7 +1,7 @@
 /**
- * Encodes a log entry, in the same format for the disk and for peers: version u8, kind u8, crc32
- * u32, term f64, index f64, payload. The checksum covers everything except itself. Each entry is
- * encoded only once and keeps its record.
+ * Encodes a log entry as a record, which has the same format on disk and on the wire: version u8,
+ * kind u8, CRC-32 u32, term f64, index f64, payload. The checksum covers everything except itself.
+ * An entry is only encoded once, and then caches its record.
  */
 
 import { TgError } from '../errors.js';
@@ -30,14 +30,15 @@ export function encodeEntry(entry: Entry): Uint8Array {
   record.writeDoubleLE(entry.index, indexAt);
   seal(record);
   entry.record = record;
-  // The entry may live long, so its data refers to the record and not to a second copy.
+  // The entry may live for a long time, so point its data into the record instead of keeping a
+  // copy.
   if (configuration === null) entry.data = record.subarray(recordHeaderBytes);
   return record;
 }
 
 /**
- * Writes the checksum. For a long record it also remembers that of the whole record, for the frames
- * that contain it.
+ * Writes the record's checksum. For a large record, it also caches the CRC-32 of the whole record,
+ * so that the frames that carry it needn't read it again (shared-crc32.ts).
  */
 function seal(record: Buffer): void {
   if (record.length < sharedBytesMin) {
@@ -51,8 +52,8 @@ function seal(record: Buffer): void {
 }
 
 /**
- * Returns a buffer that contains the data after space for the header. It does not copy the data if
- * there is enough free space before it.
+ * Returns a buffer with space for the header, followed by the entry's data. This avoids a copy if
+ * the entry has enough `room`, which is the number of free bytes just before its data.
  */
 function recordOf({ data, room = 0 }: Entry): Buffer {
   if (room < recordHeaderBytes) return copied(data);
@@ -67,8 +68,8 @@ function copied(payload: Uint8Array): Buffer {
 }
 
 /**
- * `data` of the entry is a view of `bytes`. `verify` can be false if the checksum of a frame has
- * covered the bytes.
+ * The entry's `data` is a view of `bytes`. Pass false for `verify` only if another checksum, such
+ * as a frame's, has already covered the bytes.
  */
 export function decodeEntry(bytes: Uint8Array, verify: boolean): Entry {
   if (bytes.length < recordHeaderBytes) throw damaged('is too short');

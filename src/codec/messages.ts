@@ -1,12 +1,12 @@
 /**
- * Encodes the Raft messages between nodes. One set contains all messages of one event loop
- * iteration to one peer.
+ * Encodes Raft messages. All messages to one peer from one event loop iteration are encoded
+ * together, as a "set".
  *
- * The layout is: count u32, then for each message kind u8, group u32, term f64 and the fields of
- * that kind. Sender and receiver are not included, because the connection identifies them. Entries
- * are sent as their stored records (log-record.ts), which are the same bytes for the disk and for
- * every follower. Large records are separate parts and are not copied. The version is that of the
- * frame around the set.
+ * A set is a count u32, and then for each message: kind u8, group u32, term f64 and that kind's
+ * fields. The sender and the receiver are omitted, because the connection identifies them, and the
+ * format's version is in the enclosing frame. Entries are sent as their records (log-record.ts), so
+ * the disk and all followers share the same bytes. Large records are passed on as separate buffers
+ * instead of being copied.
  */
 import { TgError } from '../errors.js';
 import type { Message } from '../raft/messages.js';
@@ -18,7 +18,7 @@ import { decodeEntry, encodeEntry } from './log-record.js';
 type Kind = Message['kind'];
 type Envelope = 'kind' | 'group' | 'from' | 'to' | 'term';
 type Own<K extends Kind> = Omit<Extract<Message, { kind: K }>, Envelope | 'leaseMs'>;
-/** Each command causes some of these, so they have code of their own instead of a Layout. */
+/** These are on every command's path, so they have hand-written codecs instead of a Layout. */
 type Frequent = `${'append' | 'heartbeat'}-${'request' | 'response'}`;
 type Rare = Exclude<Kind, Frequent>;
 
@@ -36,12 +36,12 @@ const numbers: Readonly<Record<Kind, number>> = {
   'lease-grant': 11,
   'lease-return': 12,
 };
-/** Added to the number of a kind if `leaseMs` follows as a u32. Level 5 does not know that. */
+/** A flag in the kind byte: the message ends with `leaseMs` (u32). Level 5 doesn't support it. */
 const withLease = 128;
 const leaseBytes = 4;
 
 const envelopeBytes = 1 + 4 + 8;
-/** The fields of an append-request, which are followed by its entries. */
+/** The size of an append-request's fields, which come before its entries. */
 const appendBytes = 3 * 8;
 /** The fields after the envelope. */
 const fields: { readonly [K in Rare]: Fields<Own<K>> } = {
@@ -198,15 +198,15 @@ export function decodeMessages(bytes: Uint8Array, from: NodeId, to: NodeId): Mes
   const reader = new ByteReader(bytes);
   const count = reader.u32();
   const messages: Message[] = [];
-  // The count is not trusted, so the array grows only with the messages that are really there.
+  // The count is untrusted, so don't use it to preallocate the array.
   for (let i = 0; i < count; i++) messages.push(takeMessage(reader, from, to));
   reader.end();
   return messages;
 }
 
 /**
- * Returns the total size of a set from its first bytes, if it contains one long entry in its first
- * message. Otherwise returns 0.
+ * Predicts a set's total size from its first bytes, so that the receiver can allocate memory for a
+ * large entry up front. Returns 0 unless the first message is an append-request with one entry.
  */
 export function announcedBytes(begin: Uint8Array): number {
   const reader = new ByteReader(begin);

@@ -1,10 +1,10 @@
-/** Computes CRC-32C in JavaScript, sixteen bytes at a time. Node.js has no function for it. */
+/** Computes CRC-32C, which Node.js lacks, in JavaScript with the slicing-by-16 algorithm. */
 
 const polynomial = 0x82f63b78;
 const stepBytes = 16;
 /**
- * The effect of each byte of a step on the checksum at the end of the step. The last byte comes
- * first.
+ * Sixteen lookup tables of 256 entries. Table n gives the effect on the checksum of a byte that is
+ * followed by n more bytes.
  */
 const table = buildTable();
 const isLittleEndian = new Uint8Array(new Uint32Array([1]).buffer)[0] === 1;

@@ -1,4 +1,7 @@
-/** Encodes small records: a version byte, a CRC-32, and the fields in the format of msgpackr. */
+/**
+ * Encodes small "sealed" records, which let a reader detect both damage and an unknown format. Each
+ * has a version byte, a CRC-32, and its fields as a MessagePack array.
+ */
 
 import { Packr } from 'msgpackr';
 import { TgError } from '../errors.js';
@@ -19,8 +22,8 @@ export function seal(fields: readonly unknown[], version = firstVersion): Uint8A
 }
 
 /**
- * `what` names the record in the error. `newest` is its newest known version, and earlier versions
- * are accepted too.
+ * Verifies a record and returns its fields. `what` describes the record in error messages. Versions
+ * up to `newest` are accepted.
  */
 export function unseal(bytes: Uint8Array, what: string, newest = firstVersion): unknown[] {
   const damaged = () => new TgError('CORRUPT', `${what} is damaged`);

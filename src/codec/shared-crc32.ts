@@ -1,45 +1,42 @@
 /**
- * CRC-32 of long buffers that are part of several checksums. The leader needs the checksum of an
- * entry in its log record and in a frame for each follower, and each computation reads all bytes.
- * So the checksum of such a buffer is computed once and then joined with that of the bytes around
- * it, which takes a microsecond for any length. With two followers that saves half of the time for
- * checksums at 64 KB, and two thirds from some MB on.
+ * Avoids checksumming a large buffer more than once. The leader needs an entry's CRC-32 for its log
+ * record and again for each follower's frame, and each computation would read every byte. Instead,
+ * the buffer's CRC is computed once and combined with the CRC of the surrounding bytes, as in
+ * zlib's crc32_combine(). That takes a microsecond for any length. With two followers, it saves
+ * half of the checksum time at 64 KB, and two thirds at several MB.
  */
 import { crc32 } from './checksums.js';
 
 /** Shorter buffers are not remembered, because reading them again costs little. */
 export const sharedBytesMin = 16 * 1024;
 const polynomial = 0xedb88320;
-/** The element at n is x to the power of 2^n modulo the polynomial. */
+/** `powers[n]` is x^(2^n) modulo the polynomial. */
 const powers = buildPowers();
 /** Checksums of buffers that do not change any more. */
 const known = new WeakMap<Uint8Array, number>();
 
-/**
- * Returns the checksum of some bytes followed by others, given the checksums of both and the number
- * of the others.
- */
+/** Returns the CRC-32 of two concatenated buffers, given their CRCs and the second one's length. */
 export function joinCrc32(first: number, second: number, secondBytes: number): number {
   let factor = 2 ** 31;
-  // Each byte multiplies the first checksum by x^8, so bit n of the number stands for x^(2^(n+3)).
+  // Each byte multiplies the first CRC by x^8, so bit n of the length contributes x^(2^(n+3)).
   for (let left = secondBytes, at = 3; left > 0; left = Math.floor(left / 2), at++) {
     if (left % 2 === 1) factor = multiply(powers[at]!, factor);
   }
   return (multiply(factor, first) ^ second) >>> 0;
 }
 
-/** Call this if the checksum of a buffer is known. The buffer must not change afterwards. */
+/** Caches a large buffer's checksum for sharedCrc32(). The buffer must not change afterwards. */
 export function rememberCrc32(bytes: Uint8Array, checksum: number): void {
   if (bytes.length >= sharedBytesMin) known.set(bytes, checksum);
 }
 
-/** Like crc32(), which computes it if rememberCrc32() was not called for the buffer. */
+/** Like crc32(), but doesn't read the bytes if rememberCrc32() has cached their checksum. */
 export function sharedCrc32(bytes: Uint8Array, before: number): number {
   const own = bytes.length < sharedBytesMin ? undefined : known.get(bytes);
   return own === undefined ? crc32(bytes, before) : joinCrc32(before, own, bytes.length);
 }
 
-/** Multiplies two polynomials whose highest bit is the coefficient of x^0. */
+/** Multiplies modulo the CRC polynomial. Bits are reflected: the highest is x^0's coefficient. */
 function multiply(one: number, other: number): number {
   let product = 0;
   let shifted = other;

@@ -11,6 +11,7 @@ export interface SnapshotStart {
   readonly meta: SnapshotMeta;
 }
 
+/** A position in the stream: the number of chunks and bytes that precede it. */
 export interface SnapshotPlace {
   readonly chunks: number;
   readonly bytes: number;
@@ -74,7 +75,7 @@ export function decodeSnapshotEnd(bytes: Uint8Array): SnapshotEnd {
   return all;
 }
 
-/** Encodes a flag and the reason of a refusal. Null means that the snapshot is durable. */
+/** Encodes the receiver's verdict: why it refused the snapshot, or null if it is now durable. */
 export function encodeSnapshotResult(refusal: string | null): Uint8Array {
   return Buffer.concat([Buffer.from([refusal === null ? 1 : 0]), Buffer.from(refusal ?? '')]);
 }

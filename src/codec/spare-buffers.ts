@@ -8,7 +8,7 @@ import { codecLimits } from './limits.js';
 const usedShareMin = 2 / 3;
 
 export class SpareBuffers {
-  /** The buffer that was released last comes last. */
+  /** The free buffers, in the order in which they were returned. */
   private readonly buffers: Buffer[] = [];
   private bytes = 0;
   /** The buffers before this position haven't been needed since the last trim(). */
@@ -34,7 +34,7 @@ export class SpareBuffers {
     return null;
   }
 
-  /** Nothing may use the buffer any more. If the pool is full, the oldest ones make space. */
+  /** Adds a buffer that is no longer in use. If the pool overflows, the oldest ones are dropped. */
   give(buffer: Buffer): void {
     this.buffers.push(buffer);
     this.bytes += buffer.length;
