@@ -1,7 +1,8 @@
 /**
- * Sends payloads that are too large for one frame. Each frame is written after the previous one was
- * sent, so small frames can go in between: heartbeats do not wait for a value of 512 MB. The
- * payloads keep their order. The caller must bound `bytes`.
+ * Sends payloads that are too large for one frame, without blocking the connection. Each frame is
+ * only written once the previous one has been sent, so small frames can slip in between, and
+ * heartbeats don't wait for a 512 MB value. Payloads are sent in order. The queue has no limit of
+ * its own, so the caller must keep `bytes` bounded.
  */
 import { lendBytes } from '../codec/entry-memory.js';
 import type { FrameSocket } from './frame-socket.js';
@@ -43,8 +44,8 @@ export class BulkLane {
   }
 
   /**
-   * A payload stays in the queue until it is sent. When the connection is closed, nothing more
-   * leaves the queue.
+   * A payload stays in the queue until it has been sent. Once the connection is closed, the
+   * remaining payloads are discarded.
    */
   async #run(): Promise<void> {
     for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {

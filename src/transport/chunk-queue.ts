@@ -1,7 +1,7 @@
 /**
- * Passes the chunks of one snapshot from its connection to the installation. The queue is bounded:
- * above a number of bytes it asks the sender to pause, and below it to resume. It has only one
- * reader.
+ * Passes a snapshot's chunks from its connection to the code that installs it, with backpressure:
+ * the queue calls `onFull` when it reaches its limit, and `onRoom` when it drops below it again. It
+ * supports only one reader.
  */
 export interface ChunkQueueEvents {
   onFull(): void;
@@ -39,7 +39,7 @@ export class ChunkQueue implements AsyncIterable<Uint8Array> {
     this.#wakeReader();
   }
 
-  /** Makes the reader fail at once, unless end() was called before. */
+  /** Drops the queued chunks and makes the reader throw, unless the queue has already ended. */
   fail(failure: Error): void {
     if (this.#ended) return;
     this.#ended = true;
@@ -51,7 +51,7 @@ export class ChunkQueue implements AsyncIterable<Uint8Array> {
   [Symbol.asyncIterator](): AsyncIterator<Uint8Array> {
     return {
       next: () => this.#next(),
-      // The installation needs no more chunks. Further ones are dropped.
+      // The reader has stopped early, so drop any further chunks.
       return: () => {
         this.#leave();
         return Promise.resolve({ done: true, value: undefined });

@@ -1,7 +1,7 @@
 /**
- * Sends and receives frames on one TCP connection between peers, on either side. The connection is
- * closed exactly once, with a reason. An incomplete frame is then dropped, and nothing is delivered
- * afterwards.
+ * Sends and receives frames on one TCP connection between peers, whichever side opened it. The
+ * connection closes exactly once, with a reason. Any incomplete frame is then dropped, and nothing
+ * more is delivered.
  */
 import type { Socket } from 'node:net';
 import { lendBytes } from '../codec/entry-memory.js';
@@ -18,22 +18,23 @@ import { transportLimits } from './limits.js';
 /** Maximum size of a frame before the hello, when the other side is still unknown. */
 const helloBytesMax = 64 * 1024;
 const lastFrameMs = 2000;
-/** Error codes of decoders that are caused by the bytes of the peer. */
+/** The error codes that mean that the peer sent bad data, as opposed to a local bug. */
 const faultsOfPeer: ReadonlySet<ErrorCode> = new Set(['PROTOCOL', 'CORRUPT', 'UNKNOWN_FORMAT']);
 
 export interface FrameSocketEvents {
   /** A TgError that this method throws closes the connection with its message. */
   onFrame(type: number, payload: Uint8Array): void;
-  /** Returns the memory in which entries and forwarded commands should arrive, if there is any. */
+  /** Returns the pool into which entries and forwarded commands are received, if there is one. */
   memory(): MessageMemory | undefined;
-  /** Called when a part of a long payload has arrived. */
+  /** Called for each frame of a multi-frame payload, except the last. */
   onPart(): void;
   onClose(reason: string): void;
 }
 
 /**
- * Copies a part that may belong to Buffer's shared pool. While it waits, it would keep the whole
- * pool in memory, which no limit counts. Node.js may pad a pool, so its exact size is unknown.
+ * Copies a part if it may be a slice of Buffer's shared pool. While queued, the slice would pin the
+ * pool's whole allocation, which none of our limits account for. Node.js may pad that allocation,
+ * so it's recognized by a range of sizes.
  */
 function outsidePool(part: Uint8Array): Uint8Array {
   const { poolSize } = Buffer;
@@ -48,11 +49,11 @@ export class FrameSocket {
   readonly #events: FrameSocketEvents;
   readonly #frameBytesMax: number;
   #closed = false;
-  /** What was written since cork(). */
+  /** The buffers that have been written since cork(), and are waiting for uncork(). */
   #collected: Uint8Array[] = [];
   #collectedBytes = 0;
   #isCorked = false;
-  /** Bytes that were sent without the stream, which does not count them. */
+  /** The bytes that writeNow() has sent. They bypass the stream, so `bytesWritten` omits them. */
   #bytesSentNow = 0;
   #isTrusted = false;
   #drained: (() => void)[] = [];
@@ -105,7 +106,7 @@ export class FrameSocket {
     return this.#bytesSentNow + this.#socket.bytesWritten - this.#socket.writableLength;
   }
 
-  /** Allows frames and messages of full size, once the other side is known. */
+  /** Raises the size limits for incoming frames and messages, once the peer has been identified. */
   trust(): void {
     this.#isTrusted = true;
     this.#reader.widen(transportLimits.peerFrameBytesMax, transportLimits.peerMessageBytesMax);
@@ -153,7 +154,9 @@ export class FrameSocket {
     else for (const part of parts) this.#collected.push(part);
   }
 
-  /** The stream costs more than the system call, so it gets only what the system does not take. */
+  /**
+   * Writes directly, as Node's stream costs more than the system call. Only the rest is streamed.
+   */
   #sendCollected(): void {
     const parts = this.#collected;
     if (parts.length === 0) return;
@@ -193,7 +196,7 @@ export class FrameSocket {
     if (!this.#closed) this.#socket.resume();
   }
 
-  /** Sends the reason and then closes the connection. */
+  /** Tells the peer why it is refused, and then closes the connection. */
   refuse(text: string): void {
     this.finish(frameType.refused, [Buffer.from(text)], `refused: ${text}`);
   }
@@ -215,7 +218,7 @@ export class FrameSocket {
     this.#end(reason);
   }
 
-  /** Closes the connection at once. Bytes that were not sent are dropped. */
+  /** Closes the connection immediately, dropping any unsent bytes. */
   close(reason: string): void {
     this.#socket.destroy();
     this.#end(reason);

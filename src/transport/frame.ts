@@ -1,13 +1,16 @@
 /**
- * Splits payloads into frames and joins received frames again.
+ * Splits payloads into frames, and reassembles received frames into payloads. A frame is a
+ * big-endian header followed by some or all of a payload:
  *
- * Each frame has a big-endian header before its part of the payload. The last field of the header
- * is the CRC-32 of the fields before it and of that part. The flag CONTINUES in the type byte means
- * that the next frame continues the same payload.
+ *   length u32 | type u8 | format version u8 | CRC-32 u32 | payload bytes
  *
- * These rules always hold: a header is checked before memory is allocated for its payload; the
- * memory in use exceeds the received bytes by at most one block, whatever was announced; and no
- * payload is delivered before its checksum was verified.
+ * The CRC covers the rest of the header and the frame's payload bytes. The CONTINUES flag in the
+ * type byte means that the payload continues in the next frame of that type.
+ *
+ * The reader makes three guarantees. It validates a header before allocating memory for its
+ * payload. The memory in use never exceeds the received bytes by more than one block
+ * (piece-list.ts), whatever length the peer announced. And it verifies a payload's checksum before
+ * delivering it.
  */
 import { crc32OfRange } from '../codec/checksums.js';
 import { sharedCrc32 } from '../codec/shared-crc32.js';
@@ -27,14 +30,14 @@ export const frameType = {
   snapshotEnd: 9,
   snapshotResult: 10,
   ready: 11,
-  /** Messages that need several frames. Frames of other types may be sent in between. */
+  /** Raft messages that need several frames. Frames of other types may be sent in between. */
   bulk: 12,
   /**
-   * Starts a connection if the cluster has a secret. Contains the nonce of the dialer, or the nonce
-   * and proof of the acceptor.
+   * Opens the handshake if the cluster has a secret. The dialer sends its nonce, and the acceptor
+   * replies with its own nonce and its proof.
    */
   challenge: 13,
-  /** The proof of the dialer. */
+  /** The dialer's proof that it knows the secret. */
   proof: 14,
 } as const;
 
@@ -49,7 +52,7 @@ const CONTINUES = 0x80;
 const newestType = frameType.proof;
 /** Bytes of a payload that must have arrived before its total length can be read from it. */
 const announcementBytes = 64;
-/** A payload of unknown length gets this many times the memory that it needs so far. */
+/** A payload of unknown length is given this multiple of the memory that it has needed so far. */
 const estimateGrowth = 2.5;
 /** Payloads up to this size are copied into one buffer with their header. */
 const joinedBytesMax = 1024;
@@ -100,7 +103,7 @@ export function frame(type: number, parts: readonly Uint8Array[], bytes: number)
   return [header, ...parts];
 }
 
-/** Copies a short payload behind its header, because one buffer is written faster than several. */
+/** Copies a small payload after its header, because one buffer is faster to write than several. */
 function joinedFrame(type: number, parts: readonly Uint8Array[], bytes: number): Buffer {
   const whole = Buffer.allocUnsafe(frameHeaderBytes + bytes);
   let at = frameHeaderBytes;
@@ -125,13 +128,14 @@ export interface FrameReaderOptions {
   readonly frameBytesMax: number;
   readonly messageBytesMax: number;
   /**
-   * Returns the total length of a payload of several frames, given its type and first bytes, or 0
-   * if it is not known.
+   * Predicts the total length of a multi-frame payload from its type and first bytes. Returns 0 if
+   * the length is unknown.
    */
   readonly announced?: (type: number, begin: Uint8Array) => number;
   /**
-   * Returns reusable memory of this size, or null if the payload should get a new buffer. Unless it
-   * is for a whole payload of one frame, the size is an estimate and the memory may be given back.
+   * Returns reusable memory of this size, or null if the payload should get a new buffer. `isWhole`
+   * means that the payload fits in one frame and the size is exact. Otherwise, it's an estimate,
+   * and memory that turns out to be too small is passed to `giveBack`.
    */
   readonly memoryFor?: (type: number, bytes: number, isWhole: boolean) => Uint8Array | null;
   readonly giveBack?: (bytes: Uint8Array) => void;
@@ -156,7 +160,7 @@ export class FrameReader {
   #sum = 0;
   /** The type of the payload that continues in further frames, or 0 if there is none. */
   #continuedType = 0;
-  /** Whether memory for the whole continued payload was allocated, or is not necessary. */
+  /** True once a block has been allocated for the whole multi-frame payload. */
   #measured = false;
   #stopped = false;
   readonly #continued = new PieceList(sharedBlockBytes, (bytes) => this.#options.giveBack?.(bytes));
@@ -232,8 +236,8 @@ export class FrameReader {
   }
 
   /**
-   * Allocates one block for the whole payload as soon as it is known to be long, because joining
-   * long blocks would take too much time.
+   * Moves a multi-frame payload into a single block as soon as its size can be estimated, because
+   * concatenating large blocks at the end would take too long.
    */
   #measure(): void {
     const { bytes, begin } = this.#continued;

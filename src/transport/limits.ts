@@ -13,8 +13,8 @@ export const transportLimits = {
    */
   peerOutputBytesMax: 128 * MiB,
   /**
-   * Snapshots and long messages are sent in frames of this size. So a slow link still shows
-   * progress, and short messages wait only briefly between them.
+   * Snapshots and large messages are sent in frames of this size, so that a slow link still shows
+   * progress, and small messages only wait briefly for their turn.
    */
   bulkFrameBytes: 256 * KiB,
   /**

@@ -1,9 +1,10 @@
 /**
- * One connection between two nodes: first the exchange of hellos, then frames. The dialer sends the
- * first hello, and at the end a `ready`, so that neither side uses the connection while the other
- * one may still refuse it. If there is a cluster secret, both sides first prove that they know it
- * (peer-proof.ts). Until both sides know each other, only hellos are accepted. An address never
- * identifies a node, so the dialer names the node that it expects.
+ * Manages one connection between two nodes: first the handshake (see the README), and then frames.
+ * The dialer sends the first hello and finishes with `ready`, so that neither side uses the
+ * connection while the other might still refuse it. If there is a cluster secret, both sides first
+ * prove that they know it (net/peer-proof.ts). Only handshake frames are accepted until both sides
+ * are identified. An address never identifies a node, so the dialer checks that it has reached the
+ * node that it expects.
  */
 import type { Socket } from 'node:net';
 import { decodeHello, encodeHello, type HelloPurpose, type ReceivedHello } from '../codec/hello.js';
@@ -32,18 +33,18 @@ export interface PeerConnectionEvents {
   /** See FrameSocketEvents. */
   memory(): MessageMemory | undefined;
   onFrame(connection: PeerConnection, type: number, payload: Uint8Array): void;
-  /** The peer is alive, but busy with a long message. */
-  onAlive(connection: PeerConnection): void;
   /**
-   * Returns whether a silent connection must stay open for now. Called before it would be closed.
+   * The peer has shown that it is alive while a large message is in transit in either direction.
    */
+  onAlive(connection: PeerConnection): void;
+  /** Called before a silent connection is closed. Returning true keeps it open for now. */
   peersMayBeBusy(): boolean;
   onClose(connection: PeerConnection, reason: string): void;
 }
 
 export interface PeerConnectionOptions {
   readonly socket: Socket;
-  /** What the dialer wants. Null on the accepting side, which learns it from the hello. */
+  /** Whom this node dialed, and why. Null on the accepting side. */
   readonly dialed: {
     readonly address: string;
     readonly purpose: HelloPurpose;
@@ -51,7 +52,7 @@ export interface PeerConnectionOptions {
   } | null;
   readonly clock: Clock;
   readonly helloTimeoutMs: number;
-  /** An open connection for messages is closed after this time in ms without received bytes. */
+  /** An open `peer` connection is closed if nothing arrives for this long. */
   readonly silenceMs: number;
   readonly frameBytesMax: number;
   /** See TcpTransportOptions. */
@@ -123,7 +124,7 @@ export class PeerConnection {
     return this.#heardAtMs;
   }
 
-  /** The sequence number of the hello. It shows which of two connections received the newer one. */
+  /** The sequence number of the peer's hello, which shows which connection has the newer one. */
   get sequence(): number {
     return this.#sequence;
   }
@@ -215,8 +216,8 @@ export class PeerConnection {
   }
 
   /**
-   * On a snapshot stream a ping needs no answer, which could interrupt a chunk. Its arrival is
-   * enough.
+   * Pings on a snapshot stream only need to arrive. They aren't answered, because a pong could
+   * interrupt a chunk.
    */
   #answerPing(): void {
     if (this.#purpose === 'peer') this.frames.write(frameType.pong);
@@ -243,7 +244,7 @@ export class PeerConnection {
     else if (this.#open) this.#options.events.onRenewed(this);
   }
 
-  /** Only before the peer regards the connection as open, or it would notice a lost connection. */
+  /** Only retries during the handshake. After that, the peer would see it as a lost connection. */
   #shouldRetryWithTls(): boolean {
     const { dialed, tls } = this.#options;
     if (dialed?.purpose !== 'peer' || this.#open || this.isEncrypted) return false;
@@ -310,11 +311,12 @@ export class PeerConnection {
 }
 
 /**
- * Closes a connection on which no more bytes arrive, and returns a function that stops the check.
- * TCP does not notice if a network loses all packets. After a long interruption it also waits for
- * as long as the interruption took before it sends again, while a new connection works at once
- * (requirement 57). Both sides must check: each sends a ping if it has sent nothing since the last
- * check, because answers may be delayed by a large value that the other side is still sending.
+ * Closes a connection once bytes stop arriving, and returns a function that stops the check. TCP
+ * doesn't notice when a network drops all packets. And after a long outage, its retransmission
+ * backoff can last as long again, whereas a new connection works immediately (requirement 57).
+ *
+ * Each side sends a ping if it has sent nothing since the last check. It can't be left to answer
+ * the other side's pings, because those may be queued behind a large value.
  */
 function closeWhenSilent(
   frames: FrameSocket,
@@ -324,8 +326,8 @@ function closeWhenSilent(
 ): () => void {
   let { bytesRead, bytesSent } = frames;
   let silentChecks = 0;
-  // A pause of this process counts as only one check, because the bytes that arrived in the
-  // meantime are read first.
+  // Count checks rather than time, so that a pause of this process only counts once. The bytes that
+  // arrived during the pause are then read before the next check.
   return clock.every(silenceMs / checksPerSilence, () => {
     silentChecks = frames.bytesRead === bytesRead ? silentChecks + 1 : 0;
     bytesRead = frames.bytesRead;

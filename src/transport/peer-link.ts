@@ -1,7 +1,7 @@
 /**
- * Keeps one outgoing connection to a peer open. When it is closed, the link dials again, trying all
- * addresses of the peer in turn. The first attempt follows at once and later ones after increasing
- * delays. So a restart is noticed quickly, but a peer that refuses this node is not dialed
+ * Keeps one outgoing connection to a peer open. When it closes, the link redials, trying each of
+ * the peer's addresses in turn. The first retry is immediate, and later ones use exponential
+ * backoff. That way, a restart is noticed quickly, but a peer that refuses this node isn't dialed
  * constantly.
  */
 import type { Clock } from '../ports.js';
@@ -11,10 +11,7 @@ export interface PeerLinkOptions {
   readonly clock: Clock;
   readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
-  /**
-   * Returns a number from 0 up to 1. It varies the delays, so that many nodes do not dial at the
-   * same time.
-   */
+  /** Returns a number in [0, 1) for jitter, so that nodes don't all redial at the same time. */
   readonly random: () => number;
   readonly dial: (address: string) => PeerConnection;
 }
@@ -31,7 +28,7 @@ export class PeerLink {
   #cancelWait: (() => void) | null = null;
   #closed = false;
 
-  /** The first address is the most likely one. */
+  /** The addresses are tried in order, so put the most likely one first. */
   constructor(addresses: readonly string[], options: PeerLinkOptions) {
     this.#addresses = addresses;
     this.#options = options;
@@ -42,8 +39,8 @@ export class PeerLink {
   }
 
   /**
-   * Updates the addresses. Returns false if a new link is necessary. An open connection to one of
-   * the addresses is kept.
+   * Returns whether this link can stay in use now that the peer has these addresses. It can if they
+   * are unchanged, or if it's connected to one of them, in which case it adopts the new list.
    */
   servesFor(addresses: readonly string[]): boolean {
     if (addresses.join() === this.#addresses.join()) return true;

@@ -1,8 +1,8 @@
 /**
- * The state of one peer: its connections in both directions, whether it is up, and the messages to
- * send at the end of this event loop iteration. A peer is reported as down when any open connection
- * to it breaks, so that a killed process is noticed at once. If another connection remains, it
- * sends a ping, and the peer is up again when the answer arrives.
+ * Tracks one peer: its connections in both directions, whether it is up, and the messages to send
+ * to it at the end of this event loop iteration. The peer is reported as down as soon as any open
+ * connection to it breaks, so that a killed process is noticed immediately. If another connection
+ * remains, a ping is sent on it, and the peer is up again when the pong arrives.
  */
 import { encodeForGroup, groupBytes } from '../codec/application.js';
 import { encodeMessages, messageBytes } from '../codec/messages.js';
@@ -43,7 +43,7 @@ export class PeerState {
   #sequence = 0;
   /** True while this node closes a connection itself, which does not mean that the peer is down. */
   #dropping = false;
-  /** When a ping was sent because another process uses the same id. */
+  /** When the connected process was pinged because another process claimed its id (rivalOf()). */
   #rivalAskedAtMs: number | null = null;
   #messages: Message[] = [];
   #applications: Uint8Array[][] = [];
@@ -69,7 +69,7 @@ export class PeerState {
     this.#dropping = false;
   }
 
-  /** Whether a connection to the peer is not encrypted. */
+  /** Whether any connection to the peer is unencrypted. */
   get usesPlainText(): boolean {
     return [this.#outgoing, this.#incoming].some((one) => one !== null && !one.isEncrypted);
   }
@@ -84,10 +84,11 @@ export class PeerState {
   }
 
   /**
-   * Decides between two processes with the same id, for example after an old data directory was
-   * started in addition to its successor. They must not alternate, because their votes and
-   * acknowledgements would count as those of one node. The connected process stays as long as it
-   * answers. Returns the reason to refuse the other one, or null to accept it.
+   * Decides between two processes with the same node id, for example when an old data directory is
+   * started alongside its replacement. They must not take turns, because their votes and
+   * acknowledgements would be counted as one node's. The connected process stays as long as it
+   * answers a ping within `answerMs`. Returns the reason to refuse the newcomer, or null to accept
+   * it.
    */
   rivalOf(incarnation: string, now: number, answerMs: number): string | null {
     const rivals = [this.#outgoing, this.#incoming].filter(
@@ -116,8 +117,8 @@ export class PeerState {
   }
 
   /**
-   * A peer connects again only after it has closed its side of the old connection, so the old one
-   * is broken.
+   * Closes any previous incoming connection. A peer only reconnects after closing its end, so the
+   * old connection must be dead.
    */
   #replaceIncoming(connection: PeerConnection): void {
     const old = this.#incoming;
@@ -157,7 +158,9 @@ export class PeerState {
     this.#incoming?.frames.close(reason);
   }
 
-  /** Queues messages as far as there is capacity. Returns false if there is no connection. */
+  /**
+   * Queues messages, dropping those that exceed the output limit. False if there's no connection.
+   */
   queue(messages: readonly Message[]): boolean {
     const connection = this.#connection();
     if (connection === null) return false;
@@ -174,7 +177,7 @@ export class PeerState {
   queueApplication(group: GroupId, payload: readonly Uint8Array[]): boolean {
     const connection = this.#connection();
     if (connection === null) return false;
-    // These messages overtake entries, because clients of that peer wait for them.
+    // Don't count queued entries. These messages overtake them, as the peer's clients are waiting.
     const ahead = this.#applicationBytes + connection.bulk.bytesOf(frameType.application);
     if (connection.frames.outputBytes + ahead >= this.#outputBytesMax) return false;
     const bytes = payload.reduce((sum, part) => sum + part.length, 0);
@@ -185,8 +188,8 @@ export class PeerState {
   }
 
   /**
-   * Sends everything of this iteration in one write. It is dropped if the connection was closed in
-   * the meantime.
+   * Sends everything that was queued during this event loop iteration in one write, or drops it if
+   * the connection has closed in the meantime.
    */
   flush(): void {
     const messages = this.#messages;
@@ -226,8 +229,9 @@ export class PeerState {
   }
 
   /**
-   * Entries and application messages wait for earlier ones of the same kind that are still sent in
-   * several frames.
+   * Writes a payload directly if possible. It goes through the bulk lane if it needs several
+   * frames, or if it must stay behind earlier entries or application messages that are still in
+   * that lane.
    */
   #put(connection: PeerConnection, type: number, parts: readonly Uint8Array[]): void {
     const { frames, bulk } = connection;

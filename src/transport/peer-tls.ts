@@ -1,7 +1,7 @@
 /**
- * TLS between nodes. Both sides show a certificate, which must name the node that it is used for.
- * While a cluster changes from plain text to TLS, a node accepts both, and connects with plain text
- * only to peers that do not answer to TLS.
+ * Mutual TLS between nodes. Each side's certificate must be issued for the node id that it claims.
+ * While a cluster is switching from plain text to TLS, a node accepts both, and only dials in plain
+ * text if a peer doesn't respond to TLS.
  */
 import { connect, type Socket } from 'node:net';
 import { limits } from '../limits.js';
@@ -25,15 +25,15 @@ export interface PeerTlsOptions {
 
 /** What is known about an address at which a peer may not speak TLS. */
 interface Suspect {
-  /** Attempts in a row in which the peer closed the connection without an answer. */
+  /** Consecutive TLS attempts that the peer didn't answer with TLS. */
   unanswered: number;
-  /** Open connections with plain text. */
+  /** The number of open plain-text connections. */
   plain: number;
 }
 
 /**
- * After this many attempts without an answer a peer is dialed with plain text. A single one may
- * have met a peer that was about to stop.
+ * A peer is dialed in plain text after this many unanswered TLS attempts. One isn't enough, because
+ * the peer may just have been stopping.
  */
 const unansweredMax = 2;
 
@@ -41,7 +41,7 @@ export class PeerTls {
   readonly server: ServerTls;
   readonly #options: PeerTlsOptions;
   readonly #suspects = new Map<string, Suspect>();
-  /** Addresses at which a peer uses TLS, but was last reached with plain text only. */
+  /** Addresses whose peer says that it uses TLS, but has only been reached in plain text. */
   readonly #doubtful = new Set<string>();
 
   constructor(options: PeerTlsOptions) {
@@ -56,25 +56,26 @@ export class PeerTls {
     });
   }
 
-  /** Returns how the next connection to this address is opened. */
+  /** Returns the function that opens the next connection to this address. */
   connectTo(address: string): Connect {
     const { credentials } = this.#options;
     if (this.isPlain(address)) return (tcp) => this.#watchPlain(address, connect(tcp));
-    // The id of the node is checked, which may move to other hosts with its certificate.
+    // Skip the hostname check, since a node may move to another host with its certificate.
+    // refusalOf() checks the node id instead.
     const options = { ...credentials.outgoing, checkServerIdentity: () => undefined };
     const open = connectWithTls(options, credentials);
     return (tcp) => this.#watchSecure(address, open(tcp));
   }
 
-  /** Returns whether a failed connection with TLS may have met a peer that does not speak it. */
+  /** Returns whether TLS connections to this address may be failing because the peer lacks TLS. */
   suspects(address: string): boolean {
     return this.#options.allowsPlainText && this.#suspects.has(address);
   }
 
   /**
-   * Returns whether a connection with plain text to a peer that uses TLS should be replaced. The
-   * peer may have been starting while it was dialed with TLS. True only once until TLS works, as
-   * something between the nodes may let only plain text pass.
+   * Returns whether to redial with TLS after reaching a TLS-capable peer in plain text, which can
+   * happen if the peer was still starting during the TLS attempts. Only returns true once until TLS
+   * succeeds, because something between the nodes may only let plain text through.
    */
   shouldRetry(address: string): boolean {
     if (this.#doubtful.has(address)) return false;
@@ -98,7 +99,7 @@ export class PeerTls {
     return this.#options.allowsPlainText && (unanswered >= unansweredMax || plain > 0);
   }
 
-  /** When the last connection ends, the peer may be restarting with TLS, so that is tried first. */
+  /** Tries TLS again once the last plain connection closes, as the peer may restart with TLS. */
   #watchPlain(address: string, socket: Socket): Socket {
     const suspect = this.#suspects.get(address)!;
     suspect.plain++;

@@ -8,7 +8,7 @@
  */
 import { transportLimits } from './limits.js';
 
-/** A payload of one frame needs one block. */
+/** The largest block that is allocated as data arrives. Any single frame fits in one block. */
 const blockBytesMax = transportLimits.peerFrameBytesMax;
 const pooledBytesMax = 64;
 const noBlock = new Uint8Array(0);
@@ -25,8 +25,8 @@ export class PieceList {
   readonly #giveBack: (bytes: Uint8Array) => void;
 
   /**
-   * `blockBytesMin` is the minimum size of a block. It is for payloads of many frames, which may be
-   * small. `giveBack` gets borrowed memory that the payload has outgrown.
+   * `blockBytesMin` stops a payload of many small frames from allocating a block for each.
+   * `giveBack` receives borrowed memory that the payload has outgrown.
    */
   constructor(blockBytesMin: number, giveBack: (bytes: Uint8Array) => void = () => {}) {
     this.#giveBack = giveBack;
@@ -38,8 +38,8 @@ export class PieceList {
   }
 
   /**
-   * Copies `piece`. `expected` is the number of bytes that its frame still has, including this
-   * piece.
+   * Appends a copy of `piece`. `expected` is the number of bytes left in its frame, including this
+   * piece, and determines the size of a new block.
    */
   add(piece: Uint8Array, expected: number): void {
     for (let at = 0; at < piece.length; ) {
@@ -61,7 +61,7 @@ export class PieceList {
     if (total > this.bytes) this.#moveTo(allocate(total));
   }
 
-  /** Continues in this reusable memory, which may be larger than the payload. */
+  /** Moves the bytes so far into this reusable memory, which may be larger than the payload. */
   borrow(block: Uint8Array): void {
     this.#moveTo(block);
     this.#borrowed = block;
@@ -128,8 +128,8 @@ export class PieceList {
 }
 
 /**
- * A part of the shared pool of Buffer is far cheaper than a buffer of its own, but keeps the whole
- * pool in memory. So it is used only for payloads that are too short to contain an entry.
+ * A slice of Buffer's shared pool is far cheaper than a separate buffer, but pins the pool's whole
+ * allocation. So it's only used for payloads that are too small to contain an entry.
  */
 function allocate(bytes: number): Uint8Array {
   return bytes <= pooledBytesMax ? Buffer.allocUnsafe(bytes) : Buffer.allocUnsafeSlow(bytes);

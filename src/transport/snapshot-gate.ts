@@ -1,7 +1,7 @@
 /**
- * Allows only one snapshot installation per group. A second snapshot is refused, unless its leader
- * has a newer term. Then the older installation is aborted, and the newer one starts when it has
- * ended.
+ * Allows only one snapshot per group to be installed at a time. A second snapshot is refused,
+ * unless its leader has a newer term. In that case, the older installation is aborted, and the new
+ * one starts once it has finished.
  */
 import type { GroupId, Term } from '../raft/types.js';
 

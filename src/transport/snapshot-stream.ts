@@ -1,8 +1,9 @@
 /**
- * Sends and receives one snapshot on its own connection. The sender waits for the kernel after each
- * frame, and the receiver stops reading while its installation is behind, so both sides hold only a
- * few chunks. Each chunk contains its position and the end contains totals. So a stream is either
- * installed completely or fails, and chunks of two streams cannot mix.
+ * Sends and receives a snapshot on its own connection. The sender waits for the kernel after each
+ * frame, and the receiver stops reading whenever the installation falls behind, so each side only
+ * holds a few chunks. Every chunk carries its position, and the last frame carries the totals and a
+ * checksum, so a snapshot either arrives whole or fails, and two streams' chunks can't get mixed
+ * up.
  */
 import { crc32 } from '../codec/checksums.js';
 import {
@@ -25,7 +26,7 @@ import { transportLimits } from './limits.js';
 import type { PeerConnection } from './peer-connection.js';
 import type { SnapshotGate } from './snapshot-gate.js';
 
-/** Closes a stream that makes no progress. */
+/** Calls `onIdle` if the counter that `moved` returns hasn't changed for `idleMs`. */
 class IdleWatch {
   readonly stop: () => void;
   #moved = -1;
@@ -61,7 +62,7 @@ export class SnapshotSender {
     });
   }
 
-  /** Sends in the background. `result` contains the outcome. */
+  /** Starts sending in the background. `result` settles with the outcome. */
   run(connection: PeerConnection, clock: Clock, idleMs: number): void {
     const frames = connection.frames;
     const watch = new IdleWatch(
@@ -212,7 +213,7 @@ export class SnapshotReceiver {
     this.#queue.end();
   }
 
-  /** Only the first answer is sent. An aborted installation ends again later. */
+  /** Sends the result and closes. An aborted installation calls this twice; the first call wins. */
   #answer(refusal: string | null): void {
     this.#watch.stop();
     const result = encodeSnapshotResult(refusal);
@@ -224,8 +225,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Only the sender is monitored. While it has to wait, this side sends pings to show that the
-   * connection works.
+   * Returns a counter that advances while the sender is waiting for this side, so that the wait
+   * doesn't count as idle time. It also pings the sender, to keep it from timing out.
    */
   #signOfLife(): number {
     if (!this.#paused && !this.#ended) return this.#signs;

@@ -1,7 +1,8 @@
 /**
- * Implements Transport with TCP. Every node dials every peer. Messages are sent on the outgoing
- * connection or, if there is none, on the one that the peer has opened. A hello identifies a peer,
- * never its address. All messages of one event loop iteration to a peer are sent in one write.
+ * Implements Transport over TCP. Every node dials every peer, so a pair can have two connections. A
+ * node prefers its outgoing one for sending, but then sticks to whichever it chose (peer-state.ts).
+ * A peer is identified by its hello, never by its address. All messages to a peer from one event
+ * loop iteration are sent in one write.
  */
 import type { Socket } from 'node:net';
 import { decodeForGroup } from '../codec/application.js';
@@ -48,8 +49,8 @@ export interface TcpTransportOptions {
   readonly reconnectMaxMs?: number;
   readonly helloTimeoutMs?: number;
   /**
-   * A connection is closed after this time without received bytes. The network may lose all
-   * packets, or the peer may hang.
+   * A connection is closed if nothing arrives for this long, which happens if the network drops all
+   * packets or the peer hangs.
    */
   readonly silenceMs?: number;
   /** How long a connected peer may take to answer a ping when another process uses its id. */
@@ -60,7 +61,10 @@ export interface TcpTransportOptions {
   readonly outputBytesMax?: number;
   readonly frameBytesMax?: number;
   readonly random?: () => number;
-  /** The secrets that peers may prove; this node uses the first. An empty one needs no proof. */
+  /**
+   * The cluster secrets that peers may prove that they know. This node proves the first. An empty
+   * string admits peers without a proof.
+   */
   readonly secrets?: readonly string[];
   /** Encrypts the connections and checks the certificates of peers. Null means plain text. */
   readonly tls?: PeerTls | null;
@@ -96,7 +100,7 @@ export class TcpTransport implements Transport {
   readonly #connections = new Set<PeerConnection>();
   /** Accepted connections that have not completed the hello. */
   readonly #handshakes = new Set<PeerConnection>();
-  /** Connections for messages that have completed the hello. */
+  /** The `peer` connections that have completed the handshake. */
   readonly #established = new WeakSet<PeerConnection>();
   readonly #refusals: RefusalLog;
   readonly #receivers = new Map<PeerConnection, SnapshotReceiver>();
@@ -140,7 +144,7 @@ export class TcpTransport implements Transport {
     return [...this.#peers.values()].filter((peer) => peer.usesPlainText).length;
   }
 
-  /** The connected peers that use the second secret of this node. */
+  /** The connected peers that were only accepted because of this node's second secret. */
   get secondSecretPeers(): readonly NodeId[] {
     return [...this.#peers].flatMap(([id, peer]) => (peer.usesSecondSecret ? [id] : [])).sort();
   }
@@ -162,7 +166,7 @@ export class TcpTransport implements Transport {
   async stop(): Promise<void> {
     if (this.#stopped) return;
     this.#stopped = true;
-    // Every release logs the text of this frame as the reason why the connection was closed.
+    // Peers of every release log this frame's text as the reason why the connection closed.
     for (const connection of this.#connections) {
       if (!this.#established.has(connection)) continue;
       connection.frames.write(frameType.refused, [Buffer.from(stopping)]);
@@ -192,7 +196,7 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * Sends the current handler.hello() to every peer. They call onPeerUp again if it has changed.
+   * Sends the current handler.hello() to every peer. If it has changed, their onPeerUp fires again.
    */
   refreshHello(): void {
     this.#helloSequence++;
@@ -378,7 +382,8 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * Refuses connections without a text, because clients that connect this often would not read it.
+   * Returns null to accept a connection, or an empty string to close it without a message. A client
+   * that opens this many connections wouldn't read one.
    */
   #refusal(): string | null {
     return this.#stopped || this.#handshakes.size >= limits.peerHandshakesMax ? '' : null;
