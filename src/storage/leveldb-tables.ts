@@ -4,7 +4,7 @@
  * assertion during a merge. Only tables that the `MANIFEST` file lists are checked, because a crash
  * may leave incomplete ones, which LevelDB deletes.
  *
- * LevelDB's doc/table_format.md and doc/log_format.md describe the formats that are parsed here.
+ * The formats parsed here are what LevelDB's documentation calls its table format and log format.
  */
 import { type FileHandle, open, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
