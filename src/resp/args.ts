@@ -1,8 +1,9 @@
 /**
- * The arguments of one command, as positions in a byte array. So a command passes from the socket
- * to the log, and from the log to the keyspace, without a Buffer or string per argument. The
- * request parser and the batch reader fill it, and it is valid only until they continue. Argument 0
- * is the name of the command, as in argv of Redis. In commands from the log it is empty.
+ * Represents a command's arguments as offsets into a byte array, so that a command can pass from
+ * the socket to the log, and on to the keyspace, without allocating a Buffer or a string per
+ * argument. The request parser and the log's batch reader reuse their Args, so it's only valid
+ * until they read the next command. Argument 0 is the command's name, as in Redis's argv. It is
+ * empty in commands that come from the log.
  */
 import { limits } from '../limits.js';
 import { widened } from './growing-arrays.js';
@@ -13,7 +14,7 @@ const listedBytes = 256;
 /** Initial capacity of objects that are reused for many commands. */
 const usualCount = 16;
 
-/** One reusable array for each length that has occurred. */
+/** Reusable arrays of character codes, indexed by their length and created on demand. */
 const codesByLength: (number[] | null)[] = Array.from({ length: listedBytes + 1 }, () => null);
 
 /** Converts bytes to a string with one character per byte. */
@@ -34,7 +35,7 @@ function addCodes(length: number): number[] {
   return codes;
 }
 
-/** Works in pieces, because a call can take only so many arguments. */
+/** Converts in pieces, because a function call can only take a limited number of arguments. */
 function textOfManyBytes(bytes: Uint8Array, start: number, end: number): string {
   let text = '';
   for (let at = start; at < end; at += textPieceBytes) {
@@ -48,16 +49,17 @@ function textOfManyBytes(bytes: Uint8Array, start: number, end: number): string 
 export class Args {
   bytes: Uint8Array = new Uint8Array(0);
   count = 0;
-  /** Owns the bytes and can give them away. Null if the bytes are only borrowed. */
+  /** The owner of `bytes`, which can hand them over. Null if they are only borrowed. */
   owner: ArgsOwner | null = null;
   /**
-   * The two additional arguments of TGCACHE ONCE: the session, and the number under which the
-   * answer is stored. In the log they come before the other arguments. Null for other commands.
+   * The two extra arguments of TGCACHE ONCE, which makes a command safe to retry: the session, and
+   * the number under which the reply is stored. In the log, they come before the other arguments.
+   * Null for all other commands.
    */
   attempt: Args | null = null;
   /** The object that takeAttempt() reuses. */
   private ownAttempt: Args | null = null;
-  /** Pairs of start and end. */
+  /** The start and end offset of each argument, interleaved. */
   private positions: Int32Array<ArrayBuffer>;
 
   /** `count` is the expected number of arguments. */
@@ -89,9 +91,7 @@ export class Args {
     );
   }
 
-  /**
-   * Adjusts the positions after the bytes were copied to another array, `delta` bytes further on.
-   */
+  /** Points the arguments at a copy of their bytes, in which all offsets are shifted by `delta`. */
   rebase(bytes: Uint8Array, delta: number): void {
     this.bytes = bytes;
     for (let at = 0; at < this.count * 2; at++) this.positions[at]! += delta;
@@ -112,13 +112,14 @@ export class Args {
     const { positions } = this;
     this.count -= 2;
     for (let at = 2; at < this.count * 2; at++) positions[at] = positions[at + 4]!;
-    // The bytes before the command do not count as a part of it.
+    // Make argument 0 empty and put it after the attempt, so that `byteLength` excludes the
+    // attempt.
     const from = this.ownAttempt.end(1);
     positions[0] = from;
     positions[1] = from;
   }
 
-  /** Refers to some of the arguments of another command, in the same bytes. */
+  /** Makes this a view of `other`'s arguments from `first` up to, but not including, `end`. */
   pointAt(other: Args, first: number, end: number): void {
     this.reset(other.bytes);
     for (let index = first; index < end; index++) this.push(other.start(index), other.end(index));
@@ -131,7 +132,7 @@ export class Args {
     return rest;
   }
 
-  /** Returns a copy that stays valid. */
+  /** Returns a copy with its own bytes, which stays valid when this object is reused. */
   clone(): Args {
     const copy = new Args(this.count);
     const from = this.count === 0 ? 0 : this.start(0);
@@ -157,10 +158,7 @@ export class Args {
     return all;
   }
 
-  /**
-   * Returns arguments that stay valid, like clone(), but takes over the buffer of long ones instead
-   * of copying it.
-   */
+  /** Like clone(), but a large command takes over its owner's buffer instead of being copied. */
   keep(): Args {
     if (this.owner === null || this.byteLength < limits.takenBytesMin) return this.clone();
     this.owner.letGo();
@@ -185,7 +183,7 @@ export class Args {
     return this.count === 0 ? 0 : this.end(this.count - 1) - this.start(0);
   }
 
-  /** Returns a view. Copy it if it is kept. */
+  /** Returns a view of the argument's bytes. Copy it if you need to keep it. */
   view(index: number): Uint8Array {
     return this.bytes.subarray(this.start(index), this.end(index));
   }
@@ -204,7 +202,7 @@ export class Args {
     return texts;
   }
 
-  /** Returns the text up to the first zero byte, as C prints it in an error message. */
+  /** Returns the text up to the first NUL byte, which is all that Redis's error messages show. */
   printed(index: number, bytesMax?: number): string {
     const text = this.text(index, bytesMax);
     const end = text.indexOf('\0');
@@ -226,7 +224,7 @@ export class Args {
   }
 }
 
-/** The owner of a buffer, which can continue without it. */
+/** The owner of the buffer that an Args points into, such as the request parser. */
 export interface ArgsOwner {
   /** Transfers the ownership of the bytes to the caller. The arguments stay valid. */
   letGo(): void;

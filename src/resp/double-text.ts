@@ -17,8 +17,9 @@ export function textOfDouble(value: number): string {
 }
 
 /**
- * Formats a finite number. It has an exponent if it would otherwise need more than six decimals,
- * unless it is between 0.001 and 10,000, or many zeros before the decimal point.
+ * Formats a finite number, choosing between plain and scientific notation as Redis does. It uses an
+ * exponent if the number needs more than six decimal places and lies outside 0.001 to 10,000, or if
+ * it would end in more than seven zeros.
  */
 export function textOfFraction(value: number): string {
   const scientific = value.toExponential();

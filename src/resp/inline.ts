@@ -1,5 +1,6 @@
 /**
- * Parses inline commands: words separated by white space, with quotes as in sdssplitargs of Redis.
+ * Parses inline commands, such as `SET key "a value"` typed into telnet. Words are separated by
+ * whitespace, and quoting works as in Redis's sdssplitargs().
  */
 
 const escapes: Readonly<Record<string, number>> = { n: 10, r: 13, t: 9, b: 8, a: 7 };

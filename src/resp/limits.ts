@@ -2,7 +2,7 @@
 import { KiB, MiB } from '../limits.js';
 
 export const respLimits = {
-  /** Maximum size of the free buffers that are kept for the long replies of all clients. */
+  /** Maximum total size of the free buffers that are pooled for large replies (reply-memory.ts). */
   replyMemoryBytesMax: 8 * MiB,
   /** Maximum number and length of arguments before authentication, as in Redis. */
   unauthenticatedArgumentsMax: 10,

@@ -1,19 +1,19 @@
 /**
- * Encodes push messages, which do not answer a command. RESP3 has its own type for them, and RESP2
- * uses an array. Commands cannot write them into their replies (ReplySink), because a client would
- * then assign the rest of the reply to other commands. Client.push() sends them between two
- * replies.
+ * Encodes push messages, such as Pub/Sub messages, which aren't the reply to any command. RESP3 has
+ * a type for them, and RESP2 uses an array. A command can't write one into its reply (ReplySink),
+ * because the client would then attribute the rest of that reply to other commands. Instead,
+ * Client.push() sends them between replies.
  */
 import { ReplyBuffer } from './reply-buffer.js';
 import type { ReplySink } from './reply-sink.js';
 
-/** Minimum length of a message that keeps its buffer while it waits. */
+/** Messages of at least this size stay in a buffer while queued. Smaller ones become strings. */
 export const longPushBytesMin = 4096;
 
-/** An encoded message, or a part of one, which all its receivers share. */
+/** An encoded message, or a part of one, that is shared by all of its recipients. */
 export class Push {
   readonly length: number;
-  /** Number of clients for which it waits. */
+  /** The number of clients that still have it queued. */
   holders = 0;
 
   /** The content must not change. A string has one character for each byte. */
@@ -22,8 +22,8 @@ export class Push {
   }
 
   /**
-   * Call it before the message waits. A short buffer is part of a larger one, and would take many
-   * times the memory of a string.
+   * Call this before queueing the message. It converts a small message to a string, because its
+   * buffer is a slice of a larger one, and would pin many times as much memory.
    */
   compact(): void {
     const { content, length } = this;
@@ -38,7 +38,7 @@ export class Push {
   }
 }
 
-/** `write` writes the elements, whose number is `length`. */
+/** Encodes a push message with `length` elements, which `write` must write. */
 export function encodePush(
   protocol: 2 | 3,
   length: number,
@@ -51,7 +51,7 @@ export function encodePush(
   return new Push(buffer.take()!);
 }
 
-/** Encodes the last element of messages that differ only in their other elements. */
+/** Encodes a message's last element separately, so that several messages can share it. */
 export function encodeLastElement(bytes: Uint8Array): Push {
   const buffer = new ReplyBuffer();
   buffer.bulk(bytes, 0, bytes.length);

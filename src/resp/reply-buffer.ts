@@ -1,8 +1,9 @@
 /**
- * Encodes replies as RESP2 or RESP3 and collects them until the connection writes them to its
- * socket. Small replies share a buffer, and its unused part serves
- * the next iteration. A large buffer is closed as a finished part, so that its bytes are not copied
- * again. Streamed replies keep their position and are produced when the client can receive them.
+ * Encodes replies as RESP2 or RESP3, and collects them until the connection writes them to its
+ * socket. Small replies share a buffer, whose unused remainder serves the next event loop
+ * iteration. Once a buffer is large, it is set aside as a finished "part" instead of being copied
+ * into a larger one. Streamed replies, which this file also calls "late", hold their place among
+ * the parts, and are produced when the client is ready to receive them.
  */
 
 import { agreedLimits } from '../agreed-limits.js';
@@ -15,7 +16,7 @@ const largestReserve = 16 * 1024;
 /** A part is closed when it reaches about this size. */
 const partBytes = 1024 * 1024;
 const headerBytesMax = 24;
-/** Maximum number of earlier buffers that wait to be used again. Older ones become garbage. */
+/** Maximum number of filled buffers that wait for recycle(). Older ones are garbage collected. */
 const lentMax = 4;
 /** Maximum number of replies that are streamed only because memory is short. */
 const streamedWhenFullMax = 8192;
@@ -25,30 +26,30 @@ const noBytes = Buffer.alloc(0);
 export class ReplyBuffer implements ReplySink {
   protocol: 2 | 3 = 2;
   allowedBytes: () => number = unlimited;
-  /** Returns the maximum size of what one reply encodes at once. */
+  /** Returns the most bytes that a single reply may encode without streaming. */
   replyBytesMax: () => number = unlimited;
-  /** Size of the full parts of the current reply. The owner resets it after each reply. */
+  /** The size of the current reply's finished parts. The owner resets it after each reply. */
   replyBytes = 0;
-  /** True once a reply was longer. Bytes are missing then, so nothing more may be sent. */
+  /** Set once a reply exceeds `replyBytesMax`. Output was dropped, so nothing more may be sent. */
   hasOverflowed = false;
-  /** The free part of `whole`, after everything that was taken or is in `parts`. */
+  /** The tail of the current allocation, `whole`, after what has been taken or put in `parts`. */
   private buffer: Buffer = noBytes;
   private used = 0;
   private whole: Buffer = noBytes;
-  /** Earlier buffers from `memory`, with bytes that may not be sent yet. */
+  /** Earlier buffers from `memory`, whose bytes may not have been sent yet. */
   private lent: Buffer[] = [];
   private parts: (Buffer | StreamedReply)[] = [];
   private partsBytes = 0;
   private streamedCount = 0;
   private streamedLength = 0;
   private unmeasured = 0;
-  /** Size of the next buffer. It follows the output of the last iterations. */
+  /** The size of the next allocation, which adapts to the amount of recent output. */
   private reserve = smallest;
 
   /**
-   * `noteError` is called for each error reply, for the statistics. `takesLate` means that the
-   * reader of this buffer supports streamed replies. `memory` is for long replies, if the reader
-   * calls recycle().
+   * `noteError` is called for each error reply, to keep statistics. `takesLate` means that this
+   * buffer's consumer supports streamed replies. `memory` is a pool for large replies, and requires
+   * the consumer to call recycle().
    */
   constructor(
     private readonly noteError: (text: string) => void = () => {},
@@ -79,7 +80,7 @@ export class ReplyBuffer implements ReplySink {
     return this.unmeasured > 0;
   }
 
-  /** Memory of the encoded replies and of the streamed ones. */
+  /** The memory that the encoded replies and the streamed replies take up. */
   get heldBytes(): number {
     let held = this.byteLength;
     if (this.streamedCount === 0) return held;
@@ -87,7 +88,7 @@ export class ReplyBuffer implements ReplySink {
     return held;
   }
 
-  /** Size of the long buffers that recycle() will release. */
+  /** The total size of the large buffers that recycle() will release. */
   get allocatedBytes(): number {
     let bytes = this.whole.length > largestReserve ? this.whole.length : 0;
     for (let at = 0; at < this.lent.length; at++) bytes += this.lent[at]!.length;
@@ -116,19 +117,19 @@ export class ReplyBuffer implements ReplySink {
     if (reply.length === 0) this.unmeasured++;
   }
 
-  /** The streamed reply that comes next, after a call of takeParts(). */
+  /** The streamed reply at the front of the queue, or null. Call takeParts() first. */
   get nextLate(): StreamedReply | null {
     const first = this.parts[0];
     return first === undefined || Buffer.isBuffer(first) ? null : first;
   }
 
-  /** The streamed reply after which nothing was written, or null. */
+  /** The streamed reply at the very end of the output, or null if anything else is last. */
   get lastLate(): StreamedReply | null {
     const last = this.used === 0 ? this.parts.at(-1) : undefined;
     return last === undefined || Buffer.isBuffer(last) ? null : last;
   }
 
-  /** Removes nextLate after it was produced completely. */
+  /** Removes `nextLate` once all of it has been produced. */
   endLate(): void {
     const ended = this.parts.shift() as StreamedReply;
     this.streamedCount--;
@@ -137,8 +138,9 @@ export class ReplyBuffer implements ReplySink {
   }
 
   /**
-   * Offers the replies to `send` if they are the first `length` bytes of one buffer, and removes as
-   * many bytes as it returns. It must not keep the buffer. Nothing is allocated if it takes all.
+   * A fast path for when all output is in one buffer, and a no-op otherwise. Passes `send` that
+   * buffer and the output's length, and removes as many bytes as `send` returns. `send` must not
+   * keep the buffer. If it accepts everything, nothing is allocated.
    */
   offer(send: (bytes: Buffer, length: number) => number): void {
     if (this.parts.length > 0) return;
@@ -172,8 +174,8 @@ export class ReplyBuffer implements ReplySink {
   }
 
   /**
-   * Uses the memory of sent replies again. Call it only when nothing needs any of the bytes that
-   * were taken so far.
+   * Makes the memory of sent replies available for reuse. Only call this when none of the bytes
+   * that have been taken so far are still needed.
    */
   recycle(): void {
     if (this.partsBytes > 0) return;
@@ -213,7 +215,7 @@ export class ReplyBuffer implements ReplySink {
     this.latin1(`+${text}\r\n`);
   }
 
-  /** Changes each error before it is written, if it is set. */
+  /** If set, rewrites the text of each error before it is written. */
   adaptError: ((text: string) => string) | null = null;
 
   error(given: string): void {
@@ -401,7 +403,7 @@ export class ReplyBuffer implements ReplySink {
     const { buffer, whole } = this;
     this.use(Math.max(this.reserve, needed, this.used * 2));
     buffer.copy(this.buffer, 0, 0, this.used);
-    // Nothing was taken from the old buffer, so nothing needs it.
+    // If no output was taken from the old buffer, it can go straight back to the pool.
     if (buffer === whole && this.lent.at(-1) === whole) this.memory!.give(this.lent.pop()!);
   }
 
@@ -410,7 +412,7 @@ export class ReplyBuffer implements ReplySink {
     const { memory, whole } = this;
     const isLong = memory !== null && bytes > largestReserve;
     if (memory !== null && whole.length > largestReserve) this.lent.push(whole);
-    // A client that is always a little behind never gets to recycle().
+    // Bound the list, because a client that always lags a little never gets to recycle().
     if (this.lent.length > lentMax) this.lent.shift();
     this.whole = isLong ? memory.take(bytes) : Buffer.allocUnsafe(bytes);
     this.buffer = this.whole;

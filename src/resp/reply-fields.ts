@@ -1,8 +1,10 @@
-/** Writes replies that describe something: maps from names to values, and lists of them. */
+/**
+ * Helps commands write structured replies, such as maps of fields, from plain JavaScript values.
+ */
 import type { ReplySink } from './reply-sink.js';
 
 type Write = (reply: ReplySink) => void;
-/** Numbers are integers. A function writes a value of another type. */
+/** A number is written as an integer. For other reply types, pass a function that writes it. */
 export type FieldValue = string | number | Write | readonly FieldValue[];
 /** Fields without a value are left out. */
 export type Fields = Readonly<Record<string, FieldValue | undefined>>;
@@ -28,7 +30,7 @@ export function fieldsOf(fields: Fields): Write {
   return (reply) => writeFields(reply, fields);
 }
 
-/** Returns a map, in which a name may occur more than once. */
+/** Returns a function that writes these entries as a map. Names may repeat. */
 export function mapOf(entries: readonly (readonly [name: FieldValue, value: FieldValue])[]): Write {
   return (reply) => {
     reply.map(entries.length);

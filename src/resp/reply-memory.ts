@@ -1,15 +1,15 @@
 /**
- * Buffers for long replies, shared by all clients of a node. Memory that is new to the process
- * takes many times longer to write than memory that was used before, so a buffer is used again once
- * its bytes were sent. The buffer that was released last comes first, because it is probably still
- * in the caches of the processor.
+ * A pool of buffers for large replies, shared by all of a node's clients. Writing to freshly
+ * allocated memory is many times slower than writing to memory that has been used before, so a
+ * buffer is reused once its bytes have been sent. The most recently released buffer is reused
+ * first, because it is probably still in the CPU's cache.
  */
 import { limits } from '../limits.js';
 import { respLimits } from './limits.js';
 
-/** Sizes are powers of two from this one on. */
+/** Buffer sizes are powers of two, starting at 2 to this power. */
 const smallestBits = 15;
-/** Space for the header and the line end of a value whose length is a power of two. */
+/** Extra space, so that a value whose length is a power of two fits with its RESP framing. */
 const extraBytes = 64;
 
 export class ReplyMemory {
@@ -17,10 +17,10 @@ export class ReplyMemory {
   private readonly free: Buffer[][] = [];
   /** Total size of the free buffers. */
   freeBytes = 0;
-  /** Time of the first check since a buffer was taken, or null if there was none yet. */
+  /** When check() first ran after the most recent take(), or null if it hasn't yet. */
   private unusedSinceMs: number | null = null;
 
-  /** Call regularly. Releases the free buffers if none was taken for some seconds. */
+  /** Call this periodically. It drops the free buffers if none has been taken for a few seconds. */
   check(nowMs: number): void {
     this.unusedSinceMs ??= nowMs;
     if (this.freeBytes === 0 || nowMs - this.unusedSinceMs < limits.idleBuffersMs) return;
@@ -39,7 +39,7 @@ export class ReplyMemory {
     return buffer;
   }
 
-  /** Releases a buffer that take() returned. Nothing may use it any more. */
+  /** Returns a buffer from take() to the pool. It must no longer be in use. */
   give(buffer: Buffer): void {
     if (this.freeBytes + buffer.length > respLimits.replyMemoryBytesMax) return;
     const bits = 31 - Math.clz32(buffer.length);

@@ -1,11 +1,11 @@
 /**
- * A piece of a streamed reply, which is written to a socket as soon as it is made. So the bytes of
- * long values are not copied. The piece refers to the keyspace instead.
+ * Holds one piece of a streamed reply. A piece is written to the socket as soon as it has been
+ * produced, so it can refer to large values in the keyspace instead of copying them.
  */
 import { ReplyBuffer } from './reply-buffer.js';
 
 export class ReplyPiece extends ReplyBuffer {
-  /** The memory of the keyspace to which parts refer. */
+  /** The keyspace's buffers that the parts refer to. */
   private readonly views = new Set<ArrayBufferLike>();
 
   rawView(bytes: Uint8Array): void {
@@ -14,8 +14,8 @@ export class ReplyPiece extends ReplyBuffer {
   }
 
   /**
-   * Returns parts that the system does not accept yet. Those of the keyspace are copied, because
-   * they must stay valid.
+   * Makes the parts that the kernel didn't accept safe to queue. Any that refer to the keyspace are
+   * copied, because the keyspace may change before they are sent.
    */
   takeBack(parts: readonly Buffer[]): readonly Buffer[] {
     const kept = parts.flatMap((part) => (this.views.has(part.buffer) ? this.copy(part) : [part]));

@@ -1,24 +1,24 @@
 /**
- * The interface to which commands write their replies. Commands need not know whether the client
- * uses RESP2 or RESP3. A connection encodes the reply, a follower drops it, and a test records it.
- * Aggregates are written as a header followed by their elements in order.
+ * The interface to which commands write their replies, so that they needn't know whether the client
+ * uses RESP2 or RESP3. A connection encodes the reply, a node without that client discards it, and
+ * a test records it. An array, map or set is written as a header followed by its elements.
  */
 export interface ReplySink {
   /**
-   * Returns whether a reply with this many more bytes would be long, and should be passed to late()
-   * as a StreamedReply.
+   * Returns whether a value of this size is too large to add now, and should be passed to late() as
+   * a StreamedReply instead.
    */
   defers(bytes: number): boolean;
   /**
-   * True if the client has no memory for more replies, so that shorter values should be streamed
-   * too. Only the output of a client has it, because it differs between nodes.
+   * True if the client has no memory for more replies, so that even small values should be
+   * streamed. It differs between nodes, so only a client's own output buffer provides it.
    */
   readonly isFull?: boolean;
-  /** For how many more values `isFull` can be true. Further ones are copied in any case. */
+  /** How many more values may be streamed because of `isFull`. Any after that are copied. */
   readonly streamableCount?: number;
-  /** Returns how much this sink should hold at most now. See pieceBytesOf(). */
+  /** Returns how many bytes this sink should currently hold at most. See pieceBytesOf(). */
   allowedBytes?(): number;
-  /** May be called only after defers() has returned true, or while `isFull`. */
+  /** Adds a streamed reply. Only call this if defers() has returned true, or while `isFull`. */
   late(reply: StreamedReply): void;
   /** Writes +OK. */
   ok(): void;
@@ -26,7 +26,7 @@ export interface ReplySink {
   /** `text` begins with the error code and contains no line end, as in "ERR syntax error". */
   error(text: string): void;
   integer(value: number | bigint): void;
-  /** Writes the bytes from start to end as a bulk string. They are copied at once. */
+  /** Writes the bytes from `start` to `end` as a bulk string. They are copied immediately. */
   bulk(bytes: Uint8Array, start: number, end: number): void;
   /** Writes latin1 text as a bulk string. */
   text(value: string): void;
@@ -51,13 +51,13 @@ export interface ReplySink {
   nestedMap(length: number): void;
   nested(): void;
   /**
-   * Writes a bulk string in RESP2. `text` contains the digits if there are more than a double can
-   * store.
+   * Writes a double, or a bulk string in RESP2. Pass `text` if the number has more digits than a
+   * double can hold.
    */
   double(value: number, text?: string): void;
-  /** Writes a bulk string in RESP2. */
+  /** Writes a big number, or a bulk string in RESP2. */
   bigNumber(digits: string): void;
-  /** Writes 0 or 1 in RESP2. */
+  /** Writes a boolean, or 0 or 1 in RESP2. */
   boolean(value: boolean): void;
   /** Writes latin1 text, as a bulk string in RESP2. `format` is "txt" or "mkd". */
   verbatim(format: string, text: string): void;
@@ -66,13 +66,13 @@ export interface ReplySink {
    * protocols, so it must not read the keyspace.
    */
   byProtocol(write: (reply: ReplySink, protocol: 2 | 3) => void): void;
-  /** Receives the steps of a command that counts its work. Only the sink of scripts has it. */
+  /** Reports how many steps of work a command has done. Only a script's sink provides this. */
   worked?(steps: number): void;
-  /** Writes a reply that is already encoded for this connection. The bytes are copied at once. */
+  /** Writes a reply that is already encoded for this connection, and copies it immediately. */
   raw(bytes: Uint8Array): void;
   /**
-   * Like raw(), for bytes that do not change before the keyspace does. Only sinks that are read
-   * before that have this method, and need no copy.
+   * Like raw(), but without a copy, for bytes that stay valid until the keyspace changes. Only
+   * sinks that are consumed before the next change provide this.
    */
   rawView?(bytes: Uint8Array): void;
 }
@@ -89,14 +89,14 @@ export interface StreamedReply {
   readonly heldBytes: number;
   /** True if it collects a result first, and replies with an error if that exceeds a limit. */
   readonly mayFail?: boolean;
-  /** Sets what is notified if the value of this reply is copied because it changes. */
+  /** Sets the watcher to notify if a write to the key forces a copy of this reply's value. */
   watchCopy?(watcher: CopyWatcher | null): void;
   /**
    * Writes the next piece, unless that needs more work first. Returns true when the reply is
    * complete.
    */
   next(reply: ReplySink): boolean;
-  /** Releases the reply if the rest is not needed. It can be called twice. */
+  /** Releases the reply's resources, even if it's incomplete. It is safe to call twice. */
   close(): void;
 }
 
@@ -109,7 +109,7 @@ export function pieceBytesOf(reply: ReplySink, usual: number): number {
   return Math.min(usual, reply.allowedBytes?.() ?? usual);
 }
 
-/** Returns the three characters that the protocol has for a format. Scripts may name any. */
+/** Pads or cuts a format to the three characters that RESP3 requires. Scripts can pass any. */
 export function verbatimFormat(format: string): string {
   return format.padEnd(3).slice(0, 3);
 }

@@ -1,13 +1,13 @@
-/** Reads RESP2 replies as values, for all code that sends commands to a node. */
+/** Parses RESP2 replies into JavaScript values, for code that sends commands to a node. */
 import RedisParser from 'redis-parser';
 
 /**
- * A reply whose texts are Buffers. Strings contain the digits of an integer, which may not fit into
- * a number.
+ * A parsed reply, in which Redis strings are Buffers. A JavaScript string holds the digits of an
+ * integer, which may be too large for a number.
  */
 export type Reply = Buffer | string | null | Error | readonly Reply[];
 
-/** A reply whose texts are strings. */
+/** A parsed reply, in which Redis strings are JavaScript strings and integers are numbers. */
 export type TextReply = string | number | null | Error | readonly TextReply[];
 
 const plus = 43;
@@ -26,13 +26,12 @@ export class ReplyReader {
   }
 
   /**
-   * Returns whether the reply is a status such as OK, and not a string. Call it only while the
-   * reply is being reported.
+   * Returns whether the reply is a simple string such as +OK, as opposed to a bulk string. Only
+   * call this from within `onReply`.
    */
   isStatus(reply: Reply): boolean {
     if (!Buffer.isBuffer(reply)) return false;
-    // The position of the parser is after the reply and its line end. The byte before the reply is
-    // its type.
+    // The parser's offset is just past the reply's CRLF, and the byte before the reply is its type.
     const { buffer, offset } = this.parser as unknown as { buffer: Buffer; offset: number };
     return buffer[offset - reply.length - 3] === plus;
   }
@@ -42,7 +41,7 @@ export class ReplyReader {
   }
 }
 
-/** Returns the reply with strings for its texts, and numbers for its integers. */
+/** Converts a reply's Buffers to strings, and its integers to numbers. */
 export function asTextReply(reply: Reply): TextReply {
   if (reply === null || reply instanceof Error) return reply;
   if (typeof reply === 'string') return Number(reply);
@@ -50,8 +49,8 @@ export function asTextReply(reply: Reply): TextReply {
 }
 
 /**
- * Returns whether the bytes were no valid reply. Nobody knows then which command the next reply
- * belongs to, so the connection must be closed.
+ * Returns whether the parser hit invalid RESP. Later replies can then no longer be matched to their
+ * commands, so the connection must be closed.
  */
 export function isBroken(reply: unknown): reply is Error {
   return reply instanceof Error && reply.name === 'ParserError';

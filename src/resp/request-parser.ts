@@ -1,9 +1,11 @@
 /**
- * Parses the commands of a client. redis-parser is not used, because it trusts its input. Here
- * every length is checked before memory is allocated, no byte is scanned twice, and a command
- * within one chunk is returned as positions in that chunk. The errors are those of Redis 7.2, and
- * the connection must be closed after one. The parser is stricter than Redis in one case: a bulk
- * string must end with CRLF, while Redis skips any two bytes. Inline commands are supported too.
+ * Parses a client's commands, including inline ones. We use a custom parser, because redis-parser
+ * assumes trusted input. This one checks every length before allocating memory, never scans a byte
+ * twice, and doesn't copy a command that arrives within one chunk.
+ *
+ * Its errors are the same as in Redis 7.2, and the connection must be closed after one. It is
+ * stricter than Redis in one case: a bulk string must end with CRLF, while Redis skips any two
+ * bytes.
  */
 import { limits } from '../limits.js';
 import type { CommandMemory } from '../ports.js';
@@ -22,7 +24,7 @@ const noBulk = -1;
  * The buffer grows to at most this many times the received bytes, whatever length was announced.
  */
 const growthMax = 16;
-/** Space for the incomplete command with which a later read may end. */
+/** Extra space for the incomplete command that a later read may end with. */
 const spareBytesMin = 16 * 1024;
 const nothing = Buffer.alloc(0);
 
@@ -34,12 +36,13 @@ export class RequestParser implements ArgsOwner {
   /** The text after "Protocol error: ", or null if the input is valid so far. */
   error: string | null = null;
   /**
-   * The client sends HTTP. Close the connection without an answer (Redis: securityWarningCommand).
+   * Set if the client is sending HTTP, which may be a cross-protocol attack. Close the connection
+   * without replying, like Redis's securityWarningCommand().
    */
   crossProtocol = false;
   /** A command exceeds the maximum size. Close the connection without an answer, as Redis does. */
   tooLarge = false;
-  /** Before AUTH the limits are lower. */
+  /** Lower limits apply until the client has authenticated. */
   authenticated = true;
   /** The setting proto-max-bulk-len. */
   bulkBytesMax = 512 * 1024 * 1024;
@@ -49,15 +52,15 @@ export class RequestParser implements ArgsOwner {
   /** Whether the parser allocated the buffer and may write to it. */
   private owned = false;
   /**
-   * Whether the buffer may go back to `memory`. A large one may not once it has held a complete
-   * command, which is free to keep a view of it.
+   * Whether the buffer can be returned to `memory`. A large buffer can't once it has held a
+   * complete command, because that command may keep a view of it.
    */
   private isReusable = false;
   /** The position at which the current command begins. */
   private from = 0;
   private at = 0;
   private end = 0;
-  /** The line that begins at `at` has no end before this position. */
+  /** How far the current line has been searched for its end, so that the search can resume. */
   private scanned = 0;
   private argumentsLeft = 0;
   private bulkBytes = noBulk;
@@ -74,7 +77,7 @@ export class RequestParser implements ArgsOwner {
     return this.end - this.from;
   }
 
-  /** The size that the incomplete command will have at least, by the headers that have arrived. */
+  /** A lower bound on the incomplete command's size, based on the headers received so far. */
   get expected(): number {
     return Math.max(this.held, this.announced);
   }
@@ -88,7 +91,7 @@ export class RequestParser implements ArgsOwner {
     return this.error !== null || this.crossProtocol || this.tooLarge;
   }
 
-  /** Reads from the chunk itself, which must not change before keep() is called. */
+  /** Adds input, in place if possible. The chunk must not change until keep() has been called. */
   feed(chunk: Buffer): void {
     if (this.failed) return;
     if (this.argumentsLeft === 0 && this.at === this.end) this.use(chunk);
@@ -115,14 +118,14 @@ export class RequestParser implements ArgsOwner {
   }
 
   /**
-   * Copies the part of the chunk that is still needed, because the chunk is about to change.
-   * `mayGrow` is false if the rest of the command will not be read soon.
+   * Copies whatever is still needed from the last chunk, so that the caller can reuse the chunk.
+   * Pass false for `mayGrow` if the rest of the command won't be read soon.
    */
   keep(mayGrow = true): void {
     const needed = this.end - this.from;
     if (this.owned || needed === 0) return;
-    // An incomplete command gets space for the bytes that follow. Complete commands may wait for
-    // long, so they get only what they need.
+    // An incomplete command gets space for the bytes to come. Complete commands may be waiting for
+    // a long time, so they only get what they need.
     this.move(this.argumentsLeft > 0 && mayGrow ? this.roomFor(needed) : needed);
   }
 
@@ -158,7 +161,7 @@ export class RequestParser implements ArgsOwner {
       return;
     }
     if (!this.owned || this.end + chunk.length > this.buffer.length) {
-      // A pipeline would otherwise leave a buffer as garbage with each read.
+      // Compact the buffer in place if possible, or a pipeline would discard one with every read.
       const { length } = this.buffer;
       const fits = this.owned && needed <= length && length < limits.takenBytesMin;
       if (fits) this.moveTo(this.buffer, 0);
@@ -169,8 +172,8 @@ export class RequestParser implements ArgsOwner {
   }
 
   private move(room: number): void {
-    // A long command becomes a log entry without a copy (BatchWriter), which needs free space
-    // before it.
+    // Leave space before a large command, so that BatchWriter can turn it into a log entry in
+    // place.
     const front = room < limits.takenBytesMin ? 0 : limits.takenRoomBytes;
     const { buffer, isReusable, memory } = this;
     const pooled = room < limits.pooledCommandBytesMin ? null : memory?.takeAlone(front + room);
@@ -193,7 +196,7 @@ export class RequestParser implements ArgsOwner {
 
   private roomFor(needed: number): number {
     const { announced } = this;
-    // The bytes that arrive together with the end of a command must not require another copy.
+    // Leave space for whatever arrives along with the command's end, to avoid another copy.
     const behind = limits.clientReadBytes;
     const most = needed * growthMax;
     if (needed < limits.wholeRoomFromBytes) {
@@ -201,7 +204,8 @@ export class RequestParser implements ArgsOwner {
         ? Math.min(Math.max(announced + behind, needed * 2), most)
         : needed + Math.min(needed, Math.max(2 * this.held, spareBytesMin));
     }
-    // Further copies would take long, and unused space costs nothing.
+    // The command is huge, so allocate generously: copying it again would be slow, and pages that
+    // are never written take no memory.
     const isSecond = this.buffer.length >= limits.wholeRoomFromBytes * growthMax;
     return (isSecond ? this.queryBytesMax : Math.max(announced, most)) + behind;
   }
@@ -241,7 +245,7 @@ export class RequestParser implements ArgsOwner {
     return true;
   }
 
-  /** Reads a normal header, "$" and up to nine digits, in one pass if it is complete. */
+  /** The fast path for a complete, well-formed bulk header: "$", up to nine digits, and CRLF. */
   private readBulkHeader(): boolean {
     const { buffer, end } = this;
     let at = this.at;
@@ -305,8 +309,8 @@ export class RequestParser implements ArgsOwner {
   }
 
   /**
-   * Parses a number like string2ll of Redis. Only a minus sign is allowed, and neither leading
-   * zeros nor blanks.
+   * Parses an integer like Redis's string2ll(): an optional minus sign and digits, without leading
+   * zeros or spaces. Returns null for anything else.
    */
   private number(start: number, end: number): number | null {
     const negative = this.buffer[start] === MINUS;
@@ -325,7 +329,7 @@ export class RequestParser implements ArgsOwner {
 
   private readInline(): Begun {
     const found = this.buffer.indexOf(LF, Math.max(this.at, this.scanned));
-    // The buffer of the parser may contain older bytes after its end.
+    // Ignore a match beyond `end`, where the buffer may hold stale bytes.
     const lineEnd = found >= 0 && found < this.end ? found : -1;
     const stop = lineEnd < 0 ? this.end : lineEnd;
     this.scanned = stop;

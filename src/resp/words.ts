@@ -1,16 +1,16 @@
-/** Builds commands from words, for code that sends commands without a client. */
+/** Builds commands from strings and bytes, as RESP or as Args, for code that issues its own. */
 import { Args } from './args.js';
 
 export type Word = string | Uint8Array;
 
-/** Bytes left free between two arguments. A log batch writes the length of the second one there. */
+/** The space between arguments, where BatchWriter can later put each one's length in place. */
 export const gapBytes = 8;
 
 export function bytesOf(word: Word): Uint8Array {
   return typeof word === 'string' ? Buffer.from(word) : word;
 }
 
-/** Maximum length of what is before an argument in RESP. */
+/** The most bytes that RESP's framing adds to an argument or a command. */
 const headBytesMax = 24;
 /** A character takes at most this many bytes in UTF-8 for each of its UTF-16 units. */
 const charBytesMax = 3;
@@ -25,8 +25,8 @@ export function encodeCommand(words: readonly Word[]): Buffer {
 }
 
 /**
- * Encodes commands as RESP in one buffer. Most have many short arguments, so methods of Buffer
- * would take longer than these loops.
+ * Encodes commands as RESP in one buffer. Most commands have many short arguments, for which plain
+ * loops are faster than Buffer's methods.
  */
 export function encodeCommands(commands: readonly (readonly Word[])[]): Buffer {
   let length = 0;
@@ -62,7 +62,7 @@ function putWord(bytes: Buffer, from: number, word: Word): number {
   return at;
 }
 
-/** Writes a type and a number. */
+/** Writes a RESP header such as `$5\r\n`, and returns the offset after it. */
 function putHead(bytes: Buffer, from: number, type: number, value: number): number {
   let digits = 1;
   for (let rest = value; rest >= 10; rest = Math.floor(rest / 10)) digits++;
@@ -104,7 +104,7 @@ export function commandOfLatin1(words: readonly string[], args = new Args(words.
   return args;
 }
 
-/** Adds arguments to a command from this position of its bytes on. Returns the next position. */
+/** Copies the parts into `bytes` at `from`, adds them to `args`, and returns the next offset. */
 export function putAll(
   args: Args,
   bytes: Buffer,
