@@ -1,26 +1,28 @@
-/** The heap and the allocator of the process. */
+/** Measures and controls V8's heap and the system's allocator. Tests substitute a fake. */
 export interface Heap {
   residentBytes(): number;
   objectBytes(): number;
   bufferBytes(): number;
-  /** Whether bufferBytes() includes resizable buffers, as from Node.js 24 on. */
+  /** Whether bufferBytes() includes resizable buffers, as it does since Node.js 24. */
   readonly countsResizableBuffers: boolean;
   youngSpaceBytes(): number;
-  /** The total since the start of the process. */
+  /** The number of minor page faults since the process started. */
   pageFaults(): number;
-  /** Returns the share of the time since the last call for which the event loop has worked. */
+  /** Returns the fraction of the time since the last call that the event loop was busy. */
   utilization(): number;
   collectYoung(): void;
   collect(): void;
-  /** Also returns the free pages of the heap to the system, which takes longer. */
+  /** Like collect(), but also returns the heap's free pages to the system, which takes longer. */
   collectAndShrink(): void;
+  /** Runs an incremental collection, which is interleaved with other work. */
   collectInSteps(): Promise<unknown>;
   /** Frees a buffer without a collection. All views of it become empty. */
   readonly free: (buffer: ArrayBuffer) => void;
   /** Returns the pages of freed buffers to the system. */
   trimAllocator(): void;
   letYoungSpaceGrow(mayGrow: boolean): void;
-  /** Spares the collections that V8 would start only because buffers have grown. */
+  /** Avoids the collections that V8 would start only because buffer memory has grown. */
   letBuffersGrow(mayGrow: boolean): void;
+  /** Makes glibc keep large freed buffers for reuse, instead of returning them to the system. */
   keepReleasedMemory(): void;
 }

@@ -1,8 +1,11 @@
-/** Sizes that Node.js doesn't report directly or reliably. */
+/** Measures memory sizes that Node.js doesn't report directly or reliably. */
 import { getHeapStatistics } from 'node:v8';
 import { MiB } from '../limits.js';
 
-/** V8 reports its limit together with the space for young objects, which a flag does not lower. */
+/**
+ * Returns the limit of V8's old generation. `--max-old-space-size` takes precedence, because V8's
+ * own figure includes the young generation, which that flag doesn't lower.
+ */
 export function oldSpaceBytes(): number {
   const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ');
   const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];

@@ -9,11 +9,11 @@ import { residentBytes } from './memory-sizes.js';
 import { allocatorTrimmer } from './trim-allocator.js';
 import { buffersSwitch, exposeGc, letYoungSpaceGrow } from './v8-flags.js';
 
-/** Only a node that has the process to itself may use this. */
+/** Changes process-wide settings, so only a node that has the process to itself may call this. */
 export function processHeap(logger: Pick<Logger, 'warn'>): Heap {
   Buffer.poolSize = limits.bufferPoolBytes;
-  // When the first buffer is freed, V8 discards all optimized code that uses buffers. Otherwise
-  // that would happen at the first snapshot, under load and on all nodes at once.
+  // V8 deoptimizes all code that uses buffers when the first buffer is detached. Trigger that now,
+  // or it would happen at the first snapshot, under load and on all nodes at once.
   freeBuffers([new Uint8Array(1)]);
   exposeGc();
   const gc: (options?: { type: 'minor' | 'major'; flavor?: 'last-resort' }) => void =
@@ -34,7 +34,8 @@ export function processHeap(logger: Pick<Logger, 'warn'>): Heap {
     },
     collectYoung: () => gc({ type: 'minor' }),
     collect: () => gc(),
-    // Node.js 24 keeps free pages. Node.js 20 takes any options for a minor collection.
+    // Node.js 24 needs `last-resort` to release free pages. Node.js 20 would treat any options as a
+    // request for a minor collection.
     collectAndShrink: () =>
       Number.parseInt(process.versions.v8, 10) >= 13
         ? gc({ type: 'major', flavor: 'last-resort' })
@@ -60,8 +61,8 @@ function countsResizableBuffers(): boolean {
 }
 
 /**
- * Starts a collection whose marking runs between other work. Measuring the memory is the only
- * function of Node.js that does so. Its warning that it is experimental says nothing to operators.
+ * Starts an incremental collection. measureMemory() is the only Node.js API that does so. Its
+ * "experimental" warning would mean nothing to operators, so it is suppressed.
  */
 function collectInSteps(): Promise<unknown> {
   const { emitWarning } = process;
@@ -74,16 +75,15 @@ function collectInSteps(): Promise<unknown> {
 }
 
 /**
- * Lets this process keep the memory of released buffers. glibc returns the memory of each large
- * buffer to the system, and writing to memory that comes from the system takes about a ms per MiB,
- * 30 times longer than a copy. Long values need several buffers each, so most of the time of a node
- * would be spent there.
+ * Makes glibc keep the memory of freed buffers for reuse. By default, it returns each large buffer
+ * to the system, and writing to fresh pages takes about 1 ms per MiB, 30 times as long as a copy.
+ * Each large value needs several buffers, so a node would spend most of its time on page faults.
  *
- * glibc stops doing so for buffers up to the size of the largest one that was released
- * (M_MMAP_THRESHOLD in mallopt(3)), and then keeps up to twice that size. Other allocators are not
- * affected.
+ * glibc raises its mmap threshold to the size of the largest buffer that has been freed
+ * (M_MMAP_THRESHOLD in mallopt(3)), and then retains up to twice that much. So this allocates one
+ * large buffer and drops it. Other allocators aren't affected.
  */
 function keepReleasedMemory(): void {
-  // The largest buffer that counts has 32 MiB with its header. The next collection releases it.
+  // The threshold's maximum is 32 MiB, including malloc's header. The next collection frees this.
   void new ArrayBuffer(32 * MiB - 64 * KiB);
 }

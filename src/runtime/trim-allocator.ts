@@ -1,7 +1,7 @@
 /**
- * Returns the free pages of glibc's allocator to the system. By itself, glibc returns only those at
- * the end of its heap, so one small buffer can hold the memory of many large ones. Node.js has no
- * function for this, so a library calls malloc_trim(3).
+ * Returns the free pages of glibc's allocator to the system. By itself, glibc only returns those at
+ * the end of its heap, so one small buffer can pin the memory of many large ones. Node.js has no
+ * API for this, so we call malloc_trim(3) through the koffi FFI library.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -13,7 +13,7 @@ interface ForeignFunctions {
   load(library: string): { func(declaration: string): Trim };
 }
 
-/** Without the library, the function that is returned warns at its first call. */
+/** Returns a function that trims the allocator. If koffi can't be loaded, it warns once instead. */
 export function allocatorTrimmer(
   logger: Pick<Logger, 'warn'>,
   load: (name: string) => ForeignFunctions = createRequire(import.meta.url),

@@ -5,19 +5,19 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 /**
- * How much V8 lets the heap grow before it marks all of it. V8 includes the buffers that objects
- * refer to. The heap of a node is small and its entries pass through buffers, so with the default
- * V8 would mark it seven times per second under load.
+ * How much the heap may grow before V8's next full collection. V8 includes buffers in that growth.
+ * A node's heap is small and all its entries pass through buffers, so with the default, V8 would
+ * mark the whole heap seven times per second under load.
  */
 const heapGrowingPercent = 100;
 /**
- * The same until the data is loaded. Most buffers of that time stay, so marking the heap finds
- * little that can be released.
+ * The same setting while data is being loaded. Most buffers allocated then stay in use, so a
+ * collection would free little.
  */
 const loadingHeapGrowingPercent = 900;
 /**
- * How much bytecode V8 may inline into one function, which is twice its default. A command passes
- * through many small functions, and with the default the accesses to records remain calls.
+ * How much bytecode V8 may inline into one function, twice its default. A command passes through
+ * many small functions, and with the default, the keyspace's record accessors aren't inlined.
  */
 const inlinedBytesMax = 1840;
 
@@ -37,15 +37,16 @@ export function exposeGc(): void {
   setFlagsFromString('--expose-gc');
 }
 
-/** The maximum size is fixed when the process starts, but V8 reads this factor each time. */
+/** The young generation's maximum size is fixed at startup, but its growth factor can change. */
 export function letYoungSpaceGrow(mayGrow: boolean): void {
   setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
 }
 
 /**
- * The V8 of Node.js 24 marks the heap whenever buffers have grown by 64 MiB, and it counts those of
- * the keyspace. With a flag, which older versions do not know, they may grow as the heap does. That
- * ends well before twice the limit of the heap, from where the flag causes even more collections.
+ * Returns a function that lets buffers grow without triggering collections. Node.js 24's V8 marks
+ * the heap whenever buffers, including the keyspace's, have grown by 64 MiB. A flag that older
+ * versions lack lets them grow in proportion to the heap instead. We turn it off well before
+ * buffers reach twice the heap limit, beyond which it causes even more collections.
  */
 export function buffersSwitch(): (mayGrow: boolean) => void {
   if (!process.versions.v8.startsWith('13.')) return () => {};
