@@ -1,6 +1,6 @@
 /**
- * Input of a client that was read and cannot be parsed yet. Small pieces are joined, so that they
- * use little more memory than they have bytes.
+ * Queues client input that has been read but can't be parsed yet. Small reads are joined into
+ * larger buffers, so that the queue takes little more memory than its contents.
  */
 import { limits } from '../../limits.js';
 

@@ -1,10 +1,11 @@
 /**
- * TCP keepalive for clients. Node.js always configures ten probes at intervals of one second, so a
- * network failure of ten seconds would close every idle connection. Therefore the probes of the
- * system start only when nothing was received from a client for twice `tcp-keepalive`. Before that,
- * each idle connection is probed once per `tcp-keepalive`: the delay is set to one second, which
- * makes a probe due at once, and is then set back to the long time, which prevents the next one.
- * The system measures the delay from the last response.
+ * TCP keepalive for client connections. Node.js always configures ten probes one second apart, so a
+ * ten-second network outage would close every idle connection. We therefore only let the kernel
+ * start probing once a client has been silent for twice `tcp-keepalive`.
+ *
+ * Until then, we trigger a single probe per `tcp-keepalive` on each idle connection. Setting the
+ * delay to one second makes a probe due immediately, and restoring the long delay prevents the next
+ * one. The kernel measures the delay from the client's last response.
  */
 import type { Socket } from 'node:net';
 import type { RespConnection } from './resp-connection.js';

@@ -1,13 +1,13 @@
 /**
- * The socket of a Redis client. It reads commands for its Client, and sends the replies with one
- * write per event loop iteration. Long replies are sent in pieces.
+ * Serves a Redis client's socket. It reads commands for its Client, and sends the replies in one
+ * write per event loop iteration. Large replies are sent in pieces.
  *
- * Both directions are limited. While too many commands are unanswered, no more input is read. While
- * the client does not read its replies, no further replies are made, but its input is still read,
- * because many clients write a whole pipeline before they read. The commands are buffered, because
- * they need less memory than their replies. If the buffer is full, they are executed anyway, until
- * the unread replies reach their own limit. These commands, and long ones, are read only when the
- * budget of all clients has memory for them (clients/memory/).
+ * There is backpressure in both directions. While too many commands are unanswered, no more input
+ * is read. While the client isn't reading its replies, its commands don't run, but its input is
+ * still read, because many clients write a whole pipeline before they read anything. Those commands
+ * are buffered, since they take less memory than their replies would. Once that buffer is full,
+ * they run anyway, until the unread replies reach their own limit. Buffered commands and large ones
+ * are only read if the budget that all clients share has memory for them (clients/memory/).
  */
 
 import type { Socket } from 'node:net';
@@ -34,8 +34,8 @@ import type { ServerStats } from '../metrics/stats.js';
 import { HeldInput } from './held-input.js';
 
 /**
- * After an error that ends a connection, the node continues to read and discards what it reads,
- * until the client has sent nothing for this time, at most for `limits.lingerMsMax`.
+ * After a fatal error, the connection lingers: it discards input until the client has been silent
+ * for this long, but for no more than `limits.lingerMsMax`. See end().
  */
 const lingerSilenceMsMax = 1000;
 /**
@@ -44,11 +44,12 @@ const lingerSilenceMsMax = 1000;
  */
 const connectionCommandsPerIterationMax = 4096;
 /**
- * Maximum input that is read ahead while a client is out of time. A reset discards what is
- * still in the socket, and this is as much as one event loop iteration reads without any wait.
+ * How much input is read ahead for a client that has used up its time budget, because a reset would
+ * discard whatever is still in the socket. One event loop iteration can read this much without
+ * waiting.
  */
 const preemptedInputBytesMax = 2 * 1024 * 1024;
-/** Maximum size of the messages that a socket gets at once if it reports later what it has sent. */
+/** The most push message bytes to queue in a socket that reports its writes asynchronously. */
 const pushBurstBytesMax = 4 * 1024 * 1024;
 
 /** The parts of the server that a connection uses. */
@@ -70,7 +71,7 @@ export class RespConnection implements ClientLink {
   readonly takesLate = true;
   readonly replyMemory: ReplyMemory;
   private readonly certificateUsers: CertificateUsers;
-  /** The socket, if an I/O process serves it. */
+  /** The socket if an I/O process serves it, and otherwise null. */
   private readonly remote: RemoteSocket | null;
   /** Contains the pieces of streamed replies until they are sent. */
   private piece: ReplyPiece | null = null;
@@ -89,22 +90,21 @@ export class RespConnection implements ClientLink {
    * exceeded.
    */
   private overSoftSinceMs = 0;
-  /** True if the input that is left has had to wait for other clients' turns. */
+  /** True if the remaining input has had to wait while other clients took their turns. */
   private wasPreempted = false;
   /** True if the socket has closed, but the remaining commands still run. */
   private isDisconnected = false;
   /** True if the connection ends with an error that the client must receive. */
   private endsBroken = false;
-  /** The error that ends the connection although its input is valid. */
+  /** An error reply that closes the connection, even though its input was valid RESP. */
   private refusal: string | null = null;
   /**
-   * Unix time in milliseconds since which input is only read and discarded, so that the client can
-   * receive the error; 0 before that.
+   * The Unix time in ms at which the connection started to linger (see end()), or 0 if it hasn't.
    */
   private lingersSinceMs = 0;
   /**
-   * Called when a part was sent. Sockets with TLS always report this later, others usually within
-   * write(), so they need no call.
+   * The callback for completed writes. Only TLS sockets need one, because they always complete a
+   * write asynchronously, while plain sockets usually do so within write().
    */
   private readonly onSent: (() => void) | undefined;
 
@@ -206,7 +206,7 @@ export class RespConnection implements ClientLink {
       this.feed(bytes);
     }
     this.notePreemption();
-    // Nobody would get the result of a command that blocks.
+    // The client is gone, so nobody would receive the result of its blocking command.
     if (this.isDisconnected && this.client.stall === 'busy') this.client.close();
     if (!this.parser.failed && !this.client.closed) this.adjustInput();
   }
@@ -249,13 +249,14 @@ export class RespConnection implements ClientLink {
   }
 
   /**
-   * Pauses or resumes the socket. A client that must read its replies first can still write,
-   * because it may send everything before it reads.
+   * Pauses or resumes reading from the socket. A client that is behind on reading its replies may
+   * still send input, because it may be writing a whole pipeline before it reads.
    */
   private adjustInput(): void {
     const { memory, stall } = this.client;
     const bytes = this.held.byteLength;
-    // The input of a publisher that is being held back would take memory from its subscribers.
+    // Don't read ahead for a stalled client. A throttled publisher's input, for example, would take
+    // memory from its subscribers.
     const mayReadAhead = this.wasPreempted && stall === null && bytes < preemptedInputBytesMax;
     let isFull: boolean;
     if (stall === 'unread') isFull = !this.hasInputRoom || !memory.reserveBacklog(bytes);
@@ -263,7 +264,8 @@ export class RespConnection implements ClientLink {
       isFull = memory.isWaiting;
     } else {
       memory.shrinkBacklog(bytes);
-      // To read ahead of commands that wait for memory would only take more of it.
+      // If commands are already waiting for memory, reading further ahead would only take more of
+      // it.
       const isAhead = stall === null && !memory.hasSpace && this.inputBytes > 0;
       isFull = isAhead || memory.isWaiting || bytes >= serverLimits.connectionHeldBytesMax;
     }
@@ -292,7 +294,7 @@ export class RespConnection implements ClientLink {
     if (this.isDisconnected) return this.client.discardReplies();
     if (output.isEmpty) return this.recycle();
     if (this.client.pending === 0) this.server.answerTimes.answered(this.client);
-    // An I/O process is there to spare the node this system call.
+    // Don't write directly if there is an I/O process, whose job is to make that system call.
     if (this.remote === null) output.offer(this.writeFirst);
     if (output.isEmpty) return this.recycle();
     this.write(output.takeParts());
@@ -302,8 +304,8 @@ export class RespConnection implements ClientLink {
   }
 
   /**
-   * Writes waiting messages at once, as far as the client takes them. In the time that streamed
-   * replies get, subscribers could not keep up with a publisher.
+   * Writes queued push messages immediately, as many as the socket accepts. If they only got the
+   * time that is allotted to streamed replies, subscribers couldn't keep up with a publisher.
    */
   private writePushes(): void {
     const { client, socket } = this;
@@ -316,7 +318,7 @@ export class RespConnection implements ClientLink {
     }
   }
 
-  /** Only in this state a 'drain' event follows. Short replies that are read late cause none. */
+  /** True if a 'drain' event will follow. A small backlog of unsent replies doesn't cause one. */
   private get isFull(): boolean {
     return this.socket.writableLength > 0 && this.socket.writableNeedDrain;
   }
@@ -375,8 +377,8 @@ export class RespConnection implements ClientLink {
   }
 
   /**
-   * Writes parts of which some are valid only until the keyspace changes. Returns those that the
-   * system does not accept yet, and that stay valid.
+   * Writes parts that may refer to the keyspace, and so are only valid until it changes. Returns
+   * whatever the kernel didn't accept, copied where necessary so that it can be queued.
    */
   private writeLent(parts: readonly Buffer[], piece: ReplyPiece): readonly Buffer[] {
     const { stats } = this.server;
@@ -403,7 +405,7 @@ export class RespConnection implements ClientLink {
     else this.recycle();
   }
 
-  /** Uses the memory of the replies again, if the system has taken all of them. */
+  /** Reuses the replies' buffers, provided that the kernel has accepted all output. */
   private recycle(): void {
     if (this.socket.writableLength > 0) return;
     this.client.output.recycle();
@@ -447,7 +449,10 @@ export class RespConnection implements ClientLink {
 
   // End of the connection
 
-  /** The error must follow the replies to pending commands. The last of them calls this again. */
+  /**
+   * Ends the connection after a parser error or a refusal. The error reply must follow the replies
+   * to any pending commands, so this is called again once the last of them has been answered.
+   */
   private endBroken(): void {
     const { client } = this;
     if (this.parser.tooLarge) {
@@ -463,9 +468,9 @@ export class RespConnection implements ClientLink {
   }
 
   /**
-   * The client may still be sending a long argument that was refused. If the connection were closed
-   * at once, the system would answer the rest with a reset, and the client would never receive the
-   * error.
+   * Closes the connection gracefully. After an error, it lingers, because the client may still be
+   * sending a large argument that was refused. If we closed immediately, the kernel would answer
+   * that data with a reset, and the client would never receive the error.
    */
   end(): void {
     const { client, socket } = this;

@@ -16,7 +16,7 @@ import { KeepAlive } from './keep-alive.js';
 import { RespConnection, type RespConnectionParts } from './resp-connection.js';
 
 export interface RespListenerOptions {
-  /** If absent, the network of the machine is used. */
+  /** Defaults to the machine's real network. */
   readonly network?: Network;
   readonly host: string;
   /** 0 selects any free port; see RespListener.port. */
@@ -24,7 +24,7 @@ export interface RespListenerOptions {
   /** If absent, the port serves plain text. */
   readonly tls?: ServerTls;
   readonly refusals?: Pick<RefusalLog, 'refused'>;
-  /** Processes that serve the connections. If null, the node does. */
+  /** The I/O processes that serve the sockets. If null, the node's own process does. */
   readonly ioProcesses?: IoProcesses | null;
   /**
    * Called when the listening socket fails, for example because of a lack of file descriptors. The
@@ -91,7 +91,7 @@ export class RespListener implements ClientListener {
     return this.connections.size;
   }
 
-  /** Redis clients keep their connections. */
+  /** Does nothing: Redis clients are never disconnected to make room for new ones. */
   makeRoom(): void {}
 
   /** Resolves when clients can connect. Rejects with the error of listen(). */
