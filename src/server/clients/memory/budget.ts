@@ -1,4 +1,6 @@
-/** The memory of all clients of a node (`maxmemory-clients`), divided between input and output. */
+/**
+ * Divides the memory budget that all of a node's clients share (`maxmemory-clients`) into pools.
+ */
 import type { Group, GroupReport } from '../../../group/group.js';
 import type { LargeClient } from '../../../group/node-reports.js';
 import { limits } from '../../../limits.js';
@@ -8,9 +10,9 @@ import { budgetLimits } from './limits.js';
 import { Pool } from './pool.js';
 import { PushMemory } from './waiting-pushes.js';
 
-/** Each pool keeps this share of the budget, whatever messages and other nodes take. */
+/** Input and output each keep this share, however much push messages and forwarded writes use. */
 const poolShareMin = 1 / 8;
-/** Number of clients that are reported as those that hold most. */
+/** How many of the largest clients are reported. */
 const largestMax = 3;
 
 /** A client as the budget sees it. */
@@ -31,8 +33,9 @@ export interface BudgetParts extends EvictionParts {
 export class ClientsBudget {
   readonly input: Pool;
   /**
-   * The input from other shards: requests that this node may pass on again, and all else. A request
-   * keeps its memory while it waits for the next node, so one pool for all could deadlock.
+   * Input from other shards has two pools of its own: `passingOn` for requests that this node may
+   * forward again, and `ofShards` for the rest. A request holds its memory while it waits for the
+   * next node, so a single pool could deadlock.
    */
   readonly passingOn: Pool;
   readonly ofShards: Pool;
@@ -51,7 +54,11 @@ export class ClientsBudget {
     this.eviction = new ClientEviction(parts, this);
   }
 
-  /** Only a snapshot frees the journal of long entries without taking much memory. */
+  /**
+   * Returns whether a large command must wait, because the log is far ahead of the snapshot being
+   * written. A snapshot is the only way to clear large entries from the journal without using a lot
+   * of memory.
+   */
   private waitsForSnapshot(commandBytes: number): boolean {
     const isLong = commandBytes > limits.movedEntryBytesMax;
     return isLong && this.bytesMax > 0 && this.parts.report.snapshotInfo().isOvertaken;
@@ -79,7 +86,7 @@ export class ClientsBudget {
     return this.inputs.reduce((sum, pool) => sum + pool.waitingCount, this.output.waitingCount);
   }
 
-  /** The clients that hold most, if that is more than any client may. */
+  /** The clients that hold the most memory, ignoring any that are within their fixed allowance. */
   get largest(): readonly LargeClient[] {
     const large: LargeClient[] = [];
     for (const { id, address, session, totalBytes } of this.parts.activeClients.values()) {
@@ -89,7 +96,7 @@ export class ClientsBudget {
     return large.sort((a, b) => b.bytes - a.bytes).slice(0, largestMax);
   }
 
-  /** Returns the size of the unread output that one client may have now. */
+  /** Returns how much unread output one client may currently have. */
   readonly unreadBytesMax = (): number => budgetLimits.unreadBytesMin + this.output.free;
 
   /** Called periodically. */
@@ -110,7 +117,7 @@ export class ClientsBudget {
     const { group } = this.parts;
     const least = this.size * poolShareMin;
     const half = (this.size - this.pushes.limitedBytes) / 2;
-    // The leader holds what all followers forward, so they share the size of one pool.
+    // The leader holds everything that its followers forward, so they split one pool's size.
     const input = group.isLeader
       ? half - group.forwardedBytes
       : half / Math.max(1, group.nodes().length - 1);
@@ -122,7 +129,7 @@ export class ClientsBudget {
     this.output.resize(Math.ceil(Math.max(least, half)));
   }
 
-  /** Messages may take what the input gives up, but unread replies cannot give up theirs. */
+  /** The limit for queued push messages. They may crowd out input, but not unread replies. */
   get pushBytesMax(): number {
     return this.size - Math.min(this.output.used, this.size / 2);
   }

@@ -1,4 +1,7 @@
-/** Closes clients whose unread output or stalled input exceeds the budget, the largest first. */
+/**
+ * Disconnects clients as a last resort, when their unread output or stalled uploads exceed the
+ * budget. The largest go first. Time is counted in periodic checks, which run every 100 ms.
+ */
 
 import type { Clock } from '../../../ports.js';
 import type { ClientMemory } from './client-memory.js';
@@ -27,13 +30,13 @@ interface Budget {
 
 export class ClientEviction {
   /**
-   * Number of checks since the messages have exceeded their limit. It is null again when they take
-   * only half of it, or when closing the clients that do not read was enough.
+   * The number of checks since queued push messages exceeded their limit, or null if they haven't.
+   * It resets when they drop to half of the limit, or when evicting non-reading clients was enough.
    */
   private excessChecks: number | null = null;
-  /** The most that waits for a client that must not be closed. Others do not pay for that. */
+  /** The largest backlog of a `CLIENT NO-EVICT` client. It doesn't count against the others. */
   private exemptBytes = 0;
-  /** The least size of the messages since they have exceeded their limit. */
+  /** The lowest total size of the queued messages since they exceeded their limit. */
   private leastBytes = 0;
 
   constructor(
@@ -41,7 +44,7 @@ export class ClientEviction {
     private readonly budget: Budget,
   ) {}
 
-  /** True while subscribers get time to catch up. */
+  /** True while publishers must wait, to give subscribers time to catch up. */
   get holdsPublishers(): boolean {
     return this.excessChecks !== null && this.excessChecks < budgetLimits.catchUpChecksMax;
   }
@@ -79,7 +82,8 @@ export class ClientEviction {
     if (gain < this.budget.size * budgetLimits.catchUpShareMin) this.excessChecks++;
     this.leastBytes = Math.min(this.leastBytes, this.pushBytes);
     if (this.hasTooManyPushes) {
-      // Messages of scripts, of other nodes and about keys do not wait as PUBLISH does.
+      // Unlike PUBLISH, messages from scripts, from other nodes and about keys can't be held back,
+      // so evict sooner if the backlog is far over the budget.
       const isFarAbove = this.pushBytes > 2 * this.budget.size;
       this.evictSubscribers(
         isFarAbove ? budgetLimits.urgentChecksMin : budgetLimits.stalledChecksMin,
@@ -90,7 +94,7 @@ export class ClientEviction {
     if (this.pushBytes <= this.budget.pushBytesMax / 2) this.excessChecks = null;
   }
 
-  /** Closes clients that have read nothing for this number of checks, as far as necessary. */
+  /** Evicts clients that haven't read for this many checks, until the messages fit their limit. */
   private evictSubscribers(checks: number): void {
     for (const client of this.largestBy(checks, ({ replies }) => replies.pushBytes)) {
       if (!this.hasTooManyPushes) return;
@@ -99,8 +103,9 @@ export class ClientEviction {
   }
 
   /**
-   * Streamed replies keep their results, and values that have changed since their commands. Only
-   * clients that neither read nor write are closed for that, and one may hold more than the budget.
+   * Evicts clients whose streamed replies hold too much memory, in collected results and in copies
+   * of values that have since changed. Only clients that are neither reading nor writing are
+   * evicted, and any one client may exceed the budget.
    */
   private checkReplies(): void {
     const idleSinceMs = this.parts.clock.wallMs() - budgetLimits.silentMsMin;
@@ -116,7 +121,10 @@ export class ClientEviction {
     }
   }
 
-  /** Returns the clients that may be closed and hold more than any may, the largest first. */
+  /**
+   * Returns the evictable clients that haven't read for `checks` checks, and for which `bytesOf` is
+   * above the minimum that every client is allowed, largest first.
+   */
   private largestBy(checks: number, bytesOf: (client: EvictableClient) => number) {
     return [...this.parts.clients.values()]
       .filter(({ session, memory }) => !session.noEvict && memory.unreadChecks >= checks)
@@ -124,7 +132,7 @@ export class ClientEviction {
       .sort((a, b) => bytesOf(b) - bytesOf(a));
   }
 
-  /** Returns false if the client of this account must not be closed. */
+  /** Evicts the client of a stalled upload. Returns false if there is none, or it is exempt. */
   closeStalled({ owner: { uploader }, filled }: Account): boolean {
     if (uploader === null || uploader.session.noEvict) return false;
     this.close(

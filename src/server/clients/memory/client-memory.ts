@@ -1,4 +1,8 @@
-/** What one client holds of the budget, and whether it may take more. */
+/**
+ * Tracks how much of the shared budget one client holds, and decides whether it may take more.
+ * Reply sizes aren't known in advance, so they are predicted from the last "round": the commands
+ * that were answered between two flushes of the client's output.
+ */
 import { limits } from '../../../limits.js';
 import { serverLimits } from '../../limits.js';
 import { budgetLimits } from './limits.js';
@@ -6,11 +10,11 @@ import { Account, type AccountOwner, type Pool } from './pool.js';
 
 /** Approximate memory of a pending command in addition to its bytes. */
 const pendingOverheadBytes = 64;
-/** The pools learn of short commands only when these add up to this part of the allowance. */
+/** Small commands are only charged to the pools once they add up to this share of the allowance. */
 const unchargedShare = 1 / 8;
-/** The replies to one round of commands predict those of a round that is this much longer. */
+/** One round's average reply size is trusted for up to this many times as many commands. */
 const roundGrowthMax = 4;
-/** A write waits for unread replies only if its own is probably longer than this. */
+/** A write only waits for unread replies if its reply is likely to be this much larger than it. */
 const shortReplyBytesMax = 1024;
 
 interface SpecKind {
@@ -18,7 +22,10 @@ interface SpecKind {
   readonly group: string;
 }
 
-/** Other writes return a status, a string that can be streamed, or what they have removed. */
+/**
+ * Whether a command can have a large reply. Ordinary writes only return a status, a string that can
+ * be streamed, or data that they have removed.
+ */
 function mayReplyLong({ kind, group }: SpecKind): boolean {
   return kind !== 'write' || group === 'scripting' || group === 'transactions';
 }
@@ -29,34 +36,36 @@ export interface Pools {
 }
 
 export class ClientMemory {
-  /** Is charged for pending commands, and reserves for a long command or transaction. */
+  /**
+   * Holds the charge for pending commands, and the reservation for a large one or a transaction.
+   */
   private readonly input: Account;
-  /** Is charged for expected and unread replies, and reserves for the commands behind them. */
+  /** Holds the charge for expected and unread replies, and the reservation for queued commands. */
   private readonly output: Account;
   /**
-   * Pending commands are counted in two generations, so that none needs a record of its own. The
-   * older generation is released when all of its commands are answered.
+   * Pending commands are totaled in two generations, to avoid storing each one's size. The older
+   * generation's total is released once all of its commands have been answered.
    */
   private olderBytes = 0;
   private newerBytes = 0;
   private newerCount = 0;
-  /** The average length of recent replies, and the number of commands for which it is assumed. */
+  /** The average size of recent replies, and how many pending commands it is trusted for. */
   private replyBytes = 0;
   private predictedMax = 1;
-  /** Number of pending commands beyond those, whose replies may have any length. */
+  /** The number of pending commands beyond `predictedMax` whose replies could be of any size. */
   private unknownCount = 0;
   private expectedBytes = 0;
-  /** What commands and their expected replies have added since the pools were charged. */
+  /** The bytes of commands and expected replies that haven't been charged to the pools yet. */
   private unchargedBytes = 0;
   private bufferBytes = 0;
-  /** True if the client held so little at that time that no pool can stop it before the next. */
+  /** True if the last charge was within the allowance, so no pool needs asking until the next. */
   private isSmall = true;
-  /** The replies since the last flush, and the length of the output that it left. */
+  /** The number of replies since the last flush, and how much output that flush left behind. */
   private roundCount = 0;
   private leftLength = 0;
   /** Memory that streamed replies held at the last periodic check. */
   streamedBytes = 0;
-  /** Number of periodic checks since the client last had read all, or has got another piece. */
+  /** Consecutive checks that found unread output. Sending a streamed piece resets the count. */
   unreadChecks = 0;
 
   constructor(
@@ -67,7 +76,7 @@ export class ClientMemory {
     this.output = new Account(owner);
   }
 
-  /** Takes the memory for commands from another pool from now on. */
+  /** Switches this client to another input pool. */
   useInput(input: Pool): void {
     this.pools.input.release(this.input);
     this.pools.input.charge(this.input, 0);
@@ -75,7 +84,7 @@ export class ClientMemory {
     this.charge();
   }
 
-  /** Size of the commands that have run and are not answered. It may be up to twice too high. */
+  /** The size of the commands that are awaiting a reply. It may be overstated up to twofold. */
   get pendingBytes(): number {
     return this.olderBytes + this.newerBytes;
   }
@@ -96,25 +105,28 @@ export class ClientMemory {
     );
   }
 
-  /** Whether its last command has overdrawn the budget, and is still charged. */
+  /** Whether the client's last command overdrew the input pool, and is still charged to it. */
   get mustRepay(): boolean {
     return this.pools.input.mustRepay(this.input);
   }
 
-  /** Whether the budget is short, and the replies of this client are longer than such a command. */
+  /** Whether output memory is short, and a reply would likely be much larger than its command. */
   expectsLongerReply(commandBytes: number): boolean {
     const isLong = this.replyBytes > shortReplyBytesMax + commandBytes;
     return isLong && !this.pools.output.allows(this.output.charged);
   }
 
-  /** Whether the input of the client is not read, because it waits for a reservation. */
+  /** Whether reading from the client is paused until a reservation is granted. */
   get isWaiting(): boolean {
     return this.input.wanted > 0 || this.output.wanted > 0;
   }
 
   // Pending commands and their replies
 
-  /** Counts a command that has become the last of `pending` ones. A reply has no `spec`. */
+  /**
+   * Accounts for a newly submitted command. `pending` is the number of pending commands, including
+   * this one. `spec` is null if only a reply was queued.
+   */
   submitted(bytes: number, pending: number, spec: SpecKind | null): void {
     const own = bytes + pendingOverheadBytes;
     const expected = pending > this.predictedMax ? this.expectBeyond(spec) : this.replyBytes;
@@ -125,7 +137,7 @@ export class ClientMemory {
     if (this.unchargedBytes > budgetLimits.allowanceBytes * unchargedShare) this.charge();
   }
 
-  /** Returns the length that is assumed for a reply beyond those that are predicted. */
+  /** Returns the size to assume for a reply when more than `predictedMax` commands are pending. */
   private expectBeyond(spec: SpecKind | null): number {
     if (spec === null || !mayReplyLong(spec)) return this.replyBytes;
     this.unknownCount++;
@@ -148,12 +160,12 @@ export class ClientMemory {
     this.roundCount++;
   }
 
-  /** Learns from the length of the output before and after a flush how long replies are. */
+  /** Updates the average reply size, given the output's length before and after a flush. */
   flushed(length: number, leftLength: number): void {
     const { roundCount } = this;
     if (roundCount > 0) {
       const average = Math.ceil((length - this.leftLength) / roundCount);
-      // Some of what was left may have been sent since, which makes the average too low.
+      // Output left by the previous flush may have been sent since, which understates the average.
       const least = this.leftLength > 0 ? this.replyBytes : this.replyBytes >> 1;
       this.replyBytes = Math.min(Math.max(average, least), budgetLimits.expectedReplyBytesMax);
       this.predictedMax = Math.max(this.predictedMax, roundCount * roundGrowthMax);
@@ -162,7 +174,7 @@ export class ClientMemory {
     this.leftLength = leftLength;
   }
 
-  /** Updates the accounts. `bufferBytes` is the memory of the replies that are not sent. */
+  /** Updates both accounts. `bufferBytes` is the memory that unsent replies take. */
   measure(pending: number, bufferBytes: number): void {
     if (pending <= this.newerCount) {
       this.olderBytes = pending === 0 ? 0 : this.newerBytes;
@@ -178,9 +190,9 @@ export class ClientMemory {
 
   // Reservations. If one returns false, no more input may be read until memoryGranted().
 
-  /** Reserves for an incomplete command or transaction, of which `filled` bytes have arrived. */
+  /** Reserves memory for an incomplete command or transaction, of which `filled` bytes are here. */
   reserveCommand(bytes: number, filled: number): boolean {
-    // A header alone reserves nothing.
+    // Small commands need no reservation, and a header alone isn't enough to claim one.
     if (bytes <= budgetLimits.allowanceBytes || 2 * filled < budgetLimits.allowanceBytes)
       return true;
     return this.pools.input.reserve(this.input, bytes, filled);
@@ -197,7 +209,9 @@ export class ClientMemory {
     this.charge();
   }
 
-  /** Reserves for the commands that wait until the client has read its replies. */
+  /**
+   * Reserves memory for the backlog: commands that are queued until the client reads its replies.
+   */
   reserveBacklog(bytes: number): boolean {
     if (bytes >= budgetLimits.allowanceBytes) {
       return this.pools.output.reserve(this.output, bytes + limits.clientReadBytes, bytes);
@@ -211,7 +225,7 @@ export class ClientMemory {
     return this.pools.output.hasSpare(bytes + limits.clientReadBytes) && this.reserveBacklog(bytes);
   }
 
-  /** Called with the size of those commands when they no longer wait for the client. */
+  /** Shrinks the backlog's reservation to `bytes`, once it's no longer waiting for the client. */
   shrinkBacklog(bytes: number): void {
     const { output } = this;
     const kept = Math.min(bytes, output.reserved);

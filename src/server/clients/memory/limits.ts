@@ -1,38 +1,47 @@
-/** The limits of the memory of clients, in bytes. The README of this folder explains them. */
+/**
+ * Limits for client memory, which the README explains. Durations that are named `...Checks...`
+ * count periodic checks, which run every 100 ms.
+ */
 import { assert } from '../../../errors.js';
 import { KiB } from '../../../limits.js';
 
 export const budgetLimits = {
-  /** What each client may hold of each pool, even if the pool is used up. */
+  /** How much each client may hold in each pool, even if the pool is exhausted. */
   allowanceBytes: 64 * KiB,
   /** Unread output up to this size never makes a client wait. */
   unreadBytesMin: 64 * KiB,
-  /** Unread output up to which a client gets its own copy of a message. */
+  /**
+   * A client with at most this much unread output gets a copy of a push message, not a reference.
+   */
   copiedPushBytesMax: 16 * KiB,
-  /** The assumed length of a reply if the client has never had as many commands pending. */
+  /** The reply size to assume when a client has too many commands pending to predict it. */
   unknownReplyBytes: 64 * KiB,
-  /** The longest reply that is assumed. Longer ones are streamed. */
+  /** The cap on the predicted reply size. Larger replies are streamed. */
   expectedReplyBytesMax: 256 * KiB,
   /**
-   * The length of a turn in periodic checks: one second for a command, and less for commands that
-   * wait behind unread replies.
+   * The length of a turn: one second for a large command, and less for commands that are queued
+   * behind unread replies.
    */
   commandTurnChecksMax: 10,
   backlogTurnChecksMax: 3,
-  /** A client has stalled if it sends less than this size within this number of checks. */
+  /** An upload has stalled if it sends less than this in `stalledSenderChecksMax` checks. */
   progressBytesMin: 64 * KiB,
   stalledSenderChecksMax: 20,
   /**
-   * If messages exceed the budget, clients that have read nothing for the first number of checks
-   * are closed. Others get the second number to catch up, while publishers wait.
+   * When queued push messages exceed the budget, clients that haven't read anything for this many
+   * checks are evicted. The others get `catchUpChecksMax` checks to catch up, while publishers
+   * wait.
    */
   stalledChecksMin: 5,
   catchUpChecksMax: 10,
-  /** Replaces `stalledChecksMin` above twice the budget. */
+  /** Replaces `stalledChecksMin` when the messages take more than twice the budget. */
   urgentChecksMin: 2,
-  /** A check does not count if the messages have shrunk by this share of the budget. */
+  /** A check doesn't use up catch-up time if the backlog has shrunk by this share of the budget. */
   catchUpShareMin: 0.01,
-  /** Time without reading, and without writing, after which streamed replies can close a client. */
+  /**
+   * A client is only evicted for its streamed replies after it hasn't read for this many checks,
+   * and has been inactive for `silentMsMin`.
+   */
   silentChecksMin: 50,
   silentMsMin: 5000,
 } as const;

@@ -1,7 +1,8 @@
 /**
- * A part of the budget, and the accounts of clients in it. Memory is charged when it is used, or
- * reserved before. A reservation that does not fit waits, but one account at a time may overdraw
- * the pool. So every account that waits gets its turn, whatever the others hold.
+ * One pool of the client memory budget, in which each client has an account. Memory is either
+ * charged once it's in use, or reserved in advance. A reservation that doesn't fit has to wait, but
+ * one account at a time may overdraw the pool. So every waiting account eventually gets its turn,
+ * however much the others hold.
  */
 import { budgetLimits } from './limits.js';
 
@@ -15,7 +16,7 @@ export interface Uploader {
 export interface AccountOwner {
   /** True while the node, and not the client, is the reason why the client makes no progress. */
   readonly isWaitingForNode: boolean;
-  /** The client, while the node waits for it to send the rest of what it has reserved. */
+  /** The client if the node is waiting for it to send the rest of its command. Otherwise null. */
   readonly uploader: Uploader | null;
   /** Called when a reservation that had to wait is granted. */
   memoryGranted(): void;
@@ -27,9 +28,9 @@ export class Account {
   reserved = 0;
   /** The part of the reservation that is in use. */
   filled = 0;
-  /** The size of the reservation that waits; 0 if none does. */
+  /** The size of the reservation that the account is waiting for, or 0 if it isn't waiting. */
   wanted = 0;
-  /** The value of `filled` at the last progress, and the number of checks since then. */
+  /** The value of `filled` when the client last made progress, and the number of checks since. */
   filledBefore = 0;
   idleChecks = 0;
   /** Number of checks for which the node has waited for the client in this turn. */
@@ -47,16 +48,19 @@ export class Pool {
   used = 0;
   private size = Number.POSITIVE_INFINITY;
   private readonly reserving = new Set<Account>();
-  /** In the order of their arrival. Each client is here at most once. */
+  /** The accounts that are waiting for a reservation, oldest first. */
   private readonly waiting = new Set<Account>();
-  /** The account that may exceed the pool, and by how much. Other accounts do not pay for that. */
+  /**
+   * The account that may exceed the pool, and by how much. That doesn't count against the others.
+   */
   private overdrawn: Account | null = null;
   private overdraftBytes = 0;
   private isGrantDue = false;
 
   /**
-   * `soon` runs a function after its caller has returned. `mustWait` holds back reservations of a
-   * size, for a reason that ends without the help of any client.
+   * `turnChecksMax` is the length of a turn, in calls to check(). `soon` defers a function until
+   * its caller has returned. `mustWait` can hold back reservations of a given size, but only for a
+   * reason that will pass without any client's help.
    */
   constructor(
     private readonly turnChecksMax: number,
@@ -79,8 +83,9 @@ export class Pool {
   }
 
   /**
-   * Returns whether an account with this many bytes may grow. It may hold as much as is still free,
-   * so those that hold most stop first, and none takes more than half of the pool.
+   * Returns whether an account with this many bytes may grow. Beyond its allowance, it may hold as
+   * much as is still free. So the largest accounts stop first, and none takes more than half the
+   * pool.
    */
   allows(bytes: number): boolean {
     const beyond = bytes - budgetLimits.allowanceBytes;
@@ -121,14 +126,14 @@ export class Pool {
     return false;
   }
 
-  /** An account that has its turn is never held back, as others may wait for it. */
+  /** An account that already has a turn is never held back, as others may be waiting for it. */
   private isHeldBack(account: Account, bytes: number): boolean {
     return account.reserved === 0 && account !== this.overdrawn && this.mustWait(bytes);
   }
 
   /**
-   * Ends the reservation, or the wait for it. With `becomesCharge` its memory has been charged, and
-   * an overdraft lasts until the account is empty.
+   * Releases the account's reservation, or cancels its wait for one. `becomesCharge` means that the
+   * memory is now charged instead, so any overdraft continues until the account is empty.
    */
   release(account: Account, becomesCharge = false): void {
     if (account.reserved === 0 && account.wanted === 0) return;
@@ -147,9 +152,9 @@ export class Pool {
   }
 
   /**
-   * Call periodically. A client whose turn is over keeps only what it has filled, and leaves the
-   * overdraft to the next one. But one that still sends keeps its turn while the pool is clogged,
-   * because only a command that is complete frees memory.
+   * Call this periodically to end turns. When a client's turn is over, its reservation shrinks to
+   * what it has filled, and the overdraft passes to the next client. But while the pool is clogged,
+   * a client that is still sending keeps its turn, because only a completed command frees memory.
    */
   check(): void {
     const mayInterrupt = this.isContended && !this.isClogged;
@@ -159,7 +164,7 @@ export class Pool {
       account.idleChecks++;
       account.turnChecks++;
       if ((mayInterrupt ? account.turnChecks : account.idleChecks) <= this.turnChecksMax) continue;
-      // One byte stays, as 0 would mean that the reservation has been released.
+      // Keep at least one byte, because 0 would mean that the reservation has been released.
       this.grant(account, Math.max(1, Math.min(account.reserved, account.filled)));
       if (account === this.overdrawn && this.waiting.size > 0) this.overdrawn = null;
     }
@@ -174,26 +179,28 @@ export class Pool {
     );
     let bytes = stalled.reduce((sum, { filled }) => sum + filled, 0);
     for (const account of stalled.sort((a, b) => b.filled - a.filled)) {
-      // Clients that still send may clog the pool alone. Closing small holders then helps nobody.
+      // If active senders are what clogs the pool, evicting a few small stalled ones wouldn't help.
       if (!this.isClogged || bytes <= this.size / 4) return;
       bytes -= account.filled;
       yield account;
     }
   }
 
-  /** True if an account waits for the memory of others. */
+  /** True if an account is waiting for memory that other accounts hold. */
   private get isContended(): boolean {
     return [...this.waiting].some((account) => !this.isHeldBack(account, account.wanted));
   }
 
-  /** True if parts of commands take more than half of the pool. */
+  /** True if partially received commands take up more than half of the pool. */
   private get isClogged(): boolean {
     let bytes = 0;
     for (const { filled } of this.reserving) bytes += filled;
     return bytes > this.size / 2;
   }
 
-  /** A reservation leaves space for smaller ones, which then need not wait for a slow sender. */
+  /**
+   * A reservation must leave space for smaller ones, so that they needn't wait for a slow sender.
+   */
   private fits(account: Account, bytes: number): boolean {
     const growth = bytes - account.reserved;
     return growth <= 0 || growth + Math.min(bytes, this.size / 4) <= this.free;

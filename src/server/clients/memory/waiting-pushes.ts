@@ -1,13 +1,13 @@
 /**
- * Push messages that clients have not got yet. Each message is stored once, and each client has a
- * list of references. A message is copied only when its client can receive it.
+ * Queues the push messages that clients haven't received yet. Each message is stored once, and each
+ * client has a list of references. A message is only copied when its client is ready to receive it.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Push } from '../../../resp/push.js';
 import type { ReplyBuffer } from '../../../resp/reply-buffer.js';
 import { pieceBytesOf, type StreamedReply } from '../../../resp/reply-sink.js';
 
-/** Approximate memory of a message in addition to its bytes, of a reference, and of a list. */
+/** The approximate overhead of a queued message, of a reference to it, and of a client's list. */
 const messageOverheadBytes = 64;
 const referenceBytes = 12;
 const listBytes = 400;
@@ -15,12 +15,12 @@ const listBytes = 400;
 /** Counts the memory of the waiting messages of all clients. */
 export class PushMemory {
   bytes = 0;
-  /** The longest message since there was none, while any client waits for it. */
+  /** The largest message queued since the previous largest one was released. */
   private longest: Push | null = null;
 
   constructor(private readonly onGrowth: () => void) {}
 
-  /** Like `bytes`, but without one long message, which is always admitted. */
+  /** Like `bytes`, but excludes the largest message, so that one of any size is always admitted. */
   get limitedBytes(): number {
     return this.bytes - (this.longest?.length ?? 0);
   }
@@ -44,10 +44,10 @@ export class PushMemory {
 
 /** Consecutive messages for one client. More can be added until it is closed. */
 export class WaitingPushes implements StreamedReply {
-  /** A streamed reply has a fixed length that is not 0, so `total` counts the messages instead. */
+  /** A placeholder: a streamed reply's length must be fixed, and 0 would mean that it's unknown. */
   readonly length = 1;
   readonly heldBytes = 0;
-  /** Length of the messages that are left. */
+  /** The number of bytes that remain to be sent. */
   bytes = 0;
   private readonly pushes: (Push | null)[] = [];
   /** The next message, and how much of it was sent. */
@@ -55,7 +55,7 @@ export class WaitingPushes implements StreamedReply {
   private sent = 0;
   private isClosed = false;
 
-  /** `total` has the length of the messages in all lists of the client. */
+  /** `total` tracks the unsent bytes across all of the client's lists. */
   constructor(
     private readonly memory: PushMemory,
     private readonly total: { pushBytes: number },
