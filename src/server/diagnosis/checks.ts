@@ -1,4 +1,7 @@
-/** The checks that a node makes of itself, and a leader of its cluster. Features add their own. */
+/**
+ * The built-in health checks that a node runs on itself, and a leader on its cluster. Each returns
+ * a finding for every problem that it detects. Features add their own checks.
+ */
 
 import { duration, finding, unreachable } from '../../group/findings.js';
 import type { Group, GroupReport } from '../../group/group.js';
@@ -19,10 +22,10 @@ export interface CheckedParts {
   readonly certificates: () => readonly CertificateFacts[];
 }
 
-/** A disk of this latency is slow, even if those of the other nodes are no better. */
+/** A disk with this latency is reported as slow, even if the other nodes' disks are no faster. */
 const slowDiskMs = 100;
 const clockMsMax = 2000;
-/** A follower is unreachable after this silence, although its connection is open. */
+/** A follower that is silent for this long counts as unreachable, even if it's still connected. */
 const silentMsMax = 3000;
 
 /** Reports the first condition that keeps clients waiting, unless another check describes it. */
