@@ -1,4 +1,4 @@
-/** For code that builds or reads the entries of the log. */
+/** The state machine's exports for code that builds or reads log entries. */
 export {
   type BatchMark,
   BatchWriter,

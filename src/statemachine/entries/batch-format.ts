@@ -1,11 +1,16 @@
 /**
- * The payload of a 'command' entry, which a leader writes and every replica applies. Header:
- * version u8, kind u8, stampMs f64, seed u32, count u32. In a batch the commands follow: code (see
- * commandCode), number of arguments, then length and bytes of each argument, with all numbers as
- * varints. If the code says so, the first two arguments are an attempt (resp/args.ts).
+ * Encodes and decodes the payload of a `command` log entry, which the leader writes and every
+ * replica applies. The leader puts a timestamp and a random seed in the header, so that all
+ * replicas get the same results. A batch of commands looks like this:
  *
- * After the last command there may be marks (BatchMark), which do not change the state. Releases
- * that do not know them never read beyond the last command.
+ *   header:        version u8 | kind u8 | stampMs f64 | seed u32 | count u32
+ *   each command:  code | number of arguments | length and bytes of each argument
+ *   each mark:     sender f64 | message f64 | first u32
+ *
+ * The numbers in a command are varints. Its code combines the opcode, the database, and a flag that
+ * says whether the first two arguments are a TGCACHE ONCE attempt (`Args.attempt` in resp/args.ts).
+ * Marks (BatchMark) are optional, and don't change the state. Releases that predate them never read
+ * beyond the last command. Other kinds of payload have the same header and a body of their own.
  */
 
 import { assert, TgError } from '../../errors.js';
@@ -21,7 +26,9 @@ export const stampPlace = 2;
 /** Offset of the number of commands. */
 const countPlace = 14;
 
-/** A node stops at an entry of a kind that it does not know (levels.ts). */
+/**
+ * A node stops if it reaches an entry of an unknown kind, so new kinds need a level (levels.ts).
+ */
 export const PayloadKind = {
   batch: 1,
   pulse: 2,
@@ -34,7 +41,7 @@ export const PayloadKind = {
 
 /** Set in the code of a command whose arguments begin with an attempt. Opcodes are smaller. */
 const attemptBit = 512;
-/** In a batch the code of a command holds the number of its database in the bits from here on. */
+/** A command's code holds its database number in this bit and the ones above it. */
 const databaseShift = 10;
 
 export function commandCode(opcode: number, database: number, isAttempt = false): number {
@@ -54,7 +61,7 @@ export function databaseOf(code: number): number {
   return code >>> databaseShift;
 }
 
-/** Returns true if a payload changes shared settings; the level is one of them. */
+/** Returns true if a payload changes the shared settings, which include the cluster's level. */
 export function isSettings(payload: Uint8Array): boolean {
   return payload[1] === PayloadKind.settings || payload[1] === PayloadKind.level;
 }
@@ -63,21 +70,21 @@ export function isSettings(payload: Uint8Array): boolean {
 export const levelSetting = 'level';
 
 /**
- * The level that the members of a new cluster had. It is among the first settings, so that every
- * leader knows that there is no older version to return to.
+ * The shared setting that records the level at which a new cluster was formed. It is among the
+ * first settings logged, so that every leader knows that there is no older release to roll back to.
  */
 export const formedSetting = 'formed-at-level';
 
 /**
- * Tells the node that sent commands to the leader that they are in this entry. So it can answer its
+ * Tells a follower that the commands it forwarded are in this entry, so that it can answer its
  * clients when it applies the entry.
  */
 export interface BatchMark {
-  /** A random number of the process that sent the commands. */
+  /** The random id of the process that forwarded the commands. */
   readonly sender: number;
-  /** The number of its message. */
+  /** The sequence number of the message in which it forwarded them. */
   readonly message: number;
-  /** Number of commands of the entry before the first one of the message. */
+  /** The position of that message's first command among the entry's commands. */
   readonly first: number;
 }
 
@@ -92,34 +99,34 @@ export const batchRoomBytes = 32;
 /** Maximum length of an encoded number. */
 export const varintBytesMax = 5;
 const varintFactorMax = 2 ** (7 * varintBytesMax);
-/** A larger buffer, left by one huge batch, is replaced before the next batch. */
+/** If a huge batch has grown the buffer beyond this size, it is replaced before the next batch. */
 const keptBytesMax = 4 * 1024 * 1024;
 
-/** Knows where commands have their keys, which the format itself doesn't. */
+/** Finds a command's keys among its arguments, which the format itself knows nothing about. */
 export interface KeyLocator {
   /** Returns the position of the argument that contains the first key, or 0 if there is none. */
   positionIn(opcode: number): number;
-  /** Adds the key in that argument, which is at this place in `keys.bytes`. */
+  /** Adds the key to `keys`, given that argument's offsets in `keys.bytes`. */
   add(opcode: number, start: number, end: number, keys: Args): void;
 }
 
 export interface PayloadMemory {
   take(bytes: number): Uint8Array | null;
   /**
-   * Returns the same memory with more bytes before and after it, or null if that isn't possible.
+   * Returns a view of the same memory, extended by `before` and `after` bytes, or null if it can't.
    */
   widen?(bytes: Uint8Array, before: number, after: number): Uint8Array | null;
 }
 
 /** Encodes the commands of one event loop iteration as a batch. */
 export class BatchWriter {
-  /** The writer's own buffer, which `buffer` is unless a long command has brought one. */
+  /** The writer's own buffer. `buffer` is the same, unless it was taken from a large command. */
   private own: Uint8Array = new Uint8Array(initialBytes);
   private buffer = this.own;
   /** Offset in the buffer at which the payload begins. */
   private from = batchRoomBytes;
   private used = batchRoomBytes + payloadHeaderBytes;
-  /** True if the buffer belongs to a long command. No other command can be added to this batch. */
+  /** True if the batch was built in a large command's buffer, so no more commands can be added. */
   isTaken = false;
   commandCount = 0;
   private marks: BatchMark[] = [];
@@ -151,7 +158,7 @@ export class BatchWriter {
   }
 
   /**
-   * Adds a command without its name. If the first command is long, its buffer becomes the batch.
+   * Adds a command, without its name. If it's the first and is large, it isn't copied: see take().
    */
   append(opcode: number, args: Args, database = 0): void {
     assert(!this.isTaken, 'a command follows one whose bytes became the batch');
@@ -178,7 +185,8 @@ export class BatchWriter {
   ): void {
     assert(!this.isTaken, 'commands follow one whose bytes became the batch');
     this.isTaken = this.isEmpty && commands.length >= limits.takenBytesMin;
-    // Large commands become the batch where they are, or are at least not copied again by finish().
+    // Build the batch around large commands in place if possible. Otherwise, copy them into a
+    // buffer that finish() can return without copying them again.
     const inPlace = this.isTaken ? memory?.widen?.(commands, this.used, markBytes) : null;
     if (inPlace != null) this.buffer = inPlace;
     else {
@@ -192,8 +200,9 @@ export class BatchWriter {
   }
 
   /**
-   * Returns the payload, with batchRoomBytes free before it. This writer does not use its buffer
-   * again. A copy is made in `memory`, if that has space for it.
+   * Writes the header and returns the payload, which has `batchRoomBytes` of free space before it.
+   * The writer never reuses the returned bytes. If it has to copy them, it uses `memory` if
+   * possible.
    */
   finish(stampMs: number, seed: number, memory: PayloadMemory | null = null): Uint8Array {
     if (this.marks.length > 0) this.writeMarks();
@@ -224,9 +233,9 @@ export class BatchWriter {
   }
 
   /**
-   * Turns the buffer of a long command into the batch. A copy would block this node for as long as
-   * it takes to get new memory. The arguments are moved together, as the protocol had more bytes
-   * between them.
+   * Builds the batch in place in a large command's own buffer, because copying it would block the
+   * node while fresh memory is paged in. The arguments are moved closer together, since RESP's
+   * framing takes more space than our varints. Returns false if this isn't possible.
    */
   private take(code: number, args: Args): boolean {
     const last = args.count - 1;
@@ -302,10 +311,7 @@ export class BatchWriter {
   }
 }
 
-/**
- * Gives a batch that BatchWriter.finish() returned another time stamp and seed, for when it is
- * logged later.
- */
+/** Replaces the timestamp and the seed of a finished batch, for when it is logged later. */
 export function restampBatch(payload: Uint8Array, stampMs: number, seed: number): void {
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
   writeHeader(payload, PayloadKind.batch, stampMs, seed, view.getUint32(countPlace, true));
@@ -333,7 +339,7 @@ function varintBytes(value: number): number {
   return bytes;
 }
 
-/** Headers pass through these bytes, as a copy costs less than a view of each payload. */
+/** Scratch space for headers, because copying 18 bytes is cheaper than a DataView per payload. */
 const header = new Uint8Array(payloadHeaderBytes);
 const headerView = new DataView(header.buffer);
 
@@ -353,7 +359,7 @@ function writeHeader(
 }
 
 const peekedBytesMax = 256;
-/** The command that PayloadReader.countCommands() passes on. */
+/** The reusable Args that PayloadReader.countCommands() passes to its callback. */
 const counted = new Args();
 const noBytes = new Uint8Array(0);
 
@@ -384,7 +390,7 @@ export class PayloadReader {
     const code = this.varint();
     const count = this.varint();
     args.reset(this.bytes);
-    // Argument 0 is empty but has the right position, so first and last argument give the length.
+    // Argument 0 is empty, but is placed at the command's start so that `args.byteLength` is right.
     args.push(this.at, this.at);
     for (let index = 0; index < count; index++) {
       const length = this.varint();
@@ -398,8 +404,8 @@ export class PayloadReader {
   }
 
   /**
-   * Reads the code and the first arguments of the next command without moving on. `count` includes
-   * all arguments.
+   * Reads the next command's code and up to `argumentsMax` of its arguments, without advancing. The
+   * returned `count` is what `args.count` would be for the whole command.
    */
   peekCommand(args: Args, argumentsMax: number): { readonly code: number; readonly count: number } {
     const { at } = this;
@@ -446,8 +452,8 @@ export class PayloadReader {
   }
 
   /**
-   * Collects the first key of each of the next `commands`, without moving on. Long arguments are
-   * left out, because the caller reads all bytes of them.
+   * Collects the first key of each of the next `commands` commands into `firsts`, without
+   * advancing. Large keys are skipped, because the caller would read every byte of them.
    */
   peek(commands: number, firsts: Args, locator: KeyLocator): void {
     const { at } = this;
@@ -469,7 +475,7 @@ export class PayloadReader {
   }
 
   /**
-   * Returns the marks of this sender. Call it after open() and read no commands afterwards.
+   * Returns this sender's marks. Call it right after open(), and don't read commands afterwards.
    */
   marksOf(sender: number): readonly BatchMark[] {
     for (let left = this.count; left > 0; left--) this.skipCommand();
@@ -485,10 +491,12 @@ export class PayloadReader {
   }
 
   /**
-   * Counts commands that a BatchWriter of another node encoded, without a header. `wants` gets the
-   * opcode and the number of arguments of each. If it returns true, `take` gets the command.
+   * Validates and counts commands that another node's BatchWriter encoded, without a header.
+   * `wants` is called with each command's opcode and number of arguments. If it returns true, the
+   * command is decoded and passed to `take`.
    *
-   * @throws TgError CORRUPT if they are damaged, or if `wants` returns null for an unknown opcode.
+   * @throws TgError CORRUPT if they are malformed, or if `wants` returns null for an unknown
+   * opcode.
    */
   countCommands(
     commands: Uint8Array,
@@ -511,7 +519,7 @@ export class PayloadReader {
       } else this.skipArguments(parts);
     }
     if (this.at > commands.length) throw tooShort();
-    // A long message must not stay in memory until the next one.
+    // Drop the references, so that a large message isn't retained until the next call.
     this.bytes = noBytes;
     counted.reset(noBytes);
     return count;
@@ -561,7 +569,7 @@ export function encodePulse(stampMs: number, seed: number): Uint8Array {
   return payload(PayloadKind.pulse, stampMs, seed, 0, new Uint8Array(0));
 }
 
-/** Encodes a pulse after which each node computes its digest. It needs level 9. */
+/** Encodes a pulse that also makes each node compute a digest of its state. Requires level 9. */
 export function encodeCheck(stampMs: number, seed: number): Uint8Array {
   return payload(PayloadKind.check, stampMs, seed, 0, new Uint8Array(0));
 }
@@ -570,7 +578,7 @@ export function isCheck(payload: Uint8Array): boolean {
   return payload[1] === PayloadKind.check;
 }
 
-/** Encodes an entry with the recent uses of keys by reads, in the format of touches.ts. */
+/** Encodes an entry that reports which keys have been read recently, in touches.ts's format. */
 export function encodeTouchEntry(stampMs: number, seed: number, touches: Uint8Array): Uint8Array {
   return payload(PayloadKind.touches, stampMs, seed, 0, touches);
 }

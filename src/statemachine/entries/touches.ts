@@ -1,9 +1,13 @@
 /**
- * Collects the uses of keys by local reads and encodes them for the log. The collector belongs to
- * the node and is no part of the state. It records each slot once per window, and only if the use
- * has an effect. An encoded batch has the count of changes at which the slots were valid, followed
- * by the sorted slots as deltas. From Level.adaptiveProbation on, the hashes of evicted keys that
- * reads have missed may follow.
+ * Collects and encodes touches. Reads don't go through the log, but every replica must know which
+ * keys were read in order to evict the same ones. So each node notes the records that its reads use
+ * during a window of time, and then has them logged as a batch. The collector is local to the node,
+ * not part of the replicated state. It notes each record once per window, and only if the touch
+ * would have an effect.
+ *
+ * A batch consists of varints: the keyspace's `changes` counter when the window ended, the number
+ * of records, and the sorted record numbers as deltas. Since Level.adaptiveProbation, a count and
+ * the hashes of evicted keys that reads have missed may follow.
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
@@ -20,10 +24,10 @@ export class TouchCollector {
   private readonly slots = new Int32Array(agreedLimits.touchSlotsMax);
   private readonly versions = new Float64Array(agreedLimits.touchSlotsMax);
   private held = 0;
-  /** Has one bit per slot, which is set if the slot was recorded in this window. */
+  /** A bitmap of the records that have been noted in this window. */
   private noted = new Uint32Array(1024);
 
-  /** Number of slots recorded in this window. */
+  /** The number of records that have been noted in this window. */
   get count(): number {
     return this.held;
   }
@@ -32,7 +36,7 @@ export class TouchCollector {
     return this.count === agreedLimits.touchSlotsMax;
   }
 
-  /** Call when a read has used the key in this slot. */
+  /** Call this when a read has used the key in this record. */
   note(keyspace: TouchedKeyspace, slot: number): void {
     if (this.isFull) return;
     const word = slot >>> 5;
@@ -46,8 +50,9 @@ export class TouchCollector {
   }
 
   /**
-   * Ends the window. Returns the recorded slots in order, without those whose key has changed
-   * since. They are valid for the present `changes` of the keyspace.
+   * Ends the window, and returns the noted record numbers in ascending order. It omits keys that
+   * have changed since they were noted, so the result is valid as of the keyspace's current
+   * `changes`.
    */
   drain(keyspace: TouchedKeyspace): Int32Array {
     let kept = 0;
@@ -73,7 +78,7 @@ export interface MissedKeyspace {
   readonly misses: { wantsMiss(hash: number): boolean } | null;
 }
 
-/** Collects the evicted keys that local reads miss. */
+/** Collects the hashes of evicted keys that local reads have tried to find. */
 export class MissCollector {
   private readonly hashes = new Int32Array(agreedLimits.touchMissesMax);
   private held = 0;
@@ -86,7 +91,7 @@ export class MissCollector {
     if (!this.isFull && keyspace.misses?.wantsMiss(hash)) this.hashes[this.held++] = hash;
   }
 
-  /** Ends the window. Returns each key once, without those that were stored again meanwhile. */
+  /** Ends the window. Returns each hash once, omitting keys that have since been stored again. */
   drain({ misses }: MissedKeyspace): Int32Array {
     const left = this.hashes.subarray(0, this.held).filter((hash) => misses?.wantsMiss(hash));
     this.held = 0;
@@ -95,7 +100,7 @@ export class MissCollector {
 }
 
 export interface TouchBatch {
-  /** The value of Keyspace.changes when the slots were collected. */
+  /** The value of Keyspace.changes when the records were collected. */
   readonly validAt: number;
   readonly slots: Int32Array;
   /** The hashes of missed keys, if there are any. */
@@ -121,7 +126,7 @@ export function encodeTouches({ validAt, slots, missed }: TouchBatch): Uint8Arra
   return bytes.slice(0, at);
 }
 
-/** Throws CORRUPT unless bytes start..end are exactly one batch. */
+/** Throws CORRUPT unless the bytes from `start` to `end` are exactly one batch. */
 export function decodeTouches(bytes: Uint8Array, start: number, end: number): TouchBatch {
   const reader = new VarintReader(bytes, start, end);
   const validAt = reader.next();
@@ -164,7 +169,7 @@ class VarintReader {
     private readonly end: number,
   ) {}
 
-  /** Returns unsigned 32 bits. */
+  /** Reads an unsigned 32-bit varint. */
   next(): number {
     let value = 0;
     for (let shift = 0; shift < 35; shift += 7) {
