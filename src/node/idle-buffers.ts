@@ -1,14 +1,14 @@
 /**
- * Releases the buffers of writes while none arrive. They are the newest in the heap of the
- * allocator, which returns memory to the system only from its end. So they hold far more than their
- * own size.
+ * Releases the write buffers while no writes arrive. The allocator only returns memory to the
+ * system from the end of its heap, and these buffers are its newest allocations. So they pin far
+ * more memory than their own size.
  */
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import type { RaftCore } from '../raft/raft.js';
 import { nodeLimits } from './limits.js';
 
-/** Returns the function that ends the checks. `core` returns null while the node has no log. */
+/** Returns a function that stops the checks. `core` returns null while the node has no log. */
 export function releaseIdleBuffers(
   clock: Pick<Clock, 'every'>,
   core: () => Pick<RaftCore, 'lastLogIndex' | 'shrinkWindow'> | null,

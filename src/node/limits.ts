@@ -1,27 +1,29 @@
-/** The limits of the log, the operations and the snapshots of a node. */
+/** Collects the fixed limits and intervals for a node's log, operations, snapshots and checks. */
 import { assert } from '../errors.js';
 import { KiB, limits, MiB } from '../limits.js';
 
 export const nodeLimits = {
   /**
-   * Under a lease, a follower looks for the keys in at most this many entries that it has not
-   * applied. An entry above this size counts as a change of all keys.
+   * Before a follower reads under a lease, it searches its unapplied entries for the read's keys.
+   * With more entries than this, it doesn't use the lease.
    */
   leaseUnappliedEntriesMax: 512,
+  /** A larger entry isn't searched, and is assumed to change every key. */
   leaseScannedBytesMax: 128 * KiB,
-  /** Maximum number of commands in one batch. A batch that reaches it is proposed at once. */
+  /** Maximum number of commands in one batch. A full batch is proposed immediately. */
   batchCommandsMax: 16_384,
   /**
-   * Maximum number of uncommitted batches. Above it, commands gather in the next batch until it is
-   * full.
+   * Maximum number of uncommitted batches. At this limit, the next batch keeps growing until one of
+   * them commits or it is full.
    */
   batchesInFlightMax: 3,
-  /** Maximum number of batches that are not applied yet, with the same effect. */
+  /** Maximum number of unapplied batches. At this limit too, the next batch keeps growing. */
   batchesUnappliedMax: 6,
   /**
    * Maximum size of the entries in one AppendEntries message. A single larger entry is sent alone.
    */
   appendBytesMax: 2 * MiB,
+  /** Maximum number and total size of the unacknowledged AppendEntries messages per follower. */
   inflightAppendsMax: 512,
   inflightBytesMax: 16 * MiB,
   /**
@@ -29,10 +31,11 @@ export const nodeLimits = {
    * TRYAGAIN.
    */
   uncommittedBytesMax: 768 * MiB,
+  /** Maximum size of the committed entries that the Raft core hands out at a time. */
   committedBytesMax: 1 * MiB,
   /**
-   * Size of the newest entries kept in memory. A follower that needs older ones, beyond those that
-   * are in flight to it, gets them from the disk.
+   * Maximum size of the newest entries that are kept in memory. If a follower needs older ones that
+   * aren't already in flight to it, they are read from the disk.
    */
   logWindowBytesMax: 6 * MiB,
   /** Maximum number of ReadIndex requests that wait in the Raft core. */
@@ -50,75 +53,106 @@ export const nodeLimits = {
   /** Maximum argument size of a read that is grouped with the other reads of its iteration. */
   iterationReadBytesMax: 4 * KiB,
   /**
-   * After each chunk, writing a snapshot pauses for this multiple of the time that the chunk took,
-   * at most for `snapshotRestMsMax`.
+   * After each chunk of a snapshot, the writer pauses for this many times as long as the chunk
+   * took, but at most for `snapshotRestMsMax`.
    */
   snapshotRestShare: 3,
   snapshotRestMsMax: 50,
-  /** A backup of all shards delays a snapshot until the log has this multiple of its due size. */
+  /**
+   * A backup of all shards can postpone a snapshot until the log is this many times as large as the
+   * size at which a snapshot is due.
+   */
   reservedLogDues: 3,
   /**
-   * Entries whose commands have this average size, and were applied at this speed, count towards
-   * the next snapshot only with a part of their bytes. The uncounted rest is limited too.
+   * Large values are quick to replay, so they count less toward the next snapshot. An entry
+   * qualifies if its commands average at least `longValueBytesMin`, and it was applied at
+   * `longValueBytesPerMsMin` or faster. Its size is then multiplied by `longValueWeight`. The total
+   * discount is at most `uncountedLogBytesMax`.
    */
   longValueBytesMin: 4 * KiB,
   longValueBytesPerMsMin: 128 * KiB,
   longValueWeight: 1 / 4,
   uncountedLogBytesMax: 512 * MiB,
-  /** Long commands that have overtaken a snapshot continue at this share of its speed. */
-  snapshotLeadShare: 0.75,
-  /** A view is spooled before it has copied this much, even if the memory plan allows more. */
-  viewChangedBytesMax: 8192 * MiB,
-  /** A view is spooled this many times as fast as data changes, in steps of at most this time. */
-  spoolSpeedMin: 8,
-  spoolStepMsMax: 50,
-  /** Entries wait while the changes are this far ahead of the spool. */
-  spoolLeadBytesMax: 4 * MiB,
   /**
-   * Interval of the checks whether clients write so little that a snapshot can be written early.
-   * Such snapshots write at most this number of bytes per ms on average.
+   * When the log gets too far ahead of the snapshot in progress, very large commands wait. Each
+   * byte that the snapshot writes then lets the log grow by this fraction of a byte.
    */
+  snapshotLeadShare: 0.75,
+  /**
+   * A snapshot's copy-on-write view is moved to a temporary file, the spool, before it has copied
+   * this much, even if the memory plan allows more (snapshots/spooled-view.ts).
+   */
+  viewChangedBytesMax: 8192 * MiB,
+  /** The spool is filled at least this many times as fast as the data changes. */
+  spoolSpeedMin: 8,
+  /** Maximum time that one event loop iteration spends on filling the spool. */
+  spoolStepMsMax: 50,
+  /** No entries are applied while the spool lags by more than this many bytes of changes. */
+  spoolLeadBytesMax: 4 * MiB,
+  /** How often a node checks whether clients write so little that it can take a snapshot early. */
   quietCheckMs: 60_000,
+  /** Early snapshots are spaced so that they write at most this many bytes per ms on average. */
   quietSnapshotBytesPerMs: 1 * KiB,
-  /** These checks also replace a snapshot if a new one is smaller by a third, and by this size. */
+  /**
+   * The same check takes a snapshot if it would be smaller than the last one by a third, and by at
+   * least this many bytes.
+   */
   shrunkSnapshotBytesMin: 16 * MiB,
   /**
-   * Slow entries make a snapshot due after this time, and after a ms for each such part of the
-   * state. That is about twenty times what the snapshot costs.
+   * Slow entries make a snapshot due once they have taken `slowLogMsMin` in total, and also one ms
+   * per `slowLogBytesPerMs` of state. That is about twenty times as long as the snapshot takes.
    */
   slowLogMsMin: 1000,
   slowLogBytesPerMs: 10 * KiB,
-  /** Entries are slow below this speed. The scripts of job queues are several times as fast. */
+  /**
+   * An entry is slow if it is applied below this rate. Job queues' scripts are several times as
+   * fast.
+   */
   usualEntryBytesPerMs: 128,
-  /** The share of the time of faster entries that counts. */
+  /** The time of entries that aren't slow counts toward the next snapshot with this weight. */
   usualTimeWeight: 1 / 64,
-  /** Maximum number of copies from before flushes. */
+  /**
+   * Maximum number of undo copies, which keep the data from before a flush
+   * (snapshots/undo-keeper.ts).
+   */
   undoSpansMax: 4,
-  /** They leave this much disk space besides that for a snapshot, as checked at this interval. */
+  /** Undo copies must leave this much disk space free, in addition to the space for a snapshot. */
   undoSpareBytes: 256 * MiB,
+  /** How often the free space and the age of the undo copies are checked. */
   undoCheckMs: 500,
-  /** A snapshot waits for this many attempts at such a copy, with this pause between them. */
+  /** A snapshot waits for up to this many attempts at an undo copy, made `undoRetryMs` apart. */
   undoAttemptsMax: 4,
   undoRetryMs: 1000,
-  /** A process that has just started has other work, and begins no regular check for this time. */
+  /**
+   * A process that has just started is busy, so it doesn't begin a periodic consistency check for
+   * this long, or for `verify-interval` if that is shorter.
+   */
   firstCheckMs: 600_000,
-  /** A check that nodes ask for follows the last one after this time, and this many durations. */
+  /**
+   * After a consistency check, one that a node requests waits for at least `checkGapMs`, and for
+   * `checkRestShare` times as long as the last one took.
+   */
   checkGapMs: 60_000,
   checkRestShare: 20,
-  /** Maximum time for the preparation of a check, for its digests, and until a repair begins. */
+  /**
+   * Timeout for each of these steps: preparing a consistency check, collecting its digests, and
+   * waiting for a repair to begin.
+   */
   checkStepMsMax: 600_000,
   /** How often a follower compares the summary of its new entries with the leader's. */
   summaryIntervalMs: 1000,
   /** A node keeps this many entries' summaries, which covers several intervals at full load. */
   entrySummariesMax: 65_536,
-  /** A scrub pauses for a ms after this many bytes. */
+  /** The rate at which a scrub reads the stored files to look for damage (verify/scrubber.ts). */
   scrubBytesPerMs: 16 * KiB,
   /** Number of newest entries whose commit times are recorded. */
   logNotesMax: 4096,
   /** Maximum number of RPCs awaiting a response, and maximum length of a response's JSON. */
   pendingRpcsMax: 1000,
   rpcResponseLengthMax: 8 * MiB,
-  /** Maximum number of batches of writes that a follower has sent to the leader or is about to. */
+  /**
+   * Maximum number of batches that a follower has forwarded to the leader or is waiting to forward.
+   */
   sentBatchesMax: 4096,
   /** Maximum size of forwarded commands that a leader holds while it transfers leadership. */
   heldForwardBytesMax: 16 * MiB,
@@ -143,8 +177,8 @@ export const nodeLimits = {
   /** Maximum number of leader changes in the leadership history. */
   leadershipHistoryTermsMax: 20,
   /**
-   * Maximum number of replaced members that become spares when they return. An earlier one finds
-   * that it was removed.
+   * Maximum number of replaced members that are remembered, so that they become spares if they
+   * return. One that has been forgotten is treated as removed.
    */
   replacedMembersMax: 20,
   /**
@@ -154,15 +188,19 @@ export const nodeLimits = {
    */
   applyCommandsPerIterationMax: 8192,
   /**
-   * Time after which an event loop iteration applies no further entry. After a restart, a node
-   * applies many entries at once, and each may have a long script.
+   * An event loop iteration stops applying entries after this long. A restarted node has many
+   * entries to apply, and each of them may contain a slow script.
    */
   applyMsPerIterationMax: 20,
   /**
-   * Size of the log that is kept below a snapshot, for followers that were disconnected briefly.
+   * Size of the log's tail: the entries that are kept although a snapshot covers them, for
+   * followers that were disconnected briefly.
    */
   logTailBytes: 32 * MiB,
-  /** A smaller snapshot is sent so quickly that the tail never grows to avoid that. */
+  /**
+   * The tail only grows for a lagging follower if the snapshot is at least this large. A smaller
+   * one is quick enough to send.
+   */
   largeSnapshotBytesMin: 64 * MiB,
   /**
    * The log is kept until a follower that received a snapshot has caught up: up to this multiple of
@@ -174,11 +212,11 @@ export const nodeLimits = {
    * Interval, in bytes of log, between the positions at which the kept part of the log may start.
    */
   logMarkBytes: 1 * MiB,
-  /** Surplus memory of arenas is returned to the system after this time. */
+  /** The keyspace's unused pages are returned to the system after this long. */
   sparePagesMs: 2000,
   /** The log in memory shrinks to this size when an idle node releases its buffers. */
   idleLogWindowBytes: 512 * KiB,
-  /** Interval in which a node compares its disk and its process with those of the others. */
+  /** How often a node compares the health of its disk and its process with the other nodes'. */
   healthPeriodMs: 1000,
 } as const;
 

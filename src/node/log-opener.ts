@@ -1,6 +1,7 @@
 /**
- * Opens the log with which this node becomes part of a cluster: the one in its data directory or,
- * if that is empty, the first one of a cluster that it forms, restores or joins.
+ * Gives this node a log, which it needs to take part in a cluster. Normally, the log is in its data
+ * directory. If that is empty, the node waits until it can form a new cluster, restore one from a
+ * backup or join an existing one (members/formation.ts), and then creates its first log.
  */
 
 import { storageFault, TgError } from '../errors.js';
@@ -32,19 +33,25 @@ export interface LogOpenerOptions extends RestorerOptions {
   readonly logStore: LogStore;
   /** Called once, with the log of the cluster that this node has formed or joined. */
   readonly onFormed: (recovered: Recovered) => void;
-  /** Called when `isFilling` has changed, which the peers must learn. */
+  /** Called when `isFilling` changes, so that the peers can be sent a new hello. */
   readonly onFilling: () => void;
-  /** Called before the data that the directory had at the start is loaded. */
+  /** Receives the sizes of the stored snapshot and log at startup, before they are loaded. */
   readonly onSizes: OnSizes;
   readonly onFailed: (error: TgError) => void;
 }
 
 export class LogOpener {
-  /** True once the first snapshot of a restored cluster arrives, unless that fails. */
+  /**
+   * True once this node has begun to receive or load a restored cluster's first snapshot. It is
+   * reset if the transfer fails.
+   */
   isFilling = false;
   private readonly formation: Formation;
   private readonly restorer: Restorer;
-  /** The step that gives this node its log. Null before it, and after one that was given up. */
+  /**
+   * The attempt to form, restore or join a cluster. It is null until one begins, and again if it is
+   * abandoned.
+   */
   private forming: Promise<void> | null = null;
   private lastNote = '';
 
@@ -62,7 +69,10 @@ export class LogOpener {
     return this.read(this.options.onSizes);
   }
 
-  /** Also completes the formation if the directory has only its first entry or first snapshot. */
+  /**
+   * Loads the snapshot and the log. If the directory has a first entry or snapshot but no cluster
+   * ID yet, this also completes the cluster's formation.
+   */
   private async read(onSizes?: OnSizes): Promise<Recovered> {
     let recovered = await this.recover(onSizes);
     const { snapshot, configurations } = recovered.log;
@@ -89,7 +99,10 @@ export class LogOpener {
     );
   }
 
-  /** Completes a change of the layout. Without space for it, the next snapshot does that. */
+  /**
+   * Moves the snapshot to the current storage layout, in case that has changed. If there isn't
+   * enough disk space, the next snapshot completes the change.
+   */
   private async moveSnapshot(level: number): Promise<void> {
     const { snapshotStore, logger } = this.options;
     try {
@@ -103,7 +116,7 @@ export class LogOpener {
     }
   }
 
-  /** Forms a cluster if that does not depend on other nodes. Call it if there is none yet. */
+  /** Forms a cluster if no other nodes are needed for that. Call it if the node has no cluster. */
   formAlone(): void {
     this.form(this.formation.verdict());
   }
@@ -118,14 +131,14 @@ export class LogOpener {
     this.form(this.formation.verdict());
   }
 
-  /** Joins the cluster of a peer that shows by these messages that it is a leader. */
+  /** Joins the sender's cluster if the messages include a heartbeat, which only a leader sends. */
   step(from: NodeId, messages: readonly Message[]): void {
     const clusterId = this.formation.clusterOf(from);
     const leads = messages.some(({ kind }) => kind === 'heartbeat-request');
     if (leads && clusterId !== null) this.form({ kind: 'adopt', clusterId });
   }
 
-  /** Takes the first snapshot of a restored cluster. Resolves when it is durable. */
+  /** Receives a restored cluster's first snapshot. Resolves when it is durable. */
   async receive(
     from: NodeId,
     meta: SnapshotMeta,
@@ -149,7 +162,7 @@ export class LogOpener {
     return stored;
   }
 
-  /** Resolves when a node that stops no longer uses its directory to form a cluster. */
+  /** Resolves when the attempt to form a cluster is over, so that the directory can be closed. */
   async untilIdle(): Promise<void> {
     await this.forming;
   }
@@ -190,7 +203,7 @@ export class LogOpener {
     this.options.onFilling();
   }
 
-  /** Ends a step that has left the directory empty. */
+  /** Abandons an attempt that has left the directory empty, and decides again what to do. */
   private giveUp(): void {
     this.forming = null;
     this.setFilling(false);
@@ -201,7 +214,8 @@ export class LogOpener {
     const { config, logger } = this.options;
     const path = config.settings.get('restore-from');
     logger.info({ path }, 'all initial members are empty: restoring the backup');
-    // Meanwhile a member may restart. But it may also lose its directory, or turn up with data.
+    // The restore continues if a member merely restarts in the meantime. It is abandoned if a
+    // member loses its directory or turns up with data.
     const isWanted = () => {
       const now = this.formation.verdict();
       if (now.kind !== 'restore') return now.kind === 'wait';

@@ -1,6 +1,7 @@
 /**
- * Runs the log of this node, even an empty one. Creates the Raft core, its driver and the parts
- * that work with them, and calls all of them at each tick.
+ * Wires up the parts of a node that can't exist until it has a log, even an empty one: the Raft
+ * core, its driver, the applier, snapshots and consistency checks. It then passes ticks, peers'
+ * messages and role changes on to them.
  */
 
 import { agreedLimits } from '../agreed-limits.js';
@@ -53,7 +54,9 @@ export interface LogRunnerOptions
   readonly transport: Transport & { refreshHello(): void };
   readonly logClock: LogClock;
   readonly clockStarter: ClockStarter;
-  /** Unix time in ms by the wall clocks of the cluster, or null if it is not known. */
+  /**
+   * Returns the Unix time in ms according to the cluster's wall clocks, or null if it is unknown.
+   */
   readonly wallMs: () => number | null;
   readonly reconciler: MemberReconciler;
   readonly spares: Pick<Spares, 'reconcile'>;
@@ -69,7 +72,7 @@ export interface LogRunnerOptions
   readonly random: (bound: number) => number;
   /** Returns the settings that the first leader of a new cluster writes into the log. */
   readonly firstSettings: () => readonly (readonly [string, string])[];
-  /** Returns the level that a node has reported last, or null. */
+  /** Returns the feature level (levels.ts) that a peer last reported, or null. */
   readonly levelOf: (peer: NodeId) => number | null;
   readonly snapshotThresholdBytes: () => number;
   /** See SnapshotInstallerOptions. */
@@ -80,7 +83,7 @@ export interface LogRunnerOptions
   readonly onFatal: (error: TgError) => void;
 }
 
-/** Interval, in ticks, of the checks for joining nodes, learners, the level and wall clocks. */
+/** Number of ticks between the periodic checks in tick(), such as for membership changes. */
 const checkTicks = 10;
 
 export class LogRunner {
@@ -166,7 +169,10 @@ export class LogRunner {
     this.driver.schedule();
   }
 
-  /** A node that has just started speaks of leases, but beside an older member there are none. */
+  /**
+   * Clears `leaseMs` in messages to a peer whose release predates leases. A node that has just
+   * started sets that field, but a cluster with such a member doesn't use leases.
+   */
   private knownTo(peer: NodeId, messages: readonly Message[]): readonly Message[] {
     if ((this.options.levelOf(peer) ?? Level.readLeases) >= Level.readLeases) return messages;
     return messages.map((each) => ('leaseMs' in each ? { ...each, leaseMs: 0 } : each));
@@ -308,7 +314,7 @@ export class LogRunner {
     this.touches.tick();
   }
 
-  /** Releases the memory of entries that have left the core, and that the store has copied. */
+  /** Frees the memory of applied entries that neither the core nor the log store still uses. */
   private releaseEntries(): void {
     const { parts, logStore, clock } = this.options;
     const { firstIndexInMemory, lastApplied } = this.driver.core;
@@ -322,7 +328,10 @@ export class LogRunner {
     });
   }
 
-  /** Number of ticks until the next one that has more to do than count, if nothing else happens. */
+  /**
+   * Returns the number of ticks until one has work to do, assuming that nothing else happens. An
+   * idle node can sleep until then.
+   */
   nextWork(): number {
     const { health, isCalm } = this.options.parts;
     const ticksMax = health.nextWork();
@@ -337,7 +346,7 @@ export class LogRunner {
     this.options.parts.group.peerAnswered();
   }
 
-  /** Handles a message of the layer above Raft. */
+  /** Handles a message from a peer that isn't part of the Raft protocol. */
   application(from: NodeId, kind: number, reader: ByteReader): void {
     const { sent, received, sharedSettings } = this.options.parts;
     switch (kind) {
@@ -402,7 +411,7 @@ export class LogRunner {
     onRole(change);
   }
 
-  /** Called when the log is applied as far as it went when this node was elected in `term`. */
+  /** Called once this node has applied every entry that it had when it was elected in `term`. */
   private earlierTermsApplied(term: Term): void {
     const { parts, clockStarter } = this.options;
     const { consensus, users, state, signal } = parts;
@@ -410,7 +419,8 @@ export class LogRunner {
     if (startsClock) {
       // Any of these entries may have corrected the wall clock.
       clockStarter.lead(state.machine.keyspace);
-      // Reads that wait at any node may run right before the first write, so the time comes first.
+      // Reads that are waiting on any node may run just before the first write. Log the current
+      // time ahead of it, so that they don't see expired keys.
       parts.readTime.floor();
     }
     if (users.appliedThrough(state.machine.appliedIndex) || startsClock) signal.changed();
@@ -427,11 +437,12 @@ export class LogRunner {
       .then((refusal) => {
         if (refusal !== null) this.settingsProposed = false;
       });
-    // The level follows directly in the log. Writes of clients are accepted later (admission.ts).
+    // The level is logged directly after the settings, before any client's write is accepted
+    // (operations/admission.ts).
     parts.consensus.raiseLevel(level.lowest);
   }
 
-  /** Sends a new hello to the peers when the log has changed the level, and logs an upgrade. */
+  /** Sends the peers a new hello whenever the cluster's level changes, and logs upgrades. */
   private announceLevels(replayThrough: LogIndex): void {
     const { parts, transport, logger } = this.options;
     let known = parts.group.level;
@@ -497,7 +508,7 @@ function raftConfig(options: LogRunnerOptions, firstSnapshot: FirstSnapshotSende
     group: groupId,
     leaseMs: agreedLimits.leaseMs,
     nowMs: () => clock.elapsedMs(),
-    // While the time is not known, the holder of a lease must count every deadline as passed.
+    // While the log's time is unknown, a lease holder must assume that every deadline has passed.
     logMs: () =>
       logClock.isRunning
         ? Math.max(logClock.now(), consensus.lastStampMs, state.machine.nowMs)

@@ -1,4 +1,4 @@
-/** Status of this node in its cluster for /v1/cluster/nodes, in ms instead of ticks. */
+/** Converts the Raft core's status, which counts ticks, into the report for /v1/cluster/nodes. */
 
 import type { Candidacy, Follower, MemberStatus } from '../group/node-reports.js';
 import type { NodeId, PeerStatus, RaftStatus } from '../raft/types.js';

@@ -1,7 +1,7 @@
 /**
- * One node: opens the data directory, restores the state machine, joins or forms the cluster and
- * serves clients. It never ends the process. An error after which it cannot continue safely
- * resolves `failed`, and cmd/ decides what to do.
+ * Runs one node from start to stop. It opens the data directory, restores the state machine, joins
+ * or forms the cluster, and serves clients. It never exits the process. If the node can't continue
+ * safely after an error, `failed` resolves, and cmd/ decides what to do.
  */
 
 import { agreedLimits } from '../agreed-limits.js';
@@ -51,12 +51,9 @@ interface Stores {
   readonly snapshotStore: SnapshotStore;
 }
 
-/** The only Raft group. Every storage key and message has its number. */
+/** A node runs only one Raft group, but every storage key and message includes its ID. */
 const theGroupId: GroupId = 1;
-/**
- * Maximum time in which a stopping leader tries to transfer leadership, to one target after
- * another.
- */
+/** How long a stopping leader keeps trying to transfer leadership, to one peer after another. */
 const handOverMs = 1500;
 /** Maximum time that a stopping node waits for operations in progress. */
 const drainMs = 2000;
@@ -66,7 +63,7 @@ export interface RunningNode {
   stop(): Promise<void>;
   /** Resolves when the node can no longer serve safely. */
   readonly failed: Promise<TgError>;
-  /** Resolves when the state from before the start is restored. */
+  /** Resolves when the node has loaded the state that it had before it started. */
   untilLoaded(): Promise<void>;
 }
 
@@ -236,7 +233,10 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     });
   }
 
-  /** A cluster that an older release has formed may lack a shared setting. */
+  /**
+   * Returns a shared setting, or this node's own value if the log doesn't have one. That can happen
+   * in a cluster that an older release formed.
+   */
   private sharedOrOwn(name: string): string {
     return this.parts.state.machine.clusterSetting(name) ?? this.config.settings.get(name);
   }
@@ -338,8 +338,9 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.parts.lastLeader.restore(lastLeaderMs, () => directory.recordLeader(theGroupId));
     // By default, clients get LOADING instead of a refused connection.
     await server.start((error) => this.fail(error));
-    // A node that joins and then exits can cost the majority. A member already counts as a voter,
-    // and its port may become free while it loads.
+    // Check the ports before joining, because a node that joins and then exits can cost the cluster
+    // its majority. An existing member skips this. It already counts as a voter, and its port may
+    // become free while it loads.
     if (directory.identity.clusterId === null) await server.checkPorts();
     await directory.openDatabases(this.parts.state.loadingProgress);
     await server.openFiles();
@@ -354,7 +355,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     server.onPortOpened(() => transport.refreshHello());
     await transport.start(this.makePeerEvents(this.logOpener));
     config.settings.onChange('memory-limit', () =>
-      // CONFIG SET takes the value back at once if another one of its values is invalid.
+      // Wait an iteration, because CONFIG SET reverts the value if another of its values is
+      // invalid.
       this.clock.nextIteration(() => {
         transport.refreshHello();
         this.realLimit.checkSetting();
@@ -439,8 +441,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   }
 
   /**
-   * A process of release 0.4.0 may have promised its leader to vote for no other node for some
-   * time. This must run before the first vote.
+   * Waits out any promise not to vote for another node that release 0.4.0 made to its leader while
+   * it ran in this directory. This must finish before the node's first vote.
    */
   private async keepOldPromise(): Promise<void> {
     const { directory, clock } = this;
@@ -479,17 +481,17 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     await this.runner?.stop();
     await this.transport.stop();
     await this.logOpener?.untilIdle();
-    // Closing the log moves its entries through memory once more.
+    // The governor stops last, because closing the log passes its entries through memory again.
     await this.directory.close().finally(() => this.governor?.stop());
   }
 
-  /** Writes would otherwise wait for this node until its lease ends. */
+  /** Gives up this node's read lease, so that writes don't have to wait until it expires. */
   private async giveUpLeases(driver: RaftDriver): Promise<void> {
     const { clock, parts } = this;
     const isAwaited = parts.leaseReads.hasAskedRecently && !parts.consensus.isLeader;
     driver.act((core) => core.giveUpLeases());
     if (!isAwaited) return;
-    // The answer to a later message shows that the leader has received this one.
+    // The leader has received the notice once it responds to a later request, such as catchUp()'s.
     await new Promise<unknown>((done) => {
       const cancel = clock.after(agreedLimits.leaseMs, () => done(null));
       void parts.group.catchUp().then(done).then(cancel);

@@ -1,6 +1,7 @@
 /**
- * The parts of a node that exist from its start: applied state, consensus, operations, shared
- * settings and reports. LogRunner connects them with a log.
+ * Creates and connects the parts of a node that must exist from startup, even before it has a log:
+ * the applied state, consensus, operations, shared settings and reports. LogRunner later connects
+ * them to the log.
  */
 
 import { EntryMemory } from '../codec/entry-memory.js';
@@ -56,15 +57,17 @@ export interface NodePartsOptions {
   readonly plainTextPeers: () => number;
   /** Returns the connected peers that use `second-cluster-secret`. */
   readonly secondSecretPeers: () => readonly NodeId[];
-  /** Returns how far the wall clock of this node is ahead of those of most others. */
+  /** Returns how far this node's wall clock is ahead of most other nodes' clocks. */
   readonly clockAheadMs: () => number;
 }
 
-/** Number of election timeouts after which forwarded requests to a silent leader fail. */
+/**
+ * A shared setting change fails if the leader hasn't responded after this many election timeouts.
+ */
 const answerElections = 5;
 /**
- * Number of election timeouts after which operations at a follower fail if no leader answers. A new
- * leader may need two of them, and some time to begin.
+ * A follower fails its operations if no leader has responded after this many election timeouts.
+ * Electing a new leader may take two, and it then needs some time to start serving.
  */
 const operationTimeoutElections = 3;
 /** Number of heartbeat intervals after which an unconfirmed read is requested again. */
@@ -140,14 +143,14 @@ export class NodeParts {
     this.report = this.makeReport();
   }
 
-  /** True if no client waits and no tick is needed to learn more about the cluster. */
+  /** True if ticks can be skipped, because no client is waiting and the settings are current. */
   get isCalm(): boolean {
     const { queue, received, group, sharedSettings } = this;
     const isIdle = queue.isEmpty && received.isIdle && !group.isHeld && sharedSettings.isIdle;
     return isIdle && sharedSettings.settingsKnown === 'current';
   }
 
-  /** True while this node has contact to the leader, and has not applied what that has logged. */
+  /** True if a leader is known, but the applied state may be more than an election timeout old. */
   get lags(): boolean {
     const isFresh = this.freshness.isWithin(this.options.settings.number('election-timeout-ms'));
     return this.consensus.leader !== null && !isFresh;

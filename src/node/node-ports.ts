@@ -1,6 +1,7 @@
 /**
- * What NodeHost needs from the code that assembles a node: clock, randomness, disk, network and the
- * server for clients. src/assembly has the real ones, and the simulator has its own.
+ * Declares what NodeHost needs from the code that assembles a node: a clock, randomness, the disk,
+ * the network and the server for clients. src/assembly provides the real ones, and the simulator
+ * provides its own.
  */
 
 import type { TgError } from '../errors.js';
@@ -47,12 +48,16 @@ export interface ClientServer {
   onPortOpened(run: () => void): void;
   /** Rejects if a port that opens later is unavailable now. */
   checkPorts(): Promise<void>;
-  /** Lets it use the data directory, which is not locked yet at start(). */
+  /** Lets the server use the data directory, which isn't locked yet when start() is called. */
   openFiles(): Promise<void>;
   stop(drainMs: number): Promise<void>;
-  /** Returns the size of what it derives from the keys, which counts towards maxmemory. */
+  /**
+   * Returns the size of data derived from the keys, such as indexes. It counts toward maxmemory.
+   */
   derivedBytes(): number;
-  /** Delivers a message that was published at another node. It copies what it keeps. */
+  /**
+   * Delivers a message that was published on another node. The server must copy any bytes it keeps.
+   */
   deliver(from: string, message: PublishedMessage): void;
   /** Runs a method for a peer. Resolves to undefined if the method is unknown. */
   handleRpc(method: string, params: unknown): Promise<unknown>;
@@ -85,9 +90,11 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
   >;
   readonly transport: Transport & {
     refreshHello(): void;
-    /** The number of connected peers without TLS. Absent if the network is not a real one. */
+    /** The number of connected peers without TLS. Absent if the network is simulated. */
     readonly plainTextPeers?: number;
-    /** The ids of the peers that use `second-cluster-secret`. Absent in the same case. */
+    /**
+     * The IDs of the peers that use `second-cluster-secret`. Absent if the network is simulated.
+     */
     readonly secondSecretPeers?: readonly string[];
     /** Connects to an address and returns the hello of the node there. */
     introduce(address: string): Promise<PeerHello>;

@@ -1,4 +1,4 @@
-/** Passes connections and messages of other nodes to the parts of this node that they concern. */
+/** Routes peers' connection events and messages to the parts of this node that handle them. */
 
 import { ApplicationKind } from '../codec/application.js';
 import { ByteReader } from '../codec/byte-cursor.js';

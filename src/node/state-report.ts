@@ -1,4 +1,7 @@
-/** Reports of the Raft group and the applied state for operators, mostly through INFO. */
+/**
+ * Implements GroupReport, which shows operators the Raft group and the applied state, mostly
+ * through INFO, and lets them start snapshots and backups.
+ */
 
 import type {
   BackupReservation,
@@ -52,15 +55,15 @@ export interface StateReportOptions {
   readonly view: Pick<ClusterView, 'emptiedMajority' | 'ownHttpAddress' | 'peerHttpAddresses'>;
   readonly logWatch: LogWatch;
   readonly memory: MemoryReport;
-  /** Returns null until the node has a log. */
   readonly leases: () => LeaseReport;
   readonly damage: () => DamageReport | null;
+  /** Returns null until the node has a log. */
   readonly snapshotter: () => Snapshotter | null;
   /** Returns the number of connected peers without TLS. */
   readonly plainTextPeers: () => number;
   /** Returns the connected peers that use `second-cluster-secret`. */
   readonly secondSecretPeers: () => readonly NodeId[];
-  /** Returns how far the wall clock of this node is ahead of those of most others. */
+  /** Returns how far this node's wall clock is ahead of most other nodes' clocks. */
   readonly clockAheadMs: () => number;
 }
 
@@ -257,7 +260,7 @@ export class StateReport implements GroupReport {
 
   reload(): void {
     const { state } = this.options;
-    // A state without keys is being replaced from a snapshot anyway.
+    // If the keys have been released, a snapshot is already replacing the state.
     if (!state.machine.keyspace.isReleased) state.replace(rebuilt(state.machine));
   }
 }

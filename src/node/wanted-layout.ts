@@ -1,4 +1,4 @@
-/** Reads the setting `storage` for those that open a data directory. */
+/** Turns the `storage` setting into the layout with which a data directory should be opened. */
 import type { Settings } from '../settings/settings.js';
 import type { Layout } from '../storage/layout.js';
 
