@@ -1,6 +1,7 @@
 /**
- * The state that this node has applied: the state machine, which a snapshot may replace, and data
- * that belongs to the node rather than to one state machine.
+ * Holds the state that this node has applied. A snapshot can replace the whole state machine, so
+ * other parts reach it through this object. Listeners and counters are kept here too, so that they
+ * survive the replacement.
  */
 import type { Clock } from '../../ports.js';
 import type { LogIndex } from '../../raft/types.js';
@@ -17,14 +18,16 @@ interface IndexWait {
 
 export class AppliedState {
   machine = new StateMachine();
-  /** True until the node has restored the state from before its start. */
+  /** True until the node has loaded the state that it had before it started. */
   loading = true;
-  /** True from a check that found this state different, until one finds it equal (verify/). */
+  /**
+   * True after a consistency check has found this state wrong, until a later one finds it correct.
+   */
   isWrong = false;
   readonly loadingProgress: Loading;
   /** Bytes received of a snapshot from the leader, or null if none is being received. */
   receivedBytes: number | null = null;
-  /** Called with the slot of each key that a read on this node used. */
+  /** Called with the record of each key that a read on this node used. */
   onTouch: ((slot: number) => void) | null = null;
   onMiss: StateMachine['onMiss'] = null;
   /** Called with the size of keys that have become garbage. */
@@ -88,7 +91,7 @@ export class AppliedState {
     this.watchers.push(run);
   }
 
-  /** Lets go of the keys. They cannot be read until replace() is called. */
+  /** Releases the keys for garbage collection. They can't be read until replace() is called. */
   releaseKeys(): void {
     const { keyspace } = this.machine;
     const bytes = keyspace.stats.allocatedBytes;
@@ -116,6 +119,7 @@ export class AppliedState {
     this.signal.changed();
   }
 
+  /** Tells the key listener that some node had wrong data, so its consumers must start over. */
   distrustReaders(): void {
     this.listener?.distrusted?.();
   }

@@ -1,6 +1,6 @@
 /**
- * Notifies waiting parts to check again, because the role, term, leader, state or capacity for
- * operations may have changed.
+ * Tells components that are waiting for some condition to check it again. It fires when the role,
+ * term, leader, state or capacity for more operations may have changed.
  */
 export class ChangeSignal {
   private readonly watchers: (() => void)[] = [];

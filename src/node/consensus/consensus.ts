@@ -1,6 +1,6 @@
 /**
- * Access of the rest of the node to its Raft group: who is the leader, and how to log an entry with
- * a timestamp that never goes back. Until the node has a log, there is no leader.
+ * Gives the rest of the node access to its Raft group. It reports who the leader is, and proposes
+ * entries with timestamps that never decrease. Until the node has a log, there is no leader.
  */
 import type { Proposal } from '../../raft/proposal.js';
 import type { RaftCore } from '../../raft/raft.js';
@@ -33,7 +33,7 @@ export class Consensus {
     return this.driver?.core.role === 'leader';
   }
 
-  /** False until this process has learned the time of the log. It proposes nothing before. */
+  /** False until this process has learned the log's time. It can't propose anything until then. */
   get hasTime(): boolean {
     return this.options.logClock.isRunning;
   }
@@ -44,16 +44,17 @@ export class Consensus {
   }
 
   /**
-   * Requests a read index. The token returns with an index that must be applied first
-   * (waiting-reads.ts).
+   * Starts a ReadIndex request. The token comes back with the index that must be applied before its
+   * reads may run (operations/waiting-reads.ts).
    */
   requestRead(token: number): void {
     this.driver!.requestRead(token);
   }
 
   /**
-   * Returns the timestamp for an entry that is proposed now. The log's time never goes back. Missed
-   * ticks are counted first, because they may propose entries too.
+   * Returns the timestamp for an entry that is proposed now, which is never earlier than the
+   * previous one. Ticks that an idle node has skipped run first, because they may propose entries
+   * too.
    */
   stamp(): number {
     const { state, logClock } = this.options;
@@ -62,8 +63,8 @@ export class Consensus {
   }
 
   /**
-   * Returns a timestamp later than all applied ones. Used for entries that are proposed one at a
-   * time.
+   * Returns a timestamp that is later than all applied ones. `isAhead` then stays true until the
+   * entry is applied, which lets the caller propose one entry at a time.
    */
   laterStamp(): number {
     return Math.max(this.stamp(), this.options.state.machine.nowMs + 1);
@@ -85,12 +86,12 @@ export class Consensus {
     return proposal;
   }
 
-  /** Logs an entry of the node itself that holds no commands. */
+  /** Proposes an entry that has no client commands, such as a pulse or a level change. */
   log(encode: (stampMs: number, seed: number) => Uint8Array, stampMs = this.stamp()): Proposal {
     return this.propose(encode(stampMs, this.options.randomU32()), stampMs);
   }
 
-  /** Logs the current time and nothing else. */
+  /** Proposes a pulse, which is an entry that only advances the log's time. */
   pulse(): Proposal {
     return this.log(encodePulse, this.laterStamp());
   }

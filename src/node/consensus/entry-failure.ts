@@ -1,10 +1,13 @@
-/** Names an entry that cannot be applied. Every node meets it, and meets it again at each start. */
+/**
+ * Identifies the entry that threw an error while it was applied. Operators need to know which one
+ * it was, because every node will fail on it, and fail again after each restart.
+ */
 import { EntryError, TgError } from '../../errors.js';
 import type { LogIndex } from '../../raft/types.js';
 import { shownName } from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 
-/** Returns the error to throw. One about the disk or an unknown format stays as it is. */
+/** Returns the error to throw. Disk and format errors are returned unchanged. */
 export function entryFailure(index: LogIndex, { command }: StateMachine, cause: unknown): TgError {
   if (cause instanceof TgError && cause.code !== 'INVARIANT') return cause;
   const entry = command === null ? `entry ${index}` : `entry ${index} (${shownName(command)})`;

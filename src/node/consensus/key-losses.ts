@@ -1,4 +1,8 @@
-/** Notices the entries that remove many keys at once, as a mistake of an operator does. */
+/**
+ * Detects entries that remove many keys at once, which may be an operator's mistake: a flush, or a
+ * limit so low that most keys are evicted. It logs them, and reports them so that the old data can
+ * be kept for an undo.
+ */
 import type { Origin } from '../../group/group.js';
 import type { Logger } from '../../log.js';
 import type { Entry, LogIndex } from '../../raft/types.js';
@@ -8,7 +12,7 @@ import type { AppliedState } from './applied-state.js';
 export interface KeyLossesOptions {
   readonly state: Pick<AppliedState, 'machine' | 'onReplaced'>;
   readonly hooks: { readonly applyingOrigin: Origin | null };
-  /** The entries up to this one are from before this start, and are not logged again. */
+  /** Entries up to this index are being replayed after a restart, so they aren't logged again. */
   readonly replayThrough: LogIndex;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
   /** Called during an entry that removes at least half of the keys, or will evict them. */
@@ -17,9 +21,9 @@ export interface KeyLossesOptions {
 
 export class KeyLosses {
   private index: LogIndex = 0;
-  /** Null unless the current entry changes settings. */
+  /** The result of fittingShare() before the current entry, or null unless it changes settings. */
   private fittingBefore: number | null = null;
-  /** A script may flush in a loop, so each client is logged once for an entry. */
+  /** A script may flush in a loop, so each client is only logged once per entry. */
   private loggedOrigin: Origin | null | undefined;
 
   constructor(private readonly options: KeyLossesOptions) {
@@ -53,7 +57,7 @@ export class KeyLosses {
     const { index, fittingBefore } = this;
     if (fittingBefore === null) return;
     const fitting = this.fittingShare();
-    // The keys that this entry has evicted for the old limit can only have raised the share.
+    // Evictions for the old limit can only raise the share, so a drop is due to the new settings.
     if (fitting > 1 / 2 || fitting >= fittingBefore) return;
     const { state, logger, onMostLost } = this.options;
     onMostLost(index, Math.ceil(state.machine.keyspace.size * (1 - fitting)));
@@ -67,7 +71,7 @@ export class KeyLosses {
     );
   }
 
-  /** Returns the part of the keys that the limits leave in the cache. */
+  /** Returns the fraction of the keys that fit within maxmemory and maxkeys. */
   private fittingShare(): number {
     const { maxmemory, maxkeys, usedBytes, size, policy } = this.options.state.machine.keyspace;
     if (policy === 'noeviction' || size === 0) return 1;

@@ -1,7 +1,8 @@
 /**
- * Progress of a start, for INFO persistence and for clients that wait. The tables are checked, the
- * log and the snapshot are read, and then the log after the snapshot is applied. Progress is
- * counted in bytes, so that each step counts for about the time that it takes.
+ * Tracks how far a starting node has loaded its data, for INFO persistence and for waiting clients.
+ * The node verifies LevelDB's table files, reads the log and the snapshot, and then applies the
+ * entries after the snapshot. Progress is counted in bytes, so that each step's weight roughly
+ * matches its duration.
  */
 import type { LoadingInfo } from '../../group/group.js';
 
@@ -9,12 +10,14 @@ export class Loading {
   private tableBytes = 0;
   private contentBytes = 0;
   private loadedBytes = 0;
-  /** Size of the chunks of a snapshot in a state machine that is not in use yet. */
+  /** How much of a snapshot has been loaded into a state machine that isn't in use yet. */
   restoredBytes = 0;
 
   constructor(private readonly startedAtMs: number) {}
 
-  /** Tables are checked, and their contents are read once more. */
+  /**
+   * Adds table files to the total. They count twice: once to verify them, and once to read them.
+   */
   expectTables(bytes: number): void {
     this.tableBytes += bytes;
   }

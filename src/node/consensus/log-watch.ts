@@ -1,9 +1,10 @@
 /**
- * Records facts about log entries that the log itself does not contain: when a term began, which
- * configuration a change of members replaced, how long an entry took to be committed, and how many
- * keys expired or were evicted with it. Terms and members are always recorded, because they are
- * few. The rest is recorded only for some seconds after each request, so that it costs nothing
- * while it is not used.
+ * Records facts about entries that the log itself doesn't contain, for operators who inspect it.
+ *
+ * Milestones are entries that began a term or changed the members. They are rare, so their times
+ * and the configurations that they replaced are always recorded. For other entries, it records how
+ * long they took to commit and how many keys they expired or evicted. That only happens for a few
+ * seconds after each call of watch(), so it costs nothing while nobody is looking.
  */
 
 import { keepBytes } from '../../codec/entry-memory.js';
@@ -19,7 +20,7 @@ import type { Consensus } from './consensus.js';
 /** Time for which commit times are recorded after the last request for the log. */
 const logWatchMs = 5000;
 
-/** Facts about the newest entries, each stored at its index modulo the capacity. */
+/** A ring buffer of facts about the newest entries, indexed by log index modulo its capacity. */
 class NotesRing {
   private readonly indexes = new Float64Array(nodeLimits.logNotesMax);
   private readonly committedMs = new Float64Array(nodeLimits.logNotesMax);
@@ -38,7 +39,7 @@ class NotesRing {
     for (const { index } of entries) this.committedMs[index % nodeLimits.logNotesMax] = nowMs;
   }
 
-  /** `cameMs` is undefined if the arrival time is not known. */
+  /** `cameMs` is when the entry arrived at this node, or undefined if that is unknown. */
   applied(index: LogIndex, cameMs: number | undefined, { expired, evicted }: Left): void {
     const at = index % nodeLimits.logNotesMax;
     this.indexes[at] = index;
@@ -78,13 +79,13 @@ class NotesRing {
   }
 }
 
-/** By how much the wall clock is ahead of the timestamps, from an entry on. */
+/** The wall clock is `aheadMs` ahead of the log's timestamps, starting at entry `from`. */
 interface WallShift {
   readonly from: LogIndex;
   readonly aheadMs: number;
 }
 
-/** Number of keys removed from the keyspace since it was created. */
+/** How many keys have expired or been evicted since the keyspace was created. */
 interface Left {
   readonly expired: number;
   readonly evicted: number;
@@ -96,7 +97,7 @@ export interface LogWatchOptions {
   readonly state: Pick<AppliedState, 'machine'>;
 }
 
-/** Maximum number of unapplied entries that are searched for entries other than commands. */
+/** Maximum number of unapplied entries that are searched for milestones. */
 const unappliedMax = 1000;
 
 /** Must be used as a LogReport only once the node has a log. */
@@ -107,7 +108,7 @@ export class LogWatch implements LogReport {
   private known: LogMilestone[] = [];
   /** Number of the newest milestones that are not yet followed by a command. */
   private untimed = 0;
-  /** The newest comes first. */
+  /** The corrections of the wall clock, newest first. */
   private shifts: readonly WallShift[] = [];
 
   constructor(private readonly options: LogWatchOptions) {}
@@ -118,8 +119,8 @@ export class LogWatch implements LogReport {
   }
 
   /**
-   * `isReplay` means that the entry was on this node's disk at its start. `cameMs` is described at
-   * Arrivals.
+   * `isReplay` is true if the entry was already on disk when this node started. `cameMs` is when it
+   * arrived (time/arrivals.ts).
    */
   applied(entry: Entry, cameMs: number | undefined, isReplay: boolean): void {
     if (entry.kind !== 'command') this.remember(entry, isReplay);
@@ -130,8 +131,9 @@ export class LogWatch implements LogReport {
   }
 
   /**
-   * Timestamps do not advance while all nodes are down, and the leader corrects this later. So the
-   * difference began with its term, and older entries keep their time.
+   * Records a new offset between the wall clock and the log's time. The log's time stands still
+   * while all nodes are down, and the next leader only corrects that later. So the offset applies
+   * from the start of that leader's term, and older entries keep their times.
    */
   private shift(aheadMs: number): void {
     const [before] = this.shifts;
@@ -164,15 +166,15 @@ export class LogWatch implements LogReport {
     };
   }
 
-  /** The log's time as a wall clock shows it, or null before the first timestamp. */
+  /** The log's time converted to Unix time, or null before the first timestamp. */
   private get stampMs(): number | null {
     const { nowMs, keyspace } = this.options.state.machine;
     return nowMs === 0 ? null : nowMs + keyspace.wallAheadMs;
   }
 
   /**
-   * Limits the time of milestones, which have no timestamp of their own and may have arrived late.
-   * They are not newer than the command after them in the log.
+   * Caps the times of the newest milestones at the current command's timestamp. Milestones have no
+   * timestamps and may have reached this node late, but they can't be newer than the next command.
    */
   private timeMilestones(): void {
     const stampMs = this.stampMs ?? 0;

@@ -1,6 +1,6 @@
 /**
- * Log writes of the core in progress. Writes that only append may run concurrently, any other one
- * runs alone. While a received snapshot replaces the log, new writes wait.
+ * Passes the Raft core's log writes to the store, and checks that only appends overlap. Any other
+ * write must run alone. While a received snapshot is replacing the log, new writes are held back.
  */
 
 import { assert } from '../../errors.js';
@@ -13,7 +13,7 @@ export interface LogWritesOptions {
   readonly logStore: Pick<LogStore, 'write'>;
   readonly clock: Pick<Clock, 'monotonicMs' | 'promptly'>;
   readonly disk: Pick<DiskWatch, 'begin' | 'end'>;
-  /** Counts missed ticks, by which the disk is measured. */
+  /** Runs any ticks that an idle node has skipped, because disk latency is measured in ticks. */
   readonly wake: () => void;
   /** Called in order when a write is durable, with the monotonic time at which it began. */
   readonly onWritten: (write: LogWrite, begunMs: number) => void;
@@ -21,7 +21,7 @@ export interface LogWritesOptions {
 }
 
 export class LogWrites {
-  /** There are several only if all of them append (limits.logWritesMax). */
+  /** The number of writes in progress. Only appends may overlap, up to limits.logWritesMax. */
   private inFlight = 0;
   /** True if the write in flight does more than append. */
   private isAlone = false;

@@ -66,7 +66,9 @@ export interface RaftDriverOptions {
   readonly configuration: Configuration;
   /** Returns RaftCore.readFloor. Called right before each read request. */
   readonly readFloor: () => LogIndex;
-  /** Called before any input to the core, so that missed ticks are counted first (ticker.ts). */
+  /**
+   * Runs any ticks that an idle node has skipped (time/ticker.ts). It precedes input to the core.
+   */
   readonly wake: () => void;
   readonly onRole: (change: RoleChange) => void;
   /** Called when a configuration is committed and applied here. */
@@ -172,7 +174,7 @@ export class RaftDriver {
   }
 
   /**
-   * Sends entries to all followers if the chosen ones do not confirm them soon
+   * Starts a timer that sends the entries to all followers if they don't commit within `stallMs`
    * (RaftCore.replicateNow).
    */
   private watchCommit(): void {
@@ -209,7 +211,7 @@ export class RaftDriver {
     this.schedule();
   }
 
-  /** Requests a read index. The token returns in Effects.reads. */
+  /** Starts a ReadIndex request. The token comes back in Effects.reads. */
   requestRead(token: number): void {
     this.act((core) => {
       this.setReadFloor();
@@ -237,22 +239,23 @@ export class RaftDriver {
     this.options.clock.endOfIteration(this.pumpNow);
   }
 
-  /** Stops the service without any further write to the disk. */
+  /** Stops the driver after a fatal error, without writing anything more to the disk. */
   fail(error: TgError): void {
     if (this.failed) return;
     this.failed = true;
     this.options.onFatal(error);
   }
 
-  /** Stops the service and resolves when no write is in flight. */
+  /** Stops the driver, and resolves when no log write is in flight. */
   async stop(): Promise<void> {
     this.failed = true;
     await this.writes.idle();
   }
 
   /**
-   * Installs a received snapshot that is durable. `load` resolves with a function that swaps the
-   * state machine. Until then no entry is accepted or applied, but the node answers its peers.
+   * Installs a received snapshot, which must already be durable. `load` resolves to a function that
+   * swaps in the new state machine. Until then, the node doesn't accept or apply entries, but it
+   * still responds to its peers.
    */
   async install(
     from: NodeId,
@@ -277,7 +280,7 @@ export class RaftDriver {
     }
   }
 
-  /** Lets the log continue after the snapshot. Returns false if the snapshot is not installed. */
+  /** Makes the log continue from the snapshot. Returns false if the snapshot can't be used. */
   private async replaceLog(from: NodeId, term: Term, meta: SnapshotMeta): Promise<boolean> {
     while (!this.writes.isIdle && !this.failed) await this.writes.idle();
     if (this.failed) return false;
@@ -299,8 +302,8 @@ export class RaftDriver {
   }
 
   /**
-   * Reports the installed index like that of an applied entry, because there may be no entry for a
-   * long time. The role change of a former leader is reported first.
+   * Tells the applier that the snapshot's index has been applied, because the next entry may be a
+   * long time coming. If this node was the leader, its role change is reported first.
    */
   private reportInstalled(index: LogIndex): void {
     this.schedule();
@@ -366,7 +369,10 @@ export class RaftDriver {
     this.schedule();
   }
 
-  /** Takes work that runs after work for the disk and for peers was started. */
+  /**
+   * Queues committed entries and confirmed reads. They run late in the iteration, so that the disk
+   * and the peers can start their work first.
+   */
   private takeCommitted({ committed: entries, reads, write }: Effects): void {
     if (entries.length === 0 && reads.length === 0) return;
     if (entries.length > 0) this.options.applier.committed(entries);
@@ -496,7 +502,9 @@ export class RaftDriver {
     );
   }
 
-  /** Stops the node if `action` throws, as after a violated invariant or an unknown format. */
+  /**
+   * Stops the node if `action` throws, for example on a violated invariant or an unknown format.
+   */
   private guard(action: () => void): void {
     try {
       action();

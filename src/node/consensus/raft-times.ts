@@ -1,6 +1,7 @@
 /**
- * Latency of the disk, of commits and of each peer, for operators. Events that happen thousands of
- * times a second are sampled: while one is measured, the others are not.
+ * Measures the latency of log writes, commits and each peer's heartbeats, for operators. Commits
+ * and heartbeats can happen thousands of times a second, so they are sampled: a new measurement
+ * only begins when the previous one is over.
  */
 
 import type { RaftTimes } from '../../group/group.js';
@@ -11,7 +12,7 @@ import type { LogIndex, NodeId } from '../../raft/types.js';
 
 /** A heartbeat without an answer for this time is considered lost. */
 const lostMs = 1000;
-/** The part by which a new measurement changes an average. */
+/** The weight of a new sample in the exponential moving average. */
 const weight = 1 / 8;
 
 export class RaftStopwatch implements RaftTimes {
@@ -47,7 +48,7 @@ export class RaftStopwatch implements RaftTimes {
     this.entryAtMs = this.clock.monotonicMs();
   }
 
-  /** For how long the measured entry has waited for its commit, or 0 if there is none. */
+  /** How long the sampled entry has been waiting to commit, or 0 if there is none. */
   get commitWaitMs(): number {
     return this.entry === 0 ? 0 : this.clock.monotonicMs() - this.entryAtMs;
   }
@@ -88,7 +89,7 @@ export class RaftStopwatch implements RaftTimes {
     this.newestRoundTripMs.set(from, this.note(known, heartbeat.atMs));
   }
 
-  /** Returns the time that it has recorded. */
+  /** Records the time since `begunMs`, and returns it in ms. */
   private note(histogram: LatencyHistogram, begunMs: number): number {
     const ms = this.clock.monotonicMs() - begunMs;
     histogram.note(ms * 1000, 1);

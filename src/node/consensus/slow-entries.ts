@@ -1,7 +1,8 @@
 /**
- * Watches the entries whose work can be far larger than their size. Their time makes a snapshot
- * due. They can also end the process without an exception, so the next start names the one that was
- * being applied.
+ * Tracks entries that can take far more work than their size suggests, such as scripts. They would
+ * slow down a restart, so their total time counts toward the next snapshot. They can also kill the
+ * process without an exception, so the log store records which one is being applied, and the next
+ * start reports it.
  */
 
 import { adviceForEntry } from '../../errors.js';
@@ -20,13 +21,17 @@ export interface SlowEntriesOptions {
 
 export class SlowEntries {
   /**
-   * The time that such entries have taken since this process started. What is usual for their
-   * size counts little, because the size of the log makes a snapshot due anyway.
+   * The time that such entries have taken since this process started. Time that is normal for an
+   * entry's size has little weight, because the log's size triggers a snapshot anyway.
    */
   totalMs = 0;
-  /** The part of the usual time that recent entries have left. It covers pauses of the process. */
+  /**
+   * Credit from recent entries that took less time than their size allows. It keeps a pause of the
+   * process from being counted as a slow entry.
+   */
   private spareMs = 0;
   private entryBytes = 0;
+  /** The entry that the previous process was applying when it exited, or 0. */
   private readonly diedAt: LogIndex;
   private index: LogIndex = 0;
   /** Null unless the current entry has a command that may be slow. */
@@ -69,7 +74,10 @@ export class SlowEntries {
     this.record(0);
   }
 
-  /** The entries before the one of the last death have been applied once, and leave its mark. */
+  /**
+   * Records which entry is being applied, or 0 for none. Entries before `diedAt` have already been
+   * applied successfully once, so replaying them must not overwrite that index.
+   */
   private record(applying: LogIndex): void {
     if (this.index >= this.diedAt) this.options.logStore.recordApplying?.(applying);
   }

@@ -1,7 +1,8 @@
 /**
- * Logs a correction when the leader finds that the wall clock differs from what the log assumes.
- * Either a clock was wrong and has been set, or the log's time did not advance while machines were
- * halted. Small differences are left to LogClock, which slowly approaches the wall clock.
+ * Keeps the log's idea of Unix time in line with the wall clocks. The log stores the offset between
+ * the two, and the leader logs a new one when that is off. This happens if a wrong clock has been
+ * set, or if the log's time stood still while the machines were down. Small differences are left to
+ * LogClock, which gradually slews toward the wall clock.
  */
 
 import { Level } from '../../levels.js';
@@ -15,26 +16,28 @@ export interface WallCorrectionOptions {
   readonly state: AppliedState;
   readonly consensus: Consensus;
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  /** Returns the Unix time in ms by the wall clocks, or null if it is not known. */
+  /**
+   * Returns the Unix time in ms according to the cluster's wall clocks, or null if it is unknown.
+   */
   readonly wallMs: () => number | null;
 }
 
 /**
- * A new difference must last this long, because a clock that was set wrongly may soon be set back,
- * and keys that expire in the meantime are lost.
+ * A new offset is only logged once it has lasted this long. A clock that was set wrongly may soon
+ * be set back, and keys that expired in the meantime would be lost.
  */
 const believedAfterMs = 20_000;
 
 /**
- * Returns the maximum difference that is left to LogClock. There is no maximum while a member does
- * not know corrections.
+ * Returns the largest difference that LogClock corrects by slewing. It is unlimited while the
+ * cluster's level is too low for logged corrections.
  */
 export function clockSlewMaxMs(level: number): number {
   return level < Level.wallClockDeadlines ? Number.POSITIVE_INFINITY : clockToleranceMs;
 }
 
 export class WallCorrection {
-  /** The difference that the log should have, and since when it has been about that. */
+  /** The offset that should be logged, and since when it has had roughly that value. */
   private wanted: { readonly aheadMs: number; readonly sinceMs: number } | null = null;
 
   constructor(private readonly options: WallCorrectionOptions) {}
@@ -52,15 +55,12 @@ export class WallCorrection {
       this.wanted = { aheadMs, sinceMs: nowMs };
     }
     if (nowMs - this.wanted.sinceMs < believedAfterMs) return;
-    // There is one correction at a time. The next check follows when this one is applied.
+    // Wait until earlier proposals are applied, so that only one correction is in flight.
     if (consensus.isAhead) return;
     consensus.log((stamp, seed) => encodeWallClock(stamp, seed, aheadMs), consensus.laterStamp());
   }
 
-  /**
-   * Returns by how much the wall clock is ahead of the log's time, or null if the log has the right
-   * value.
-   */
+  /** Returns how far the wall clock is ahead of the log's time, or null if no correction is due. */
   private wantedMs(): number | null {
     const { state, consensus, wallMs } = this.options;
     const { keyspace } = state.machine;
