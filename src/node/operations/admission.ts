@@ -55,7 +55,8 @@ export class Admission {
   memory(spec: SpecBase, args: Args, database: number): Refusal | null {
     const { keyspace, sessions } = this.options.state.machine;
     if (keyspace.capacity.isTooLarge(args.byteLength)) {
-      // An earlier attempt of this very write may have taken the space. Its answer is repeated.
+      // An earlier attempt at this same write may have taken the space. In that case the write is
+      // let through, so that it gets the stored reply.
       if (args.attempt === null || sessions.isOpen(args.attempt)) return 'too-large';
     }
     // A TGCACHE ONCE write may be a retry of one that succeeded. It then needs no memory, and
@@ -71,7 +72,7 @@ export class Admission {
     return fits ? null : 'too-large';
   }
 
-  /** Checks the size of the result, because a short command can create a value that is too long. */
+  /** Checks the result's size, because a short command can create a value that is too large. */
   private resultFits(spec: SpecBase, args: Args, database: number): boolean {
     const { machine } = this.options.state;
     if (spec !== execSpec) return resultFits(machine.presentContext(database), spec, args);

@@ -51,9 +51,9 @@ export interface ApplierOptions {
   readonly slowEntries: SlowEntries;
   readonly keyLosses: KeyLosses;
   readonly arrivals: Pick<Arrivals, 'take'>;
-  /** Called with the size of each applied entry in the log, and whether it has long values. */
+  /** Called with each applied entry's size in the log, and whether it consists of large values. */
   readonly onApplied: (index: LogIndex, bytes: number, hasLongValues: boolean) => void;
-  /** Called directly after the entry of a check, unless it is from before this start. */
+  /** Called right after an entry that starts a consistency check, unless it is being replayed. */
   readonly onCheck: () => void;
   /**
    * The last entry that was on disk when this node started. Entries up to here are replayed, so
@@ -67,9 +67,7 @@ export interface ApplierOptions {
 export class Applier implements EntryApplier {
   constructor(private readonly options: ApplierOptions) {}
 
-  /**
-   * A commit frees a place for another batch, which is proposed before these entries are applied.
-   */
+  /** A commit lets another batch be in flight. It is proposed before these entries are applied. */
   committed(entries: readonly Entry[]): void {
     const { logWatch, queue, proposer } = this.options;
     logWatch.committed(entries);

@@ -1,19 +1,21 @@
 /**
- * Group commit on a busy node: a batch waits a moment for more writes, like `commit_delay` in
- * PostgreSQL. An entry costs the leader as much processor time as some dozens of commands. Clients
- * send their next command when they have received a reply, and those of each node receive it at
- * another time. So the writes of each node would get an entry of their own, again and again. A
- * delay joins them, and from then on all clients receive their replies together.
+ * Implements group commit on a busy node: a batch waits briefly for more writes, as with
+ * `commit_delay` in PostgreSQL.
+ *
+ * An entry costs the leader as much CPU time as a few dozen commands. Clients send their next
+ * command when they get a reply, and each node's clients get theirs at a different time. Without a
+ * delay, each node's writes would therefore keep getting their own entry. One delay merges them,
+ * and from then on all clients get their replies together.
  */
 import type { Clock } from '../../ports.js';
 
 /** Maximum delay of a batch. */
 const delayMs = 2;
-/** A batch with this part of the expected commands does not wait for the others. */
+/** A batch stops waiting once it has this fraction of the expected commands. */
 const enough = 0.9;
 /**
- * Number of batches that do not wait after a delay in which no command came. The other clients are
- * too far away then.
+ * If no command arrives during a delay, the other clients are too far away to wait for. This many
+ * batches then skip the delay.
  */
 const undelayedBatches = 20;
 
@@ -24,9 +26,9 @@ export interface BatchDelayOptions {
 }
 
 export class BatchDelay {
-  /** Number of writes that clients have had in progress at the same time since the last batch. */
+  /** The peak number of writes that have been in progress at once since the last batch ended. */
   private expected = 0;
-  /** Since when the batch waits and how many commands it had then, or null. */
+  /** When the current delay began and how many commands the batch had then, or null. */
   private delay: { readonly sinceMs: number; readonly commands: number } | null = null;
   private undelayed = 0;
   private willCheck = false;

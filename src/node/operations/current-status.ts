@@ -24,8 +24,9 @@ export class CurrentStatus {
   constructor(private readonly options: CurrentStatusOptions) {}
 
   /**
-   * Each command calls this, so the status is derived only when a condition has changed. Only
-   * commands need the check for a pause since the last tick, which costs a callback.
+   * Every command calls this, so the status is only derived again when a condition has changed.
+   * `checksPause` also looks for a process pause since the last tick (pause-guard.ts). That
+   * schedules a callback, and only commands need it.
    */
   get(checksPause = true): NodeStatus {
     const { state, health, freshness } = this.options;

@@ -1,8 +1,8 @@
 /**
- * Waiting operations: reads until they are confirmed, and replies until earlier ones were sent.
- * Their arguments are stored in one buffer, so that a waiting read needs no object. Operations run
- * in order, each as soon as the batch that it must follow is applied. An emptied instance reuses
- * its memory.
+ * Stores reads that are waiting to be confirmed, and replies that are waiting for earlier ones.
+ * Their fields are kept in parallel arrays and their arguments in one buffer, so that a waiting
+ * read doesn't allocate an object. Operations run in order, each as soon as the batch that it must
+ * follow has been applied. An emptied instance reuses its memory.
  */
 
 import type { Origin, SessionReadSpec } from '../../group/group.js';
@@ -24,7 +24,7 @@ const keys = new Args();
 /** Same as Keyspace.prefetch(). */
 export type Prefetch = (keys: Args, database: number) => void;
 
-/** Returns whether the operations of a resting origin are left for later. */
+/** Returns true to postpone the operations of an origin that has used up its time budget. */
 export type Postpone = (origin: Origin) => boolean;
 
 export class DeferredOps {
@@ -42,14 +42,14 @@ export class DeferredOps {
   private next = 0;
   /** Operations that could not run yet although later ones could. */
   private held: number[] = [];
-  /** The replies for origins whose reads must not run any more. */
+  /** The error replies for origins whose reads must fail instead of running. */
   failures: Map<Origin, Uint8Array> | null = null;
 
   get size(): number {
     return this.count - this.next + this.held.length;
   }
 
-  /** Whether an operation that is left passes the test, or hasn't been tried yet. */
+  /** Returns true if some operation hasn't been tried yet, or if a held one passes the test. */
   hasLeft(test: (origin: Origin, after: number) => boolean): boolean {
     return (
       this.next < this.count || this.held.some((at) => test(this.originAt(at), this.after[at]!))
@@ -100,9 +100,9 @@ export class DeferredOps {
   }
 
   /**
-   * Runs the operations that may run now, up to about `most`. Returns true if none are left.
-   * `prefetch` gets the keys of some operations just before they run. Without `postpone`, those
-   * of resting origins run too.
+   * Runs up to about `most` of the operations that are ready, given that batch number `applied` has
+   * been applied. Returns true if none are left. `prefetch` receives each group's keys just before
+   * it runs. Without `postpone`, even resting origins' operations run.
    */
   run(
     applied: number,
@@ -116,7 +116,7 @@ export class DeferredOps {
       if (this.next % AHEAD_MAX === 0) {
         prefetch(this.keysAhead(), this.originAt(this.next).database);
       }
-      // Counted before it runs, so that no operation runs twice, whatever its answer causes.
+      // Advance first, so that the operation can't run twice if its reply reenters this method.
       const at = this.next++;
       if (this.mustWait(at, applied, postpone)) this.held.push(at);
       else {

@@ -1,10 +1,12 @@
 /**
- * Tracks the maximum age of this node's state, for stale reads. The state is as new as a moment if
- * everything that was committed by then, as far as the leader knew, is applied here.
+ * Bounds how stale this node's state is, for reads that don't ask the leader. The state is fresh as
+ * of some moment if everything that the leader knew to be committed by then is applied here.
  *
- * A follower with contact to its leader may still lag. And contact alone proves nothing: after a
- * network failure old messages arrive late, and a node that was paused reads old ones. But a
- * message from the leader is newer than the answers of this node that it mentions.
+ * Hearing from the leader isn't enough to prove that. A follower may still lag, a network can
+ * deliver old messages late, and a paused node finds old ones when it resumes. But if the leader's
+ * message confirms one of this node's heartbeat responses, it must be newer than that response. So
+ * we note the time, wait for the leader to confirm a later response, and then wait until the commit
+ * index that it sent has been applied. The state is then fresh as of the noted time.
  */
 import type { Clock } from '../../ports.js';
 import type { Contact, LogIndex } from '../../raft/types.js';
@@ -17,8 +19,8 @@ export interface FreshnessOptions {
 }
 
 /**
- * A moment and the newest heartbeat round answered by then. Answers to later rounds were sent after
- * it.
+ * A moment, and the newest heartbeat round that this node had responded to by then. Its responses
+ * to later rounds were sent after that moment.
  */
 interface Mark extends Pick<Contact, 'term' | 'round'> {
   readonly atMs: number;
@@ -42,7 +44,7 @@ export class Freshness {
   /** Call it on every tick. */
   tick(): void {
     const contact = this.options.contact();
-    // Before its first answer, a node may get confirmations of answers from before its restart.
+    // Until this process has responded, a confirmation may be for a response from before a restart.
     if (contact === null || contact.round === 0) this.mark = null;
     else if (this.mark?.term !== contact.term) this.begin(contact);
     else this.check(contact, this.mark);
@@ -54,7 +56,7 @@ export class Freshness {
   }
 
   private check(contact: Contact, mark: Mark): void {
-    // Waits for one index at a time, because under load the newest one is never applied yet.
+    // Keep the target fixed, because under load the applied index never catches up with the newest.
     if (this.target === null) {
       if (contact.confirmed <= mark.round) return;
       this.target = contact.committed;

@@ -1,6 +1,6 @@
 /**
- * Messages with commands of other nodes. While leadership is being transferred or is new here they
- * wait, as the commands of this node's clients do. They are executed in the order of their arrival.
+ * Holds the batches that followers forward while this leader is new or is transferring leadership,
+ * just as its own clients' commands wait. The messages are then executed in order of arrival.
  */
 import { ByteReader } from '../../codec/byte-cursor.js';
 import { limits } from '../../limits.js';
@@ -45,9 +45,9 @@ export class HeldMessages {
   }
 
   /**
-   * Executes messages that no longer have to wait, or have waited for the maximum time. The
-   * commands of the latter are refused, because their client may have sent them again elsewhere.
-   * Call it regularly.
+   * Executes the held messages once the hold is over or the oldest has timed out. In the second
+   * case their commands are refused, because the clients may have resent them elsewhere. Call it
+   * regularly.
    */
   resume(): void {
     const [oldest] = this.held;

@@ -1,6 +1,6 @@
 /**
- * Keeps what the server and the features have attached to the path of commands. The path reads the
- * lists, which are empty unless a feature has work to do.
+ * Holds the hooks through which the server and the features take part in handling commands. Every
+ * write checks the lists of gates and triggers, which are empty unless a feature has work to do.
  */
 import type {
   ExecutionMeter,

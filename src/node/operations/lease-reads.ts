@@ -1,6 +1,7 @@
 /**
- * Decides whether a read may run at once under the lease of this node, and asks for leases while
- * there are reads. src/raft/README.md says why a holder has every committed entry.
+ * Decides whether this node's lease lets a read skip the ReadIndex round, and renews the lease
+ * while reads keep arriving. src/raft/README.md explains why a lease holder has every committed
+ * entry.
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
@@ -27,12 +28,13 @@ export interface LeaseReadsOptions {
   readonly clock: Pick<Clock, 'elapsedMs' | 'wallMs'>;
 }
 
-/** The share of a lease that its holder uses. The rest is for clocks that run at other rates. */
+/** A holder only relies on this fraction of a lease's duration. The rest allows for clock drift. */
 const trustedShare = 0.9;
-/** A read renews a lease after the first share of it, and repeats a request after the second. */
+/** A read requests a new lease once this fraction of the duration has passed. */
 const renewedShare = 1 / 3;
+/** Requests are at least this fraction of a lease's duration apart. */
 const askedAgainShare = 1 / 10;
-/** The time of the log may gain 1 % on the clock of its leader, and that 1 % on this one. */
+/** The log's time may run 1% faster than the leader's clock, which may run 1% faster than ours. */
 const fastestLogClock = 1.03;
 
 export class LeaseReads {
@@ -40,13 +42,16 @@ export class LeaseReads {
   private askedMs = Number.NEGATIVE_INFINITY;
   /** How far the wall clock was ahead of the elapsed time after its last jump. */
   private wallAheadMs = 0;
-  /** Leases that were asked for up to this time have ended with that jump. */
+  /** That jump invalidated all leases that were requested up to this time. */
   private endedThroughMs = Number.NEGATIVE_INFINITY;
   private reads = 0;
 
   constructor(private readonly options: LeaseReadsOptions) {}
 
-  /** Reads the clock after the command has arrived, as the process may have been paused. */
+  /**
+   * Returns true if the lease covers this read. It uses the current time rather than a cached one,
+   * because the process may have been paused before the command arrived.
+   */
   mayRun(spec: KeyspaceSpec | SessionReadSpec, args: Args, database: number): boolean {
     const { consensus, state, clock } = this.options;
     const { machine } = state;
@@ -81,8 +86,9 @@ export class LeaseReads {
   }
 
   /**
-   * Returns Infinity if the age is not known. A jump of the wall clock may be the only sign of a
-   * suspend, so it ends the lease, and also those that are still on their way.
+   * Returns the time since the lease was requested, or Infinity if that is unknown. A jump of the
+   * wall clock may be the only sign that the machine was suspended, so it invalidates the lease and
+   * any that have been requested but not received.
    */
   private ageOf(lease: Lease | null, nowMs: number): number {
     const aheadMs = this.options.clock.wallMs() - nowMs;
@@ -98,23 +104,25 @@ export class LeaseReads {
     return ageMs < trustedShare * agreedLimits.leaseMs;
   }
 
-  /** No other node shows more than the leader has announced as committed. */
+  /**
+   * No other node can have served anything newer than the commit index that the leader announced.
+   */
   private hasApplied({ index }: Lease, core: RaftCore): boolean {
     return this.options.state.machine.appliedIndex >= Math.max(index, core.announcedCommit);
   }
 
-  /** The latest time that the log may have now. A key must not be read after its deadline. */
+  /** Returns an upper bound on the log's time now, so that no key is read after it has expired. */
   private logMsAt({ logMs }: Lease, ageMs: number): number {
     return logMs + ageMs * fastestLogClock;
   }
 
   private ask(nowMs: number): void {
     if (nowMs - this.askedMs < askedAgainShare * agreedLimits.leaseMs) return;
-    // All writes would wait for a sick follower.
+    // An unhealthy follower doesn't request a lease, because every write would have to wait for it.
     if (this.options.health.ailment !== null && this.options.consensus.core!.role !== 'leader')
       return;
     this.options.consensus.driver!.act((core) => core.requestLease());
-    // This is not earlier than the time that the core has put into the request.
+    // Read the clock again, so that `askedMs` isn't earlier than the time in the core's request.
     this.askedMs = this.options.clock.elapsedMs();
   }
 

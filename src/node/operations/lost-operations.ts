@@ -1,4 +1,7 @@
-/** Replies to operations that were waiting when leadership was lost. */
+/**
+ * Provides the errors for operations that are cut off by the loss of a leader, and counts the
+ * writes whose outcome is unknown.
+ */
 
 import type { Origin } from '../../group/group.js';
 import type { UncertainWrites } from '../../group/leadership-history.js';
@@ -26,7 +29,7 @@ export function asError(text: string): Uint8Array {
  * they were logged.
  */
 export class UncertainCounts {
-  /** For newer terms than this one, the counts of this process are complete. */
+  /** This process's counts are only complete for terms after this one. */
   afterTerm: Term = 0;
   private readonly counts = new Map<Term, number>();
 

@@ -1,6 +1,8 @@
 /**
- * Refusals of a follower for lack of memory or of a level. They count only if its state contains
- * everything that was acknowledged before the command. So the client waits, and tries again.
+ * Keeps a follower from refusing a write based on stale state. The cache may look full, or the
+ * cluster's level too low, only because this node lags. So the client first waits until everything
+ * that was acknowledged before its command is applied here, and is only refused if its retry fails
+ * the check too.
  */
 
 import type { Operations, Origin, Refusal } from '../../group/group.js';
@@ -23,7 +25,10 @@ export class MemoryRefusals {
 
   constructor(private readonly options: MemoryRefusalsOptions) {}
 
-  /** Returns the answer to a write. `refusal` is that of the state as it is now. */
+  /**
+   * Takes a write's `refusal` under the current state, and returns it if it can be trusted.
+   * Otherwise, returns 'catching-up', which makes the client wait and retry.
+   */
   judge(origin: Origin, refusal: Refusal | null): Refusal | null {
     if (refusal === null && this.waiting.size === 0) return null;
     const wait = this.waiting.get(origin);
@@ -43,7 +48,7 @@ export class MemoryRefusals {
     const forget = () => {
       if (this.waiting.get(origin) === wait) this.waiting.delete(origin);
     };
-    // The client may have given up. A later write needs a newer state.
+    // Expire the result, because the client may have given up, and a later write needs newer state.
     if (wait.isCurrent) clock.after(retryMsMax, forget);
     else forget();
     signal.changed();

@@ -210,7 +210,7 @@ export class OperationQueue {
     return bytes;
   }
 
-  /** Releases the memory that long batches have needed. */
+  /** Releases the memory that large batches have needed. */
   shrink(): void {
     this.writer.shrink();
   }
@@ -411,7 +411,9 @@ export class OperationQueue {
     return batch;
   }
 
-  /** Records where the leader has logged a sent batch: after `first` commands of that entry. */
+  /**
+   * Records the entry in which the leader logged a sent batch. `first` commands precede it there.
+   */
   batchFound(sent: Batch, { index, term }: LogPosition, first: number): void {
     const batch = unplaced(sent);
     batch.index = index;
@@ -425,7 +427,7 @@ export class OperationQueue {
     batch.index = index;
     batch.term = term;
     batch.isForwarded = false;
-    // Its commands were not examined, as only a leader does that.
+    // Assume the worst, because a follower doesn't check whether its commands may be slow.
     batch.mayTakeLong = true;
   }
 
@@ -464,8 +466,8 @@ export class OperationQueue {
   }
 
   /**
-   * Fails batches of entries up to this index, which a snapshot has replaced before they were
-   * applied. Returns the number of their commands.
+   * Fails the batches up to this index, which will never be applied here because a snapshot has
+   * skipped them. Returns the number of their commands.
    */
   batchesSkipped(index: LogIndex, failure: BatchFailure): number {
     let commands = 0;
@@ -481,8 +483,8 @@ export class OperationQueue {
   }
 
   /**
-   * Replaces failed batches that are next by their replies, which are sent in the order of each
-   * connection.
+   * While the oldest batch is a failed one, replaces it with a segment of its error replies. That
+   * keeps each connection's replies in order.
    */
   private settleFailed(): void {
     for (;;) {
@@ -555,8 +557,8 @@ export class OperationQueue {
   }
 
   /**
-   * Runs the reads of this token and all earlier ones. Its round was confirmed and began after they
-   * arrived.
+   * Runs the reads of this token and all earlier ones. The token's round began after all of them
+   * had arrived, so it confirms them all.
    */
   confirmThrough(token: number): void {
     for (const segment of this.segments) {
@@ -567,7 +569,7 @@ export class OperationQueue {
     this.runConfirmed();
   }
 
-  /** Tick since which the oldest unconfirmed reads with a token wait, or null if there are none. */
+  /** The tick at which the oldest unconfirmed reads got their token, or null if there are none. */
   get oldestAskedTick(): number | null {
     for (const segment of this.segments) {
       if (segment.kind !== 'reads' || segment.confirmed) continue;
@@ -577,8 +579,8 @@ export class OperationQueue {
   }
 
   /**
-   * Fails reads that have waited since before `tick`. They were not executed. All replies stay in
-   * their order: reads after a batch, or after newer ones, wait for these.
+   * Fails the unconfirmed reads that got their token before `tick`, without executing them. It only
+   * takes reads from the head of the queue, so that all replies stay in order.
    */
   failReads(tick: number, fail: (origin: Origin) => void): void {
     for (;;) {
@@ -656,7 +658,7 @@ export class OperationQueue {
     return batch;
   }
 
-  /** Runs the reads that were ahead of a batch, and puts back those that it may pass. */
+  /** Runs the reads that were ahead of a batch, and requeues those that are postponed. */
   private runAhead(segments: readonly ReadSegment[], batch: BatchSegment): void {
     const postpone: Postpone = (origin) => mayPass(batch, origin) && this.postpone(origin);
     const passed = segments.filter((reads) => {
@@ -824,7 +826,7 @@ export class OperationQueue {
   }
 }
 
-/** Returns a batch that batchSent() has returned, and whose entry is not known yet. */
+/** Returns the segment behind a batch from batchSent(), and asserts that it has no entry yet. */
 function unplaced(sent: Batch): BatchSegment {
   const batch = sent as BatchSegment;
   assert(batch.isSent && batch.index === 0, 'the batch was not sent, or is in the log already');

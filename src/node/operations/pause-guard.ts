@@ -1,15 +1,14 @@
 /**
- * Protects against stale answers after a pause. A leader whose process was paused for long, for
- * example by a suspend, may no longer be the leader. It learns this in the same event loop
- * iteration in which it reads new requests of clients, but not always before them. So operations
- * wait until a majority has answered a message that was sent after the pause, or until the role has
- * changed.
+ * Keeps a leader from serving stale data after its process was paused, for example by a suspend.
+ * Another leader may have been elected in the meantime. The news arrives in the same event loop
+ * iteration as clients' new requests, but not necessarily before them. So operations wait until a
+ * majority has responded to a message sent after the pause, or until the role changes.
  */
 import type { Clock } from '../../ports.js';
 
 export interface PauseGuardOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'endOfIteration'>;
-  /** Pause from which another leader may have been elected. */
+  /** After a pause of this length, another leader may have been elected. */
   readonly pauseMs: number;
   /** Age, in ticks, of the newest round that a majority has answered. */
   readonly answeredTicks: () => number;
@@ -44,7 +43,7 @@ export class PauseGuard {
     return this.wasUnsure;
   }
 
-  /** The same as of the last check. It schedules nothing, so it is for callers that only report. */
+  /** The last result of `isUnsure`. It doesn't schedule anything, so it suits status reports. */
   get wasUnsure(): boolean {
     return this.ticks !== null;
   }

@@ -87,7 +87,7 @@ export class Proposer {
     this.reads.readBatch.run();
     this.queue.pushReceived(commands, bytes, this.options.entryMemory);
     const { triggers } = this.options.hooks;
-    // As in write(), nothing can follow a long command in the same batch.
+    // As in write(), triggers don't fire for a full batch, because nothing more can join it.
     if (this.queue.batchIsFull) this.proposeBatch();
     else if (triggers.length > 0) {
       const take = (opcode: number, args: Args, database: number) => {

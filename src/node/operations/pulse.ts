@@ -1,8 +1,8 @@
 /**
- * Keeps the log's time current where it matters. When a deadline has passed and no entry has a
- * later time, the leader proposes a small pulse entry. While there are future deadlines, it also
- * proposes one at intervals. Otherwise the clocks of the nodes would drift apart while the log is
- * idle. Nothing is proposed for an idle cache without deadlines.
+ * Makes keys expire while no writes arrive. Only entries advance the log's time, so the leader
+ * proposes an empty one, a pulse, when a deadline has passed or the keyspace has background work
+ * left. While there are future deadlines, it also proposes one periodically, so that the nodes'
+ * clocks don't drift apart. An idle cache without deadlines logs nothing.
  */
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
@@ -23,7 +23,7 @@ export interface PulseOptions {
 export class Pulse {
   constructor(private readonly options: PulseOptions) {}
 
-  /** Number of ticks until the next one that has work to do. */
+  /** Returns the number of ticks until a pulse may be due. */
   nextWork(): number {
     const { state, consensus, now } = this.options;
     if (!consensus.isLeader) return Number.POSITIVE_INFINITY;
@@ -38,7 +38,7 @@ export class Pulse {
   tick(): void {
     const { state, consensus, queue } = this.options;
     if (!consensus.isLeader || state.loading || queue.hasUnlogged) return;
-    // There is one pulse at a time. The next one follows when this one is applied.
+    // Wait until earlier proposals are applied, so that only one pulse is in flight.
     if (consensus.isAhead) return;
     const { keyspace } = state.machine;
     const dueMs = keyspace.nextDueMs();

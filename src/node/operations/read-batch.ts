@@ -1,10 +1,10 @@
 /**
- * Pipelined reads that can be answered from the applied state in this event loop iteration. They
- * run in groups of sixteen, because the keyspace finds keys faster if it can prefetch them.
+ * Collects pipelined reads that the applied state can answer, and runs them in groups of sixteen
+ * within the same event loop iteration. The keyspace finds keys faster if it can prefetch them.
  *
- * Clients see no difference, because anything else for the same client runs after run(). A lease
- * need not be valid until then: everything that was acknowledged before the read is already applied
- * here, and what is applied in the meantime is newer.
+ * Clients see no difference, because run() is called before any other operation of the same client.
+ * It doesn't matter if the lease expires in the meantime. Everything that was acknowledged before
+ * the read has already been applied, and the state only gets newer.
  */
 
 import type { Origin } from '../../group/group.js';
@@ -26,7 +26,10 @@ export class ReadBatch {
     private readonly prefetch: Prefetch,
   ) {}
 
-  /** Runs the reads if it is otherwise unclear whether the origin has other pending operations. */
+  /**
+   * Runs the batch if the origin has pending operations but didn't add the newest read. Only the
+   * newest origin is tracked, so isBehind() couldn't tell whether those operations are in here.
+   */
   runIfInterleaved(origin: Origin): void {
     if (origin.pending > 0 && origin !== this.last) this.run();
   }

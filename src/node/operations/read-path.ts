@@ -1,6 +1,6 @@
 /**
- * Chooses the path of a read. This is a pure function of the facts at its arrival; its test lists
- * all paths.
+ * Decides whether a read is refused, runs immediately or has to wait. This is a pure function of
+ * the facts when the read arrives, and its test lists every case.
  */
 
 import type { Refusal } from '../../group/group.js';
@@ -15,7 +15,9 @@ export interface ReadFacts {
   readonly consistency: ReadConsistency;
   /** True if a lease covers this read. Reading this field renews the lease and counts the read. */
   readonly hasLease: boolean;
-  /** True if the client accepts old data from a follower: `replica-reads local` after READONLY. */
+  /**
+   * True if the client accepts stale data from a follower: `replica-reads local` after READONLY.
+   */
   readonly takesOld: boolean;
   /** True if the applied state is not older than `max-staleness-ms`. */
   readonly isFresh: boolean;
@@ -38,8 +40,8 @@ export type ReadPath =
   /** The read runs on the applied state in this event loop iteration. */
   | 'now'
   /**
-   * The same, but after everything that the client has seen is applied and its earlier operations
-   * are answered.
+   * The read needs no ReadIndex round, but waits until everything that the client has seen is
+   * applied and its earlier operations are answered.
    */
   | 'when-applied'
   /** The read runs after a leader has reported its commit index and that index is applied here. */

@@ -24,7 +24,7 @@ export interface ReadTimeOptions {
   readonly logClock: Pick<LogClock, 'now'>;
 }
 
-/** By this time the pulse (pulse.ts) has normally logged that a deadline has passed. */
+/** The pulse (pulse.ts) normally advances the log's time within this long after a deadline. */
 const lateMsMax = 2 * tickMs;
 
 export class ReadTime {
@@ -43,7 +43,7 @@ export class ReadTime {
     if (state.loading || !consensus.hasTime) return false;
     const { keyspace } = state.machine;
     const dueMs = keyspace.nextDueMs();
-    // Before that, entries of earlier leaders with other deadlines may not be applied yet.
+    // Until an entry from this term is applied, earlier terms' entries may still add deadlines.
     const knowsAll = consensus.driver!.hasAppliedOwn;
     if (!knowsAll || dueMs !== 0) {
       const sinceMs = knowsAll ? Math.max(dueMs, keyspace.nowMs) : keyspace.nowMs;
@@ -53,12 +53,15 @@ export class ReadTime {
     return true;
   }
 
-  /** Returns the index that a read requested now must wait for; see RaftCore.readFloor. */
+  /**
+   * Returns the lowest index that a read requested now must wait for (RaftCore.readFloor), and logs
+   * a pulse first if necessary. Returns Infinity if the time can't be logged now.
+   */
   floor(): LogIndex {
     const { state, consensus, clock, logClock } = this.options;
     if (!consensus.isLeader || this.isPresentAt(clock.elapsedMs())) return 0;
     if (state.loading || !consensus.hasTime) return Number.POSITIVE_INFINITY;
-    // An entry that has waited long for its commit has an old time.
+    // An entry that is already in flight only makes a pulse unnecessary if its timestamp is recent.
     const isLogged = logClock.now() - consensus.lastStampMs <= lateMsMax;
     if (!isLogged && !consensus.pulse().ok) return Number.POSITIVE_INFINITY;
     return consensus.core!.lastLogIndex;

@@ -1,7 +1,8 @@
 /**
- * Leader side of sent-batches.ts: copies writes that followers send for their clients into the log.
- * The followers answer them. A follower's messages are logged only in their order, and only in the
- * term for which they were sent, as the follower draws conclusions from that.
+ * The leader's side of write forwarding (sent-batches.ts). It copies followers' batches into the
+ * log, and each follower replies to its own clients. A follower's messages are only logged in
+ * order, and only in the term that they were sent for. The follower relies on both rules to tell
+ * when a batch has had no effect.
  */
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import { type BatchHead, encodeBatchRefusal, readBatchHead } from '../../codec/forwarding.js';
@@ -37,9 +38,9 @@ export interface ReceivedBatchesOptions {
   readonly state: Pick<AppliedState, 'machine'>;
   /** The users as they are applied here (current-users.ts). */
   readonly users: Pick<CurrentUsers, 'mark'>;
-  /** True while leadership is being transferred or is new here. Commands wait then. */
+  /** Returns true while batches must wait, such as on a new leader or during a transfer. */
   readonly isHeld: () => boolean;
-  /** Returns the reason why this node logs no command now, or null. */
+  /** Returns the reason why this node can't log commands now, or null. */
   readonly refusal: () => Refusal | null;
   readonly send: (to: NodeId, payload: Uint8Array) => boolean;
 }
@@ -78,7 +79,7 @@ export class ReceivedBatches {
     const { consensus, proposer } = this.options;
     const head = readBatchHead(reader);
     const newest = this.newest.get(from);
-    // The follower knows from a later message that this one was lost.
+    // Drop a message that arrives after a later one, because the follower will consider it lost.
     if (newest?.sender === head.sender && head.message <= newest.message) return;
     this.newest.set(from, head);
     const refuse = (error: string | null) => this.refuse(from, head, error);
@@ -101,8 +102,9 @@ export class ReceivedBatches {
   }
 
   /**
-   * Checks the commands. Most are only counted, and others are read: those that may take long, as
-   * the other nodes must know it before this one applies them, and all during an upgrade.
+   * Counts a batch's commands, and only decodes them where necessary. Commands that may be slow are
+   * decoded because the leader must warn its followers before it applies them. During an upgrade,
+   * all are decoded to check the level that they need.
    */
   private examine(bytes: Uint8Array) {
     const { state, group } = this.options;
@@ -128,7 +130,7 @@ export class ReceivedBatches {
     return group.raiseLevel(spec, args) ? null : overloadedText;
   }
 
-  /** The error goes to the clients of a follower, so it must not seem to be about their node. */
+  /** Words a refusal for a follower's clients, so that it doesn't seem to describe their node. */
   private textOf(refusal: Refusal): string {
     if (refusal === 'overloaded') return overloadedText;
     const cause = refusal === 'loading' ? 'new-leader' : refusal;

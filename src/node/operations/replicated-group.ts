@@ -153,8 +153,8 @@ export class ReplicatedGroup implements Group {
   }
 
   /**
-   * Returns the level at which the command is logged. A script also raises it for the commands that
-   * it names, once all members know them.
+   * Returns the level that must be logged before the command. For a script, that includes the
+   * levels of the commands that it mentions, as far as all members support them.
    */
   private levelFor(spec: KeyspaceSpec, args: Args): number {
     const { level, state } = this.options;
@@ -195,8 +195,8 @@ export class ReplicatedGroup implements Group {
   }
 
   /**
-   * Returns true if this node forwards the write. SCRIPT LOAD and FLUSH are not writes in Redis, so
-   * clients send them to every node.
+   * Returns true if this node forwards the write. SCRIPT LOAD and SCRIPT FLUSH are always
+   * forwarded, because they aren't writes in Redis, so clients send them to every node.
    */
   private forwardsWrite(origin: Origin | undefined, { container }: SpecBase): boolean {
     return container === 'script' || this.forwards(origin);
@@ -217,7 +217,7 @@ export class ReplicatedGroup implements Group {
     if (raisesLevel && view.level(leader) !== level.own) return 'not-leader';
     const { forwarding } = this.status;
     if (forwarding !== null) return forwarding;
-    // The leader would refuse the whole batch, with the commands of other clients.
+    // Check the level here, or the leader would refuse the whole batch, including others' commands.
     const held = raisesLevel ? level.writeRefusal(spec, args) : null;
     const lack = held ?? this.admission.memory(spec, args, origin.database);
     const refusal = this.memoryRefusals.judge(origin, lack);
@@ -227,7 +227,7 @@ export class ReplicatedGroup implements Group {
     return null;
   }
 
-  /** Returns the reason why this node logs no batch of a follower now. */
+  /** The reason why this node can't log followers' batches now, or null if it can. */
   get batchRefusal(): Refusal | null {
     return this.currentStatus.get().batches ?? this.admission.batch();
   }

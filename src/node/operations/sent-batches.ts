@@ -1,26 +1,26 @@
 /**
- * Writes of this follower's clients, from the end of their event loop iteration until they are
- * applied here. Each batch goes to the leader in one message, encoded as it will be in the log. The
- * leader adds the number of the message to the entry (BatchMark). So this node finds its commands
- * when it applies the entry, and answers its clients itself.
+ * Forwards a follower's writes to the leader, and tracks them until they are applied here. Each
+ * batch travels in one numbered message, already encoded for the log. The leader records that
+ * number in the entry (BatchMark), so this node can find its commands when it applies the entry,
+ * and reply to its clients itself.
  *
- * A batch is sent again only if the log proves that it has no effect. The proof is one of these:
+ * A write must not be applied twice, so a batch is only resent after proof that it had no effect:
  * - The leader has refused it.
- * - An entry of a later term comes, because leaders log a batch only in the term for which it was
- *   sent.
- * - A later message of this process comes, because leaders log messages only in their order. After
- *   a broken connection a message without commands, a probe, is sent for that purpose.
+ * - An entry from a later term comes first. Leaders only log a batch in the term it was sent for.
+ * - A later message from this process comes first. Leaders only log messages in order, so after a
+ *   broken connection this node sends a probe, which is a message without commands. If the later
+ *   message is an ordinary batch, it has overtaken the earlier ones, so they fail instead.
  *
- * Sent batches precede those that wait to be sent, and all of them were sent in one term. So the
- * commands of a client take effect in their order.
+ * Sent batches always precede unsent ones in the list, and were all sent in the same term. So each
+ * client's commands take effect in order.
  *
- * A leader refuses batches that were checked with other users than it knows. These are checked and
- * sent again at the next tick, when this node knows the change too. So that no other batch
- * overtakes them, all batches in flight were checked with the same users, and none is sent while
- * one is refused.
+ * The leader refuses a batch that was authorized against a different version of the ACL users than
+ * its own. On a later tick, the batch is authorized against this node's current users and resent.
+ * To keep other batches from overtaking it, all batches in flight use the same version, and nothing
+ * is sent while the first one is refused.
  *
- * Nothing is sent while a snapshot is being received, because nobody could find out whether that
- * contains the effects.
+ * Nothing is sent while a snapshot is being received, because this node couldn't tell whether the
+ * snapshot includes the batch's effects.
  */
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import { encodeForwardBatch, readBatchRefusal } from '../../codec/forwarding.js';
@@ -60,7 +60,7 @@ export interface SentBatchesOptions {
   readonly state: Pick<AppliedState, 'receivedBytes'> & {
     readonly machine: Pick<StateMachine, 'appliedIndex'>;
   };
-  /** The users with which commands are checked at this node. */
+  /** The ACL users against which this node authorizes commands. */
   readonly users: Pick<CurrentUsers, 'mark'>;
   readonly clock: Pick<Clock, 'endOfIteration'>;
   readonly randomU32: () => number;
@@ -73,14 +73,14 @@ export interface SentBatchesOptions {
   /** Number of calls of tick() without progress after which the batches fail. */
   readonly timeoutTicks: number;
   /**
-   * Notified when more batches may wait again, and when a new leader has none left, because its own
-   * clients waited for them.
+   * Signaled when there is space for more batches again. It is also signaled when a new leader has
+   * no batches left, because its clients' later writes wait for that.
    */
   readonly signal: Pick<ChangeSignal, 'changed'>;
   readonly lost: Pick<UncertainCounts, 'note'>;
 }
 
-/** The users that this node knew when it had applied the log up to `index`. */
+/** A version of the ACL users: their fingerprint, and the applied index at which it was taken. */
 export interface CheckedUsers {
   readonly mark: number;
   readonly index: LogIndex;
@@ -88,17 +88,20 @@ export interface CheckedUsers {
 
 interface SentBatch {
   readonly segment: Batch;
-  /** The entry, with a time stamp that is set when this node logs it itself. */
+  /** The encoded entry. Its timestamp is only filled in if this node ends up logging it itself. */
   payload: Uint8Array;
-  /** The users with which its commands were checked. */
+  /** The version of the users against which its commands were authorized. */
   users: CheckedUsers;
   /** The number of its message, or 0 while it waits to be sent. */
   message: number;
   /** True if it could not be sent at once, or must be sent again. */
   hasWaited: boolean;
-  /** True if the leader refused it because of its users. */
+  /** True if the leader refused it because it has a different version of the users. */
   isRefused: boolean;
-  /** True if the leader must raise the level of the cluster for it. Another leader may be older. */
+  /**
+   * True if the leader must raise the cluster's level for it. Such a batch fails rather than waits,
+   * because the next leader may run an older release.
+   */
   readonly raisesLevel: boolean;
 }
 
@@ -127,7 +130,7 @@ export class SentBatches {
   private endedTerm: Term = 0;
   /** True if sent batches may not have reached the leader. */
   private isInDoubt = false;
-  /** The number of the message that will end the doubt, or 0. */
+  /** The probe's message number, or 0 if none is in flight. */
   private probe = 0;
   private bytes = 0;
   private waitedTicks = 0;
@@ -154,15 +157,15 @@ export class SentBatches {
     return this.batches.length > 0 && this.batches[0]!.message > 0;
   }
 
-  /** The users that this node knows now. */
+  /** This node's current version of the users. */
   get users(): CheckedUsers {
     const { state, users } = this.options;
     return { mark: users.mark, index: state.machine.appliedIndex };
   }
 
   /**
-   * Sends a batch. `payload` is its encoded entry, and `users` are those with which its commands
-   * were checked.
+   * Sends a batch as soon as possible. `payload` is its encoded entry, and `users` is the version
+   * against which its commands were authorized.
    */
   add(segment: Batch, payload: Uint8Array, users: CheckedUsers, raisesLevel = false): void {
     if (this.isEmpty) this.waitedTicks = 0;
@@ -255,7 +258,7 @@ export class SentBatches {
   private logHere(): void {
     const { consensus, randomU32, mayLog } = this.options;
     if (this.hasSent || this.isLogging || !mayLog()) return;
-    // A missed tick may call this method again.
+    // Taking a timestamp runs any skipped ticks, which may reenter this method.
     this.isLogging = true;
     this.dropLeft();
     const { batches } = this;
@@ -304,11 +307,12 @@ export class SentBatches {
       return this.sendAgain(0);
     }
     const at = this.batches.findIndex((batch) => batch.message === message);
-    // It was answered already, because there was no progress for too long.
+    // The batch has already timed out, and its clients have been answered.
     if (at < 0) return;
     const { segment, payload } = this.batches[at]!;
     this.options.queue.batchFound(segment, entry, first);
-    // Only a batch that has arrived is certain not to be waiting for the transport.
+    // The buffer can only be reused now, because until the batch arrived, the transport may have
+    // been holding it.
     this.options.memory.giveBack(payload);
     for (const earlier of this.batches.slice(0, at)) {
       this.options.queue.batchFailed(earlier.segment, overtaken);
@@ -326,7 +330,7 @@ export class SentBatches {
     if (!this.isEmpty && !this.hasSent) this.sendSoon();
   }
 
-  /** Sends the batches from the one at this position on again, as they certainly have no effect. */
+  /** Resends the batches from position `from` onward. They must be known to have had no effect. */
   private sendAgain(from: number): void {
     for (const batch of this.batches.slice(from)) {
       batch.message = 0;
@@ -365,9 +369,9 @@ export class SentBatches {
   }
 
   /**
-   * Call it on every tick. `inGracePeriod` is true while the leader may be busy with a long entry,
-   * or while this node has not applied what the leader has logged. A snapshot may take much longer,
-   * so clients do not wait for it.
+   * Call it on every tick. The timeout is suspended during `inGracePeriod`, which is true while the
+   * leader may be busy with a slow entry or this node lags. It keeps running while a snapshot is
+   * being received, because that may take much longer.
    */
   tick(inGracePeriod: boolean): void {
     if (this.isEmpty) return;

@@ -1,7 +1,8 @@
 /**
- * Replicates the use of keys for eviction. Every node records which slots its own reads touched and
- * which evicted keys they missed, once per time window. Followers send these to the leader, which
- * logs them. No touch is recorded while the keyspace is far from its limit.
+ * Tells the eviction policy which keys are being read. All nodes must evict the same keys, but
+ * reads don't go through the log. So during each time window, every node collects the records that
+ * its reads used (touches) and the evicted keys that they missed. Followers send these to the
+ * leader, which logs them. Touches aren't collected while the keyspace is far from its limit.
  */
 import { decodeTouchesMessage, encodeTouchesMessage } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
@@ -22,14 +23,15 @@ import type { Consensus } from '../consensus/consensus.js';
  */
 const windowTicksMax = 100;
 /**
- * Share of the keys whose eviction ends a window early. It corresponds to two rounds of probation.
+ * A window ends early once this fraction of the keys has been evicted. That corresponds to two
+ * passes through the probation queue, in which the eviction policy keeps new keys.
  */
 const evictedShare = 0.2;
 
 /**
- * Decides when a window ends. A touch that is logged too late is lost, because its key may have
- * been evicted by then, first of all from probation. So besides time, the rate of evictions
- * matters.
+ * Decides when a window ends. A touch that is logged too late is wasted, because its key may have
+ * been evicted by then, especially if it was on probation. So a window ends after a fixed time or
+ * after enough evictions, whichever comes first.
  */
 export class TouchWindow {
   private ticks = 0;
@@ -51,8 +53,8 @@ const missChecksPerEviction = 2;
 const savedMissChecksMax = 8192;
 
 /**
- * Limits how many misses are looked up among the evicted keys, so that a flood of them is only
- * sampled. The limit grows with the evictions, because no more keys than these can be lost.
+ * A token bucket that limits how many misses are looked up among the evicted keys, so that a flood
+ * of misses is only sampled. Evictions add tokens, because each may cause a miss worth finding.
  */
 export class MissChecks {
   private left = savedMissChecksMax;
@@ -88,7 +90,7 @@ export class Touches {
 
   constructor(private readonly options: TouchesOptions) {}
 
-  /** Records that a read of this node used the key in `slot`. */
+  /** Notes that a read on this node used the key in this record. */
   readonly note = (slot: number): void => {
     this.collector.note(this.options.state.machine.keyspace, slot);
   };

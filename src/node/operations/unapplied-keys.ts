@@ -1,7 +1,7 @@
 /**
- * Knows which keys the entries name that a follower has received and not applied. It does not know
- * which of them are committed, so under a lease it answers only what none of them can change. Keys
- * that they evict are the exception that docs/known-limitations.md states.
+ * Tracks the keys that are mentioned by a follower's unapplied entries. The follower can't tell
+ * which of those entries are committed, so under a lease it only answers reads that none of them
+ * can affect. Keys that the entries evict are an exception, which docs/known-limitations.md states.
  */
 
 import type { RaftCore } from '../../raft/raft.js';
@@ -22,8 +22,9 @@ const hashedBytesMax = 256;
 
 export class UnappliedKeys {
   /**
-   * The newest entry that names a key, in two slots for each hash. With one slot, too many reads of
-   * other keys would pay a round trip. Nodes without leases never need this memory.
+   * A Bloom filter with two cells per key. Each cell holds the index of the newest entry that set
+   * it, so it becomes clear when that entry is applied. With one cell per key, too many unrelated
+   * reads would need a round trip. It is allocated on first use, as only leases need it.
    */
   private named = new Float64Array(0);
   /** The newest entry that may change any key, and the newest time in an entry. */
@@ -39,7 +40,10 @@ export class UnappliedKeys {
   private readonly reader = new PayloadReader();
   private readonly args = new Args();
 
-  /** Looks at the entries that came since the last call. Returns false if it cannot tell. */
+  /**
+   * Scans the entries that have arrived since the last call. Returns false if their effects can't
+   * be determined.
+   */
   check(core: RaftCore, { appliedIndex, keyspace }: StateMachine): boolean {
     const last = core.lastLogIndex;
     const isSame = core.term === this.term && keyspace === this.keyspace;
@@ -49,7 +53,7 @@ export class UnappliedKeys {
     if (keyspace.isCorrecting || keyspace.isSweeping || keyspace.hasLateTimers) return false;
     if (last - appliedIndex > nodeLimits.leaseUnappliedEntriesMax) return false;
     if (!isSame) {
-      // Entries may have been replaced.
+      // Start over, because a new leader or a snapshot may have replaced the entries.
       [this.term, this.keyspace, this.named] = [core.term, keyspace, new Float64Array(slots)];
       [this.scanned, this.allNamed, this.newestStampMs] = [0, 0, 0];
     }
@@ -64,8 +68,8 @@ export class UnappliedKeys {
   }
 
   /**
-   * Returns true if the read has the same reply after these entries, and until the log has this
-   * time. Call check() first.
+   * Returns true if the read's reply can't be changed by any unapplied entry, or by anything that
+   * expires up to the log time `logMs`. Call check() first.
    */
   leaveAlone(spec: SpecBase, args: Args, database: number, logMs: number): boolean {
     const untilMs = this.latestMs(logMs);
@@ -82,12 +86,16 @@ export class UnappliedKeys {
     return true;
   }
 
-  /** False if an entry may change anything else, such as a user. Call check() first. */
+  /**
+   * False if an unapplied entry may change more than its keys, such as a user. Call check() first.
+   */
   get changeOnlyNamedKeys(): boolean {
     return this.allNamed <= this.applied;
   }
 
-  /** The times in the entries keep reads linearizable, whatever the clock of this node says. */
+  /**
+   * Including the entries' timestamps keeps reads linearizable, even if this node's clock is off.
+   */
   private latestMs(logMs: number): number {
     return Math.max(logMs, this.newestStampMs);
   }

@@ -41,7 +41,7 @@ export interface WaitingReadsOptions {
   readonly timeoutTicks: number;
 }
 
-/** Maximum number of tokens per ms. */
+/** An upper bound on how many tokens a process uses per ms, which spaces out their first tokens. */
 const tokensPerMs = 1000;
 const nothing = new Uint8Array(0);
 
@@ -82,7 +82,7 @@ export class WaitingReads {
 
   /** Answers from the applied state, at once or together with the reads that follow it. */
   answerNow(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): void {
-    // A tracker records reads in the order of their arrival, so these cannot wait.
+    // Tracked reads can't join a group, because a tracker must see them in order of arrival.
     const mayWait = spec.kind === 'read' && origin.tracker === null && isCheap(spec);
     const isLast = origin.hasSentNoMore === true;
     const isAlone = isLast && origin.pending === 0;
@@ -94,8 +94,8 @@ export class WaitingReads {
   }
 
   /**
-   * Adds a read that waits. With `isLocal` the applied state answers it once it contains everything
-   * that the client has seen.
+   * Queues a read. With `isLocal`, it needs no ReadIndex round, and only waits until everything
+   * that the client has seen is applied.
    */
   push(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args, isLocal: boolean): void {
     this.readBatch.run();
