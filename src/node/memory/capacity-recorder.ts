@@ -1,4 +1,7 @@
-/** Lets the leader log what the memory of the voters allows (cluster-memory.ts). */
+/**
+ * Keeps the logged memory limits in line with the voters' memory. The leader periodically compares
+ * the two, and proposes any settings that differ (cluster-memory.ts).
+ */
 import type { SettingPairs } from '../../group/group.js';
 import { Level } from '../../levels.js';
 import { memoryLimitSetting, workLimitSetting } from '../../statemachine/api/admission.js';
@@ -19,14 +22,17 @@ export interface CapacityRecorderOptions {
 export class CapacityRecorder {
   constructor(private readonly options: CapacityRecorderOptions) {}
 
-  /** Completes the first settings of a new cluster, so that they limit its first write. */
+  /**
+   * Adds the memory limits to a new cluster's first settings, so that they apply from the start.
+   */
   firstSettings(given: SettingPairs): SettingPairs {
     const { memory, level } = this.options;
     const isCurrent = level.lowestKnown >= Level.commandBudgets;
     const maxmemory = memory.settingsFor(new Map(given).get('maxmemory')!, level.lowestKnown);
     const all = new Map([...given, ...maxmemory]);
     if (isCurrent) all.set(hardLimitsSetting, 'yes');
-    // These would begin to refuse commands when the older member is upgraded.
+    // With an older member, omit these limits, or they would start refusing commands once it
+    // upgrades.
     else for (const name of [workLimitSetting, memoryLimitSetting]) all.delete(name);
     if (level.lowestKnown < Level.memoryCapacity) return [...all];
     all.set(detectsSetting, 'yes');

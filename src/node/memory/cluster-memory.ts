@@ -1,6 +1,7 @@
 /**
- * What the memory of all voters allows. Each node says its limit in its hello, and the leader logs
- * the capacity of the smallest voter, so that all nodes evict and refuse alike.
+ * Derives the cluster's memory settings from the voters' limits. All nodes must evict and refuse
+ * identically, so they can't each use their own limit. Instead, each node reports its limit in its
+ * hello, and the leader logs the smallest voter's capacity.
  */
 import type { SettingPairs } from '../../group/group.js';
 import { Level } from '../../levels.js';
@@ -13,15 +14,17 @@ import {
 import { autoMaxmemory, capacityBytes, commandBytes, headroomBytes } from './plan.js';
 
 /**
- * Has the same bytes as `maxmemory` while that is `auto`. So a change at a node of an older release
- * ends it too.
+ * `maxmemory` counts as automatic while this setting has the same value. So even an older release,
+ * which doesn't know this setting, turns `auto` off when it changes `maxmemory`.
  */
 const autoSetting = 'maxmemory-auto';
-/** Present in clusters in which detected limits have counted from the first write on. */
+/** Present if detected memory limits have been binding since the cluster's first write. */
 export const detectsSetting = 'memory-detected';
 /**
- * Present in clusters that began at level 9, or got `maxmemory auto` since. Others keep the limit
- * of the innermost cgroup, which older releases detected, so that an upgrade evicts nothing.
+ * Present if the cluster uses the lowest limit of each node's cgroup and its parents. That applies
+ * if it was formed at level 9 or later, or has been set to `maxmemory auto` at such a level. Other
+ * clusters keep using the innermost cgroup's limit, as older releases do, so that an upgrade
+ * doesn't evict anything.
  */
 export const hardLimitsSetting = 'memory-hard-limits';
 
@@ -37,7 +40,10 @@ export function isAuto(shared: Shared): boolean {
   return shared(autoSetting) !== null && shared(autoSetting) === shared('maxmemory');
 }
 
-/** Returns false for a limit that only warns, because an upgrade must refuse nothing. */
+/**
+ * Returns true if the limit is enforced, and false if it only causes warnings. A limit that was
+ * merely detected isn't enforced in older clusters, so that an upgrade doesn't cause refusals.
+ */
 export function isBinding({ isSet }: MemoryLimit, shared: Shared): boolean {
   return isSet || shared(detectsSetting) !== null || isAuto(shared);
 }
@@ -54,7 +60,7 @@ export function maxmemorySettings(
   return shared(autoSetting) === null ? [pair] : [pair, [autoSetting, '']];
 }
 
-/** Returns the shared settings that differ from what these voters allow. */
+/** Returns the shared settings that must change to match these voters' limits. */
 export function dueSettings(voters: Voters, shared: Shared, level: number): SettingPairs {
   const known = voters.filter((each) => each !== null);
   const areAllKnown = known.length === voters.length;
@@ -65,18 +71,18 @@ export function dueSettings(voters: Voters, shared: Shared, level: number): Sett
     of = binding,
   ): [string, string] => {
     const sizes = of.map(bytesOf);
-    // The voter that is away may be the smallest one.
+    // Don't raise the value while a voter's limit is unknown, because it may be the smallest.
     if (!areAllKnown && shared(name) !== null) sizes.push(Number(shared(name)));
     return [name, sizes.length === 0 ? '' : String(Math.min(...sizes))];
   };
   const maxmemory = Number(shared('maxmemory'));
-  // It never falls by itself, so that a voter that is too small warns until an operator decides.
+  // `maxmemory auto` only grows. A voter that is too small warns until an operator steps in.
   const grows =
     isAuto(shared) && areAllKnown && known.every((each) => autoMaxmemory(each) > maxmemory);
   return [
     least(memoryCapacitySetting, (each) => capacityBytes(each, maxmemory, isAuto(shared))),
     least(memoryHeadroomSetting, headroomBytes),
-    // It refuses nothing by itself, so limits that only warn count too.
+    // This setting doesn't refuse anything by itself, so it includes limits that aren't binding.
     ...(level < Level.commandBudgets
       ? []
       : [least(plannedMemorySetting, (each) => commandBytes(withHardLimit(each)), known)]),

@@ -1,50 +1,68 @@
-/** The rules for when a collection is worth its time. garbage.ts checks them every 100 ms. */
+/**
+ * The heuristics that decide when a garbage collection, or a trim of the allocator, is worth its
+ * cost. Trimming makes glibc return its free pages to the system. garbage.ts checks these rules
+ * every 100 ms.
+ *
+ * "Held" bytes are the live memory of keys and indexes, which a collection can't free.
+ */
 
-/** V8 alone collects earlier than this in a node with little data and short values. */
+/**
+ * The least growth that forces a full collection, unless the plan allows less. With little data and
+ * small values, V8 collects earlier than this by itself.
+ */
 const growthBytesMin = 64 * 1024 * 1024;
 /**
- * The allocator keeps the memory that garbage has taken at its peak. So this share of it is enough
- * for a collection in small steps, while the event loop is nearly idle.
+ * The allocator keeps whatever memory garbage occupied at its peak. So a nearly idle node collects
+ * early, once memory has grown by this fraction of the growth limit.
  */
 const earlyShare = 1 / 8;
 /**
- * At a moderate load nearly all of that is young, and marking the heap for it would delay clients
- * every few seconds. So young objects are collected first, and all only if this share survives.
+ * Under moderate load nearly all of that garbage is young, and marking the whole heap would delay
+ * clients every few seconds. So an early collection starts with the young generation, and only
+ * covers the whole heap if this fraction of the early threshold survives.
  */
 const survivingShare = 1 / 2;
-/** Old objects that have died show no growth, so all are also collected after this many tries. */
+/** Dead old objects don't show up as growth, so a full collection follows this many young ones. */
 const youngCollectionsMax = 30;
 /**
- * Number of idle checks after the last growth at which one more collection begins. By then the node
- * has released its unused buffers (limits.idleBuffersMs).
+ * One last collection runs this many idle checks after memory has stopped growing. By then, the
+ * node has released its unused buffers (limits.idleBuffersMs).
  */
 const lastCollectionChecks = 150;
-/** A collection looks at all objects, so with much data it is worth it only for more garbage. */
+/**
+ * A full collection visits every object, so in a large heap the growth limit is this fraction of
+ * the memory in use.
+ */
 const growthOfUsed = 1 / 8;
+/** Releasing less memory than this isn't worth a collection. */
 export const shrinkBytesMin = 4 * 1024 * 1024;
 /**
- * Another thread frees the buffers that a collection has found, in about a ms per 10 MiB. But V8
- * lets the node wait for it at the next collection of young objects, so it must not get many.
+ * A collection runs as soon as the keyspace has released this much. Another thread then frees the
+ * buffers, at about 10 MiB per ms. V8's next young collection waits for that thread, so it must not
+ * get too many at once.
  */
 const shrinkBytesMax = 48 * 1024 * 1024;
+/** A smaller release is only collected if it exceeds this fraction of what is still held. */
 const shrinkOfHeld = 1 / 16;
-/** The keyspace has stopped shrinking after this number of checks without a change. */
+/** The keyspace counts as settled once it hasn't shrunk for this many checks. */
 const settledChecks = 10;
 
-/** Decides when memory has grown so much that what is garbage in it must be found. */
+/** Triggers a collection when memory use has grown too far above its lowest recent level. */
 export class GrowthLimit {
-  /** Memory in use, with as little garbage as was ever seen since the last collection. */
+  /** The baseline: the lowest memory use that has been seen since the last full collection. */
   private leastBytes: number;
-  /** What keys and indexes held at that time, and at the last check. */
+  /** The held bytes when the baseline was measured, and at the last check. */
   private heldThen = 0;
   private heldNow = 0;
-  /** The most that they have held since then, until what they released is collected. */
+  /**
+   * The peak of the held bytes since then. It drops once the released memory has been collected.
+   */
   private heldMost = 0;
   private isCollecting = false;
   private idleChecks = 0;
   /** True if the last check has collected the young objects. */
   private hasCollectedYoung = false;
-  /** Number of such collections since the last early one of all objects. */
+  /** The number of young collections since the last early full one. */
   private youngCollections = 0;
 
   constructor(
@@ -57,8 +75,9 @@ export class GrowthLimit {
   }
 
   /**
-   * `heldBytes` is what keys and indexes hold. Their growth alone is no reason for a pause, nor is
-   * their release, until collectShrunk() has ended. `bytesMax` is what the plan allows.
+   * `bytesMax` is the most garbage that the plan allows. Growth in `heldBytes` isn't garbage, so it
+   * doesn't force a blocking collection. Neither does memory that the keys have released, until
+   * collectShrunk() has finished.
    */
   check(isIdle: boolean, heldBytes = 0, bytesMax = Number.POSITIVE_INFINITY): void {
     const bytes = this.used();
@@ -87,7 +106,7 @@ export class GrowthLimit {
     }
   }
 
-  /** Collects in steps what keys and indexes no longer hold. */
+  /** Incrementally collects the memory that keys and indexes have released. */
   async collectShrunk(): Promise<void> {
     const heldBefore = this.heldNow;
     await this.collectInSteps();
@@ -109,9 +128,9 @@ export class GrowthLimit {
   }
 }
 
-/** Decides when the keyspace has let go of so much memory that it must go back to the system. */
+/** Triggers a collection when the keyspace has released enough memory to return to the system. */
 export class ShrinkLimit {
-  /** The most that the keyspace has held since the last collection, and what it held last. */
+  /** The keyspace's peak size since the last collection, and its size at the last check. */
   private mostBytes = 0;
   private lastBytes = 0;
   private checksSinceShrinking = 0;
@@ -124,7 +143,9 @@ export class ShrinkLimit {
     private readonly trimAllocator: () => void,
   ) {}
 
-  /** Much memory goes back in parts. The rest waits until the keyspace has stopped shrinking. */
+  /**
+   * A large release is collected in installments, and the remainder once the keyspace has settled.
+   */
   check(isIdle: boolean): void {
     const bytes = this.held();
     this.checksSinceShrinking = bytes < this.lastBytes ? 0 : this.checksSinceShrinking + 1;
@@ -138,7 +159,8 @@ export class ShrinkLimit {
       this.mostBytes = bytes;
       this.isTrimOwed = true;
     } else if (this.isTrimOwed && isSettled && isIdle) {
-      // The allocator still has the pages of earlier loads, which only a busy node needs again.
+      // The allocator still has free pages from earlier traffic, which only a busy node would
+      // reuse.
       this.trimAllocator();
       this.isTrimOwed = false;
     }
@@ -157,19 +179,20 @@ export class FlushedKeys {
     private readonly trimAllocator: () => void,
   ) {}
 
-  /** `bytes` is what snapshots keep of flushed keys. */
+  /** `bytes` is the memory of flushed keys that snapshots are still keeping alive. */
   check(bytes: number): void {
     const growth = bytes - this.lastBytes;
     this.lastBytes = bytes;
-    // The free pages of the allocator make up for the memory that the new keys take.
+    // After the flush, trim the allocator to make up for the new keys' memory. When the snapshot
+    // has finished with the old keys, collect them.
     if (growth > shrinkBytesMin) this.trimAllocator();
     else if (-growth > shrinkBytesMin) this.collect();
   }
 }
 
 /**
- * Decides when the buffers through which commands have passed are collected, which for young ones
- * takes about a ms. V8 alone waits for 32 MiB of them, and the allocator would keep that memory.
+ * Decides when to collect the buffers that commands have passed through, which takes about a ms if
+ * they are young. V8 by itself waits for 32 MiB of them, and the allocator would keep that memory.
  */
 export class BufferLimit {
   private leastBytes = Number.POSITIVE_INFINITY;
@@ -180,12 +203,12 @@ export class BufferLimit {
     this.leastBytes = Number.POSITIVE_INFINITY;
   }
 
-  /** Returns true if the caller must collect. The growth of `heldBytes` is no garbage. */
+  /** Returns true if the caller must collect. Growth in `heldBytes` doesn't count as garbage. */
   hasGrown(bytes: number, growthBytesMax: number, heldBytes = 0): boolean {
     this.leastBytes = Math.min(this.leastBytes + Math.max(0, heldBytes - this.heldBefore), bytes);
     this.heldBefore = heldBytes;
     if (bytes - this.leastBytes <= growthBytesMax) return false;
-    // Another thread frees the buffers, so only the next checks find the new least size.
+    // Another thread frees the buffers, so the new baseline only shows up in later checks.
     this.leastBytes = bytes;
     return true;
   }
@@ -195,8 +218,8 @@ export class BufferLimit {
 const gapBytesMax = 32 * 1024 * 1024;
 
 /**
- * Decides when the allocator returns the gaps that large values have left. Further large values
- * fill them, but arenas of small ones can't.
+ * Trims the allocator once freed large values have left enough gaps in it. Other large values can
+ * reuse those gaps, but the arenas for small values can't.
  */
 export class GapLimit {
   private freedBytes = 0;
@@ -214,12 +237,15 @@ export class GapLimit {
   }
 }
 
-/** Number of pages of 4 KiB that the system provides between two checks: 48 MiB. */
+/**
+ * More page faults than this between two checks count as heavy load. At 4 KiB each, it's 48 MiB.
+ */
 const heavyFaultsMin = 12 * 1024;
 
 /**
- * Finds the first time that page faults cost a node much of its speed. Keeping memory cannot be
- * undone, and a node that never needs it is 10 to 20 MB smaller without it.
+ * Detects the first time that page faults slow a node down significantly. The allocator is then
+ * told to keep freed memory for reuse. That can't be undone, and it costs 10 to 20 MB, so it isn't
+ * done from the start.
  */
 export class HeavyLoad {
   private lastFaults = Number.POSITIVE_INFINITY;

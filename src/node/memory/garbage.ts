@@ -1,7 +1,8 @@
 /**
- * Keeps garbage within its share. V8 collects it when memory has grown in proportion to what was in
- * use at its last collection, which with much data is far too late. And it may collect nothing for
- * a long time after the keyspace has shrunk.
+ * Keeps garbage within its share of the memory plan, by triggering collections itself. V8 waits
+ * until memory has grown in proportion to what survived its last collection, which is far too late
+ * with a lot of data. It may also not collect for a long time after the keyspace has shrunk. The
+ * rules are in garbage-limits.ts.
  */
 
 import type { MemoryShares } from '../../group/node-reports.js';
@@ -23,28 +24,32 @@ import { allocatorBytes, usefulBytes } from './plan.js';
 export interface GarbageOwner {
   shares(): MemoryShares;
   isLoading(): boolean;
-  /** Returns what keys and indexes hold. */
+  /** Returns the live memory of keys and indexes. */
   heldBytes(): number;
   /** Returns the memory of flushed keys that a snapshot still reads. */
   flushedBytes(): number;
-  /** Returns the part of the buffers that takes no memory, or is freed without a collection. */
+  /** Returns the buffer bytes that aren't backed by memory, or are freed without a collection. */
   uncollectedBytes(): number;
 }
 
 const checkMs = 100;
 /** While memory is short, buffers are checked more often. */
 const quickCheckMs = 10;
-/** Number of checks for which the pages that a costly command has left may still be in the way. */
+/** After an expensive command, this many checks also watch the resident size for its leftovers. */
 const checksAfterCommandMax = 100;
 /** An idle event loop works for less than this share of the time. */
 const idleUtilization = 0.15;
-/** Parts of the share: for old garbage, for old buffers when memory is short, for young objects. */
+/**
+ * Fractions of the garbage share: for old garbage, for old buffers while memory is short, and for
+ * V8's young generation.
+ */
 const oldPart = 1 / 2;
 const oldBuffersPart = 1 / 8;
 const youngSpacePart = 1 / 5;
 /**
- * V8 marks the whole heap again and again if half of the space for young objects is more than the
- * heap may grow until its next collection. That is its own size, some 25 MiB.
+ * The cap on the young generation. V8 marks the whole heap over and over if half of the young
+ * generation exceeds the growth that it allows between full collections. That allowance equals the
+ * heap's own size, which is about 25 MiB.
  */
 const youngSpaceBytesMax = 32 * MiB;
 
@@ -59,10 +64,13 @@ export class Garbage {
   /** The least resident size since the process was last shrunk. */
   private leastResidentBytes = 0;
   private checksAfterCommand = 0;
-  /** True while clients could make a busy node use the share. It must rather be slow than die. */
+  /**
+   * True while a busy node is so full that clients' buffers could push it into the garbage share.
+   * It then collects more often, because being slow is better than being killed.
+   */
   private isShort = false;
   private isIdle = true;
-  /** True while it does use the share. */
+  /** True while a busy node's resident size already reaches into the garbage share. */
   private isUsingShare = false;
   /** Null until it is first decided. */
   private mayYoungGrow: boolean | null = null;
@@ -109,17 +117,23 @@ export class Garbage {
     this.heap.free(buffer);
   };
 
-  /** Called within costly commands, many of which may run between two of the regular checks. */
+  /**
+   * Called during expensive commands, because many of them may run between two periodic checks.
+   * `comingBytes` is memory that the command may be about to allocate.
+   */
   readonly checkWithinCommand = (comingBytes = 0): void => {
     const shares = this.owner.shares();
-    // The space may double several times before the next call, which a small node cannot afford.
+    // The young generation may double several times before the next call, which a small node can't
+    // afford.
     const isSmall = shares.garbage * youngSpacePart < youngSpaceBytesMax;
     this.letYoungSpaceGrow(!isSmall && this.hasSpaceForYoung(shares.garbage));
     this.checksAfterCommand = checksAfterCommandMax;
     this.checkResident(shares, comingBytes);
   };
 
-  /** What earlier commands have left must be returned, because the next one may need all of it. */
+  /**
+   * Returns earlier commands' leftovers to the system if the next one might not fit beside them.
+   */
   private checkResident(shares: MemoryShares, comingBytes = 0): void {
     const bytes = this.heap.residentBytes();
     this.leastResidentBytes = Math.min(this.leastResidentBytes, bytes);
@@ -142,7 +156,10 @@ export class Garbage {
     this.collectionsInSteps--;
   }
 
-  /** A collection of young objects would then first finish the marking, in one pause. */
+  /**
+   * True during an incremental collection. A young collection would then have to finish the marking
+   * first, in one long pause.
+   */
   private get isMarking(): boolean {
     return this.collectionsInSteps > 0;
   }
@@ -150,7 +167,7 @@ export class Garbage {
   private collectYoungEarly(): void {
     if (this.isMarking) return;
     this.heap.collectYoung();
-    // A second collection in the same check would make all that is alive old.
+    // A second collection in the same check would promote every live object to the old generation.
     this.youngBuffers.collected();
   }
 
@@ -171,7 +188,7 @@ export class Garbage {
     const isIdle = heap.utilization() < idleUtilization && !isLoading;
     this.isIdle = isIdle;
     heap.letBuffersGrow(isLoading);
-    // The page faults of a start are those of the keyspace.
+    // Page faults during loading come from filling the keyspace, so they don't indicate heavy load.
     if (!isLoading && shares.garbage >= allocatorBytes) this.load.check(heap.pageFaults());
     this.growth.check(isIdle, owner.heldBytes(), shares.garbage * oldPart);
     this.shrinking.check(isIdle && !this.isMarking);
@@ -189,7 +206,10 @@ export class Garbage {
     this.checkYoung();
   }
 
-  /** V8 doubles this space, from Node.js 24 on up to 128 MiB. */
+  /**
+   * Returns true if the young generation can afford to double. V8 grows it that way, up to 128 MiB
+   * since Node.js 24.
+   */
   private hasSpaceForYoung(garbage: number): boolean {
     return (
       2 * this.heap.youngSpaceBytes() <= Math.min(youngSpaceBytesMax, garbage * youngSpacePart)
@@ -205,7 +225,8 @@ export class Garbage {
     const { isShort } = this;
     const { garbage } = this.owner.shares();
     this.letYoungSpaceGrow(this.hasSpaceForYoung(garbage));
-    // Under heavy load many buffers are in use for longer, and would become old objects.
+    // Under heavy load, many buffers stay in use for longer, so early collections would promote
+    // them.
     const isHeavy = this.load.isFound || this.owner.isLoading();
     if (isShort || !(isHeavy || this.isMarking)) this.checkBuffers(garbage);
     if (isShort) {
@@ -218,7 +239,8 @@ export class Garbage {
 
   private checkBuffers(garbage: number): void {
     const bytes = this.bufferBytes;
-    // Entries of the log would become old objects if they were alive at two collections.
+    // Wait for a whole log window of growth, because entries that survive two collections are
+    // promoted.
     if (this.youngBuffers.hasGrown(bytes, nodeLimits.logWindowBytesMax, this.owner.heldBytes())) {
       this.heap.collectYoung();
     }

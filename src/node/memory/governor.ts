@@ -26,7 +26,7 @@ export interface GovernorOptions {
 }
 
 const planMs = 100;
-/** A warning that comes and goes is logged again only after this time. */
+/** The same warning is only logged again after it has been absent for this long. */
 const sameWarningMs = 10 * 60_000;
 
 export class Governor {

@@ -1,4 +1,7 @@
-/** The memory plan of this node for its present settings, and what does not fit into it. */
+/**
+ * Applies the memory plan (plan.ts) to this node's limit and current settings. It tells other
+ * components what they may use, and warns operators about settings or data that don't fit.
+ */
 import type { MemoryReport, SettingPairs } from '../../group/group.js';
 import type { MemoryFacts, MemoryShares } from '../../group/node-reports.js';
 import { Level } from '../../levels.js';
@@ -32,9 +35,9 @@ import {
   searchesBytesMax,
 } from './plan.js';
 
-/** What the container or the machine has for this node, in bytes. */
+/** The memory that the container or the machine provides for this node, in bytes. */
 export interface DetectedMemory {
-  /** The lowest limit of its cgroup and of the parents of that. */
+  /** The lowest limit among the node's cgroup and its ancestors. */
   readonly hardBytes: number;
   /** What releases below level 9 detect: the limit or the reservation of the innermost cgroup. */
   readonly innermostBytes: number;
@@ -50,7 +53,7 @@ export interface NodeMemoryOptions {
   readonly view: Pick<ClusterView, 'memory'>;
 }
 
-/** The budget that a percentage in `maxmemory-clients` asks for if there is no `maxmemory`. */
+/** The clients' budget if `maxmemory-clients` is a percentage but `maxmemory` isn't set. */
 const clientsBytesWithoutMaxmemory = 1024 * MiB;
 
 const mebibytes = (bytes: number) => `${Math.floor(bytes / MiB)} MiB`;
@@ -60,7 +63,7 @@ export class NodeMemory implements MemoryReport {
 
   readonly shared = (name: string) => this.options.state.machine.clusterSetting(name);
 
-  /** What this node says in its hello. */
+  /** The limit that this node reports in its hello. */
   get reported(): MemoryLimit {
     const { settings, detected } = this.options;
     const set = settings.number('memory-limit');
@@ -109,7 +112,10 @@ export class NodeMemory implements MemoryReport {
     return [...settings, [hardLimitsSetting, 'yes']];
   }
 
-  /** A `maxmemory` that is no longer ample loses the larger capacity that an ample one has. */
+  /**
+   * Returns an error text if raising `maxmemory` to this value would shrink the cache. A node with
+   * ample memory for its `maxmemory` gets a larger capacity (plan.ts), which it would lose.
+   */
   problemWith(maxmemory: string): string | null {
     const wanted = Number(maxmemory);
     if (this.maxmemory === 0 || !(wanted > this.maxmemory)) return null;
@@ -151,7 +157,9 @@ export class NodeMemory implements MemoryReport {
     return Math.max(clientsBytesMin, Math.floor((this.maxmemory * number) / 100));
   }
 
-  /** A size that the operator has set is never reduced. */
+  /**
+   * True if the plan may reduce the clients' budget. An explicit size in bytes is never reduced.
+   */
   private get areClientsPlanned(): boolean {
     return this.options.settings.get('maxmemory-clients').endsWith('%');
   }

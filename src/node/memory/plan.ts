@@ -1,4 +1,7 @@
-/** Divides the memory of a node. Every part that needs much of it takes its size from here. */
+/**
+ * Divides a node's memory limit into the shares that README.md describes. Every component that
+ * needs a lot of memory takes its budget from here, so that together they stay within the limit.
+ */
 import { assert } from '../../errors.js';
 import type { MemoryShares } from '../../group/node-reports.js';
 import { limits, MiB } from '../../limits.js';
@@ -7,7 +10,7 @@ import type { MemoryLimit } from '../../ports.js';
 type Size = Pick<MemoryLimit, 'limitBytes' | 'ioProcesses'>;
 
 export interface Demands {
-  /** 0 means none. */
+  /** 0 means unlimited. */
   readonly maxmemory: number;
   /** The budget that `maxmemory-clients` asks for. */
   readonly clientsBytes: number;
@@ -20,7 +23,10 @@ const programHeapBytes = 80 * MiB;
 const commandBytesMin = 16 * MiB;
 /** What the allocator may hold on to after large buffers were released. */
 export const allocatorBytes = 64 * MiB;
-/** A string takes up to this much for each byte that it counts, and a member up to the second. */
+/**
+ * Allocations are rounded up, so data takes more memory than it counts against `maxmemory`. These
+ * are the worst-case factors for a string and for a collection's member.
+ */
 const stringRounding = 9 / 8;
 const memberRounding = 3 / 2;
 export const clientsBytesMin = 32 * MiB;
@@ -32,22 +38,25 @@ const workingBytesMin = 48 * MiB;
 /** A few short commands, such as COPY, can add this much data while a snapshot is written. */
 const suddenDataBytes = 128 * MiB;
 
-/** Returns the limit without the I/O processes. Less than the minimum cannot be kept. */
+/** Returns the main process's part of the limit, but at least the minimum that a node needs. */
 function ownBytes({ limitBytes, ioProcesses }: Size): number {
   return Math.max(limits.memoryLimitBytesMin, limitBytes - ioProcesses * ioProcessBytes);
 }
 
-/** Returns the least limit that a node can keep. */
+/** Returns the lowest limit that a node can stay within. */
 export function limitBytesMin({ ioProcesses }: Size): number {
   return limits.memoryLimitBytesMin + ioProcesses * ioProcessBytes;
 }
 
-/** Returns the least that a node takes with this much data. */
+/** Returns the minimum memory that a node needs for this much data. */
 export function leastBytes(ioProcesses: number, dataBytes: number): number {
   return programBytes + ioProcesses * ioProcessBytes + workingBytesMin + dataBytes;
 }
 
-/** Returns the most that a node with this `maxmemory` takes, however high its limit is. */
+/**
+ * Returns the most memory that a node with this `maxmemory` uses, however high its limit is. A
+ * limit of at least this size is called ample.
+ */
 function ampleBytes({ ioProcesses }: Size, maxmemory: number): number {
   if (maxmemory === 0) return Number.POSITIVE_INFINITY;
   return 2 * maxmemory + 200 * MiB + Math.max(0, ioProcesses - 2) * ioProcessBytes;
@@ -63,7 +72,7 @@ function dataBytesMax(size: Size): number {
   return Math.floor(Math.max((bytes * 7) / 8 - 340 * MiB, (bytes - 200 * MiB) * 0.45));
 }
 
-/** Returns what strings count towards `maxmemory` at least, if they take this much memory. */
+/** Returns the least that strings count against `maxmemory` if they take this much memory. */
 export function countedBytes(dataBytes: number): number {
   return Math.floor(dataBytes / stringRounding);
 }
@@ -72,13 +81,16 @@ export function autoMaxmemory(size: Size): number {
   return countedBytes(dataBytesMax(size));
 }
 
-/** Returns what the data may take. With ample memory, `maxmemory` is always reached before. */
+/**
+ * Returns the most memory that the data may take. If the limit is ample, this is high enough that
+ * `maxmemory` is always reached first.
+ */
 export function capacityBytes(size: Size, maxmemory: number, isAuto: boolean): number {
   const promised = !isAuto && isAmple(size, maxmemory) ? maxmemory * memberRounding : 0;
   return Math.max(dataBytesMax(size), Math.ceil(promised));
 }
 
-/** Returns the memory beside program and data, which a single large write may borrow. */
+/** Returns the memory outside the program and data shares, which one large write may borrow. */
 export function headroomBytes(size: Size): number {
   return ownBytes(size) - programBytes - dataBytesMax(size);
 }
@@ -132,7 +144,9 @@ export function cowBytesMax({ snapshots, data }: MemoryShares, dataBytes: number
   return snapshots + Math.max(0, data - dataBytes - suddenDataBytes) / 2;
 }
 
-/** Returns the size of the commands in flight. Each leaves several copies as garbage. */
+/**
+ * Returns the limit on the total size of commands in flight. Each leaves several garbage copies.
+ */
 export function inputBytesMax({ garbage }: MemoryShares): number {
   return Math.max(2 * limits.batchBytesMax, Math.floor((garbage - 32 * MiB) / 4));
 }

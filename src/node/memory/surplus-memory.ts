@@ -1,7 +1,7 @@
 /**
- * Returns pages that the keyspace has not used for some seconds to the system. It waits, because
- * new memory from the system is slow and many workloads soon need the pages again. Each node does
- * this by itself, with pauses: the state does not change.
+ * Returns the keyspace's pages to the system once they have been unused for a few seconds. It waits
+ * because getting new memory from the system is slow, and many workloads soon need the pages again.
+ * This doesn't change the replicated state, so each node does it independently, in small steps.
  */
 
 import type { Clock } from '../../ports.js';
@@ -27,7 +27,10 @@ export class SurplusMemory {
   private isWaiting = true;
   private isStopped = false;
   private isHurried = false;
-  /** What the keyspace may hold. After `maxmemory` was lowered, this falls only as it shrinks. */
+  /**
+   * Above this size, pages are returned without pauses. After `maxmemory` is lowered, it follows
+   * the keyspace down rather than dropping immediately.
+   */
   private allowedBytes = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -45,7 +48,10 @@ export class SurplusMemory {
     this.cancel();
   }
 
-  /** Call it often under load. Values of another size cannot use the pages of evicted ones. */
+  /**
+   * Skips the wait if the keyspace exceeds its share. Call it often under load, because new values
+   * can't reuse the pages of evicted values of another size.
+   */
   check(): void {
     const keyspace = this.keyspace();
     const most = this.allocatedBytesMax();
