@@ -1,8 +1,8 @@
 /**
- * The digest of the state machine. It is a hash of exactly the bytes that a snapshot at this index
- * contains, so equal digests mean equal replicas, including the order of eviction. It reads a
- * copy-on-write view, one chunk per event loop iteration, so that millions of keys do not block the
- * event loop.
+ * Computes a digest for comparing nodes' states. It hashes exactly the bytes that a snapshot at the
+ * same index would contain, so equal digests mean identical replicas, including their eviction
+ * order. It reads one chunk of a copy-on-write view per event loop iteration, so that millions of
+ * keys don't block the event loop.
  */
 import { createHash } from 'node:crypto';
 import type { Clock } from '../../ports.js';
@@ -19,7 +19,7 @@ type State = Pick<AppliedState, 'machine' | 'untilKeys'>;
 
 interface Digests {
   readonly current: Promise<StateDigest>;
-  /** The one after it, which has not begun yet. */
+  /** The digest that will begin when the current one is done. */
   next: Promise<StateDigest> | null;
 }
 
@@ -27,9 +27,9 @@ interface Digests {
 const inProgress = new WeakMap<State, Digests>();
 
 /**
- * Computes one digest at a time, because snapshots need views too and their number is limited.
- * Requests that arrive meanwhile share the next one, so callers that ask again after a while do not
- * make it later and later.
+ * Computes one digest at a time, because the number of views is limited and snapshots need them
+ * too. All requests that arrive in the meantime share the next digest, so retries don't build up a
+ * queue.
  */
 export function digestOf(state: State, clock: Clock): Promise<StateDigest> {
   const digests = inProgress.get(state);

@@ -1,4 +1,4 @@
-/** The steps that make the state of another cluster the first state of a new one. */
+/** Helpers for starting a new cluster from another cluster's state, such as a restored backup. */
 import { storageFault } from '../../errors.js';
 import type { SnapshotStore } from '../../ports.js';
 import type { LogWrite } from '../../raft/effects.js';
@@ -6,9 +6,9 @@ import type { LogIndex, SnapshotMeta } from '../../raft/types.js';
 import { jsonIn, linkPrefix } from '../../statemachine/api/links.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 
-/** No log grows by more entries in a ms, on average over its life. */
+/** An upper bound on the entries that a log gains per ms, averaged over its lifetime. */
 const entriesPerMs = 100;
-/** Minimum distance to the old log, for machines whose clock is wrong. */
+/** The new log begins at least this many entries after the old one, in case the clock is wrong. */
 const distanceMin = 1e9;
 
 /**
@@ -20,8 +20,8 @@ export function beginOfLog(last: LogIndex, nowMs: number): LogIndex {
 }
 
 /**
- * Pauses the links from other clusters. A restored copy may be a test, whose links would change the
- * homes of keys in clusters that are in use. Returns the names of the links.
+ * Pauses the links from other clusters, and returns their names. The restored cluster may only be a
+ * test copy, and its links could otherwise change which cluster is a key's home in production.
  */
 export function pauseLinks(machine: StateMachine): readonly string[] {
   return machine.clusterSettings(linkPrefix).flatMap(([setting, text]) => {
@@ -39,7 +39,7 @@ export function firstTerm(meta: SnapshotMeta): LogWrite {
   return { ...write, appends: false, afterwards: [] };
 }
 
-/** Stores a snapshot of the state. Returns false, and stores nothing, once `isWanted` does. */
+/** Stores a snapshot of the state. If `isWanted` becomes false, it aborts and returns false. */
 export async function writeState(
   snapshots: SnapshotStore,
   meta: SnapshotMeta,

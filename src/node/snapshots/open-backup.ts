@@ -1,7 +1,7 @@
 /**
- * Reads a snapshot of this node as the bytes of a backup. The snapshot is on the disk first, so a
- * slow reader takes no memory, and the state can change meanwhile. After each piece there is a
- * pause, as after the chunks of a snapshot, which leaves most of the time to clients.
+ * Streams one of this node's snapshots in the backup format. The snapshot is written to disk first,
+ * so a slow reader doesn't tie up memory, and the state can keep changing. The stream pauses after
+ * each piece, as the snapshot writer does, to leave most of the time for clients.
  */
 
 import type { BackupReservation, OpenBackup } from '../../group/group.js';
@@ -50,8 +50,8 @@ function backupOf(
   const head = { index, term, clusterId, node, version, takenAtMs, bytes };
   const pieces = paced(encodeBackup(head, chunks), clock);
   const close = () => {
-    // A generator that has not begun does not close what it reads. If the snapshot cannot be
-    // deleted, the next write to the store reports the error.
+    // Close both, because a generator that hasn't started doesn't close its source. If the snapshot
+    // can't be deleted, the next write to the store reports the error.
     for (const each of [pieces, chunks]) each.return().catch(() => {});
   };
   return { index, bytes, takenAtMs, pieces, close };

@@ -1,7 +1,7 @@
 /**
- * Restores a node from its data directory: first the newest complete snapshot, then the log after
- * it. After a crash between a received snapshot and the update of the log, the snapshot is valid,
- * because it was durable first (requirements 6, 42, 46).
+ * Restores a node from its data directory: the newest complete snapshot, and the log after it. If
+ * the node crashed after storing a received snapshot but before updating its log, the two may not
+ * match. The snapshot then wins, because it was made durable first (requirements 6, 42, 46).
  */
 import { TgError } from '../../errors.js';
 import type { LogStore, SnapshotStore } from '../../ports.js';
@@ -25,7 +25,9 @@ export interface Inspected extends Recovered {
 /** Called before the data takes any memory. `logBytes` counts the log after the snapshot. */
 export type OnSizes = (snapshotBytes: number, logBytes: number) => void;
 
-/** The stores change only after everything was read and found intact. */
+/**
+ * Loads the node's state. The stores aren't modified until everything has been read and verified.
+ */
 export async function recover(
   logStore: LogStore,
   snapshots: SnapshotStore,
@@ -90,7 +92,8 @@ function matches(log: RestoredLog, snapshot: SnapshotMeta): boolean {
   if (index === log.beforeIndex) return log.beforeTerm === term;
   const entry = log.entries[index - log.beforeIndex - 1];
   if (entry !== undefined) return entry.term === term;
-  // Entries below the memory window were durable here before the snapshot was taken.
+  // Entries older than the in-memory window can't be compared, but they were already durable here
+  // when the snapshot was taken.
   return index < log.beforeIndex && index >= log.firstIndex;
 }
 
@@ -101,7 +104,7 @@ export async function restoreMachine(
   onChunk: (bytes: number) => void,
 ): Promise<StateMachine> {
   if (meta === null) return new StateMachine();
-  // The store verifies each chunk, with a much faster checksum.
+  // 'load' skips the restorer's checksum, because the store verifies each chunk with a faster one.
   const restorer = new StateMachineRestorer('load');
   for await (const chunk of snapshots.read(meta, true)) {
     restorer.chunk(chunk);
@@ -125,8 +128,9 @@ export function rebuilt(machine: StateMachine): StateMachine {
 }
 
 /**
- * Returns the restored state machine. @throws TgError CORRUPT if the chunks have the state of
- * another index.
+ * Returns the restored state machine.
+ *
+ * @throws TgError CORRUPT if the chunks hold the state at a different index than `meta` says.
  */
 export function finishRestore(restorer: StateMachineRestorer, meta: SnapshotMeta): StateMachine {
   const machine = restorer.finish();

@@ -1,7 +1,7 @@
 /**
- * Receives a snapshot from the leader and makes it the state of this node. It is checked and
- * written to the disk first, so a transfer that fails costs no memory and leaves the old state as
- * it is. Then the old keys are released, and the new ones are loaded from the disk.
+ * Receives a snapshot from the leader, and makes it this node's state. The snapshot is verified and
+ * written to disk first, so a failed transfer costs no memory and leaves the old state intact. Only
+ * then are the old keys released and the new ones loaded, so that both needn't fit in memory.
  */
 
 import { TgError } from '../../errors.js';
@@ -32,7 +32,7 @@ export interface SnapshotInstallerOptions {
     copied(index: number, incarnation: string | null): void;
   };
   readonly logger: Pick<Logger, 'info'>;
-  /** Returns true if clients may read old data here, which then stays until the new is loaded. */
+  /** Returns true if clients may read stale data here. The old keys then stay during the load. */
   readonly servesLocalReads: () => boolean;
 }
 

@@ -1,19 +1,18 @@
 /**
- * Decides when a node starts a snapshot that is due. Snapshots of all members become due at about
- * the same log position. If members share a disk or CPUs, concurrent snapshots would slow down
- * clients, and no member could write its log quickly. So each member waits for the time that the
- * members before it are likely to need. Nodes need not agree on the order: two concurrent snapshots
- * only cost time.
+ * Staggers the members' snapshots, which all become due at about the same log position. If members
+ * share a disk or CPUs, simultaneous snapshots would slow down clients, and no member could write
+ * its log quickly. So each member waits for as long as the members ahead of it are likely to need.
+ * They don't have to agree on the order, because an overlap only costs time.
  *
- * A start applies the log after the last snapshot, which can take half of its time. So a snapshot
- * is also due when the log has hardly grown for some minutes, and when the state has shrunk.
+ * Replaying the log can take half of a node's startup time. So a snapshot is also taken when the
+ * log has hardly grown for a few minutes, or when the state has shrunk.
  */
 
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import { nodeLimits } from '../limits.js';
 
-/** In quiet times a snapshot is worthwhile from this part of the log on that is due otherwise. */
+/** On a quiet node, a snapshot is worthwhile once the log reaches this fraction of the due size. */
 const quietShare = 1 / 8;
 
 export interface SnapshotSchedulerOptions {
@@ -52,7 +51,7 @@ export class SnapshotScheduler {
     else if (this.stopWaiting === null) this.wait();
   }
 
-  /** By how much the log may grow while a snapshot waits for other members, or for clients. */
+  /** How far the log may grow while a snapshot waits for other members or pauses for clients. */
   get graceBytes(): number {
     return Math.max(this.options.due(), this.options.stateBytes()) / 2;
   }
@@ -64,7 +63,8 @@ export class SnapshotScheduler {
   }
 
   /**
-   * The larger the state is, the longer it must be quiet: snapshots write little on average.
+   * Schedules an early snapshot if the node is quiet or the state has shrunk. A larger state must
+   * be quiet for longer, which limits the average rate at which these snapshots write.
    */
   private checkQuiet(): void {
     const { logBytes, due, stateBytes, hasShrunk } = this.options;
@@ -77,7 +77,8 @@ export class SnapshotScheduler {
     this.quietMs = isQuiet ? this.quietMs + nodeLimits.quietCheckMs : 0;
     const isLongEnough = this.quietMs >= stateBytes() / nodeLimits.quietSnapshotBytesPerMs;
     const isDue = (isQuiet && isLongEnough && bytes >= worthwhile) || (bytes > 0 && hasShrunk());
-    // A snapshot can become due while the last one is written, and it may be that no entry follows.
+    // Also check the normal threshold. It may have been reached while the last snapshot was being
+    // written, with no entry since then to trigger logGrew().
     if ((isDue || bytes >= due()) && this.stopWaiting === null) this.wait();
   }
 

@@ -1,7 +1,7 @@
 /**
- * Takes snapshots of the state machine while clients are served, compacts the log below them and
- * sends them to followers that lag too far. A copy-on-write view is opened in one step and read one
- * chunk at a time, so that the event loop is never blocked (requirements 42-48).
+ * Writes snapshots while the node keeps serving clients, compacts the log that they cover, and
+ * sends them to followers that lag too far. It opens a copy-on-write view in one step and then
+ * reads it a chunk at a time, so the event loop is never blocked (requirements 42-48).
  */
 
 import { isCorruption } from '../../errors.js';
@@ -42,7 +42,7 @@ export interface SnapshotterOptions {
   readonly cowBytesMax: () => number;
   /** Returns the level at which the cluster works. */
   readonly level: () => number;
-  /** Returns the number of changes, which never decreases. */
+  /** Returns the number of writes that have changed a key, which never decreases. */
   readonly changes: () => number;
   /** Returns the size of the log after which a snapshot is due. */
   readonly thresholdBytes: () => number;
@@ -50,7 +50,9 @@ export interface SnapshotterOptions {
   readonly loadedBytes: number;
   /** Returns true while the log from before this start is being applied. */
   readonly isLoading: () => boolean;
-  /** Returns true while no snapshot of this node may be passed on. */
+  /**
+   * Returns true while this node's data is known to be wrong, so its snapshots must not be sent.
+   */
   readonly isWrong: () => boolean;
   /** Called if the stored snapshot is damaged. */
   readonly onDamage: (error: Error) => void;
@@ -86,24 +88,27 @@ interface Mark {
 }
 
 export class Snapshotter {
-  /**
-   * Size of the log applied since this process started, and the indexes at which certain sizes were
-   * reached.
-   */
+  /** The total size of the entries applied since this process started. */
   private appliedBytes = 0;
+  /** Samples of `appliedBytes` by log index, for converting a size of the log into an index. */
   private marks: Mark[] = [];
-  /** The part of the log since the last snapshot that consists of long values. */
+  /** The part of the log since the last snapshot that consists of large values. */
   private longValueBytes = 0;
   private bytesAtSnapshot = 0;
   private slowMsAtSnapshot = 0;
   private copiedAtSnapshot = 0;
   private lastSnapshotBytes: number;
-  /** The part of it that is the keyspace, or all of it if the snapshot was not written here. */
+  /**
+   * The keyspace's part of the last snapshot, or its whole size if this process didn't write it.
+   */
   private lastKeyspaceBytes: number;
   private saving = false;
-  /** True while the snapshot in progress replaces the whole log that it covers. */
+  /**
+   * True if the snapshot in progress will compact all the log that it covers, without keeping a
+   * tail.
+   */
   private replacesLog = false;
-  /** Number of backups and checks for which snapshots that are due wait. */
+  /** The number of backups and consistency checks that are postponing automatic snapshots. */
   reservations = 0;
   /** Size of the chunks of the snapshot in progress so far. */
   private writtenBytes = 0;
@@ -171,7 +176,10 @@ export class Snapshotter {
     return this.view?.isBehind ?? false;
   }
 
-  /** How far the log may get ahead. It grows with each chunk, so that writers wait only briefly. */
+  /**
+   * How far the log may get ahead of the snapshot in progress before very large commands wait. It
+   * grows with each written chunk, so that they only wait briefly.
+   */
   private get leadBytesMax(): number {
     const { maxmemory } = this.options.keyspace();
     if (maxmemory === 0) return Number.POSITIVE_INFINITY;
@@ -185,7 +193,8 @@ export class Snapshotter {
    */
   applied(index: LogIndex, bytes: number, hasLongValues: boolean): void {
     this.appliedBytes += bytes;
-    // Longer entries stay in the journal until a snapshot replaces them.
+    // The largest entries count in full, because they stay in the journal until a snapshot covers
+    // them.
     if (hasLongValues && bytes <= limits.movedEntryBytesMax) this.longValueBytes += bytes;
     const last = this.marks[this.marks.length - 1];
     if (last === undefined || this.appliedBytes - last.bytes >= nodeLimits.logMarkBytes) {
@@ -196,8 +205,8 @@ export class Snapshotter {
   }
 
   /**
-   * Called when a received snapshot is durable. It takes the place of snapshots of the old state,
-   * which would keep that state in memory. Resolves when none is being written.
+   * Called when a received snapshot is durable. Any snapshot of the old state is abandoned, because
+   * it would keep that state in memory. Resolves when none is being written.
    */
   received(index: LogIndex): Promise<void> {
     this.receivedIndex = index;
@@ -224,7 +233,9 @@ export class Snapshotter {
     return Math.max(this.options.thresholdBytes(), this.lastSnapshotBytes / 2);
   }
 
-  /** Size of the log since the last snapshot. Long values count less: a start applies them fast. */
+  /**
+   * The log's size since the last snapshot. Large values count less, because they replay quickly.
+   */
   private get weightedLogBytes(): number {
     const { longValueWeight, uncountedLogBytesMax } = nodeLimits;
     const most = Math.min(2 * this.lastSnapshotBytes, uncountedLogBytesMax);
@@ -232,7 +243,10 @@ export class Snapshotter {
     return this.appliedBytes - this.bytesAtSnapshot - uncounted;
   }
 
-  /** The size of a log that needs a snapshot as much as the slow entries since the last one do. */
+  /**
+   * Converts the time of slow entries since the last snapshot into an equivalent log size, which
+   * reaches `due` when that time calls for a snapshot.
+   */
   private get slowLogBytes(): number {
     const { slowMs, stateBytes } = this.options;
     const ms = slowMs() - this.slowMsAtSnapshot;
@@ -241,7 +255,10 @@ export class Snapshotter {
     return this.due * (ms / dueMs);
   }
 
-  /** A backup that waits for long must not let the log fill the disk. */
+  /**
+   * True while reservations postpone snapshots. That is limited, so that the log can't fill the
+   * disk.
+   */
   private get isReserved(): boolean {
     return this.reservations > 0 && this.weightedLogBytes < nodeLimits.reservedLogDues * this.due;
   }
@@ -263,8 +280,8 @@ export class Snapshotter {
   }
 
   /**
-   * Takes a snapshot at once for a client. Resolves with true when it is durable. Returns null if
-   * another one is in progress.
+   * Takes a snapshot immediately, at a client's request. Resolves to true when it is durable.
+   * Returns null if another one is in progress.
    */
   takeNow(): Promise<boolean> | null {
     if (this.saving || this.stopped) return null;
@@ -311,8 +328,8 @@ export class Snapshotter {
   }
 
   /**
-   * Like open(), but the snapshot has nothing that is applied after this has resolved. Resolves to
-   * null if another snapshot is in progress.
+   * Like open(), but resolves as soon as the snapshot's index is chosen, so that entries applied
+   * afterward aren't included. Resolves to null if another snapshot is in progress.
    */
   async fix(): Promise<{ readonly opened: Promise<OpenSnapshot | null> } | null> {
     const { driver, clock } = this.options;
@@ -445,7 +462,8 @@ export class Snapshotter {
       view,
       clock,
       openSpool,
-      // The view keeps long values without a copy, so only the log shows that they are replaced.
+      // The view keeps large values alive without copying them, so only the log's growth shows that
+      // they are being replaced.
       changedBytes: () =>
         Math.max(keyspace().stats.cowBytesTotal - cowBytesTotal, this.appliedBytes - appliedBytes),
       changedBytesMax: Math.min(this.options.cowBytesMax(), nodeLimits.viewChangedBytesMax),
@@ -461,9 +479,9 @@ export class Snapshotter {
   }
 
   /**
-   * Pauses after a chunk to leave most of the disk and CPU time to clients. The busier these are,
-   * the longer a chunk takes, and so does the pause. There is no pause if the log is too long
-   * already, or if pauses would lead to a spool, which costs clients far more.
+   * Pauses after a chunk, to leave most of the disk and CPU time to clients. The busier the node
+   * is, the longer a chunk takes, and so does the pause. It doesn't pause if the log is already too
+   * long, or if pausing would force the view to be spooled, which costs clients far more.
    */
   private rest(tookMs: number): Promise<void> | null {
     const hasGrown = this.appliedBytes - this.bytesAtSnapshot >= this.scheduler.graceBytes;
@@ -487,8 +505,9 @@ export class Snapshotter {
   }
 
   /**
-   * A follower that lags or is down gets a longer tail, up to the size of the snapshot: so much log
-   * is quicker to send. A new leader knows no position of such a follower, and keeps all of that.
+   * Returns the index after which the log is kept. The tail is extended for a follower that lags or
+   * is down, by up to the snapshot's size, because that much log is quicker to send than the
+   * snapshot. A new leader doesn't know such a follower's position, so it keeps the longest tail.
    */
   private tailStart(): LogIndex {
     const { logTailBytes, largeSnapshotBytesMin } = nodeLimits;

@@ -1,7 +1,8 @@
 /**
- * The chunks of a view, for a store that may be much slower than the writes of clients. The view
- * would then come to hold all data a second time. So its rest can be moved to a temporary file,
- * which takes about a ms per MiB, and the store gets the chunks from there.
+ * Limits the memory of a copy-on-write view while a slow store writes it. If clients change data
+ * faster than the store reads the view, the view ends up holding a second copy of everything.
+ * Before that happens, the unread chunks are moved to a temporary file, the spool, at about a MiB
+ * per ms. The store then reads them from there.
  */
 import type { Clock, SnapshotSpool } from '../../ports.js';
 import type { StateView } from '../../statemachine/state-machine.js';
@@ -13,23 +14,27 @@ export interface SpooledViewOptions {
   readonly openSpool: () => Promise<SnapshotSpool | null>;
   /** Returns the approximate size of the data that has changed since the view was opened. */
   readonly changedBytes: () => number;
-  /** What may change until the whole view is read or spooled. */
+  /** How much data may change before the whole view must have been read or spooled. */
   readonly changedBytesMax: number;
   /** The approximate size of all chunks. */
   readonly viewBytes: number;
 }
 
 export class SpooledView {
-  /** Resolves when the rest of the view is in the spool, or if there is none. */
+  /** Null until spooling begins. Resolves when it is complete, or if no spool could be opened. */
   private spooled: Promise<void> | null = null;
   private spool: SnapshotSpool | null = null;
   private isClosed = false;
   private buffer = new Uint8Array(0);
-  /** The changes after which the spool begins; infinite if a copy of the whole view fits. */
+  /**
+   * Spooling begins once this much has changed. It is infinite if a copy of the whole view fits.
+   */
   private readonly spoolFromBytes: number;
   /** Size of the chunks that the view has returned. */
   private readBytes = 0;
-  /** What the spool must take for each byte that changes; 0 unless it is being filled. */
+  /**
+   * How many bytes must be spooled per byte that changes. It is 0 unless spooling is in progress.
+   */
   private speed = 0;
   private spoolingFrom = { readBytes: 0, changedBytes: 0 };
 
@@ -51,6 +56,7 @@ export class SpooledView {
     return this.spooled === null && usedShare * viewBytes > this.readBytes;
   }
 
+  /** How many more bytes should have been spooled by now to keep up with `speed`. */
   private get owedBytes(): number {
     const { readBytes, changedBytes } = this.spoolingFrom;
     return (this.options.changedBytes() - changedBytes) * this.speed - (this.readBytes - readBytes);

@@ -1,4 +1,4 @@
-/** Reads a part of the log from the disk, a batch at a time. */
+/** Reads a range of the log from disk in batches, so that it doesn't have to fit in memory. */
 import type { LogStore } from '../../ports.js';
 import type { Entry, LogIndex } from '../../raft/types.js';
 import { nodeLimits } from '../limits.js';

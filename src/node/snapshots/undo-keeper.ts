@@ -1,8 +1,12 @@
 /**
- * Keeps what `backup extract` needs to undo an entry that has removed most keys. Until the next
- * snapshot, the last one and the log have all of it, and a restart finds the entry again. So they
- * are copied only when a snapshot is about to replace them. No failure here stops the node.
- * The same copy keeps a state that differs from that of other nodes, before theirs replaces it.
+ * Keeps the data that `backup extract` needs to undo a loss, which is an entry that removed most
+ * keys. Until the next snapshot, that data is in the last snapshot and the log, and a restart
+ * detects the loss again when it replays the entry. So those are only copied to the undo directory
+ * when a new snapshot is about to replace them. A failure here never stops the node.
+ *
+ * The same kind of copy preserves this node's state if it differs from other nodes' and is about to
+ * be replaced by theirs. If the consistency check couldn't tell who is right, the state is called
+ * disputed, and its copy doesn't expire with `undo-window`.
  */
 
 import { isCorruption } from '../../errors.js';
@@ -40,10 +44,10 @@ export interface UndoKeeperOptions {
 
 type Loss = Omit<UndoSpan, 'from'>;
 
-/** A copy that would fail again if it were repeated at once. */
+/** An error that an immediate retry of the copy wouldn't fix. */
 class LastingFailure extends Error {}
 
-/** The copy for the later of two losses also covers the earlier one. */
+/** Merges two losses, because the copy for the later one also covers the earlier one. */
 function join(earlier: Loss | null, later: Loss | null): Loss | null {
   if (earlier === null || later === null) return later ?? earlier;
   return { ...later, lostKeys: Math.max(earlier.lostKeys, later.lostKeys) };
@@ -55,13 +59,13 @@ export class UndoKeeper {
   /** Size of all copies since this process started. */
   copiedBytes = 0;
   private spans: readonly UndoSpan[] = [];
-  /** The moment of the newest snapshot. */
+  /** The index and time of the newest snapshot, at which the next copy would begin. */
   private base = { index: 0, unixMs: 0, wallAheadMs: 0 };
   /** The newest entry that has removed most keys, until it is copied. */
   private loss: Loss | null = null;
   /** A loss whose copy has failed. If its snapshot fails too, the next one tries again. */
   private uncopied: Loss | null = null;
-  /** The work on the store runs one step after the other. */
+  /** A promise chain that runs the operations on the undo store one at a time. */
   private work: Promise<void> = Promise.resolve();
   private steps = 0;
   private endChecks: (() => void) | null = null;
@@ -85,7 +89,9 @@ export class UndoKeeper {
     this.loss = join(this.loss, { through: { index, unixMs: this.present.unixMs }, lostKeys });
   }
 
-  /** Like SnapshotStore.stage(), but the commit waits until what it replaces is copied. */
+  /**
+   * Like SnapshotStore.stage(), but commit() first waits for any undo copy of the data it replaces.
+   */
   async stage(meta: SnapshotMeta, aboutBytes: number, level: number): Promise<SnapshotWriter> {
     const { present } = this;
     const index = meta.lastIncludedIndex;
@@ -111,12 +117,12 @@ export class UndoKeeper {
     return { write, commit, abort: () => writer.abort() };
   }
 
-  /** The last entries of the copies of disputed states. */
+  /** The last log index of each disputed state that has a copy. */
   get disputedIndexes(): readonly LogIndex[] {
     return this.spans.filter(isDisputed).map(({ through }) => through.index);
   }
 
-  /** Copies the present state, which that of another node will replace. It never rejects. */
+  /** Copies the current state before another node's snapshot replaces it. It never rejects. */
   keepReplaced(replaced: NonNullable<UndoSpan['replaced']>): Promise<void> {
     const loss = (): Loss => ({
       through: { index: this.present.index, unixMs: Math.floor(this.options.clock.wallMs()) },
@@ -138,7 +144,7 @@ export class UndoKeeper {
     });
   }
 
-  /** Deletes all copies but those of disputes. Resolves to false if that has failed. */
+  /** Deletes all copies except those of disputed states. Resolves to false if that fails. */
   async drop(): Promise<boolean> {
     const { loss } = this;
     this.loss = null;
@@ -181,7 +187,9 @@ export class UndoKeeper {
     return this.work;
   }
 
-  /** Starts the copy if a snapshot at this index would replace what it needs. */
+  /**
+   * Starts copying the pending loss if a snapshot at this index would replace the data it needs.
+   */
   private takeLoss(index: LogIndex): void {
     const { loss } = this;
     if (loss === null || loss.through.index > index) return;
@@ -228,7 +236,8 @@ export class UndoKeeper {
     const meta = await snapshotStore.latest();
     const { index, unixMs, wallAheadMs } = this.base;
     if ((meta?.lastIncludedIndex ?? 0) !== index || index > through.index) {
-      // The present state can also be copied from a snapshot that this node has just written.
+      // A loss can't be copied without its snapshot. But the current state can be copied from a
+      // snapshot that this node has just written, so that case is retried.
       throw new (replaced === undefined ? LastingFailure : Error)('its snapshot was replaced');
     }
     const bytes = meta === null ? 0 : await snapshotStore.byteLength(meta);
@@ -262,8 +271,9 @@ export class UndoKeeper {
   }
 
   /**
-   * Among equal flushes this is the newest, as the first removed the keys that are missed. A
-   * disputed state goes last.
+   * The copy to delete first, which is the one with the fewest lost keys. In a tie it is the
+   * newest, because the first flush removed the keys that the operator wants back. Disputed states
+   * go last.
    */
   private get leastNeeded(): UndoSpan {
     const need = (span: UndoSpan) => (isDisputed(span) ? Number.POSITIVE_INFINITY : span.lostKeys);
@@ -285,7 +295,9 @@ export class UndoKeeper {
       throw new LastingFailure("there isn't enough free disk space");
   }
 
-  /** The next snapshot, its spool and the log come first. */
+  /**
+   * Returns true if `bytes` fit while leaving space for the next snapshot, its spool and the log.
+   */
   private async hasSpace(bytes: number): Promise<boolean> {
     return (await this.options.undoStore.freeBytes()) >= bytes + this.reservedBytes;
   }
@@ -295,7 +307,8 @@ export class UndoKeeper {
   }
 
   /**
-   * The free space with which all copies stay, even while a snapshot and a new copy are written.
+   * The free disk space needed to keep all copies, even while a snapshot and a new copy are
+   * written.
    */
   get neededBytes(): number {
     return this.reservedBytes + 2 * this.options.state.machine.keyspace.usedBytes;
