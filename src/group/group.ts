@@ -19,7 +19,7 @@ import type { LogReport } from './log-report.js';
 import type { LeaseReport, MemberStatus, MemoryFacts, NodeHealth } from './node-reports.js';
 import type { NodeRefusal, NodeStatus } from './node-status.js';
 
-/** Is notified of the reads of a client that uses CLIENT TRACKING, to register the keys. */
+/** Registers the keys that a client reads while it uses CLIENT TRACKING. */
 export interface ReadTracker {
   /** Called when the read was executed at this node. */
   read(spec: SpecBase, args: Args): void;
@@ -49,35 +49,38 @@ export interface Origin {
   /** The database chosen with SELECT. It changes only while no operation is pending. */
   readonly database: number;
   /**
-   * The number under which the node of the client remembers it (clients/senders.ts). Absent if it
-   * remembers none.
+   * The number that identifies this client in a key's history (server/clients/senders.ts). Absent
+   * if the node hasn't assigned one.
    */
   readonly sender?: number | undefined;
-  /** While the origin rests after slow commands, its waiting reads let other operations pass. */
+  /**
+   * An origin that has used up its time budget on slow commands must rest for a while. Other
+   * origins' operations pass its waiting reads in the meantime.
+   */
   readonly time?: {
     readonly isResting: boolean;
     /** Calls `run` when the current rest ends. It replaces an earlier callback. */
     whenRested(run: () => void): void;
   };
-  /** True if the origin has sent nothing after the current operation. */
+  /** True if no further command is pipelined behind the current one. */
   readonly hasSentNoMore?: boolean;
   /** True after CLIENT NO-TOUCH: reads do not count as a use of their keys. */
   readonly noTouch?: boolean;
   /** True for the web console, whose reads must not change the metrics. It also has `noTouch`. */
   readonly isOfConsole?: boolean;
   /**
-   * Called when an operation needs the leader and another node leads. Returns whether the operation
-   * is forwarded to the leader whatever `follower-writes` says.
+   * Called when an operation needs the leader, and this node isn't the leader. Returns true if the
+   * operation should be forwarded regardless of `follower-writes`.
    */
   forwardsToLeader?(): boolean;
   /**
-   * Called before a read that had to wait is executed, because rights may have changed since.
+   * Called before a read that had to wait is executed, because permissions may have changed.
    * Returns an error text, or null if the read is allowed.
    */
   denied?(spec: SpecBase, args: Args): string | null;
   /**
-   * Checks a write again that was allowed when this node had applied the log up to `index`, because
-   * users have changed since. Returns an error text, or null if it is still allowed.
+   * Checks a write's permissions again, because the users have changed since it was authorized at
+   * log index `index`. Returns an error text, or null if the write is still allowed.
    */
   deniedSince?(index: number, spec: SpecBase, args: Args): string | null;
   /**
@@ -85,18 +88,18 @@ export interface Origin {
    * those that had to wait must not run.
    */
   readonly isGone?: boolean;
-  /** Names the client and its user in the log of the node. */
+  /** The fields that identify the client and its user in the node's log messages. */
   readonly logFields?: object;
   /**
    * Called when pending operations fail because the leader was lost. Later operations may still
    * succeed.
    */
   leaderLost?(): void;
-  /** Ends this origin alone after an exception in a read. If absent, the exception is passed on. */
+  /** Closes only this origin after a read has thrown. If it is absent, the error is rethrown. */
   fail?(what: string, error: unknown): void;
   /**
-   * Called when the reply to the oldest pending operation is in `reply`; `pending` is already
-   * lower.
+   * Called when the reply to the oldest pending operation has been written to `reply`, and
+   * `pending` has been decremented.
    */
   answered(): void;
 }
@@ -108,12 +111,12 @@ export interface Origin {
 export interface SessionReadSpec extends SpecBase {
   readonly kind: 'session-read';
   /**
-   * True if a write that depends on this read will follow. The read then goes where writes go: a
-   * client that receives MOVED only for the write would send it to the leader without what it
-   * watched.
+   * True if a write that depends on this read will follow. The read is then routed like a write.
+   * Otherwise, a client might only get MOVED for the write, and resend it to the leader without its
+   * WATCH.
    */
   readonly beforeWrite?: true;
-  /** True if the read is always confirmed by a round to the leader, whatever the settings say. */
+  /** True if the read always needs a ReadIndex round, regardless of the settings. */
   readonly isAlwaysConfirmed?: true;
   /** Called on each attempt, before the read is submitted. Returns an error text, or null. */
   begin?(origin: Origin, args: Args): string | null;
@@ -128,7 +131,9 @@ export type Refusal =
   | NodeRefusal
   /** A WriteGate holds the write: it waits for a short time, then the client receives TRYAGAIN. */
   | 'held-write'
-  /** The same for a command that a provisional login may not run. */
+  /**
+   * The command isn't allowed until the client's login is confirmed. It waits, like a held write.
+   */
   | 'unconfirmed-login'
   /** A member runs a version that does not know the command. */
   | 'older-member'
@@ -144,9 +149,9 @@ export type Refusal =
 export type SettingPairs = readonly (readonly [string, string])[];
 
 /**
- * Null if the change was applied. 'unknown' if leadership was lost after the change was logged.
- * 'outdated' if the settings that it was based on were replaced meanwhile, or if the rights of the
- * client may have changed.
+ * The result of changing shared settings. It is null if the change was applied, and 'unknown' if
+ * leadership was lost after it was logged. It is 'outdated' if the settings that it was based on
+ * have changed, or if the client's permissions may have.
  */
 export type SettingOutcome = Refusal | 'unknown' | 'outdated' | null;
 
@@ -155,8 +160,8 @@ export interface NodeAddress {
   readonly host: string;
   readonly port: number;
   /**
-   * The address for clients with TLS, or null if there is none. If it is the address above, there
-   * is no port for plain text.
+   * The address for TLS clients, or null if there is none. If it equals `host` and `port`, the node
+   * has no plain-text port.
    */
   readonly tls?: HostPort | null;
 }
@@ -177,7 +182,7 @@ export interface ClusterNode extends NodeAddress {
   readonly connected: boolean;
   /** True for a peer while `listen-when-ready` keeps its client ports closed. */
   readonly isPortClosed?: boolean;
-  /** What the node has reported last. Absent for the nodes of other shards. */
+  /** The health that the node last reported. Absent for other shards' nodes. */
   readonly health?: NodeHealth;
   /**
    * Unix time in milliseconds when the connection to this node ended; null if it is open or was
@@ -197,23 +202,30 @@ export interface ClusterNode extends NodeAddress {
 export interface SnapshotInfo {
   /** Unix time in milliseconds; null before the first snapshot of this process. */
   readonly lastAtMs: number | null;
-  /** Duration of the last snapshot, and of the one in progress until now; -1 if there is none. */
+  /** How long the last snapshot took, or -1 if there hasn't been one. */
   readonly lastMs: number;
+  /** How long the snapshot in progress has taken so far, or -1 if there is none. */
   readonly currentMs: number;
   readonly taken: number;
-  /** True while the log is more than half of `maxmemory` ahead of the snapshot in progress. */
+  /**
+   * True while the log is too far ahead of the snapshot in progress, so that very large commands
+   * must wait. The allowed lead is at least half of `maxmemory`, and grows with each written chunk.
+   */
   readonly isOvertaken: boolean;
   /** Number of writes since the last snapshot that changed a key. */
   readonly changes: number;
   readonly failed: boolean;
-  /** The last entries of the disputed states of which this node keeps a copy. */
+  /**
+   * The last index of each state that this node has kept a copy of because a consistency check
+   * disputed it.
+   */
   readonly disputedIndexes: readonly number[];
-  /** The last entry of the oldest state that can be extracted, or null without a log. */
+  /** The oldest point in the log that `backup extract` can recover, or null if there is no log. */
   readonly earliest: { readonly index: number; readonly unixMs: number } | null;
 }
 
 export interface DamageReport {
-  /** Unix time in ms at which it was last found. */
+  /** Unix time in ms at which a damaged file was last found. */
   readonly atMs: number;
   readonly isRepaired: boolean;
 }
@@ -228,20 +240,21 @@ export interface OpenBackup {
   readonly takenAtMs: number;
   /** The bytes of the backup, in pieces of about a MiB. */
   readonly pieces: AsyncGenerator<Uint8Array, void, void>;
-  /** Frees the disk space. Call it also after the last piece. */
+  /** Frees the disk space. It must be called even if all pieces have been read. */
   close(): void;
 }
 
-/** Keeps a node from beginning snapshots of its own, so that a backup can begin without a wait. */
+/** Postpones a node's automatic snapshots, so that a backup can begin without waiting for one. */
 export interface BackupReservation {
   /** False while a snapshot is being written. */
   readonly isReady: boolean;
   /**
-   * Resolves as soon as the state of the backup is fixed, with all that was applied before the
-   * call, or to null if the node is not ready. `opened` resolves as openBackup() does.
+   * Captures the state for the backup, including everything that was applied before the call. It
+   * resolves as soon as later writes can no longer get into the backup, or to null if the node
+   * isn't ready. `opened` resolves like openBackup().
    */
   fix(): Promise<{ readonly opened: Promise<OpenBackup | null> } | null>;
-  /** Call it once. */
+  /** Ends the reservation. Call it exactly once. */
   end(): void;
 }
 
@@ -266,25 +279,31 @@ export interface KeyspaceInfo {
   readonly keysWithTtl: number;
   /** The databases that hold keys. */
   readonly databases: readonly DatabaseInfo[];
-  /** What the keys count towards maxmemory. */
+  /** The keys' size as counted against maxmemory. */
   readonly usedBytes: number;
-  /** What deleted values counted that are not freed yet. */
+  /** The counted size of values that have been deleted but not freed yet. */
   readonly unfreedBytes: number;
   /** The memory that this node holds for keys, values and their tables, used or not. */
   readonly allocatedBytes: number;
-  /** What the engine counts for them in addition, although it takes no memory of the system. */
+  /** Additional buffer capacity that V8 counts, but that isn't backed by physical memory yet. */
   readonly untouchedBytes: number;
-  /** The keys that are never evicted, whatever the policy is, and what they count. */
+  /** The number and counted size of the keys that are never evicted, regardless of the policy. */
   readonly protectedKeys: number;
   readonly protectedBytes: number;
   readonly expired: number;
-  /** Number of expired fields of hashes. */
+  /** Number of hash fields that have expired. */
   readonly expiredMembers: number;
-  /** Those of both that no command removed, since this node loaded its state. */
+  /**
+   * How many keys and fields have expired in the background rather than during a command, since
+   * this node loaded its state.
+   */
   readonly activelyExpired: number;
   readonly activelyExpiredMembers: number;
   readonly evicted: number;
-  /** Those of them without a TTL of their own, since clients first waited for a queue. */
+  /**
+   * The number of evicted keys that had no TTL of their own, since a client first blocked on a
+   * queue. They may have been jobs.
+   */
   readonly evictedWithoutTtl: number;
   readonly hits: number;
   readonly misses: number;
@@ -307,11 +326,11 @@ export interface OnceInfo {
 
 /** Runs commands. The reply to an accepted one is written later, in order, to its origin. */
 export interface Operations {
-  /** Copies what it needs of `args` before it returns. `spec.check` has passed. */
+  /** Submits a write, which must have passed `spec.check`. `args` may be reused after the call. */
   write(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null;
   /**
-   * Like write(), for what a leader has decided and what holds only in its own term. The command is
-   * never forwarded, and no WriteTrigger is called for it.
+   * Like write(), but for a leader's decision that is only valid in its own term. The command is
+   * never forwarded, and doesn't fire any WriteTrigger.
    */
   writeAsLeader(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null;
   /**
@@ -319,13 +338,11 @@ export interface Operations {
    * they are queued.
    */
   writeRefusal(spec: SpecBase, args: Args, origin?: Origin): Refusal | null;
-  /**
-   * Runs the read and replies at once where that is allowed, otherwise when the read is confirmed.
-   */
+  /** Submits a read. It is answered immediately if that is safe, and otherwise once confirmed. */
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): Refusal | null;
   /**
-   * Queues an encoded reply after the origin's pending operations. Copies `bytes`. If no operation
-   * is pending, the reply is written at once, and the caller completes it like any other.
+   * Queues a copy of an encoded reply behind the origin's pending operations. If there are none,
+   * the reply is written immediately, without a call of `answered`.
    */
   defer(origin: Origin, bytes: Uint8Array): void;
   /**
@@ -338,7 +355,7 @@ export interface Operations {
   readonly hasLeasedSettings: boolean;
 }
 
-/** What this node has applied of the log, and how current that is. */
+/** The state that this node has applied, and how current it is. */
 export interface Applied {
   /** The level of the cluster (levels.ts). */
   readonly level: number;
@@ -360,11 +377,11 @@ export interface Applied {
   untilKeys(): Promise<void>;
   /** The state in addition to the keys. A snapshot replaces the object. */
   readonly state: FeatureState;
-  /** A number that is equal on nodes that have applied the same users. */
+  /** A fingerprint of the users, which is equal on nodes that have applied the same ones. */
   readonly usersMark: number;
   /**
-   * True if the applied state was current half an election timeout ago, so that the leader has not
-   * given up this node.
+   * True if the applied state was current at most half an election timeout ago, so the leader can't
+   * have given up on this node yet. On a leader, it is only false after a long pause.
    */
   readonly isCurrent: boolean;
   /** Returns whether the applied state was certainly current at most `ms` ago. */
@@ -385,9 +402,9 @@ export interface Leadership {
    * capacity or loading.
    */
   onChange(run: () => void): void;
-  /** Sends the followers what they lack, and the commit index, at once and not at the next tick. */
+  /** Sends the followers their missing entries and the commit index now, not at the next tick. */
   replicateNow(): void;
-  /** Does the same, and resolves when a peer has responded. */
+  /** Calls replicateNow(), and resolves when any peer has responded. */
   replicaAnswer(): Promise<void>;
 }
 
@@ -396,16 +413,21 @@ export interface ExecutionMeter {
   /** Returns the value to pass to end() as `begun`. */
   begin(spec: SpecBase, args: Args): number;
   end(origin: Origin, spec: SpecBase, args: Args, begun: number): void;
-  /** Does not count the last command. */
+  /** Removes the last command from the statistics. */
   undoBegin(): void;
 }
 
 /** Makes writes wait at the leader. They are refused as `held-write`, which is retried. */
 export interface WriteGate {
   holds(spec: SpecBase, args: Args): boolean;
-  /** True if it may hold any command. Batches of followers, which are not read, are then held. */
+  /**
+   * True if the gate may hold some command. Followers' batches aren't decoded, so all of them are
+   * then held.
+   */
   readonly mayHold: boolean;
-  /** True if it is released within a moment. Such batches then wait instead of being refused. */
+  /**
+   * True if the gate will be released soon. Followers' batches then wait instead of being refused.
+   */
   readonly isBrief?: boolean;
 }
 
@@ -416,32 +438,32 @@ export interface WriteHold {
   release(): void;
 }
 
-/** Adds commands to the log directly after those of clients. */
+/** Adds commands to the log directly after a client's write. */
 export interface WriteTrigger {
   /**
-   * Called on the leader when a write is in the forming entry, also for clients of other nodes.
-   * What it passes to `writeAsLeader` follows in the same entry. It is not called for a write that
-   * fills the entry.
+   * Called on the leader when a write has joined the current batch, even if a follower forwarded
+   * it. Commands that this passes to `writeAsLeader` follow in the same entry. It isn't called for
+   * a write that fills the batch.
    */
   afterWrite(spec: SpecBase, args: Args, database: number): void;
 }
 
-/** The places at which the server and the features take part in the path of commands. */
+/** The points at which the server and the features can take part in handling commands. */
 export interface GroupHooks {
   /** Makes writes wait until the hold is released. */
   holdWrites(gate: WriteGate): WriteHold;
   /** Adds or removes a trigger. */
   useWriteTrigger(trigger: WriteTrigger, isUsed: boolean): void;
   /**
-   * Registers a callback for an election of this node before which it knew no leader, as after all
-   * nodes were down. It is called before any write is accepted, with the last index of the log.
+   * Registers a callback for when this node is elected without having known an earlier leader, such
+   * as after all nodes were down. It receives the log's last index, before any write is accepted.
    */
   onFirstElection(run: (lastIndex: number) => void): void;
   /** Calls `run` as soon as this index is applied here. Returns a function that cancels that. */
   whenApplied(index: number, run: () => void): () => void;
   /** `listener` is notified of each change to a key that is applied here. Null removes it. */
   listen(listener: KeyListener | null): void;
-  /** Sets what scripts may use outside of the state. */
+  /** Sets the host that gives scripts access to data outside the state machine. */
   hostScripts(host: ScriptHost): void;
   meter: ExecutionMeter | null;
   /**
@@ -453,9 +475,9 @@ export interface GroupHooks {
   readonly readTracker: ReadTracker | null;
 }
 
-/** The measurements of this node (node/health). Decisions use Group.status instead. */
+/** This node's health measurements (node/health). Use Group.status to make decisions. */
 export interface OwnHealth {
-  /** The time that writes to the log have taken at least, for several seconds. */
+  /** The sustained latency of log writes over the last several seconds, ignoring brief spikes. */
   readonly lastingDiskMs: number;
   readonly own: NodeHealth;
 }
@@ -464,7 +486,9 @@ export interface OwnHealth {
 export interface Group extends Operations, Applied, Leadership {
   readonly hooks: GroupHooks;
   readonly health: OwnHealth;
-  /** The memory in which large commands should be collected, so that the log can take it over. */
+  /**
+   * The memory into which large commands should be read, so that the log doesn't have to copy them.
+   */
   readonly commandMemory: CommandMemory;
   /** What this node may do now, and why not. */
   readonly status: NodeStatus;
@@ -499,7 +523,7 @@ export interface SharedSettings {
   readonly settingsKnown: 'loading' | 'recovered' | 'current';
 }
 
-/** Durations of replication between the nodes, measured since this node started. */
+/** Replication latencies and counters, measured since this node started. */
 export interface RaftTimes {
   readonly leaderChanges: number;
   /** Number of entries that this node proposed as leader. */
@@ -523,7 +547,7 @@ export interface RaftNumbers {
   readonly lagEntries: number;
   /** Number of connected peers without TLS. */
   readonly plainTextPeers: number;
-  /** How far the wall clock of this node is ahead of those of most others. */
+  /** How far this node's wall clock is ahead of most other nodes' clocks. */
   readonly clockAheadMs: number;
 }
 
@@ -536,7 +560,10 @@ export interface GroupReport {
   readonly clusterId: string | null;
   /** Null until the node has a log. */
   memberStatus(): MemberStatus | null;
-  /** Returns the voters that run without their data, if the rest is no majority, or else none. */
+  /**
+   * Returns the voters that are running with a new data directory, if there are so many that the
+   * rest can't form a majority. Otherwise, the result is empty.
+   */
   emptiedMajority(): readonly string[];
   uncertainWrites(): UncertainWrites;
   /** Null until the node has a log. */
@@ -556,11 +583,11 @@ export interface GroupReport {
   onceInfo(): OnceInfo;
   /** Resets the counts of hits and misses, for CONFIG RESETSTAT. */
   forgetHits(): void;
-  /** Null when the node has loaded the state that it had before its start. */
+  /** Returns null once the node has loaded the state that it had before it started. */
   loadingInfo(): LoadingInfo | null;
   /** Number of bytes received of the snapshot that the leader is sending; null if it sends none. */
   receivedBytes(): number | null;
-  /** Number of bytes of that snapshot that are loaded, which begins when all have arrived. */
+  /** How many bytes of that snapshot have been loaded. Loading begins when all have arrived. */
   restoredBytes(): number;
   snapshotInfo(): SnapshotInfo;
   /** Returns null if this process has found no damaged file. */
@@ -571,7 +598,7 @@ export interface GroupReport {
    * null if another snapshot is being written, or if there is no state yet.
    */
   takeSnapshot(): Promise<boolean> | null;
-  /** Deletes the data from before flushes. Resolves to false if that has failed. */
+  /** Deletes the copies that were kept to undo flushes. Resolves to false if that fails. */
   dropUndo(): Promise<boolean>;
   /**
    * Opens a backup of everything that was applied here before the call. Resolves to null if no
@@ -582,27 +609,28 @@ export interface GroupReport {
   reserveBackup(): BackupReservation | null;
   /** Returns the applied index and the digest of the state at that index. */
   digest(): Promise<{ readonly index: number; readonly digest: string }>;
-  /**
-   * Rebuilds the state from a snapshot of itself, as a start does. Everything else waits meanwhile.
-   */
+  /** Serializes the state and loads it again, as a restart would. This blocks the event loop. */
   reload(): void;
 }
 
-/** What the server needs of the memory plan of its node (node/memory). */
+/** The parts of the node's memory plan (node/memory) that the server needs. */
 export interface MemoryReport {
   facts(): MemoryFacts;
-  /** The setting in bytes, also if it is `auto`. */
+  /** The value of `maxmemory` in bytes, even if it is set to `auto`. */
   readonly maxmemory: number;
   readonly isAuto: boolean;
-  /** What keys and indexes may count: `maxmemory`, or less if that does not fit. 0 means any. */
+  /**
+   * The limit on the counted size of keys and indexes: `maxmemory`, or less if the voters don't
+   * have that much memory. 0 means unlimited.
+   */
   readonly usedBytesMax: number;
-  /** The budget of all clients; 0 means none. */
+  /** The memory budget that all clients share. 0 means unlimited. */
   readonly clientsBytesMax: number;
   /** The most that commands in flight may take of that budget. */
   readonly inputBytesMax: number;
-  /** The part of their limits in bytes that searches may use, up to 1. */
+  /** The factor, up to 1, by which the byte limits on searches are scaled down. */
   readonly searchesShare: number;
-  /** Returns why this value of `maxmemory` would do the opposite of what it says, or null. */
+  /** Returns an error text if raising `maxmemory` to this value would shrink the cache, or null. */
   problemWith(maxmemory: string): string | null;
   /** Returns the shared settings to log for a value of `maxmemory`. */
   settingsFor(maxmemory: string): SettingPairs;
