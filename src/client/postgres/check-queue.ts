@@ -1,6 +1,7 @@
 /**
- * Runs the database checks of all caches on one pool, one at a time, on one connection outside the
- * pool. Taking even an idle connection from the pool could move a program to another session.
+ * Runs the database checks (see database-check.ts) of all caches that share a pool. They run one at
+ * a time, on one connection outside the pool. Borrowing even an idle connection from the pool could
+ * make the application's next query run in a different session.
  */
 import { TgcacheError } from '../errors.js';
 import type { Finding } from '../source/source.js';
@@ -9,6 +10,7 @@ import { type Connection, explain, type Queryable } from './connection.js';
 
 export type Check = (target: Queryable) => Promise<Finding>;
 
+/** How long a check may take when it has to fall back on the application's pool. */
 const poolWaitMsMax = 30_000;
 
 export class CheckQueue {
@@ -41,7 +43,8 @@ export class CheckQueue {
       return await connection.run('check', check);
     } catch (error) {
       await connection.close();
-      // The pool may have used up the connection limit, or its connections may have set a role.
+      // If the server refused the check, try again through the pool. The pool may have used up the
+      // connection limit, or its connections may have switched to a role with more permissions.
       const isRefusal = 'severity' in Object((error as Error).cause);
       if (!isRefusal || pool.totalCount === 0) throw error;
       const finding = await bounded(check(pool).catch(explain), { ms: poolWaitMsMax });

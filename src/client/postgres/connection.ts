@@ -1,16 +1,17 @@
 /**
- * A connection to PostgreSQL outside the pool, where it would queue behind loaders. Each query is
- * one transaction that leaves no state in the session, as PgBouncer requires.
+ * The library's own connection to PostgreSQL. It is outside the application's pool, where its
+ * queries would queue behind loaders. Each query is one transaction that leaves no state in the
+ * session, as PgBouncer requires.
  */
 import { elapsedMs } from '../clock.js';
 import { bounded, timedOut } from '../waiting.js';
 
-/** A pool or a client. The package `pg` returns a list of results for several statements. */
+/** A pool or a client. `pg` returns a list of results if the text has several statements. */
 export interface Queryable {
   query(text: string): Promise<{ rows: unknown[] } | { rows: unknown[] }[]>;
 }
 
-/** The members of a `Client` of the package `pg` that we use. */
+/** The members of `pg.Client` that we use. */
 export interface PostgresClient extends Queryable {
   connect(): Promise<unknown>;
   end(): Promise<unknown>;
@@ -20,23 +21,24 @@ export interface PostgresClient extends Queryable {
 }
 
 /**
- * Runs statements in one transaction, and returns the first row of the last one. A stricter
- * isolation level would hide what was committed while we waited for a lock, and serializable reads
- * of the outbox would abort the application's transactions.
+ * Runs statements in one READ COMMITTED transaction, and returns the last statement's first row. A
+ * stricter isolation level would hide what was committed while we waited for a lock, and
+ * serializable reads of the outbox would abort the application's transactions.
  */
 export function queryRow<Row>(target: Queryable, text: string): Promise<Row> {
   return rowOf(target, `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${text}`);
 }
 
-/** A condition that is false inside a transaction that an earlier query began. */
+/** An SQL condition that is false inside a transaction that an earlier query began. */
 const isOwnTransaction = 'statement_timestamp() = transaction_timestamp()';
 
 /**
- * Like `queryRow`, for one statement on the application's pool. It sends the statement alone if it
- * can, because applications wrap `pool.query` with code that doesn't expect a list of results.
+ * Like `queryRow`, but for one statement on the application's pool. It only prepends SET
+ * TRANSACTION if the isolation level has to be lowered, because applications wrap `pool.query` with
+ * code that doesn't expect a list of results.
  */
 export async function queryPoolRow<Row>(pool: Queryable, statement: string): Promise<Row> {
-  // We must not change the level of the application's transaction.
+  // If the application has a transaction open on this connection, leave its level alone.
   const canLowerLevel = await rowOf<object | undefined>(
     pool,
     `SELECT 1 WHERE current_setting('transaction_isolation') <> 'read committed'
@@ -50,12 +52,12 @@ export async function rowOf<Row>(target: Queryable, text: string): Promise<Row> 
   return [await target.query(text)].flat().at(-1)!.rows[0] as Row;
 }
 
-/** The server would keep waiting for a lock after we have given up on the query. */
+/** Without this, the server would keep waiting for a lock after we have given up on the query. */
 export const limitLockWaits = "SET LOCAL lock_timeout = '2s';";
 
 /** A query's timeout doubles each time it is reached, so that slow work still finishes. */
 const timeoutMs = { min: 2000, max: 64_000 };
-/** A connection is replaced after this time in ms, in case its address has a new server. */
+/** A connection is replaced at this age, in case its address now leads to another server. */
 const connectionMsMax = 60_000;
 
 const notInstalled = 'call install() on the source, or run its SQL in a migration';
@@ -102,7 +104,7 @@ export class Connection {
     if (this.session === null) return;
     const { client } = this.session;
     this.session = null;
-    // A server that is silent would never confirm the end.
+    // An unresponsive server would never confirm the shutdown, so destroy the socket too.
     const destroy = () => client.connection?.stream?.destroy();
     await bounded(client.end(), { ms: timeoutMs.min }).then(destroy, destroy);
   }
@@ -112,7 +114,8 @@ export class Connection {
     if (openedAtMs - (this.session?.openedAtMs ?? 0) > connectionMsMax) void this.close();
     if (this.session !== null) return this.session;
     const client = this.newClient();
-    // A running query gets the error too. If the server stays away, the next one reports that.
+    // The error can be ignored here. A running query rejects with it too, and if the server stays
+    // down, the next query reports that.
     client.on('error', () => this.session?.client === client && this.close());
     this.session = { client, opened: client.connect(), openedAtMs };
     client.unref?.();
@@ -120,8 +123,9 @@ export class Connection {
   }
 }
 
+/** Rethrows an error from `pg`, with advice on how to fix it if its SQLSTATE code has any. */
 export function explain(cause: Error & { readonly code?: string }): never {
-  // The error for a name with several addresses has no message.
+  // If a host name has several addresses, a failure to connect has a code but no message.
   const parts = ['PostgreSQL', cause.message || cause.code, adviceByCode.get(cause.code)];
   throw new Error(parts.filter((part) => part !== undefined).join(': '), { cause });
 }

@@ -1,4 +1,8 @@
-/** Finds out which database a pool leads to, and whether it has the watches that we asked for. */
+/**
+ * The check that lets a process trust another process's relay (see ../source/README.md). It finds
+ * out which database this process's pool leads to, and whether that database still has the triggers
+ * that this process asked for with `watch()`.
+ */
 import type { DatabaseCheck, Finding } from '../source/source.js';
 import type { Check, CheckQueue } from './check-queue.js';
 import { limitLockWaits, queryRow } from './connection.js';
@@ -16,6 +20,7 @@ interface Parts {
 export class PostgresCheck implements DatabaseCheck {
   constructor(private readonly parts: Parts) {}
 
+  /** Increases whenever this process changes the watches that affect the prefix. */
   get revision(): number {
     return this.parts.requested.countChanges(this.parts.prefix);
   }

@@ -1,15 +1,22 @@
 /**
- * The SQL functions that check whether the triggers still record every change. Each proof only
- * hashes the relevant catalog rows. The watches are inspected when that hash has changed.
+ * The SQL functions that check whether the watched tables' triggers still record every change. Each
+ * of the relay's passes (see ../source/README.md) only hashes the relevant catalog rows, which
+ * gives the database's *identity*. The triggers are only inspected when that hash has changed.
  */
 import { fixedPath, tableOf } from './sql-text.js';
 
-/** Any update of a row changes its xmin, even if a later update restores its contents. */
+/**
+ * Returns an aggregate that hashes the selected rows' versions. Any update of a row changes its
+ * `xmin`, even if a later update restores its contents.
+ */
 export function hashOfRows(seed: string): string {
   return `sum(hashtextextended(xmin::text COLLATE "C", ${seed}))`;
 }
 
-/** `IS TRUE` makes the planner look the name up in a hash table instead of joining. */
+/**
+ * True for a trigger of one of the watches in `names`. The first 32 characters leave out the suffix
+ * `_truncate`. `IS TRUE` makes the planner use a hash lookup instead of a join.
+ */
 const isOwnTrigger = '(left(tgname, 32) IN (SELECT unnest(names))) IS TRUE';
 
 export const inspectionFunctions = `

@@ -1,6 +1,7 @@
 /**
- * The SQL that installs, repairs, upgrades and removes everything. Each is one repeatable
- * statement. It looks at the objects themselves, because tools drop and restore them selectively.
+ * The SQL that installs, repairs, upgrades and removes the `tgcache` schema. Installing and
+ * uninstalling are each a single idempotent statement. They examine the objects themselves instead
+ * of trusting a version marker, because tools drop and restore objects selectively.
  */
 import { inspectionFunctions } from './inspection-sql.js';
 import { hasLostWatches, rebuildWatches } from './lost-watches-sql.js';
@@ -69,7 +70,10 @@ export const installedVersion = `(CASE
     ELSE coalesce((SELECT max(substring(prosrc FROM '[0-9]+')::integer)
       FROM ${ourFunctions(['version'])}), 1) END)`;
 
-/** If only the tables get a new owner, the triggers run as a role that can no longer write them. */
+/**
+ * Finds the owners of SECURITY DEFINER functions who can't write to the outbox. That happens if the
+ * tables are given a new owner and the functions aren't, and it makes the triggers fail.
+ */
 const lockedOutOwners = `SELECT DISTINCT proowner::regrole FROM pg_proc
     WHERE pronamespace = ${ourSchema} AND prosecdef
     AND NOT has_table_privilege(proowner, (SELECT oid FROM ${ourRelations(['outbox'])}), 'INSERT')`;
@@ -90,8 +94,9 @@ THEN
 END IF;`;
 
 /**
- * New objects get the same owner as the existing ones, even if a superuser runs the upgrade. The
- * functions check permissions themselves, so roles that were allowed earlier need no new grant.
+ * Gives new objects to `keeper`, the outbox's owner, even if a superuser runs the upgrade. It also
+ * lets everyone execute the functions. They check permissions themselves, so roles that were passed
+ * to `tgcache.allow` earlier don't need a new grant.
  */
 const shareObjects = `
 FOR item IN SELECT 'FUNCTION ' || oid::regprocedure AS object, proowner AS owner
@@ -106,7 +111,10 @@ LOOP
   END IF;
 END LOOP;`;
 
-/** Only roles that may write to the outbox can use them, so earlier `allow` calls stay valid. */
+/**
+ * Creates `tgcache_invalidate` and its siblings in the schema `home`. Everyone may execute them,
+ * but they only work for roles that may write to the outbox, so earlier `allow` calls stay valid.
+ */
 const createPublicFunctions = publicFunctions.map(
   ([name, parameters, values]) => `
 IF NOT EXISTS (SELECT FROM pg_proc WHERE proname = '${name}') THEN
@@ -125,6 +133,7 @@ const saveSettings = `saved_timeout text := current_setting('lock_timeout');
 const restoreSettings = `PERFORM set_config('lock_timeout', saved_timeout, true),
   set_config('jit', saved_jit, true), set_config('client_min_messages', saved_messages, true);`;
 
+/** Builds the install statement. `warnings` runs first, and `handler` is its EXCEPTION clause. */
 const installWith = (warnings: string, handler: string) => `DO $install$
 DECLARE
   ${saveSettings}

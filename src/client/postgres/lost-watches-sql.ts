@@ -1,19 +1,24 @@
 /**
- * The SQL that finds and rebuilds lost watches. A schema-only dump has a watch's function and
- * triggers, but not its row in `tgcache.watches`, and without that row nothing inspects the table.
- * It relies on nothing new in the schema, so it also works on a dump that an earlier release made.
+ * The SQL that finds and rebuilds lost watches. A watch, which `watch()` creates, consists of a
+ * function, its triggers and a row in `tgcache.watches`. A schema-only dump has no rows, and
+ * without that row nothing checks that the triggers still work. This SQL relies on nothing new in
+ * the schema, so it also works on a dump from an earlier release.
  */
 import { fixedPath, literal, ourSchema } from './sql-text.js';
 
-/** Every version of the trigger code has this line, and no name or template can imitate it. */
+/**
+ * Matches the line of a trigger function that clears the prefix, and captures the prefix. Every
+ * version of the trigger code has this line, and no name or template can imitate it.
+ */
 const clearingLine =
   " *INSERT INTO tgcache[.]outbox [(]kind, name[)] VALUES [(]'clear', E{0,1}'(([^']|'')*)'[)];";
 const quotedPrefix = `substring(code FROM chr(10) || ${literal(clearingLine)})`;
 
 /**
- * Lists the trigger functions that have no row. `root` is the watched table, or NULL if no trigger
- * calls the function. A table that used to have the watched name keeps its trigger, so the table
- * that the function was named after comes first. Unlike `tgfoid`, `pg_depend` has an index.
+ * Lists the trigger functions that have no row in `tgcache.watches`. `root` is the watched table,
+ * or NULL if no trigger calls the function. A renamed table keeps its trigger, so several tables
+ * may call one function. The function's name is a hash of a table name, and the table that matches
+ * it is preferred. Triggers are found through `pg_depend`, because `tgfoid` has no index.
  */
 const lostWatches = `(SELECT name, code, prefix, (
     SELECT tgrelid FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid
@@ -30,7 +35,7 @@ const lostWatches = `(SELECT name, code, prefix, (
   WHERE prefix IS NOT NULL) lost`;
 
 export interface LostWatches {
-  /** True if a function has no row, even if it has no trigger either. */
+  /** `'true'` if any trigger function has no row, even if no trigger calls it. */
   readonly exists: string;
   /** One of the tables whose watch is lost, or null. */
   readonly example: string | null;
@@ -45,8 +50,9 @@ export function findLostWatches(prefix: string): string {
 export const hasLostWatches = `EXISTS (SELECT FROM ${lostWatches} WHERE root IS NOT NULL)`;
 
 /**
- * A database that was loaded from a schema dump may become a subscriber. Its initial copy then
- * brings the original rows, which must replace the rebuilt ones instead of conflicting with them.
+ * A database that was loaded from a schema dump may become a logical replication subscriber. Its
+ * initial copy then brings the original rows, so this adds a trigger that lets them replace the
+ * rebuilt rows instead of conflicting with them.
  */
 const yieldToReplicatedRows = `
 IF has_schema_privilege(keeper, 'tgcache', 'CREATE') AND NOT EXISTS (SELECT FROM pg_proc
@@ -61,8 +67,9 @@ THEN
 END IF;`;
 
 /**
- * Runs inside a PL/pgSQL block, and locks no watched table. A column that can no longer be part of
- * a key gets no type, so the relay reports it just as it did in the original database.
+ * Recreates the missing rows from the trigger functions' code. It runs inside a PL/pgSQL block, and
+ * doesn't lock any watched table. A column that can no longer be part of a key gets the type NULL,
+ * so the relay reports it just as it did in the original database.
  */
 export const rebuildWatches = `
 IF ${hasLostWatches} THEN

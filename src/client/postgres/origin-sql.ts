@@ -1,14 +1,15 @@
 /**
- * The queries that identify a database and the state of its watches. They are not installed, so
- * they also work with the SQL of version 1. Processes of different releases compare their results,
- * so the values must never change.
+ * The queries for a proof's *origin*, which identifies a database and the state of its watches (see
+ * ../source/README.md). They aren't installed as functions, so they also work with version 1 of the
+ * schema. Processes of different releases compare their results, so the values must never change.
  */
 import { hashOfRows } from './inspection-sql.js';
 import { literal, tableOf } from './sql-text.js';
 
 /**
- * Any stored value would be copied along with the data. A physical clone has another start time,
- * and a TEMPLATE copy has another oid. Neither depends on the route to the server.
+ * Identifies a database by its server's start time and its oid. A stored ID wouldn't work, because
+ * it would be copied along with the data. A physical clone has a different start time, and a
+ * TEMPLATE copy has a different oid. Neither value depends on the route to the server.
  */
 export const databaseColumn = `concat(
   (date_part('epoch', pg_postmaster_start_time()) * 1000000)::bigint, '/',
@@ -21,14 +22,20 @@ export function originColumns(prefix: string): string {
     WHERE tgcache.concerns('clear', prefix, ${literal(prefix)})) AS watches`;
 }
 
-/** Version 1 doesn't list its templates, so this looks for the code that it generates for each. */
+/**
+ * Schema version 1 doesn't store a watch's templates, so this searches the trigger function for the
+ * code that each template would generate.
+ */
 const hasTemplatesInVersion1 = `NOT EXISTS (
   SELECT FROM jsonb_each(asked.templates), jsonb_array_elements_text(value) template
   WHERE strpos(code, left(substr(
     tgcache.names_code(ARRAY[template], CASE key WHEN 'keys' THEN asked.prefix ELSE '' END),
     length('ARRAY[') + 1), -length(']::text[]'))) = 0)`;
 
-/** Returns a column that describes a watch whose table exists without its templates. */
+/**
+ * Returns the column `missing`, which describes one of these watches whose templates aren't
+ * installed. It is NULL if there is none. A watch whose table no longer exists doesn't count.
+ */
 export function missingColumn(watches: readonly object[], version: number): string {
   const hasTemplates =
     version === 1 ? hasTemplatesInVersion1 : 'tgcache.templates_of(code) @> asked.templates';

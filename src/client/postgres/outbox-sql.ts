@@ -1,27 +1,42 @@
 /**
- * The SQL functions that the relay calls. An outbox row has its transaction's id, and a cursor is a
- * snapshot. So the index finds the rows between two cursors, in whichever order they were
- * committed, without visiting rows that were deleted before.
+ * The SQL functions that the relay calls (see ../source/README.md):
+ * - `read` returns the invalidations that were committed since a cursor.
+ * - `claim` takes over a prefix for a cluster, and returns a new cursor.
+ * - `settle` stores the cursor, and deletes the rows that have been applied.
+ *
+ * Each outbox row has its transaction's ID, and a cursor is a transaction snapshot (`pg_snapshot`).
+ * So the index finds the rows between two cursors in whichever order they were committed, without
+ * visiting rows that were deleted earlier.
  */
 import { fixedPath, locks } from './sql-text.js';
 
 /** This is below the default deadlock_timeout, so the relay gives way before a migration fails. */
 const tableLockTimeout = `'500ms'`;
-/** The statistics of a queue are always outdated, so the planner gets no choice. */
+/**
+ * A queue table's statistics are always outdated, so these settings force the planner to use the
+ * indexes.
+ */
 const relaySettings = `${fixedPath} SET lock_timeout = ${tableLockTimeout} SET jit = off
   SET enable_seqscan = off SET enable_bitmapscan = off SET plan_cache_mode = force_generic_plan`;
 /** A relay holds no other lock at this point, so it can wait longer. */
 const waitForOtherRelays = `SET LOCAL lock_timeout = '2s';
   PERFORM pg_advisory_xact_lock(${locks.relay});
   SET LOCAL lock_timeout = ${tableLockTimeout};`;
-/** A prefix belongs to its cluster for this time after the last proof. */
+/** Other clusters can't claim a prefix for this long after its relay last stored a cursor. */
 const holdSeconds = 5;
 const rowsPerDeletion = 20_000;
-/** A longer key or tag becomes a clear, which bounds the size of a batch. */
+/** A longer key or tag is replaced with a `clear`, which limits the size of a batch. */
 const nameCharactersMax = 2000;
-/** A larger backlog becomes a clear even if it has few distinct names, which bounds a read. */
+/**
+ * A larger backlog clears the whole prefix even if it has few distinct names, which limits the cost
+ * of a read.
+ */
 const scannedRowsMax = 1_000_000;
 
+/**
+ * Selects the prefix's rows that were committed between the snapshots `since` and `upto`. They come
+ * from transactions that either began after `since`, or were still running then.
+ */
 const committedRows = `SELECT kind, name, tag FROM (
       SELECT * FROM tgcache.outbox
         WHERE xid >= pg_snapshot_xmax(since) AND xid < pg_snapshot_xmax(upto)

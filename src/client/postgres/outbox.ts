@@ -1,4 +1,7 @@
-/** The relay's calls to PostgreSQL. They work with every version of the installed SQL. */
+/**
+ * Implements the relay's `Outbox` (see ../source/source.ts) by calling the functions in
+ * outbox-sql.ts. It works with every version of the installed schema.
+ */
 import type {
   Batch,
   Claim,
@@ -15,7 +18,11 @@ import { literal, type SqlValue } from './sql-text.js';
 
 export class PostgresOutbox implements Outbox {
   origin: Origin | null = null;
-  /** Losing a row changes the identity and leads to a claim, so other proofs needn't look again. */
+  /**
+   * True if the next proof must look for triggers whose row in `tgcache.watches` is missing (see
+   * lost-watches-sql.ts). One clean result is enough, because losing a row later changes the
+   * database's identity. That leads to a new `claim`, which looks again.
+   */
   private mayHaveLostWatches = true;
 
   constructor(
@@ -59,7 +66,7 @@ export class PostgresOutbox implements Outbox {
   private async findLostTable(client: Queryable): Promise<string | null> {
     const text = `${limitLockWaits} SET LOCAL jit = off; ${findLostWatches(this.prefix)}`;
     const { exists, example } = await queryRow<LostWatches>(client, text);
-    // A load that is still running creates the triggers last, so a function may yet get one.
+    // A restore creates the triggers last, so keep looking while a function has no trigger yet.
     this.mayHaveLostWatches = exists === 'true';
     return example;
   }

@@ -1,7 +1,10 @@
 /** The functions that applications call to invalidate, and the SQL that lets roles use them. */
 import { fixedPath, literal, ourSchema } from './sql-text.js';
 
-/** They run with the permissions of their caller, and do nothing for a NULL. */
+/**
+ * Each function's name, its parameters, and the values of the outbox row that it inserts. The
+ * functions run with their caller's permissions, and do nothing if an argument is NULL.
+ */
 export const publicFunctions = [
   ['tgcache_invalidate', 'key text', "'key', $1, NULL"],
   ['tgcache_invalidate_tag', 'prefix text, tag text', "'tag', $1, $2"],
@@ -15,7 +18,10 @@ export const ourPublicFunctions = `pg_proc
 const canShareFunction = `has_schema_privilege(pronamespace, 'USAGE')
     AND has_function_privilege(oid, 'EXECUTE WITH GRANT OPTION')`;
 
-/** Outside our schema, it only grants what the role lacks because PUBLIC has lost it. */
+/**
+ * Creates `tgcache.allow`. Outside our schema, it only grants privileges that the role lacks, which
+ * happens if they have been revoked from PUBLIC.
+ */
 export const allowFunction = `
 -- Lets a role run the relay, invalidate, watch its own tables and dump ours.
 CREATE OR REPLACE FUNCTION tgcache.allow(who regrole) RETURNS void
@@ -46,9 +52,9 @@ const oldAllow = `pg_proc WHERE pronamespace = ${ourSchema} AND proname = 'allow
     AND strpos(prosrc, '${publicNames[0]}') = 0`;
 
 /**
- * Replacing the old `allow` needs no new schema version, which would keep the `install` of 0.11.0
- * from repairing anything. It still works in most databases, so a role that can't replace it leaves
- * it without a warning.
+ * True if the old `allow` is installed and this role can replace it. The replacement doesn't raise
+ * the schema version, because 0.11.0's `install` would then refuse to repair anything. The old
+ * function still works in most databases, so a role that can't replace it doesn't get a warning.
  */
 export const shouldReplaceAllow = `EXISTS (SELECT FROM ${oldAllow}
     AND pg_has_role(proowner, 'USAGE')

@@ -1,4 +1,8 @@
-/** The public API of `postgres`, with which a database invalidates near caches by itself. */
+/**
+ * The public API of `postgres()`, which lets PostgreSQL invalidate near caches. Triggers on the
+ * watched tables write invalidations to an outbox table in the same transaction as the change, and
+ * a relay applies them to the cluster (see ../source/README.md).
+ */
 import { refuseUnknown } from '../option-checks.js';
 import type { InvalidationSource, Outbox } from '../source/source.js';
 import { CheckQueue } from './check-queue.js';
@@ -22,7 +26,7 @@ export interface PostgresPool {
   query(text: string, values?: unknown[]): Promise<{ rows: unknown[] }>;
 }
 
-/** The members with which a pool opens its connections. */
+/** The members of `pg.Pool` that let us open a connection with the pool's settings. */
 interface PoolInsides extends PostgresPool {
   readonly options: unknown;
   readonly Client: new (options: unknown) => PostgresClient;

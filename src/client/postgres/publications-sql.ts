@@ -1,6 +1,7 @@
 /**
- * The SQL that warns about publications that can't leave out our tables. A subscriber that lacks
- * those tables stops, but other consumers such as Debezium don't, so this isn't an error.
+ * The SQL that warns about FOR ALL TABLES publications in logical replication, which can't leave
+ * out our tables. A PostgreSQL subscriber that lacks those tables stops replicating. Other
+ * consumers such as Debezium don't, so this is a warning and not an error.
  */
 import { literal } from './sql-text.js';
 

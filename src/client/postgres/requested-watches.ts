@@ -1,4 +1,7 @@
-/** Remembers the templates that this process has passed to `watch`, which its caches rely on. */
+/**
+ * Remembers the templates that this process has passed to `watch()`. Its caches rely on them, so
+ * database-check.ts verifies that another process hasn't removed them.
+ */
 
 /** The fields are named like the columns of `tgcache.watches`. */
 export interface RequestedWatch {
@@ -27,7 +30,7 @@ export class RequestedWatches {
     group.byTable.set(key, watch);
   }
 
-  /** Forgets the table in the first of these schemas that has it. */
+  /** Forgets a table's watch, using the first of these schemas in which the table is watched. */
   delete(prefix: string, schemas: readonly string[], table: string): void {
     const group = this.byPrefix.get(prefix);
     if (group === undefined) return;

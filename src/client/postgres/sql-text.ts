@@ -12,6 +12,7 @@ export const locks = { install: `${lockKey}, 0`, relay: `${lockKey}, 1`, repair:
 /** The first argument of the lock that makes concurrent `unwatch` calls for a table take turns. */
 export const unwatchLockKey = lockKey + 1;
 
+/** Keeps a caller from hijacking a function with objects on its own `search_path`. */
 export const fixedPath = 'SET search_path = pg_catalog, pg_temp';
 
 /** Unlike a cast to regnamespace or regclass, these lookups need no permission on the schema. */
@@ -19,7 +20,9 @@ export const ourSchema = "(SELECT oid FROM pg_namespace WHERE nspname = 'tgcache
 export const outboxOwner = `(SELECT relowner FROM pg_class
     WHERE relname = 'outbox' AND relnamespace = ${ourSchema})`;
 
-/** Returns the lookup of the table that a row with `schema_name` and `table_name` refers to. */
+/**
+ * Returns a subquery for the oid of the table that a row's `schema_name` and `table_name` identify.
+ */
 export function tableOf(row: string): string {
   return `(SELECT oid FROM pg_class WHERE relname = ${row}.table_name::name
       AND relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = ${row}.schema_name::name))`;
@@ -27,7 +30,10 @@ export function tableOf(row: string): string {
 
 export type SqlValue = string | number | boolean | undefined | readonly string[];
 
-/** Returns a literal that means the same under any setting of the connection. */
+/**
+ * Returns an SQL literal that means the same under any connection setting, such as
+ * `standard_conforming_strings`.
+ */
 export function literal(value: SqlValue): string {
   if (value === undefined) return 'NULL';
   if (typeof value === 'object') return `ARRAY[${value.map(literal).join(', ')}]::text[]`;

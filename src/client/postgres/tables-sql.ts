@@ -2,10 +2,11 @@
 import { fixedPath, literal, ourSchema } from './sql-text.js';
 
 /**
- * An id only has to be unique within its transaction. A sequence would change the writer's
- * `lastval()`, `random()` would advance its seed, and a random UUID is too slow. So the id combines
- * the connection's count of inserted rows with the time in microseconds. The count is enough by
- * itself, whatever the clock does, and the time is enough if `track_counts` is off.
+ * The expression for an outbox row's ID, which only has to be unique within its transaction. A
+ * sequence would change the application's `lastval()`, `random()` would advance its seed, and a
+ * random UUID is too slow. So the ID combines the connection's count of inserted rows with the time
+ * in microseconds. The count alone keeps IDs unique whatever the clock does, and the time does so
+ * if `track_counts` is off.
  */
 export const newRowId = `(pg_stat_get_xact_tuples_inserted('tgcache.outbox'::regclass) * ${2 ** 30}
     + (date_part('epoch', clock_timestamp()) * 1000000)::bigint)`;
@@ -22,8 +23,9 @@ function havePrimaryKeys(tables: readonly string[]): string {
 export const areTablesComplete = havePrimaryKeys(tableNames);
 
 /**
- * A failed restore can leave duplicate rows instead of a primary key. Emptying `incarnation` clears
- * every prefix, so it doesn't matter which of them is kept.
+ * A failed restore can leave a table with duplicate rows and no primary key, so this removes the
+ * duplicates and adds the key. It doesn't matter which duplicate is kept, because emptying
+ * `incarnation` makes the relays clear every prefix.
  */
 const addPrimaryKeys = Object.entries(primaryKeys).map(
   ([table, key]) => `

@@ -1,6 +1,7 @@
 /**
- * The SQL functions that turn templates into the code of a trigger. Names and templates reach that
- * code only as quoted identifiers, as quoted literals, or as JSON in a one-line comment.
+ * The SQL functions that generate a trigger's code from key and tag templates such as
+ * `product:{id}`. To rule out SQL injection, names and templates only reach that code as quoted
+ * identifiers, as quoted literals, or as JSON in a one-line comment.
  */
 import { fixedPath } from './sql-text.js';
 import { newRowId } from './tables-sql.js';

@@ -1,6 +1,7 @@
 /**
- * The SQL that upgrades version 1 in place. No table is rewritten, and no watched table is locked.
- * The old helpers `parse`, `names_code` and `inspect` stay, because a running call may need them.
+ * The SQL that upgrades version 1 of the schema in place, without rewriting a table or locking a
+ * watched table. Version 1's functions `parse`, `names_code` and `inspect` aren't dropped, because
+ * a running call may still need them.
  */
 import { fixedPath, literal } from './sql-text.js';
 import { newRowId } from './tables-sql.js';
@@ -37,7 +38,10 @@ BEGIN
     'tags', ARRAY(SELECT DISTINCT unnest(templates) COLLATE "C" ORDER BY 1));
 END $$;`;
 
-/** Another role's function keeps working, and is replaced when that role watches. */
+/**
+ * Regenerates the trigger functions of version 1. A function that belongs to another role is
+ * skipped. It keeps working, and is replaced the next time that role calls `watch`.
+ */
 export const upgradeTriggers = `
 PERFORM tgcache.store_watch(ROW(name, schema_name, table_name, prefix, columns,
     tgcache.trigger_code(w,
@@ -49,7 +53,10 @@ PERFORM tgcache.store_watch(ROW(name, schema_name, table_name, prefix, columns,
 
 const lockAttempts = 3;
 
-/** This must be the last step, because writers wait from here until the commit. */
+/**
+ * Replaces the outbox's identity column with `newRowId`. This must be the last step, because it
+ * blocks writers until the commit.
+ */
 export const upgradeOutbox = `
 IF pg_get_serial_sequence('tgcache.outbox', 'id') IS NOT NULL THEN
   -- Waiting for this lock cancels an autovacuum, and doesn't hold up writers.

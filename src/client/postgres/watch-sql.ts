@@ -1,10 +1,12 @@
 /**
- * The SQL functions that add and remove watches. They are in the database so that migrations can
- * call them. The caller creates the triggers, but the trigger functions belong to the outbox owner.
+ * The SQL functions that add and remove watches. A watch is the set of triggers that write one
+ * table's invalidations for one prefix to the outbox. The functions are in the database so that
+ * migrations can call them. The caller creates the triggers, but the trigger functions belong to
+ * the outbox's owner.
  */
 import { fixedPath, ourSchema, outboxOwner, unwatchLockKey } from './sql-text.js';
 
-/** A change of triggers waits this long for its table, because writers queue behind it. */
+/** Changing triggers only waits briefly for the table's lock, because writers queue behind it. */
 const changeSettings = "SET lock_timeout = '3s' SET client_min_messages = warning SET jit = off";
 
 const storeWatch = `IF tgcache.can_store(wanted.name) THEN PERFORM tgcache.store_watch(wanted);
