@@ -1,9 +1,9 @@
 /**
- * A client with the commands of node-redis that sends them through a command pipeline. node-redis
- * builds the arguments of each command and parses its reply. This file replaces what is in between:
- * `sendCommand`, which all commands pass, and all methods that concern the connection. Transactions
- * use `_executeMulti` and `_executePipeline`, which are not public. checkNodeRedisHooks() checks
- * that the installed version of node-redis still calls them.
+ * A client that has node-redis's commands, but sends them through a command pipeline. node-redis
+ * still builds each command's arguments and parses its reply. This file replaces what lies in
+ * between: `sendCommand`, which every command goes through, and the methods that manage the
+ * connection. Transactions use `_executeMulti` and `_executePipeline`, which aren't public, so
+ * checkNodeRedisHooks() verifies that the installed node-redis still calls them.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -115,7 +115,7 @@ class SafeClient {
   private database: number;
   /** The connection on which keys are watched for the next transaction. Null if there are none. */
   private watchedOn: Connection | null = null;
-  /** The WATCH that was sent there, whose key takes the transaction to the same shard. */
+  /** The last WATCH command. Its key routes the transaction to the same shard. */
   private watches: readonly CommandArguments[] = [];
 
   constructor(private readonly parts: ClientParts) {
@@ -324,7 +324,8 @@ class SafeClient {
   }
 
   /**
-   * Throws if the keys are in another slot than the watched keys, which their shard can't check.
+   * Throws if the commands' keys are in a different hash slot from the watched keys, because their
+   * shard couldn't check those watches.
    */
   private checkWatchedSlot(commands: readonly CommandArguments[]): void {
     if (!this.opened().router.directory.isSharded) return;
@@ -412,8 +413,8 @@ function checkArguments(args: CommandArguments): void {
 }
 
 /**
- * The options of a client of node-redis, which are not public. If they are missing, the defaults
- * apply.
+ * A node-redis client's default command options. This field isn't public, so if it is missing, the
+ * defaults apply.
  */
 interface Optioned {
   readonly _commandOptions?: CommandOptions;

@@ -26,29 +26,29 @@ interface KnownNode {
 
 export interface KnownShard {
   readonly id: string;
-  /** The first and the last slot of each range. */
+  /** The shard's hash slot ranges, flattened: `[first, last, first, last, ...]`. */
   readonly slots: readonly number[];
   readonly nodes: readonly KnownNode[];
 }
 
-/** Defaults for a node that is missing in the map of the cluster. */
+/** The defaults for a node that CLUSTER SHARDS hasn't reported. */
 const unknown = { zone: null, location: null, isLeader: false, isOnline: true };
 
-/** The time in ms for which a node that failed comes after the others. */
+/** How long a node is ranked behind the others after it has failed. */
 const failedMs = 3000;
 /** Response times that differ by at most this much count as equal. */
 export const sameTimeMs = 5;
 
-/** Added to the preference of nodes that cannot serve now. */
+/** A penalty that is added to the `preference` of nodes that have failed or are offline. */
 const unfit = 1000;
 
-/** A place in the order of nodes. Lower numbers are better. */
+/** A node's sort key. The fields are compared in order, and lower numbers are better. */
 interface Rank {
   /** The node's rank according to the client's `preferred`, `zone` and `location` options. */
   readonly preference: number;
   /** The response time in ms, which decides between nodes of equal preference. */
   readonly timeMs: number;
-  /** 0 for the leader, which decides if there are no response times. */
+  /** 0 for the leader and 1 for other nodes. It breaks ties, such as when nothing was measured. */
   readonly role: number;
 }
 
@@ -59,18 +59,17 @@ export class ClusterMap {
   onShards: (shards: readonly KnownShard[]) => void = () => {};
   private nodes: readonly KnownNode[] = [];
   /**
-   * The names of failed nodes, with the monotonic time in ms until which they come after the
-   * others.
+   * The monotonic time until which each failed node is ranked behind the others, by `host:port`.
    */
   private readonly failedUntil = new Map<string, number>();
   /**
-   * The times in ms in which nodes of equal preference answer a read, by name. Empty if the
-   * differences do not matter.
+   * The read latency in milliseconds of nodes with equal preference, by `host:port`. Empty if the
+   * differences don't matter.
    */
   responseTimes: ReadonlyMap<string, number> = new Map();
 
   constructor(
-    /** Returns known addresses. They may include nodes that the map does not have. */
+    /** Returns the configured addresses, which may include nodes that the map doesn't have. */
     private readonly given: () => readonly Address[],
     private readonly preference: Preference,
     /** Whether the client uses TLS, for which nodes may have a separate port. */
@@ -103,7 +102,7 @@ export class ClusterMap {
     return this.nodes.some((node) => nameOf(node.address) === nameOf(address));
   }
 
-  /** Registers the leader that another node has named instead of forwarding a write. */
+  /** Records the leader that a MOVED reply pointed to. */
   setLeader(leader: Address): void {
     this.responseTimes = new Map();
     const name = nameOf(leader);
@@ -137,8 +136,8 @@ export class ClusterMap {
   }
 
   /**
-   * Returns all addresses where a node may be, the best one first. The node `current` is only left
-   * for one that is clearly faster.
+   * Returns all candidate addresses, best first. The `current` node only loses its place to a node
+   * of equal preference if that node is clearly faster.
    */
   inOrder(current: Address | null = null): readonly Address[] {
     const nodes = new Map(this.nodes.map((node) => [nameOf(node.address), node]));
@@ -171,7 +170,7 @@ export class ClusterMap {
     const wanted = preferred.findIndex((address) => nameOf(address) === name);
     if (wanted >= 0) return wanted - preferred.length;
     if (zone !== null && node.zone === zone) return 0;
-    // A distance is at most pi.
+    // A distance is at most pi, so nodes with a location rank before the remaining nodes' 5.
     if (location !== null && node.location !== null) return 1 + distance(location, node.location);
     return 5;
   }

@@ -1,6 +1,6 @@
 /**
- * Determines what can be done with each command when its answer is lost, from the answer of the
- * nodes to COMMAND.
+ * Classifies commands by whether they can be resent after their reply was lost (see `Repeat`). It
+ * uses the flags that the nodes report in COMMAND, with built-in lists as a fallback.
  */
 import { blockOptionIn } from './block-time.js';
 import type { CommandArguments } from './connection.js';
@@ -34,7 +34,7 @@ const harmless = new Set([
 /** Scripts may write. Redis has no flag for this. */
 const scripts = new Set(['eval', 'evalsha', 'fcall']);
 
-/** The kinds of commands that are used when the user has no permission to run COMMAND. */
+/** This list and the following ones classify commands if the user isn't allowed to run COMMAND. */
 const blocking = new Set(['wait', 'waitaof', 'xread']);
 const blockingWrites = new Set([
   'blpop',
@@ -64,7 +64,10 @@ const reads = new Set([
   'ft.info',
   'ft._list',
 ]);
-/** The subcommands of near caches. A table from before an upgrade may lack them too. */
+/**
+ * The subcommands that near caches use. They are also missing from a COMMAND reply that predates an
+ * upgrade of the cluster.
+ */
 const ofCaches: ReadonlyMap<string, Repeat> = new Map([
   ['tgcache|get', 'again'],
   ['tgcache|unchanged', 'again'],
@@ -116,8 +119,8 @@ export class CommandKinds {
   }
 
   /**
-   * Guesses the kind without the table of commands. Reads that are not listed here are sent like
-   * writes, which only costs some bytes.
+   * Classifies a command that isn't in the COMMAND reply. Without that reply, an unlisted read is
+   * numbered like a write, which only costs a few bytes.
    */
   private guess(name: string): Repeat {
     if (this.commands !== null || blocking.has(name) || unnumbered.has(name)) return 'never';
@@ -131,9 +134,9 @@ function kindForCaches(name: string): Kind | undefined {
 }
 
 function repeatOf(name: string, flags: ReadonlySet<string>): Repeat {
-  // Writes that wait are numbered like others, so that no element is lost or handed out twice.
-  // Other blocking commands are not repeated, because they refer to their connection, or to the
-  // moment at which they began.
+  // Blocking writes are numbered like other writes, so that no element is lost or handed out twice.
+  // Other blocking commands aren't resent, because their meaning depends on their connection or on
+  // the moment when they began.
   if (flags.has('blocking') && !flags.has('write')) return 'never';
   if (flags.has('write') || scripts.has(name)) return 'once';
   return flags.has('readonly') || harmless.has(name) ? 'again' : 'never';

@@ -20,8 +20,8 @@ import { Route, type RouteParts, type Traffic } from './route.js';
 import { Silence } from './silence.js';
 
 /**
- * Maximum number of operations in flight. Nodes keep the answers to the 4096 newest numbers of a
- * session.
+ * The maximum number of operations in flight. It must stay below 4096, because nodes only keep the
+ * replies to that many of a session's newest writes.
  */
 const inFlightMax = 1024;
 /**
@@ -34,16 +34,16 @@ const freeMin = 256;
  * operation is sent on its own after `together` lost connections, and fails after `max`.
  */
 const losses = { together: 3, max: 6 };
-/** No node closes a connection because of a command of this size. */
+/** A command up to this size is never the reason why a node closes a connection. */
 const smallBytesMax = 64 * 1024;
 /** The time in ms for which a node may refuse all reads before the client leaves it. */
 const refusingMsMax = 1000;
 const checkEveryMs = 100;
-/** The pause in ms before an operation is sent again that a node could not execute. */
+/** The delay before resending an operation that a node couldn't execute. */
 const retryMs = 20;
 
 export interface PipelineParts extends Omit<RouteParts, 'traffic'> {
-  /** False if writes are sent without numbers, so that they cannot be sent again. */
+  /** False if writes are sent without numbers, in which case they can't be resent. */
   readonly numbersWrites: boolean;
   /** Maximum number of commands without an answer. Null means no limit. */
   readonly queueMax: number | null;
@@ -52,8 +52,10 @@ export interface PipelineParts extends Omit<RouteParts, 'traffic'> {
   readonly isErrorReply: (error: unknown) => error is Error;
   readonly timeoutError: (text: string) => Error;
   /**
-   * Decides about MOVED. The operation is `taken` to another shard, or it is repeated: at the
-   * `leader` that was named, which is the default, or at the same node `again`.
+   * Decides what to do about a MOVED reply:
+   * - `taken`: the callback has passed the operation to another shard.
+   * - `leader`: resend it to the leader that the reply points to. This is the default.
+   * - `again`: resend it to the same node.
    */
   readonly redirect?: (redirect: Redirect) => 'taken' | 'leader' | 'again';
 }
@@ -260,7 +262,7 @@ export class CommandPipeline implements Traffic {
     return ['TGCACHE', 'ONCE', session, hasOlder ? `${number}:${oldest}` : `${number}`];
   }
 
-  /** Returns the lowest number of the session whose answer is still needed. */
+  /** Returns the lowest number in the session whose reply is still needed. */
   private oldestUnanswered(): number {
     const { numbered } = this;
     for (let number = this.newestNumber - numbered.length + 1; ; number++) {
@@ -371,7 +373,10 @@ export class CommandPipeline implements Traffic {
     operation.fail(isUnknown ? new UncertainError(kind.name, error.message, error) : error);
   }
 
-  /** Handles an operation that may have been executed, but whose answer was lost. */
+  /**
+   * Resends an operation that may have been executed but whose reply was lost, or fails it if that
+   * isn't safe.
+   */
   private answerLost(operation: Operation, reason: unknown): void {
     const { kind, attempt } = operation;
     const hasTooManyLosses = operation.losses >= losses.max;
@@ -390,11 +395,12 @@ export class CommandPipeline implements Traffic {
     this.again.push(operation);
   }
 
+  /** Handles a node's reply that it no longer knows the write's session or number. */
   private forgotten(operation: Operation, error: Error): void {
     if (operation.isOpen) {
       return operation.fail(new UncertainError(operation.kind.name, error.message, error));
     }
-    // Another operation may have noticed this before and opened a new session.
+    // Drop the session, unless another operation has already replaced it.
     if (this.session === operation.attempt?.session) this.session = null;
     this.repeat(operation, error);
   }
@@ -408,7 +414,7 @@ export class CommandPipeline implements Traffic {
 
   private tick(): void {
     const now = monotonicMs();
-    // A process that was busy or paused could not read answers, so this time does not count.
+    // A busy or paused process couldn't read replies, so that time doesn't count towards timeouts.
     const lateMs = now - this.tickedAtMs - checkEveryMs;
     const lostMs = lateMs > checkEveryMs ? lateMs : 0;
     const passedMs = now - this.tickedAtMs - lostMs;
@@ -419,7 +425,7 @@ export class CommandPipeline implements Traffic {
       for (const operation of operations) {
         operation.deadlineMs += Math.min(lostMs, now - operation.createdAtMs);
         if (operation.isRecovery) operation.deadlineMs = this.recoveryDeadlineMs;
-        // A node starts a timeout once it has answered the earlier commands.
+        // A blocking command's timeout only starts once the node has answered the earlier commands.
         const isNext = oldest === null || oldest === operation || oldest.isRecovery;
         operation.blockTime?.count(passedMs, isNext);
         const isArriving = isReceiving && oldest === operation;
@@ -463,7 +469,8 @@ export class CommandPipeline implements Traffic {
       this.recoveries--;
       this.ticker?.ref();
     };
-    // Later writes must not confirm the stored answer before it has been fetched.
+    // The step takes over the abandoned write's number, so that later writes don't let the cluster
+    // discard the stored reply before it has been fetched.
     this.numbered = this.numbered.map((each) => (each === abandoned ? step : each));
     this.again.push(step);
     if (this.ticker === null) this.startTicker();
@@ -474,7 +481,7 @@ export class CommandPipeline implements Traffic {
     return kind.repeat !== 'again' && (isOpen || this.inFlight.has(operation));
   }
 
-  // The interface Traffic
+  // Traffic methods, which the route calls
 
   hold(): () => void {
     this.holdCount++;
@@ -493,7 +500,10 @@ export class CommandPipeline implements Traffic {
     return true;
   }
 
-  /** Drops the session, which a new cluster doesn't know. A resent write would be uncertain. */
+  /**
+   * Drops the session after the cluster was replaced, because the new cluster doesn't know it. A
+   * write that is resent under the old session fails with an `UncertainError`.
+   */
   replaced(): void {
     if (typeof this.session === 'string') this.session = null;
   }

@@ -1,6 +1,6 @@
 /**
- * The public function `connect`, which creates a client with the commands of node-redis and
- * settings that suit a cluster.
+ * The public `connect()` function, which parses the options and assembles a client with
+ * node-redis's commands that survives node failures.
  */
 
 import { countBytes } from '../driver/byte-count.js';
@@ -83,8 +83,8 @@ const ownOptions = [
 /** The default time limit of a command in ms. */
 const timeoutMs = 10_000;
 /**
- * The time in ms after which a node counts as hung although `connectTimeout` is 0. Linux gives up
- * after about as long.
+ * The connection timeout if the application has disabled it with `connectTimeout: 0`. Linux gives
+ * up on a TCP handshake after about the same time.
  */
 const hungMsMax = 120_000;
 
@@ -116,8 +116,8 @@ interface Makers {
 }
 
 /**
- * Returns a function that creates clients. createClient() creates a class with hundreds of commands
- * at each call, so it is called only once.
+ * Returns a function that creates node-redis clients. Each call to createClient() builds a class
+ * with hundreds of commands, so this calls it once and duplicates the result.
  */
 function classOf(
   { createClient }: typeof redis,
@@ -223,7 +223,8 @@ function connectionTo(
   newClient: NewClient,
   { socket, commandsQueueMaxLength: _, ...settings }: redis.RedisClientOptions,
 ): NodeClient {
-  // Node.js itself sends no server name, by which some proxies choose the node.
+  // Node.js doesn't send a TLS server name (SNI) by default, but some proxies route by it. An IP
+  // address can't be a server name.
   const name = /^[\d.]+$|:/.test(host) ? {} : { servername: host };
   const client = newClient({
     ...settings,

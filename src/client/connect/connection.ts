@@ -12,18 +12,18 @@ import { ClusterIdentity, identityCommand, identityIn, type NodeIdentity } from 
 import { isRefusal, isRefused, isUnknownCommand } from './outcome.js';
 import { handleIn, inputCommand } from './upload-check.js';
 
-/** Maximum number of response times that are kept. */
+/** How many of the latest round-trip times are kept. */
 const timesMax = 5;
 /** Opening a connection takes up to five round trips: for TCP, TLS, the login and the checks. */
 const openRoundTripsMax = 6;
 
 export type CommandArguments = readonly redis.RedisArgument[];
-/** How node-redis converts a reply. */
+/** How node-redis should decode a reply. */
 export interface Reading {
   readonly typeMapping?: redis.TypeMapping;
 }
 
-/** A client for a single connection, as those of node-redis. */
+/** The part of a node-redis client that a single connection needs. */
 export interface NodeClient {
   connect(): Promise<unknown>;
   destroy(): void;
@@ -37,7 +37,7 @@ export interface NodeClient {
 /** Creates a client that is not connected yet. */
 export type MakeClient = (address: Address) => NodeClient;
 
-/** How connections to nodes are made. */
+/** Everything that is needed to open a connection to a node. */
 export interface Access {
   readonly makeClient: MakeClient;
   readonly database: number;
@@ -50,7 +50,7 @@ export function openMsMaxOf({ connectMsMax = 0 }: Access): number {
   return Math.max(2000, connectMsMax);
 }
 
-/** Creates the identity of the cluster at the addresses that the application has given. */
+/** Creates a `ClusterIdentity` for the cluster at the application's configured addresses. */
 export function identityAt(given: () => readonly Address[], access: Access): ClusterIdentity {
   return new ClusterIdentity(given, async (address) => {
     const connection = await Connection.open(access, address, openMsMaxOf(access));
@@ -60,31 +60,34 @@ export function identityAt(given: () => readonly Address[], access: Access): Clu
 }
 
 export class Connection {
-  /** What the server has said about itself when the connection was opened. */
+  /** The identity that the server reported when the connection was opened. */
   node!: NodeIdentity;
-  /** The name by which other connections can ask the node about this one. Null if it has none. */
+  /**
+   * The ID with which another connection can ask the node about this one (see upload-check.ts).
+   * Null if the node doesn't support that.
+   */
   handle: string | null = null;
-  /** True after the connection was lost. Commands without an answer reject then. */
+  /** True once the connection is lost or closed, at which point its unanswered commands reject. */
   isLost = false;
   lostBy: unknown = null;
-  /** True if the node or the network has ended the connection, and not this client. */
+  /** True if the node or the network closed the connection, rather than this client. */
   wasEnded = false;
   onLost: () => void = () => {};
   readonly openedAtMs = monotonicMs();
   /** The monotonic time in ms of the last reply. */
   lastReplyMs = monotonicMs();
-  /** The monotonic time in ms at which the node last answered, also on another connection. */
+  /** The monotonic time at which the node last answered a probe on the spare connection. */
   aliveAtMs = Number.NEGATIVE_INFINITY;
   /**
-   * The monotonic time in ms at which the node first answered a read on another connection, while
-   * this one was silent. Null if it has not.
+   * The monotonic time at which the node first served a read on the spare connection while this one
+   * was silent, which suggests that this one is dead. Null if that hasn't happened.
    */
   servesAtMs: number | null = null;
   /** True if the node forwards writes to the leader, so that any node can serve this client. */
   forwardsWrites = false;
   /** The monotonic time in ms since which the node has refused all reads. Null if it has not. */
   refusesReadsSinceMs: number | null = null;
-  /** The response times in ms of the newest commands of timed(). */
+  /** The round-trip times of the latest timed() commands. */
   private timesMs: readonly number[] = [];
   /** The error of the last tryMulti(), or null if transactions are allowed. */
   refusesMulti: Error | null = null;
@@ -150,9 +153,10 @@ export class Connection {
   }
 
   /**
-   * Checks whether the user may use MULTI. The commands of a transaction are sent without waiting
-   * for the reply to MULTI, so this must be known before. A refusal may be temporary, as that of a
-   * node that is loading, so each transaction after one checks again.
+   * Checks whether the user may use MULTI, by running an empty transaction. This must be known in
+   * advance, because a transaction's commands are sent without waiting for the reply to MULTI. A
+   * refusal may be temporary, for example while the node is loading, so the next transaction checks
+   * again.
    */
   async tryMulti(): Promise<void> {
     try {
@@ -187,17 +191,21 @@ export class Connection {
     return this.client.bytesRead?.() ?? null;
   }
 
-  /** The round trip time in ms. Single answers may be late because the process was busy. */
+  /** The shortest recent round-trip time. Slower ones may only mean that this process was busy. */
   get roundTripMs(): number {
     return Math.min(...this.timesMs);
   }
 
-  /** The time in ms that another connection over this distance may need. It is 0 if unknown. */
+  /**
+   * An estimate of how long it may take to open another connection to this node, or 0 if unknown.
+   */
   get reopenMs(): number {
     return this.timesMs.length === 0 ? 0 : Math.ceil(openRoundTripsMax * this.roundTripMs);
   }
 
-  /** Ends the watches of a transaction that will not come on this connection. */
+  /**
+   * Sends UNWATCH, for when the watched keys' transaction won't run on this connection after all.
+   */
   unwatch(): void {
     if (!this.isWatching || this.isLost) return;
     this.isWatching = false;

@@ -12,11 +12,14 @@ import { nameOf } from './servers.js';
 /** What a server reports about itself. Nodes before 0.10.0 only reveal that they run tgcache. */
 export interface NodeIdentity {
   readonly isTgcache: boolean;
-  /** The id of its cluster, which differs for each shard. Null if it names none. */
+  /** The ID of the node's cluster, which differs for each shard. Null if it didn't report one. */
   readonly cluster: string | null;
-  /** All shard IDs, its own first. Null if it doesn't know yet, and undefined if it is too old. */
+  /**
+   * All shard IDs, starting with the node's own. Null if the node doesn't know them yet, and
+   * undefined if its version doesn't report them.
+   */
   readonly shards?: readonly string[] | null;
-  /** The latest time at which it can have started, on the clock of `elapsedMs()`. */
+  /** The latest time at which the node can have started, on the `elapsedMs()` clock. */
   readonly startedAtMs: number;
 }
 
@@ -65,7 +68,10 @@ export class ClusterIdentity {
     private readonly ask: (address: Address) => Promise<NodeIdentity>,
   ) {}
 
-  /** Rejects if a new connection must not be used. The listeners learn of a new cluster first. */
+  /**
+   * Rejects if a new connection must not be used. If the node belongs to a cluster that has
+   * replaced ours, the listeners are notified before this resolves.
+   */
   async admit(address: Address, node: NodeIdentity): Promise<void> {
     const isGiven = this.given().some((each) => nameOf(each) === nameOf(address));
     const refusal = (why: string) => new TgcacheError('UNREACHABLE', `${nameOf(address)} ${why}`);
@@ -91,12 +97,15 @@ export class ClusterIdentity {
     return cluster !== null && !this.clusters.has(cluster);
   }
 
-  /** Registers shards that one of our nodes has named. */
+  /** Registers shards that one of our nodes has reported. */
   addShards(ids: readonly string[]): void {
     for (const id of ids) if (!this.shards.has(id)) this.shards.set(id, null);
   }
 
-  /** Notifies the listeners. A feed calls it if its log went back, which doesn't change any ID. */
+  /**
+   * Notifies the listeners. A feed also calls this if its log has gone back in time, which doesn't
+   * change any ID.
+   */
   reportReplaced(shard: string | undefined): void {
     for (const listener of [...this.listeners]) listener.replaced(shard);
   }
@@ -135,7 +144,7 @@ export class ClusterIdentity {
     return nodes.filter((node) => node !== undefined);
   }
 
-  /** Changes to another cluster if a given address leads to it, and none leads to ours. */
+  /** Switches to another cluster if a configured address leads to it, and none leads to ours. */
   private async askGiven(): Promise<void> {
     const nodes = await this.identifyGiven();
     const ours = nodes.find((node) => this.isOurs(node));

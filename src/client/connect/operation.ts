@@ -1,14 +1,17 @@
-/** A command or transaction that is sent over as many connections as necessary. */
+/**
+ * A command or transaction together with its retry state. It lives until it is answered or fails,
+ * and may be sent over several connections in that time.
+ */
 
 import { monotonicMs } from '../clock.js';
 import type { BlockTime } from './block-time.js';
 import type { CommandArguments, Connection } from './connection.js';
 
 /**
- * What can be done when the answer is lost:
- * - `again`: the command is sent again, as reads can be;
- * - `once`: it is sent again with the same number, so that it is not executed twice;
- * - `never`: it is not sent again, because it belongs to its connection or cannot be numbered.
+ * What to do when a command's reply is lost:
+ * - `again`: resend it as it is, which is safe for reads.
+ * - `once`: resend it with the same number, so that it isn't executed twice.
+ * - `never`: don't resend it, because it depends on its connection or can't be numbered.
  */
 export type Repeat = 'again' | 'once' | 'never';
 
@@ -18,7 +21,10 @@ export interface Kind {
   readonly repeat: Repeat;
   /** True if the command may block in the node. */
   readonly mayBlock: boolean;
-  /** True if it can't run on a new connection, where only an earlier reply can be fetched. */
+  /**
+   * True if it can't be executed on a new connection, as with a transaction after WATCH. A new
+   * connection can only fetch the reply to an earlier attempt.
+   */
   readonly needsConnection?: boolean;
 }
 
@@ -29,26 +35,29 @@ export interface Attempt {
 }
 
 /**
- * Sends the operation and returns its answer. `attempt` has the arguments that precede a numbered
- * write.
+ * Sends the operation and returns its reply. For a numbered write, `attempt` is the prefix `TGCACHE
+ * ONCE session number`. Otherwise it is empty.
  */
 export type Send = (connection: Connection, attempt: readonly string[]) => Promise<unknown>;
 
 /** Queues a recovery step in place of the operation that was abandoned. */
 export type SubmitStep = (step: Operation) => void;
 
-/** The rank of the operations that all others may depend on. */
+/** The rank for operations that must be sent before all others, such as a session request. */
 export const firstRank = Number.MIN_SAFE_INTEGER;
 
 export class Operation {
   readonly createdAtMs = monotonicMs();
-  /** Its position in the order of all operations, of all shards. */
+  /** Its position in the order of submission, across all shards. */
   sequence = 0;
-  /** What keeps it in order with the others of its hash slot. Null without shards. */
+  /**
+   * The lane that keeps it in order with other operations on its hash slot (see
+   * ../shards/slot-lanes.ts). Null without shards.
+   */
   lane: { readonly slot: number; settled(): void } | null = null;
   /** How often shards have answered MOVED. */
   redirects = 0;
-  /** Its position in the order of its pipeline. */
+  /** Its position in its pipeline's order of submission. It is 0 for the library's own commands. */
   at = 0;
   /** Its index in InFlight's array, or null if it isn't in flight. */
   slot: number | null = null;
@@ -69,7 +78,10 @@ export class Operation {
   isRecovery = false;
   /** Operations with a lower rank are sent first. Within a rank, `at` decides. */
   rank = 0;
-  /** Returns true if `send` will ask a question first, which later operations must not overtake. */
+  /**
+   * Returns true if `send` will wait for the reply to a preliminary command, during which later
+   * operations must not overtake this one.
+   */
   asksFirst: (() => boolean) | null = null;
   onSettled: () => void = () => {};
   /** The reason for the last failed attempt. */

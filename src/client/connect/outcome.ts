@@ -1,4 +1,4 @@
-/** Interprets the errors of nodes: whether a command was executed, or may have been. */
+/** Interprets nodes' error replies, above all to tell whether a command may have been executed. */
 import { type Address, codeOf } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 
@@ -21,12 +21,12 @@ export class UncertainError extends TgcacheError {
 }
 
 /**
- * What an error says about the command:
- * - `undone`: it was not executed and will not be.
- * - `elsewhere`: it was not executed, but another node may do it.
+ * What an error says about its command:
+ * - `undone`: it wasn't executed, so it can be retried.
+ * - `elsewhere`: it wasn't executed, but another node may be able to execute it.
  * - `open`: it may have been executed.
- * - `forgotten`: it was not executed now, and the results of earlier attempts are no longer known.
- * - `answered`: this is the answer of the command.
+ * - `forgotten`: this attempt wasn't executed, and earlier attempts' results are no longer known.
+ * - `answered`: the error is the command's own reply.
  */
 export type Outcome = 'undone' | 'elsewhere' | 'open' | 'forgotten' | 'answered';
 
@@ -41,12 +41,12 @@ const outcomes: ReadonlyMap<string, Outcome> = new Map([
 ]);
 
 export function outcomeOf({ message }: Error): Outcome {
-  // A refusal of EXEC itself carries its cause.
+  // If EXEC itself was refused, the real error follows this prefix.
   const cause = message.replace(/^EXECABORT Transaction discarded because of: /, '');
   return outcomes.get(cause.split(' ', 1)[0]!) ?? 'answered';
 }
 
-/** Returns what MOVED names, or null for other errors. IPv6 addresses may lack their brackets. */
+/** Parses a MOVED error, or returns null for other errors. IPv6 addresses may lack brackets. */
 export function movedIn({ message }: Error): { slot: number; address: Address } | null {
   const [, slot, host, port] = /^MOVED (\d+) \[?(\S*?)\]?:(\d+)/.exec(message) ?? [];
   return host === undefined ? null : { slot: Number(slot), address: { host, port: Number(port) } };
@@ -62,8 +62,8 @@ export function isRefused(error: unknown): boolean {
 }
 
 /**
- * Returns true if a node returns this error before it checks the number of a write. The command was
- * not executed now, but the results of earlier attempts are unknown.
+ * Returns true for errors that a node returns before it looks up a write's number. This attempt
+ * wasn't executed, but the error says nothing about earlier attempts.
  */
 export function isRefusal(error: Error): boolean {
   if (isRefused(error) || isUnknownCommand(error)) return true;

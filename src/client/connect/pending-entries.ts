@@ -13,8 +13,9 @@ type Stream = readonly [key: unknown, entries: readonly Entry[]];
 type Pending = readonly [id: unknown, consumer: unknown, idleMs: unknown, deliveries: unknown];
 
 /**
- * Returns the reply without the entries that were acknowledged or delivered again, or null if no
- * new entry is left. The replies of other commands, and those that can't be checked, stay whole.
+ * Returns the reply without the entries that have since been acknowledged or redelivered, or null
+ * if no new entry is left. Other commands' replies, and replies that can't be checked, are returned
+ * unchanged.
  */
 export async function dropHandledEntries(
   connection: Connection,
@@ -43,7 +44,8 @@ export async function dropHandledEntries(
       left.map(({ name, entries }) => [name, entries]),
     );
   } catch (error) {
-    // If the command will never be available, the reply would otherwise block its consumer.
+    // If XPENDING is denied or unsupported, deliver the reply unchecked. Otherwise, the consumer
+    // would fail on it forever.
     if (isRefused(error) || isUnknownCommand(error)) return reply;
     throw error;
   }

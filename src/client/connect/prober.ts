@@ -20,8 +20,8 @@ const unusedMsMax = 15_000;
 const fragileMsMax = 5000;
 
 /**
- * What a silent connection is suspected of: nothing, being `dead`, or being dead unless it is still
- * busy with an upload.
+ * What a silent connection is suspected of. An `Upload` means that it is dead unless the node is
+ * still receiving that large command.
  */
 export type Suspicion = 'none' | 'dead' | Upload;
 
@@ -38,9 +38,11 @@ export class Prober {
   ) {}
 
   /**
-   * Sets `aliveAtMs` if the node answers, and `servesAtMs` if it also answers a read while the
-   * connection appears to be dead.
-   * Closing a fragile connection fails its commands, so it isn't judged by another client's probe.
+   * Checks a silent connection's node. Sets the connection's `aliveAtMs` if the node answers, and
+   * its `servesAtMs` if the node also serves a read while the connection appears to be dead.
+   *
+   * A connection is *fragile* if closing it would fail commands that can't be resent. It gets its
+   * own probe, so that it isn't closed because another client's probe failed.
    */
   async probe(connection: Connection, suspicion: Suspicion, isFragile: boolean): Promise<void> {
     if (this.probed !== null) return;
@@ -95,7 +97,8 @@ export class Prober {
       if (opened === timedOut) throw new Error(`no answer within ${ms} ms`);
       return opened;
     };
-    // Whatever has silenced the spare connection may have happened before this one was opened.
+    // If the spare connection last answered before this connection was opened, it may have died
+    // before then. Its silence would then say nothing about the node.
     const isDoubted = openedAtMs > shared.aliveAtMs;
     if (await shared.ping(open, isDoubted)) return;
     // Another client's ping may have been running already.

@@ -1,4 +1,6 @@
-/** Runs several attempts, each one started when the previous one takes too long. */
+/**
+ * Races staggered attempts, like Happy Eyeballs, so that one hung node can't hold up connecting.
+ */
 import { clearTimeout, setTimeout, type Timer } from '../timers.js';
 
 /** Maximum pause in ms before a failed attempt is repeated. */

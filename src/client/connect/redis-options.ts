@@ -1,4 +1,4 @@
-/** What `connect` does with the options of node-redis. */
+/** Lists node-redis's options, and warns about the ones that have no effect in `connect()`. */
 import type { redis } from '../node-redis.js';
 import { warnOfOption } from '../warnings.js';
 

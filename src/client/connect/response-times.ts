@@ -15,7 +15,7 @@ import { nameOf } from './servers.js';
 
 /** The time in ms after which the nodes are measured again. */
 const measureEveryMs = 300_000;
-/** The reads that each node gets. The fastest one counts. */
+/** The number of reads that are sent to each node. Only the fastest one counts. */
 const reads = 5;
 /** A node that takes longer than this time in ms for all its reads is left out. */
 const measureMsMax = 3000;

@@ -1,7 +1,7 @@
 /**
- * Chooses the node for the operations of a pipeline: the best one that answers. It changes to
- * another node when that one is lost, hangs or cannot serve, and returns when the best one is
- * available again.
+ * Keeps a pipeline connected to the best node that responds. It switches to another node when the
+ * current one is lost, hangs or can't serve, and switches back when the best node is available
+ * again.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -21,7 +21,7 @@ import { nameOf } from './servers.js';
 
 /** The time in ms in which a better node must answer a read. */
 const readMsMax = 2000;
-/** The time in ms after which another node is tried in parallel. */
+/** How long a connection attempt may take before the next node is tried in parallel. */
 const connectPatienceMs = 250;
 /**
  * The pause in ms between attempts while no node answers. It is doubled from `first` up to `max`.
@@ -31,15 +31,15 @@ const pauseMs = { first: 20, max: 1000 };
 const drainMsMax = 1000;
 const refreshEveryMs = 5000;
 
-/** The operations that use the route. */
+/** What a route needs from its user, which is a command pipeline or the subscriptions. */
 export interface Traffic {
   /** Stops sending until the returned function is called. */
   hold(): () => void;
-  /** Resolves with true when all are answered, or with false after `msMax`. */
+  /** Resolves with true once nothing is in flight, or with false after `msMax`. */
   drained(msMax: number): Promise<boolean>;
   /** True if an operation depends on the present connection. */
   readonly mustStay: boolean;
-  /** Called when there is a connection. */
+  /** Called when a new connection is ready, so that sending can resume. */
   flow(): void;
   /** Called when the cluster, or one of its shards, has been replaced. */
   replaced?(): void;
@@ -126,8 +126,8 @@ export class Route {
   }
 
   /**
-   * Moves to another node after a node has answered that it cannot serve. Its error may name the
-   * leader.
+   * Moves to another node after the current one has replied that it can't serve. If the error is
+   * MOVED, it points to the leader.
    */
   leave({ address }: Connection, error: Error): void {
     const moved = movedIn(error);
@@ -180,7 +180,8 @@ export class Route {
       if (!isWanted) return next.close(new Error('the connection is not needed'));
       this.use(next);
       old.close(new Error(`moved to ${nameOf(next.address)}`));
-      // Operations that the old node has not answered are sent first.
+      // Closing the old connection fails its unanswered operations. Wait for that, so that they are
+      // resent before any newer ones.
       if (!isFree) await traffic.drained(drainMsMax);
     } catch (error) {
       this.problem = error;
@@ -224,8 +225,8 @@ export class Route {
   }
 
   /**
-   * Connects to the node that is better than the present one. It must answer a read first, because
-   * it may still lack data.
+   * Connects to a better node than the current one. That node must serve a read first, because it
+   * may still be catching up.
    */
   private async openBetter(old: Connection): Promise<Connection> {
     const next = await this.open(this.bestInsteadOf(old));
@@ -233,7 +234,7 @@ export class Route {
     try {
       await next.read();
     } catch (error) {
-      // Without the permission for this read, nothing is known.
+      // If the user isn't allowed to run this read, the error says nothing about the node.
       if (!isRefused(error)) {
         this.map.markFailed(next.address);
         next.close(error as Error);

@@ -1,7 +1,7 @@
 /** Parses the URLs and addresses of nodes. */
 import type { Address } from '../driver/driver.js';
 
-/** The parsed URLs. The login and the database are those of the first URL. */
+/** The parsed URLs. The credentials and the database come from the first URL. */
 export interface Servers {
   readonly addresses: readonly Address[];
   readonly tls: boolean;

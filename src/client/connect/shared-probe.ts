@@ -11,10 +11,13 @@ import { isRefused } from './outcome.js';
 import { nameOf } from './servers.js';
 import { inputCommand, shouldRestart, type Upload } from './upload-check.js';
 
-/** The time in ms that a node has for an answer. */
+/** How long a node has to answer a probe. */
 export const answerMsMax = 1000;
 
-/** The time in ms after which a spare connection that may have been forgotten is replaced. */
+/**
+ * How long to wait for a spare connection that may already be dead, for example because a NAT has
+ * dropped it, before replacing it.
+ */
 const doubtedMsMax = 250;
 
 const probes = new Map<unknown, SharedProbe>();
@@ -68,7 +71,7 @@ export class SharedProbe {
     return this.reading;
   }
 
-  /** Resolves with true if the node's report on an upload shows that it should start again. */
+  /** Asks the node about an upload, and resolves with true if it has stalled and should restart. */
   confirmsStall({ handle }: Connection, upload: Upload): Promise<boolean> {
     return shouldRestart(upload, async (...options) => {
       if (this.connection === null || handle === null) return null;

@@ -11,9 +11,15 @@ import type { Operation } from './operation.js';
 import { probeAfterMs, type Suspicion } from './prober.js';
 import type { Route } from './route.js';
 
-/** The time in ms that a connection has to answer, after its node has answered on another one. */
+/**
+ * How much longer a silent connection is kept after its node has served a read on the spare
+ * connection.
+ */
 const lastChanceMs = { dead: 400, uploading: 800 };
-/** Each time that a silent connection is replaced, its commands get this many times longer. */
+/**
+ * Each time that a silent connection is replaced, the silence that its commands tolerate is
+ * multiplied by this factor.
+ */
 const backOff = 10;
 /** How long a slow command raises the silence threshold for other commands. */
 const slowMemoryMs = 30_000;
@@ -37,7 +43,7 @@ export class Silence {
     private readonly inFlight: InFlight,
   ) {}
 
-  /** Begins to measure the silence from now. */
+  /** Restarts the measurement of the silence. */
   begin(connection: Connection): void {
     connection.lastReplyMs = monotonicMs();
     connection.servesAtMs = null;
@@ -62,7 +68,10 @@ export class Silence {
     this.slow = { ms, untilMs: connection.lastReplyMs + slowMemoryMs };
   }
 
-  /** Call it regularly. `lostMs` is the time in which the process could not read answers. */
+  /**
+   * Probes or closes the connection if it has been silent for too long. Call it regularly. `lostMs`
+   * is how long the process was too busy or paused to read replies.
+   */
   check(lostMs: number): void {
     const { route, inFlight } = this;
     const { connection } = route;
@@ -77,13 +86,14 @@ export class Silence {
       ({ kind, attempt }) => kind.repeat === 'again' || attempt !== null,
     );
     if (canRepeat && open.length < inFlight.size) {
-      // An operation has exceeded its time limit. The node may lack data that a read waits for.
+      // An operation has already timed out on this connection, and the others can be resent. So try
+      // another node, because this one may be missing data that a read is waiting for.
       return route.abandon(connection, new Error('the connection does not answer'));
     }
     if (silentMs < probeAfterMs) return;
     const isNeeded = connection.isWatching || open.some(({ kind }) => kind.needsConnection);
     const suspicion = canRepeat && !isNeeded ? this.judge(inFlight.oldest!, silentMs) : 'none';
-    // A stalled upload may resume during its last chance, so the node is asked until the end.
+    // A stalled upload may still resume within `lastChanceMs`, so keep asking the node until then.
     const isUploading = typeof suspicion === 'object';
     const isStalled = isUploading && connection.servesAtMs !== null;
     if (
@@ -98,6 +108,7 @@ export class Silence {
     }
   }
 
+  /** Decides whether this much silence is suspicious, given the oldest operation in flight. */
   private judge(operation: Operation, silentMs: number): Suspicion {
     const { silences } = operation;
     // Without a byte count, a large reply can't be told from silence.

@@ -8,7 +8,7 @@ import type { CommandPipeline } from './command-pipeline.js';
 import { isRefused, reasonText } from './outcome.js';
 
 /**
- * The time in ms after which a warning says why `connect()` waits. The cluster may still be
+ * How long `connect()` waits before it emits a warning with the reason. The cluster may still be
  * starting, but the address may also be wrong.
  */
 const silentWaitMsMax = 1000;
@@ -39,7 +39,7 @@ export async function start(router: Router, exactlyOnce: boolean): Promise<Comma
   }
 }
 
-/** Returns at once. Commands wait in the pipeline until their kinds are known. */
+/** Returns immediately. Commands wait in the pipeline until COMMAND has classified them. */
 export function startInBackground(router: Router, exactlyOnce: boolean): CommandKinds {
   const kinds = new CommandKinds(null);
   void learnKinds(router, kinds).then(() => {
@@ -74,7 +74,7 @@ async function learnKinds(router: Router, kinds: CommandKinds): Promise<void> {
   await route.refresh();
 }
 
-/** Resolves with null if the user has no permission for that. */
+/** Returns the reply to COMMAND, or null if the user isn't allowed to run it. */
 function listCommands(pipeline: CommandPipeline): Promise<unknown> {
   return pipeline.ask('COMMAND').catch((error) => {
     if (isRefused(error)) return null;

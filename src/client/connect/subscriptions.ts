@@ -1,7 +1,7 @@
 /**
- * The subscriptions of the application, on a connection of their own so that they do not delay
- * commands. When the connection is lost, all subscriptions are repeated at the next node. Messages
- * that were sent in between are lost, as with any Redis client.
+ * Keeps the application's Pub/Sub subscriptions alive across node failures. They have their own
+ * connection, so that they don't delay commands. When it is lost, they are all renewed on the next
+ * node. Messages that were published in between are lost, as with any Redis client.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -29,7 +29,7 @@ export const subscriptionMethods = [
 ] as const;
 export type SubscriptionMethod = (typeof subscriptionMethods)[number];
 
-/** Returns the client of a connection, which is one of node-redis here. */
+/** Returns a connection's client, which is always a node-redis client for subscriptions. */
 function clientOf(connection: Connection): redis.RedisClientType {
   return connection.client as unknown as redis.RedisClientType;
 }
@@ -73,7 +73,7 @@ export class Subscriptions implements Traffic {
       const call = client[method] as (...args: unknown[]) => Promise<void>;
       try {
         if ((await bounded(call.apply(client, args), { ms: leftMs })) !== timedOut) return;
-        // The change must not take effect after its call has failed.
+        // Close the connection, so that the change can't take effect after its call has timed out.
         connection.close(new Error('the node does not answer'));
       } catch (error) {
         if (!connection.isLost) throw error;

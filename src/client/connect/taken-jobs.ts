@@ -18,7 +18,10 @@ export interface GroupRead {
   readonly streams: readonly { readonly key: CommandArguments[number]; readonly isNew: boolean }[];
 }
 
-/** Decodes strings and scores without loss. */
+/**
+ * Decodes a reply without loss: bulk strings (`$`, 36) as Buffers, and doubles (`,`, 44) as
+ * strings.
+ */
 export const exactReading = { typeMapping: { 36: Buffer, 44: String } };
 
 /** Moves a job back, unless someone else has already removed it from the destination. */

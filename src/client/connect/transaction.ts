@@ -39,8 +39,8 @@ export function transaction(parts: TransactionParts): Send {
     const { answer, refusal } = await sendAll(connection, attempt, parts);
     if (refusal !== null) {
       mayBeDone = wasOpen;
-      // An earlier attempt may have been executed, when there was still enough memory or the user
-      // still had the permission.
+      // An earlier attempt may have been executed before the cause of this refusal arose, such as a
+      // lack of memory or a revoked permission.
       const isAnswer = wasOpen && outcomeOf(refusal) === 'answered';
       const earlier = isAnswer ? await earlierAnswer(connection, attempt, parts) : null;
       if (earlier === null) throw refusal;
@@ -69,7 +69,7 @@ async function earlierAnswer(
   } catch (error) {
     const { message } = error as Error;
     if (message.startsWith('WRONGTYPE ')) return null;
-    // These are answers of EXEC itself.
+    // These errors are EXEC's own stored reply, and not a failure of the lookup.
     if (/^(DONE|OOM) /.test(message)) throw error;
     if (connection.isLost || outcomeOf(error as Error) !== 'answered') throw error;
     throw new UncertainError('EXEC', message, error);
@@ -99,8 +99,9 @@ async function sendAll(
   const settled = await replies;
   const answer = settled.at(-1)!;
   if (answer.status === 'fulfilled') return { answer: answer.value, refusal: null };
-  // The first error is the reason for all that follow. But a shard queues a command although it
-  // replies MOVED, because EXEC may have been executed before the slot moved.
+  // Normally, the first error causes the later ones. MOVED is an exception: a shard still queues
+  // the command, because an earlier EXEC may have been executed before the slot moved. So prefer
+  // any other error.
   const errors = settled.map((each) =>
     each.status === 'rejected' ? (each.reason as Error) : null,
   );

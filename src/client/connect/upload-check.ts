@@ -16,8 +16,9 @@ export interface Upload {
 export const inputCommand = ['TGCACHE', 'INPUT'];
 
 /**
- * The time in ms without input after which a connection counts as dead, by its state at the node.
- * An upload that has begun gets longer, because TCP may be recovering from lost packets.
+ * How long a node must have received nothing before the connection counts as dead, by the state
+ * that the node reports for it. A partly received command gets longer, because TCP may be
+ * recovering from packet loss.
  */
 const quietMsMax: ReadonlyMap<string, number> = new Map([
   ['closed', 0],
@@ -25,13 +26,19 @@ const quietMsMax: ReadonlyMap<string, number> = new Map([
   ['partial', 3000],
 ]);
 
-/** Another attempt may be somewhat slower than the first one. */
+/** A safety factor, because another attempt may be somewhat slower than the first. */
 const retryMargin = 1.2;
 
-/** A shorter upload mostly measures latency rather than a rate, and a restart loses very little. */
+/**
+ * An upload that stalls sooner than this is always restarted. Its duration reflects latency more
+ * than bandwidth, and a restart loses very little.
+ */
 const measuredMsMin = 1000;
 
-/** Reads the reply to `inputCommand`. Returns null if the server doesn't support it. */
+/**
+ * Returns the connection's ID from the reply to `inputCommand`, or null if the server doesn't
+ * support that command.
+ */
 export async function handleIn(answer: Promise<unknown>): Promise<string | null> {
   try {
     return String(await answer);
@@ -55,7 +62,8 @@ export async function shouldRestart(
   if (!hasStalled || state !== 'partial') return hasStalled;
   const activeMs = elapsedMs - Number(quietMs);
   if (activeMs < measuredMsMin) return true;
-  // A 0.12.0 node doesn't report the bytes. The time so far is then the least that we need again.
+  // A 0.12.0 node doesn't report how many bytes have arrived. In that case, assume that another
+  // attempt takes as long as this one has been active, which is a lower bound.
   const [, , arrivedBytes = bytes] = listOf(await ask('WITHBYTES'));
   const neededMs = (activeMs * bytes) / Math.max(1, Number(arrivedBytes));
   return neededMs * retryMargin <= leftMs;
